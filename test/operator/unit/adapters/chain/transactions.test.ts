@@ -13,6 +13,7 @@ import type { Hex } from '../../../../../operator/core/ids.ts'
 import { toAddress } from '../../../../../operator/core/parse.ts'
 import { accountOf, deploy, EMITTER, ONCE, startTestExecution, type TestExecution } from '../support/execution.ts'
 import { recordingLog } from '../support/log.ts'
+import { until } from '../support/wait.ts'
 
 // Refusals as the contracts make them: the call data of the ONCE contract is what it reverts with.
 const [errorName] = INTERFACES.clusters.fragments
@@ -26,6 +27,7 @@ describe('TransactionSender on a real execution client', () => {
   let tip: string
   let store: SqliteStore
   let stop: AbortController
+  let log: ReturnType<typeof recordingLog>
   const account = accountOf(0)
   const data = `${ERROR?.selector ?? '0x'}${'00'.repeat(32 * (ERROR?.inputs.length ?? 0))}` as Hex
 
@@ -37,6 +39,7 @@ describe('TransactionSender on a real execution client', () => {
   })
   beforeEach(() => {
     stop = new AbortController()
+    log = recordingLog()
   })
   after(async () => {
     stop.abort()
@@ -48,6 +51,9 @@ describe('TransactionSender on a real execution client', () => {
   const mine = async (): Promise<void> => {
     tip = await execution.build(tip)
   }
+  /** Waits until the execution client has taken this many transactions in this test. */
+  const sent = (count: number): Promise<void> =>
+    until(`${count} transactions sent`, () => log.lines.filter((line) => line.startsWith('transaction sent')).length >= count, 60_000)
   const nonceOf = async (): Promise<number> => Number(await execution.rpc('eth_getTransactionCount', [account.address, 'latest']))
   const put = async (runtime: string): Promise<Hex> => {
     const address = await deploy(execution, { runtime, account, nonce: await nonceOf() })
@@ -58,14 +64,14 @@ describe('TransactionSender on a real execution client', () => {
   const open = async (signer = account, options: { readonly bumpAfterMs?: number; readonly store?: SqliteStore } = {}) => {
     const rpc = await ChainRpc.connect({ url: execution.url })
     const { bumpAfterMs = 60_000, store: own = store } = options
-    return new TransactionSender({ rpc, signer, store: own, log: recordingLog(), pollMs: 50, bumpAfterMs, bumpAfterBlocks: 0 }, stop.signal)
+    return new TransactionSender({ rpc, signer, store: own, log, pollMs: 50, bumpAfterMs, bumpAfterBlocks: 0 }, stop.signal)
   }
 
   it('sends several at once, one nonce each, the same call once, and says how each ended', async () => {
     const to = await put(EMITTER)
     const sender = await open()
     const sends = [1n, 2n, 3n, 3n].map((value) => sender.send(requestTo(to, value)))
-    await delay(1500)
+    await sent(3)
     await mine()
     const outcomes = await Promise.all(sends)
     for (const outcome of outcomes) assert.equal(outcome.status, 'included')
@@ -80,7 +86,7 @@ describe('TransactionSender on a real execution client', () => {
     const sender = await open()
     const racer = await open(accountOf(1))
     const sends = [sender.send(requestTo(to)), racer.send(requestTo(to))]
-    await delay(1500)
+    await sent(2)
     await mine()
     const outcomes = await Promise.all(sends)
     assert.deepEqual(outcomes.map(({ status }) => status).toSorted(), ['included', 'refused'])
@@ -116,19 +122,18 @@ describe('TransactionSender on a real execution client', () => {
     const first = await open()
     const abort = new AbortController()
     const send = first.send(requestTo(to, 5n), abort.signal)
-    await delay(1000)
+    await sent(1)
     abort.abort(new Error('stopping'))
     await assert.rejects(send, /stopping/)
     stop.abort()
     stop = new AbortController()
     const again = await open()
     const next = again.send(requestTo(to, 6n))
-    await delay(1000)
+    await sent(2)
     await mine()
     assert.equal((await next).status, 'included')
-    await delay(300)
     assert.equal(await execution.rpc('eth_getBalance', [to, 'latest']), '0xb')
-    assert.deepEqual(store.list(`transactions/32382/${account.address.toLowerCase()}`), [])
+    await until('both are forgotten', () => store.list(`transactions/32382/${account.address.toLowerCase()}`).length === 0)
     stop.abort()
   })
 
@@ -154,23 +159,23 @@ describe('TransactionSender on a real execution client', () => {
     const common = tip
     const sender = await open()
     const taken = sender.send(requestTo(to, 1n))
-    await delay(500)
+    await sent(1)
     await mine()
     assert.equal((await taken).status, 'included')
     const waiting = sender.send(requestTo(to, 2n))
-    await delay(500)
+    await sent(2)
     // The other branch knows of neither; this client does not put what it had included back into its pool.
     tip = await execution.build(common)
-    assert.equal(await execution.rpc('eth_getBalance', [to, 'latest']), '0x0')
-    await delay(500)
+    // The third one uses up the freed nonce. It may be fast enough for the block that was just built.
+    await sent(3)
     await mine()
-    await delay(500)
     await mine()
     assert.equal((await waiting).status, 'included')
     const next = sender.send(requestTo(to, 4n))
-    await delay(500)
+    await sent(4)
     await mine()
     assert.equal((await next).status, 'included')
+    // Without the wei that was taken back.
     assert.equal(await execution.rpc('eth_getBalance', [to, 'latest']), '0x6')
     stop.abort()
   })
