@@ -26,6 +26,8 @@ export class ExternalValidators {
   readonly #config: BeaconConfig
   /** Keys by validator index, as far as active ones are known. */
   readonly active = new Map<number, Key>()
+  /** Keys of all that have ever been active. A validator may be slashed between learning of a duty and signing it. */
+  readonly #known = new Map<number, Key>()
   readonly proposed: number[] = []
   readonly attested: number[] = []
   readonly errors: string[] = []
@@ -145,8 +147,8 @@ export class ExternalValidators {
       readonly slot: number
     },
   ): Uint8Array {
-    const key = this.active.get(index)
-    if (key === undefined) throw new Error(`Validator ${index} is not active or not ours`)
+    const key = this.#known.get(index)
+    if (key === undefined) throw new Error(`Validator ${index} has never been active, or is not ours`)
     const root = what.type.hashTreeRoot(what.value)
     return key.secret.sign(computeSigningRoot(ssz.Root, root, this.#config.getDomain(what.slot, what.domain, what.slot))).toBytes()
   }
@@ -160,7 +162,9 @@ export class ExternalValidators {
     this.active.clear()
     for (const { index, validator } of answer.value()) {
       const key = this.keys.find(({ pubkey }) => Buffer.compare(pubkey, validator.pubkey) === 0)
-      if (key !== undefined) this.active.set(index, key)
+      if (key === undefined) continue
+      this.active.set(index, key)
+      this.#known.set(index, key)
     }
   }
 }
