@@ -140,8 +140,10 @@ describe('proofs on the local chain', { timeout: 900_000 }, () => {
   it('are answered by the thread as the contracts take them', async () => {
     const proofs = createProofs({ beacon, ask: proveInThread({ urls: [chain.beaconUrl], spec: beacon.spec }, stop.signal) })
     const validator = toValidatorIndex(5)
-    const proven = (await proofs.balanceProof(validator)) ?? assert.fail('no proof')
-    const { state } = await record.before(proven.timestamp)
+    const [proven, { state }] = await chain.standingStill(async () => {
+      const proven = (await proofs.balanceProof(validator)) ?? assert.fail('no proof')
+      return [proven, await record.before(proven.timestamp)] as const
+    })
     while (((await provider.getBlock('latest'))?.timestamp ?? 0) < proven.timestamp) await sleep(PACE_MS)
     const balance = await answer(states, 'balance', await known(proven), proven.state, validator, proven.proof)
     assert.equal(balance, state.balanceOf(validator))

@@ -190,6 +190,11 @@ export class ForkingChain {
     })
   }
 
+  /** Makes no block until the work is done. So the beacon node forgets no state, however long the work takes. */
+  standingStill<T>(work: () => Promise<T>): Promise<T> {
+    return this.#inTurn(work)
+  }
+
   async stop(): Promise<void> {
     this.#running = false
     await this.#step.catch(() => undefined)
