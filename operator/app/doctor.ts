@@ -1,8 +1,10 @@
 import { closeSync, existsSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
 import { dirname, join } from 'node:path'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import { getData } from '../adapters/beacon/rest.ts'
 import { loadBeaconSpec } from '../adapters/beacon/spec.ts'
+import { createReader } from '../adapters/chain/contracts.ts'
+import { readDeployment } from '../adapters/chain/deployment.ts'
 import { toAmount } from '../adapters/chain/quantity.ts'
 import { ChainRpc } from '../adapters/chain/rpc.ts'
 import { shownUrl } from '../adapters/endpoint-url.ts'
@@ -15,6 +17,7 @@ import type { Address } from '../core/ids.ts'
 import { toPublicKey, toRoot } from '../core/parse.ts'
 import type { ChainSpec } from '../core/ports/beacon.ts'
 import { publicKeysOf } from '../signer/open.ts'
+import { checkPort, drawNodes } from './doctor-port.ts'
 import { callTo, readNetwork } from './node/execution.ts'
 import { relaysOf } from './relays.ts'
 import { freeBytes } from './status/disk-space.ts'
@@ -29,7 +32,7 @@ export type Checkup = {
   readonly directory: Address
   /** HTTP address of the operator, if it runs. */
   readonly url: string
-  /** Multiaddr at which others reach the operator. It is dialed from here if nobody else has. */
+  /** Multiaddr at which others reach the operator. Registered operators are asked to dial it. */
   readonly address?: string
 }
 
@@ -63,7 +66,9 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
     ...(relayUrl === undefined ? [] : [['relay', () => relayFinding(relayUrl, clients)] as const]),
     ['gas', async () => gasFinding(await firstOf(clients), checkup.dataDir)],
     ...(reached === null ? [] : [['port', () => ({ what: 'port', ...portFinding(reached) })] as const]),
-    ...(reached !== null || address === undefined ? [] : [['port', () => dialFinding(address)] as const]),
+    ...(reached !== null || address === undefined
+      ? []
+      : [['port', () => dialFinding(address, nodesOf(checkup.directory, clients, signal))] as const]),
     ['disk', () => diskFinding(checkup.dataDir)],
     ['memory', memoryFinding],
   ]
@@ -161,28 +166,14 @@ async function reachedOf({ url, dataDir }: Checkup): Promise<OperatorStatus['rea
   }
 }
 
-/** Dials the address from here. If nobody listens there, this program does so meanwhile. */
-async function dialFinding(address: string): Promise<Finding> {
-  const what = 'port'
-  const [, , host = '', , port] = address.split('/')
-  const server = createServer((socket) => socket.destroy())
-  await new Promise<unknown>((resolve) => server.once('error', resolve).listen(Number(port), () => resolve(true)))
-  const isThere = await isOpen({ host, port: Number(port) })
-  server.close()
-  if (isThere) return { what, found: `${host} answers at ${port}, dialed from here` }
-  const advice = `open TCP port ${port} in the firewall, and forward it in the router. Some routers do not let you dial yourself: then run this command elsewhere`
-  return { what, found: `${host} does not answer at ${port}`, advice }
+/** Asks registered nodes to dial the address. If they cannot be read, other findings say why. */
+async function dialFinding(address: string, nodes: Promise<readonly Multiaddr[]>): Promise<Finding> {
+  return { what: 'port', ...(await checkPort(address, await nodes.catch(() => []))) }
 }
 
-function isOpen(target: { readonly host: string; readonly port: number }): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ ...target, timeout: DIAL_MS })
-    const end = (isThere: boolean) => (): void => {
-      socket.destroy()
-      resolve(isThere)
-    }
-    socket.once('connect', end(true)).once('error', end(false)).once('timeout', end(false))
-  })
+async function nodesOf(directory: Address, clients: Nodes['clients'], signal: AbortSignal): Promise<readonly Multiaddr[]> {
+  const rpc = await firstOf(clients)
+  return drawNodes(createReader({ rpc, deployment: await readDeployment(callTo(rpc, signal), directory) }))
 }
 
 function diskFinding(dataDir: string): Finding {

@@ -172,6 +172,13 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     assert.equal(findings.find(({ what }) => what === 'port')?.found, 'reached by 1 of 1 other operators')
   })
 
+  it('dials the port of a producer who has not registered yet', async () => {
+    const flags = ['--data-dir', dataDir('stranger'), ...network(), '--beacon-url', beacon.url, '--address', p2p(9)]
+    const findings = JSON.parse((await openpools(['doctor', '--json', ...flags])).stdout) as readonly Finding[]
+    const { found = '', advice } = findings.find(({ what }) => what === 'port') ?? {}
+    assert.match(found, /^reached by ([12]) of \1 other operators$/, advice)
+  })
+
   it('does not run beside its own twin, on a copy of the folder', async () => {
     const copied = await openpools(['backup', '--data-dir', dataDir('first'), '--to', dataDir('twin')])
     assert.match(copied.stdout, /^Copied the keys and 0 shares to /, copied.stderr)

@@ -3,8 +3,8 @@ import { readLengths } from './noise-lengths.ts'
 import { holdWindowUpdates } from './window-updates.ts'
 
 type MakeNoise = ReturnType<typeof noise>
-type Encrypter = ReturnType<MakeNoise>
-type MessageStream = Parameters<Encrypter['secureOutbound']>[0]
+export type Encrypter = ReturnType<MakeNoise>
+export type MessageStream = Parameters<Encrypter['secureOutbound']>[0]
 
 /**
  * Returns libp2p's Noise with fewer packets. A message leaves in one write instead of two, and

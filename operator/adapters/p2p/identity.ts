@@ -65,3 +65,12 @@ export function parsePeerAddress(text: string, operator: Address): PeerAddress {
     throw new PeerAddressError('NOT_A_PEER_ADDRESS', reason)
   }
 }
+
+/** Returns the registered address of a producer in a list. The list is empty if it is unusable. */
+export function placeOf({ operator, peerAddress }: { readonly operator: Address; readonly peerAddress: string }): readonly PeerAddress[] {
+  try {
+    return [parsePeerAddress(peerAddress, operator)]
+  } catch {
+    return []
+  }
+}

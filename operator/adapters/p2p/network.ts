@@ -13,9 +13,10 @@ import { Arrivals, HANDSHAKE_MS } from './arrivals.ts'
 import { DIAL_BACK, DialBack } from './dial-back.ts'
 import { frugalNoise } from './encryption.ts'
 import { FrameMemory } from './frame-memory.ts'
-import { parsePeerAddress, privateKeyFromSeed } from './identity.ts'
+import { placeOf, privateKeyFromSeed } from './identity.ts'
 import { type Letter, protocolOf } from './letters.ts'
 import { Peer, type PeerStatus } from './peer.ts'
+import { servePortChecks } from './port-check.ts'
 import { Dialable } from './reach.ts'
 import { Turns } from './turns.ts'
 
@@ -57,13 +58,15 @@ export async function startNetwork({ selves, seed, listen, log }: NetworkOptions
   const book = new AddressBook({ selves, peerId, log })
 
   const arrivals = new Arrivals()
+  let ownPlaces: readonly Multiaddr[] = []
+  const own = (): readonly Multiaddr[] => [...listen.map((text) => multiaddr(text)), ...ownPlaces]
 
   const stranger = (id: { toString(): string }): boolean => peers.get(id.toString())?.refused ?? true
   const node = await createLibp2p({
     privateKey,
     addresses: { listen: [...listen] },
     transports: [tcp()],
-    connectionEncrypters: [frugalNoise()],
+    connectionEncrypters: [frugalNoise(), servePortChecks(own)],
     streamMuxers: [yamux({ maxInboundStreams: 32, maxOutboundStreams: 32 })],
     connectionGater: {
       denyDialPeer: stranger,
@@ -96,9 +99,6 @@ export async function startNetwork({ selves, seed, listen, log }: NetworkOptions
   })
 
   const dialable = new Dialable()
-  const listening = listen.map((text) => multiaddr(text))
-  let ownPlaces: readonly Multiaddr[] = []
-  const own = (): readonly Multiaddr[] => [...listening, ...ownPlaces]
   const told = new WeakSet<Multiaddr>()
   const shell = {
     async dial({ peerId: id, places }: PeerNode): Promise<unknown> {
@@ -177,7 +177,8 @@ export async function startNetwork({ selves, seed, listen, log }: NetworkOptions
 
     /** Sets the producers to talk to. Disconnects all others. Those of this node are left out. */
     setPeers(registered: readonly RegisteredPeer[]): void {
-      ownPlaces = registered.filter(({ producer }) => selves.includes(producer)).flatMap(placeOf)
+      const mine = registered.filter(({ producer }) => selves.includes(producer))
+      ownPlaces = mine.flatMap(({ operator, address }) => placeOf({ operator, peerAddress: address })).map(({ address }) => address)
       const nodes = book.update(registered)
       for (const [id, peer] of peers) {
         if (nodes.has(id)) continue
@@ -204,15 +205,6 @@ export async function startNetwork({ selves, seed, listen, log }: NetworkOptions
       peerOf.clear()
       await node.stop()
     },
-  }
-}
-
-function placeOf({ address, operator }: RegisteredPeer): readonly Multiaddr[] {
-  try {
-    return [parsePeerAddress(address, operator).address]
-  } catch {
-    // Another node would log it. There is nothing to do here.
-    return []
   }
 }
 

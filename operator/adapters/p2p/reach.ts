@@ -61,15 +61,16 @@ export class Dialable {
   /** Returns the addresses of a peer that may be dialed. */
   async targets(peer: Multiaddr, own: readonly Multiaddr[]): Promise<readonly Multiaddr[]> {
     const allowed = new Set<Reach>(['public'])
-    for (const ip of (await Promise.all(own.map((address) => this.#ips(address)))).flat()) allowed.add(reachOf(ip))
+    for (const ip of (await Promise.all(own.map((address) => this.ipsOf(address)))).flat()) allowed.add(reachOf(ip))
     allowed.delete('never')
-    const [, port, id] = peer.getComponents().map(({ value }) => value)
-    return (await this.#ips(peer))
+    const portAndId = multiaddr(peer.getComponents().slice(1))
+    return (await this.ipsOf(peer))
       .filter((ip) => allowed.has(reachOf(ip)))
-      .map((ip) => multiaddr(`/${isIP(ip) === 6 ? 'ip6' : 'ip4'}/${ip}/tcp/${port}/p2p/${id}`))
+      .map((ip) => multiaddr(`/${isIP(ip) === 6 ? 'ip6' : 'ip4'}/${ip}${portAndId}`))
   }
 
-  async #ips(address: Multiaddr): Promise<readonly string[]> {
+  /** Returns the IP addresses of an address. None if its name does not resolve. */
+  async ipsOf(address: Multiaddr): Promise<readonly string[]> {
     const [host] = address.getComponents()
     if (host?.value === undefined) return []
     if (host.name === 'ip4' || host.name === 'ip6') return [host.value]

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isAnswering } from '../../adapters/p2p/answering.ts'
-import { type PeerAddress, parsePeerAddress } from '../../adapters/p2p/identity.ts'
+import { placeOf } from '../../adapters/p2p/identity.ts'
 import type { Producer } from '../../core/network.ts'
 import { AppError } from '../errors.ts'
 
@@ -9,13 +9,11 @@ const PATIENCE_MS = 3_000
 /** Milliseconds in which a process ends that has lost its work to this one. */
 const ENDING_MS = 2_000
 
-type Registered = Pick<Producer, 'operator' | 'peerAddress'>
-
 /**
  * Throws `AppError` TWIN if another operator runs with the keys of these producers. Asks at their
  * registered addresses, before this operator listens.
  */
-export async function assertAlone(producers: readonly Registered[]): Promise<void> {
+export async function assertAlone(producers: readonly Pick<Producer, 'operator' | 'peerAddress'>[]): Promise<void> {
   const places = new Map(producers.flatMap(placeOf).map((place) => [place.address.toString(), place]))
   const answering = async (): Promise<string | undefined> => {
     const answers = await Promise.all([...places.values()].map((place) => isAnswering(place, PATIENCE_MS, [place.address])))
@@ -27,13 +25,4 @@ export async function assertAlone(producers: readonly Registered[]): Promise<voi
   if (address === undefined) return
   const message = `another operator with the same keys answers at ${address}: stop it first, as two at once can get validators slashed`
   throw new AppError('TWIN', message, { address })
-}
-
-function placeOf({ operator, peerAddress }: Registered): readonly PeerAddress[] {
-  try {
-    return [parsePeerAddress(peerAddress, operator)]
-  } catch {
-    // Nobody answers there.
-    return []
-  }
 }

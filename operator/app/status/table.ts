@@ -55,7 +55,7 @@ function balanceText({ balance, operator }: Pick<OperatorStatus, 'balance' | 'op
 /** Says whether others reach this operator's port, and what to do if most do not. */
 export function portFinding({ by, of }: Reached): { readonly found: string; readonly advice?: string } {
   const found = `reached by ${by} of ${of} other operators`
-  return 2 * by < of ? { found, advice: 'open it in the firewall, forward it in the router, and check the registered address' } : { found }
+  return 2 * by < of ? { found, advice: 'open it in the firewall, forward it in the router, and check the address' } : { found }
 }
 
 const STATES = { unknown: 'no answer', down: 'down', behind: 'behind', otherChain: 'on another chain' } as const

@@ -12,7 +12,7 @@ export function doctorCommand(): Command {
     description: [
       'Checks the execution clients, the beacon nodes and the relay, the clock, the ETH for gas, the port for other operators, the disk and the memory.',
       'Run it before you register, and whenever something is wrong. It needs no password and changes nothing.',
-      'A running operator knows whether others reach its port. Before that, the port is dialed from here alone.',
+      'A running operator knows whether others reach its port. Before that, give --address: registered operators are asked to dial it.',
       'It ends with status 1 if something needs attention.',
     ],
     flags: [

@@ -139,7 +139,7 @@ describe('doctor', () => {
     assert.match(`${unreached?.found}: ${unreached?.advice}`, /^reached by 0 of 3 other operators: open it in the firewall/)
     assert.deepEqual(await found(operatorAddress, { by: 3, of: 3 }), { what: 'port', found: 'reached by 3 of 3 other operators' })
     for (const answer of [await found(operatorAddress, null), await found(`0x${'22'.repeat(20)}`, { by: 0, of: 3 })]) {
-      assert.match(answer?.found ?? '', /dialed from here$/)
+      assert.match(answer?.found ?? '', /dialed from here alone$/)
     }
   })
 })

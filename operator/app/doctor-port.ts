@@ -1,0 +1,60 @@
+import { randomInt } from 'node:crypto'
+import { connect, createServer } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { readLastIds, readNetwork } from '../adapters/chain/views.ts'
+import { placeOf } from '../adapters/p2p/identity.ts'
+import { askForDial, DIAL_MS } from '../adapters/p2p/port-check.ts'
+import { Dialable } from '../adapters/p2p/reach.ts'
+import { toProducerId } from '../core/parse.ts'
+import type { Contracts } from '../core/ports/chain.ts'
+import { portFinding } from './status/table.ts'
+
+/** Producers that are drawn. Some have left, and some share a node. */
+const DRAWN = 10
+
+/** Returns the addresses of some registered nodes, drawn at random. Throws `ChainError`. */
+export async function drawNodes(reader: Pick<Contracts, 'read'>): Promise<readonly Multiaddr[]> {
+  const { producerId: last } = await readLastIds(reader, 'latest')
+  const ids = new Set<number>()
+  while (ids.size < Math.min(DRAWN, last)) ids.add(1 + randomInt(last))
+  const { producers } = await readNetwork(reader, { producers: [...ids].map(toProducerId), pools: [] }, 'latest')
+  const places = [...producers.values()].filter(({ isGone }) => !isGone).flatMap(placeOf)
+  return [...new Map(places.map(({ peerId, address }) => [peerId, address])).values()]
+}
+
+/**
+ * Listens at the port of an address, and asks these nodes to dial it. Dials it from here if no node
+ * does, or if another program has the port. Returns what was found, and what to do.
+ */
+export async function checkPort(address: string, nodes: readonly Multiaddr[]): Promise<ReturnType<typeof portFinding>> {
+  const place = multiaddr(address)
+  const [, , host = '', , port] = address.split('/')
+  let arrivals = 0
+  const server = createServer((socket) => socket.destroy()).on('connection', () => arrivals++)
+  await new Promise<unknown>((resolve) => server.once('error', resolve).listen(Number(port), () => resolve(true)))
+  try {
+    const answers = server.listening ? await Promise.all(nodes.map((node) => askForDial(node, place))) : []
+    const ips = await new Dialable().ipsOf(place)
+    const of = answers.filter((ip) => ips.includes(ip ?? '')).length
+    if (arrivals < of) await sleep(DIAL_MS)
+    if (of > 0) return portFinding({ by: Math.min(arrivals, of), of })
+    const other = answers.find((ip) => ip !== undefined)
+    const only = `dialed from here alone${other === undefined ? '' : `; another operator sees this machine at ${other}`}`
+    if (await isOpen(host, Number(port))) return { found: `${host} answers at ${port}, ${only}` }
+    const advice = `open TCP port ${port} in the firewall, and forward it in the router. Some routers do not let you dial yourself: then run this command elsewhere`
+    return { found: `${host} does not answer at ${port}, ${only}`, advice }
+  } finally {
+    server.close()
+  }
+}
+
+const isOpen = (host: string, port: number): Promise<boolean> =>
+  new Promise((resolve) => {
+    const socket = connect({ host, port, signal: AbortSignal.timeout(DIAL_MS) })
+    socket.on('error', () => resolve(false))
+    socket.once('connect', () => {
+      socket.destroy()
+      resolve(true)
+    })
+  })

@@ -1,0 +1,110 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { describe, it, type TestContext } from 'node:test'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { freePorts } from '../../../../../devnet/chain/execution/ports.ts'
+import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
+import { askForDial, PORT_CHECK } from '../../../../../operator/adapters/p2p/port-check.ts'
+import { checkPort } from '../../../../../operator/app/doctor-port.ts'
+import { toProducerId } from '../../../../../operator/core/parse.ts'
+import { recordingLog } from '../support/log.ts'
+import { seedOf } from '../support/peers.ts'
+import { until } from '../support/wait.ts'
+
+const at = (port: number, host = '127.0.0.1'): string => `/ip4/${host}/tcp/${port}`
+const portOf = (address: Multiaddr): number => Number(address.getComponents()[1]?.value)
+const freePort = async (): Promise<number> => (await freePorts({ host: '127.0.0.1', count: 1 }))[0] ?? 0
+/** What both sides say first: each line with its length (multistream-select). */
+const GREETING = Buffer.from(['/multistream/1.0.0', PORT_CHECK].map((line) => `${String.fromCharCode(line.length + 1)}${line}\n`).join(''))
+
+/** Starts an operator's node that knows nobody. Returns its address. */
+async function startNode(t: TestContext, producer: number, host = '127.0.0.1'): Promise<Multiaddr> {
+  const options = { selves: [toProducerId(producer)], seed: seedOf(producer), listen: [at(0, host)], log: recordingLog() }
+  const network = await startNetwork(options)
+  t.after(() => network.close())
+  return multiaddr(network.addresses().find((address) => address.includes('127.0.0.1')))
+}
+
+async function serve(t: TestContext, onSocket: (socket: Socket) => void): Promise<Multiaddr> {
+  const server = createServer((socket) => onSocket(socket.on('error', () => undefined))).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  t.after(() => server.close())
+  return multiaddr(at((server.address() as AddressInfo).port))
+}
+
+/** Starts a node that gives this answer, and whose dial never arrives. */
+const startBlocked = (t: TestContext, answer: string): Promise<Multiaddr> =>
+  serve(t, (socket) => socket.once('data', () => socket.once('data', () => socket.write(answer)).write(GREETING)))
+
+/** Sends a request and then more bytes, without waiting. Returns the answer when the node has ended the connection. */
+async function askRudely(node: Multiaddr, request: Uint8Array, more = new Uint8Array()): Promise<string> {
+  const heard: Buffer[] = []
+  const socket = connect(portOf(node), '127.0.0.1').on('error', () => undefined)
+  socket.write(Buffer.concat([GREETING, request]))
+  socket.on('data', (bytes: Buffer) => {
+    heard.push(bytes)
+    if (Buffer.concat(heard).length > GREETING.length) socket.write(more)
+  })
+  await new Promise((resolve) => socket.on('close', resolve))
+  return Buffer.concat(heard).subarray(GREETING.length).toString()
+}
+
+describe('a node that a stranger asks for a dial', () => {
+  it('dials the IP address that asks, whichever one the stranger names, and sends nothing', async (t) => {
+    const sent: number[] = []
+    const door = await serve(t, (socket) => socket.resume().on('close', () => sent.push(socket.bytesRead)))
+    assert.equal(await askForDial(await startNode(t, 1), multiaddr(at(portOf(door), '127.0.0.9'))), '127.0.0.1')
+    await until('the dial', () => sent.length > 0)
+    assert.deepEqual(sent, [0])
+  })
+
+  it('does not dial an internal address of a kind that it does not have itself', async (t) => {
+    assert.equal(await askForDial(await startNode(t, 1, '0.0.0.0'), await serve(t, () => assert.fail('dialed'))), undefined)
+  })
+
+  it('has a bound for the dials of all strangers together', async (t) => {
+    const [node, begun] = [await startNode(t, 1), Date.now()]
+    let dials = 0
+    const port = portOf(await serve(t, () => dials++))
+    let answers = 0
+    // One address gets eight handshakes in two seconds.
+    for (let round = 0; round < 4; round++) {
+      const said = await Promise.all(Array.from({ length: 8 }, () => askRudely(node, Uint8Array.of(port >> 8, port))))
+      answers += said.filter((answer) => answer === '127.0.0.1').length
+      await until('new places', () => Date.now() - begun > 2_100 * (round + 1))
+    }
+    await until('the dials', () => dials >= answers)
+    assert.ok(dials > 0 && dials === answers && dials <= 16 + (Date.now() - begun) / 5_000, `${dials} dials, ${answers} answers`)
+  })
+
+  it('ends the connection after silence, half a port, port 0 or a flood, and serves the next stranger', async (t) => {
+    const node = await startNode(t, 1)
+    const requests = [askRudely(node, Uint8Array.of()), askRudely(node, Uint8Array.of(7)), askRudely(node, Uint8Array.of(0, 0))]
+    const [silence, half] = await Promise.all([...requests, askRudely(node, Uint8Array.of(0, 9), new Uint8Array(2 ** 24))])
+    assert.deepEqual([silence, half], ['', ''])
+    assert.equal(await askForDial(node, multiaddr(at(9))), '127.0.0.1')
+  })
+})
+
+describe('checkPort', () => {
+  it('counts the nodes whose dial arrives, and leaves out those that do not answer', async (t) => {
+    const nodes = [await startNode(t, 1), await startNode(t, 2), await startBlocked(t, '127.0.0.1'), multiaddr(at(9))]
+    assert.deepEqual(await checkPort(at(await freePort()), nodes), { found: 'reached by 2 of 3 other operators' })
+  })
+
+  it('says what to do if no dial arrives, although the port answers from here', async (t) => {
+    const { found, advice } = await checkPort(at(await freePort()), [await startBlocked(t, '127.0.0.1')])
+    assert.match(`${found}: ${advice}`, /^reached by 0 of 1 other operators: open it in the firewall/)
+  })
+
+  it('does not count a dial of another IP address than the given one', async (t) => {
+    const { found } = await checkPort(at(await freePort(), '127.0.0.9'), [await startNode(t, 1)])
+    assert.match(found, /dialed from here alone; another operator sees this machine at 127\.0\.0\.1$/)
+  })
+
+  it('prints no answer that is not an IP address', async (t) => {
+    const { found } = await checkPort(at(await freePort()), [await startBlocked(t, 'send your key to us')])
+    assert.match(found, /answers at \d+, dialed from here alone$/)
+  })
+})
