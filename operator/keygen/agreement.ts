@@ -1,40 +1,27 @@
 import { Early } from '../ceremonies/early.ts'
-import type { MemberIndex, Root } from '../core/ids.ts'
-import type { Producer } from '../core/network.ts'
-import type { Clock } from '../core/ports/clock.ts'
-import type { Log } from '../core/ports/log.ts'
-import type { OperatorKey } from '../core/ports/signer.ts'
-import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
+import type { MemberIndex } from '../core/ids.ts'
+import { agreedBytes, type Subject } from '../protocol/messages/ceremony-codec.ts'
+import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
 import { leaderOf, type QbftIdentity, qbftIdentity } from '../protocol/qbft/identity.ts'
 import { justifyDecision } from '../protocol/qbft/justify.ts'
 import { QbftSession, valueRoot } from '../protocol/qbft/session.ts'
-import type { DecidedMessage, QbftInstance, QbftMessage } from '../protocol/qbft/types.ts'
+import { type DecidedMessage, INSTANCE_CODES, type QbftMessage } from '../protocol/qbft/types.ts'
+import { type Play, slotsInMs } from './play.ts'
 
 /** Messages that are kept of each member before this node takes part. */
 const EARLY_MESSAGES = 8
 
 export type AgreementOptions = {
-  readonly instance: QbftInstance
-  readonly domainSeparator: Root
-  /** The members that agree, in the order of their places. */
-  readonly members: readonly Pick<Producer, 'id' | 'operator'>[]
-  readonly quorum: number
-  readonly self: MemberIndex
-  readonly firstRoundMs: number
-  readonly maxValueBytes: number
+  readonly play: Pick<Play, 'ports' | 'ceremony' | 'room'>
+  readonly about: Subject
   /** Returns the value that this node would propose now. Undefined while there is none. */
   readonly input: () => Uint8Array | undefined
   /** See `QbftSettings.isValid`. */
   readonly isValid: (value: Uint8Array, vouched: boolean) => boolean
-  readonly send: (message: QbftMessage, to?: MemberIndex) => void
-  readonly operatorKey: OperatorKey
-  readonly verifyEcdsa: EcdsaVerifier
-  readonly clock: Clock
-  readonly log: Log
 }
 
 /**
- * Agrees with the other members of a ceremony by QBFT. It listens from the beginning, and takes
+ * Agrees by QBFT with the members of a key generation. It listens from the beginning, and takes
  * part from `start` on. What a member would sign may change as it hears more. Then `reconsider`
  * judges all proposals again.
  */
@@ -54,28 +41,33 @@ export class Agreement {
 
   constructor(options: AgreementOptions) {
     this.#options = options
-    const { instance, members, log } = options
-    const size = members.length
+    const { play, about } = options
+    const { ports, ceremony, room } = play
+    const { members, context } = ceremony
+    const { poolId, round: height, size, threshold, self } = context
+    const { log } = ports
+    const instance = { poolId, height, duty: about === 'roster' ? INSTANCE_CODES.roster : INSTANCE_CODES.ceremony }
     this.#identity = qbftIdentity({
       instance,
-      domainSeparator: options.domainSeparator,
-      key: options.operatorKey,
+      domainSeparator: domainSeparatorOf(context),
+      key: ports.operatorKey,
       members: members.map(({ operator }) => operator),
-      verifyEcdsa: options.verifyEcdsa,
-      limits: { size, maxValueBytes: options.maxValueBytes },
+      verifyEcdsa: ports.verifyEcdsa,
+      limits: { size, maxValueBytes: agreedBytes(about, size) },
       onRefused: (reason) => log.error('the gate refused a message of an agreement', { ...instance, reason: String(reason) }),
     })
     this.#session = new QbftSession({
       size,
-      quorum: options.quorum,
-      self: options.self,
+      quorum: threshold,
+      self,
       leaderOf: leaderOf(instance, size),
-      firstRoundMs: options.firstRoundMs,
+      // All members have all messages by then, so the first round is short.
+      firstRoundMs: slotsInMs(play, 1),
       isValid: (value, vouched) => this.#within(() => options.isValid(value, vouched)),
       identity: this.#identity,
-      clock: options.clock,
-      broadcast: (message) => options.send(message),
-      send: (to, message) => options.send(message, to),
+      clock: ports.clock,
+      broadcast: (message) => room.sayQbft(about, message),
+      send: (to, message) => room.sayQbft(about, message, to),
       onDecided: ({ proof, value }) => this.#decide({ kind: 'decided', proof, value }),
       onFault: ({ member, fault }) => log.warn('fault in an agreement', { ...instance, producer: members[member - 1]?.id, fault }),
       onRound: (round) => {
@@ -83,6 +75,7 @@ export class Agreement {
         this.#propose()
       },
     })
+    room.listen(about, (from, message) => this.#receive(from, message))
   }
 
   /** The decision as a message, for members that have not heard it. */
@@ -103,7 +96,7 @@ export class Agreement {
     this.#early.listen((from, message) => this.#step(() => this.#session.receive(from, message)))
   }
 
-  receive(from: MemberIndex, message: QbftMessage): void {
+  #receive(from: MemberIndex, message: QbftMessage): void {
     if (this.#started) this.#step(() => this.#session.receive(from, message))
     else if (message.kind === 'decided') this.#learn(from, message)
     else this.#early.receive(from, message)
@@ -152,7 +145,7 @@ export class Agreement {
     const { proof, value } = message
     const [first] = proof
     if (this.#decision !== undefined || this.#liars.has(from) || first === undefined || valueRoot(value) !== first.value) return
-    const question = { first, proof, quorum: this.#options.quorum, byAll: undefined }
+    const question = { first, proof, quorum: this.#options.play.ceremony.context.threshold, byAll: undefined }
     if (justifyDecision(question, this.#identity.verify)) this.#decide(message)
     else this.#liars.add(from)
   }

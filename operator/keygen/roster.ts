@@ -1,9 +1,7 @@
 import { logged } from '../core/background.ts'
 import type { Hex, MemberIndex } from '../core/ids.ts'
 import { CodecError } from '../protocol/messages/bytes.ts'
-import { agreedBytes, decodeRoster, encodeRoster, type SignedJoin } from '../protocol/messages/ceremony-codec.ts'
-import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
-import { INSTANCE_CODES } from '../protocol/qbft/types.ts'
+import { decodeRoster, encodeRoster, type SignedJoin } from '../protocol/messages/ceremony-codec.ts'
 import { Agreement } from './agreement.ts'
 import { type Play, patiently, pause, slotsInMs } from './play.ts'
 
@@ -34,26 +32,14 @@ export class Roster {
 
   constructor(play: Play) {
     this.#play = play
-    const { ports, ceremony, room } = play
-    const { context, members } = ceremony
-    const { poolId, round, size, threshold, self } = context
+    const { room } = play
+    const { size, threshold } = play.ceremony.context
     this.#agreement = new Agreement({
-      instance: { poolId, height: round, duty: INSTANCE_CODES.roster },
-      domainSeparator: domainSeparatorOf(context),
-      members,
-      quorum: threshold,
-      self,
-      firstRoundMs: slotsInMs(play, 1),
-      maxValueBytes: agreedBytes('roster', size),
+      play,
+      about: 'roster',
       input: () => (room.board.got('join').size < threshold ? undefined : encodeRoster(room.board.got('join'), size)),
       isValid: (value, vouched) => this.#isValid(value, vouched),
-      send: (message, to) => room.sayQbft('roster', message, to),
-      operatorKey: ports.operatorKey,
-      verifyEcdsa: ports.verifyEcdsa,
-      clock: ports.clock,
-      log: ports.log,
     })
-    room.listen('roster', (from, message) => this.#agreement.receive(from, message))
     this.#decided = this.#agreement.decided.then((value) => this.#decide(value))
   }
 

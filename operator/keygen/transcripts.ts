@@ -3,12 +3,9 @@ import type { MemberIndex } from '../core/ids.ts'
 import { DkgError } from '../protocol/dkg/errors.ts'
 import { decodeTranscript, encodeTranscript, receiversOf, type Transcript, transcriptOf } from '../protocol/dkg/transcript.ts'
 import { CodecError } from '../protocol/messages/bytes.ts'
-import { agreedBytes } from '../protocol/messages/ceremony-codec.ts'
-import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
-import { INSTANCE_CODES } from '../protocol/qbft/types.ts'
 import { Agreement } from './agreement.ts'
 import type { Dealings } from './dealings.ts'
-import { type Play, slotsInMs } from './play.ts'
+import type { Play } from './play.ts'
 import type { Roster } from './roster.ts'
 
 /**
@@ -31,28 +28,13 @@ export class Transcripts {
     this.#play = play
     this.#roster = roster
     this.#dealings = dealings
-    const { ports, ceremony, room } = play
-    const { context, members } = ceremony
-    const { poolId, round, size, threshold, self } = context
     this.agreement = new Agreement({
-      instance: { poolId, height: round, duty: INSTANCE_CODES.ceremony },
-      domainSeparator: domainSeparatorOf(context),
-      members,
-      quorum: threshold,
-      self,
-      // All members have all messages by then, so the first round is short.
-      firstRoundMs: slotsInMs(play, 1),
-      maxValueBytes: agreedBytes('transcript', size),
+      play,
+      about: 'transcript',
       input: () => this.#candidate(),
       isValid: (value, vouched) => this.#isValid(value, vouched),
-      send: (message, to) => room.sayQbft('transcript', message, to),
-      operatorKey: ports.operatorKey,
-      verifyEcdsa: ports.verifyEcdsa,
-      clock: ports.clock,
-      log: ports.log,
     })
-    room.listen('transcript', (from, message) => this.agreement.receive(from, message))
-    this.agreement.decided.then(() => room.board.wake()).catch(logged(ports.log, 'agreeing on a transcript', play.signal))
+    this.agreement.decided.then(() => play.room.board.wake()).catch(logged(play.ports.log, 'agreeing on a transcript', play.signal))
   }
 
   /** Returns the members whose verdict on the dealings is missing. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { RollCall } from '../../../../operator/ceremonies/roll-call.ts'
 import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
-import { thresholdOf } from '../../../../operator/core/cluster.ts'
 import type { BlsSignature, Epoch, MemberIndex, ProducerId, PublicKey, Root } from '../../../../operator/core/ids.ts'
 import type { BeaconNode } from '../../../../operator/core/ports/beacon.ts'
 import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
@@ -28,14 +27,14 @@ import { addressOf, signEcdsa, verifyEcdsa } from '../../../../operator/protocol
 import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712.ts'
 import { publicSharesHash } from '../../../../operator/protocol/messages/public-shares.ts'
 import { encodeRotation, type RotationMessage } from '../../../../operator/protocol/messages/rotation-codec.ts'
-import { INSTANCE_CODES, type QbftInstance } from '../../../../operator/protocol/qbft/types.ts'
-import { choiceBytes } from '../../../../operator/protocol/resharing/transcript.ts'
-import { choiceInstance } from '../../../../operator/rotation/agreement.ts'
+import { INSTANCE_CODES } from '../../../../operator/protocol/qbft/types.ts'
+import { agreeOnDealings, choiceInstance } from '../../../../operator/rotation/agreement.ts'
 import { rotationRoll } from '../../../../operator/rotation/roll.ts'
-import { RotationRoom } from '../../../../operator/rotation/room.ts'
+import { membersTo, RotationRoom } from '../../../../operator/rotation/room.ts'
+import type { RotationPorts } from '../../../../operator/rotation/types.ts'
 import { keysOf } from '../../simulation/keygen/keys.ts'
 import { ProcessClock, Scheduler } from '../../simulation/scheduler.ts'
-import { recordingLog, recordingNetwork, root } from '../duties/support.ts'
+import { recordingLog, recordingNetwork, root, settle } from '../duties/support.ts'
 import { producerOf } from '../keygen/support/chain.ts'
 import { faultyKey } from '../keygen/support/world.ts'
 import { ceremonyFrom } from '../protocol/dkg/support.ts'
@@ -103,10 +102,9 @@ export async function openCeremony() {
     hear(member, { kind: 'reveal', reveal })
   }
   for (const about of SUBJECTS) {
-    const agreement = agreementOf(ports, { instance: instanceOf(about), domain: context, maxValueBytes: agreedBytes(about, SIZE) })
+    const agreement = new Agreement({ play: { ports, ceremony, room }, about, input: () => undefined, isValid: () => false })
     // One has begun, and the other listens only.
     if (about === 'transcript') agreement.start()
-    room.listen(about, (from, message) => agreement.receive(from, message))
   }
   await callRoll(
     ports,
@@ -114,18 +112,6 @@ export async function openCeremony() {
     room,
   )
   return { receive: (bytes: Uint8Array) => room.receive(PEER as ProducerId, bytes) }
-}
-
-/** An agreement of the cluster's members, which sign nothing that is proposed. */
-function agreementOf(
-  { clock, log, operatorKey, verifyEcdsa }: CeremonyPorts,
-  { instance, domain, maxValueBytes }: { instance: QbftInstance; domain: PublicContext; maxValueBytes: number },
-): Agreement {
-  return new Agreement({
-    ...{ clock, log, operatorKey, verifyEcdsa, instance, maxValueBytes, firstRoundMs: 1_000 },
-    ...{ members: membersOf(SIZE), quorum: thresholdOf(SIZE), self: SELF as MemberIndex, domainSeparator: domainSeparatorOf(domain) },
-    ...{ input: () => undefined, isValid: () => false, send() {} },
-  })
 }
 
 async function callRoll(
@@ -229,11 +215,17 @@ export async function openRotation() {
     const signature = signed(ceremonyDigest(rotationContext, { kind: 'dealing', dealing }), dealing.dealer)
     room.receive(Number(dealing.dealer) as ProducerId, encodeRotation(rotationContext, { kind: 'dealing', dealing, signature }))
   }
-  const agreement = agreementOf(ports, { instance: rotationInstance, domain: rotationContext, maxValueBytes: choiceBytes(SIZE) })
-  agreement.start()
-  room.qbft.listen((from, message) => agreement.receive(from, message))
-  // What a member does whenever something has come.
-  void room.board.until(() => (room.candidates(true).length < 0 ? true : undefined), new AbortController().signal)
+  const everybody = () => new Set(membersTo(SIZE))
+  let isAgreeing = false
+  const isRested = () => {
+    isAgreeing = true
+    return true
+  }
+  const judging = { usable: () => room.candidates(), isRested, early: everybody, prompt: everybody }
+  const agreeing = { context: rotationContext, members, room, receiver: rotationContext.receiver, ...judging }
+  agreeOnDealings(ports as unknown as RotationPorts, agreeing, new AbortController().signal)
+  await settle()
+  assert.ok(isAgreeing, 'expected dealings to choose from')
   await callRoll(
     ports,
     rotationRoll(setup, () => false),
