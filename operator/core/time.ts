@@ -22,6 +22,21 @@ export function sleep(clock: Clock, afterMs: number, signal: AbortSignal): Promi
   })
 }
 
+/** Settles like the promise, or rejects with `failure()` or the reason when the signal aborts. */
+export function orAbort<T>(promise: Promise<T>, signal: AbortSignal | undefined, failure = (): Error => signal?.reason): Promise<T> {
+  if (signal === undefined) return promise
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(failure())
+    if (signal.aborted) {
+      // Nobody waits for the promise any more, so its failure is ignored.
+      promise.catch(() => undefined)
+      return onAbort()
+    }
+    signal.addEventListener('abort', onAbort, { once: true })
+    void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
+  })
+}
+
 type Chains = { readonly clock: Clock; readonly chain: ChainFollower; readonly beacon: BeaconNode }
 
 /**

@@ -1,10 +1,10 @@
 import type { BlsSignature, MemberIndex, Milliseconds, Root } from '../core/ids.ts'
+import { orAbort } from '../core/time.ts'
 import type { PartialMessage } from '../protocol/messages/duty.ts'
 import { dueIn } from './due.ts'
 import { DutyError } from './reasons.ts'
 import type { StagePorts } from './stages/ports.ts'
 import { signRoot } from './stages/ports.ts'
-import { orAbort } from './time.ts'
 import type { DutyKey, Signed, SyncMessageDuty } from './types.ts'
 import { dutyId } from './types.ts'
 

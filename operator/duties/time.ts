@@ -1,6 +1,7 @@
 import type { Epoch, Milliseconds, Slot } from '../core/ids.ts'
 import type { ChainSpec } from '../core/ports/beacon.ts'
 import type { Clock } from '../core/ports/clock.ts'
+import { orAbort } from '../core/time.ts'
 
 /** Tells slots and epochs by this node's clock. */
 export class SlotClock {
@@ -33,20 +34,6 @@ export class SlotClock {
   isLastOfEpoch(slot: Slot): boolean {
     return slot % this.slotsPerEpoch === this.slotsPerEpoch - 1
   }
-}
-
-/** Settles like the promise, or rejects with `failure()` when the signal aborts. */
-export function orAbort<T>(promise: Promise<T>, signal: AbortSignal, failure: () => Error): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(failure())
-    if (signal.aborted) {
-      // Nobody waits for the promise any more, so its failure is ignored.
-      promise.catch(() => undefined)
-      return onAbort()
-    }
-    signal.addEventListener('abort', onAbort, { once: true })
-    void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
-  })
 }
 
 /** Waits some milliseconds. Rejects with `failure()` when the signal aborts. */

@@ -7,6 +7,7 @@ import { ChainError, type TransactionOutcome } from '../../core/ports/chain.ts'
 import type { Log } from '../../core/ports/log.ts'
 import type { TransactionSigner } from '../../core/ports/signer.ts'
 import type { Store } from '../../core/ports/store.ts'
+import { orAbort } from '../../core/time.ts'
 import type { BlockRef } from './blocks.ts'
 import { bumpFees, type Fees, suggestFees } from './fees.ts'
 import { gasLimitOf } from './gas-limit.ts'
@@ -87,7 +88,7 @@ export class TransactionSender {
   async send(request: TransactionRequest, signal?: AbortSignal): Promise<TransactionOutcome> {
     const call = `${request.to}${request.data}${request.value}`
     const same = this.#underWay.get(call)
-    if (same !== undefined) return unlessAborted(same, signal)
+    if (same !== undefined) return orAbort(same, signal)
     const sending = this.#sendNew(request, signal)
     this.#underWay.set(call, sending)
     try {
@@ -102,7 +103,7 @@ export class TransactionSender {
       const refusal = await this.simulate(request, 'latest', signal)
       if (refusal !== undefined) return refusal
       const sent = await this.#inLine(() => this.#dispatch(request, signal))
-      const outcome = await unlessAborted(this.#settle(sent), signal)
+      const outcome = await orAbort(this.#settle(sent), signal)
       if (outcome !== 'replaced') return outcome
       this.#options.log.warn('transaction replaced by another of the same nonce', { label: request.label, nonce: sent.nonce })
     }
@@ -290,20 +291,4 @@ function refusalOf(error: unknown): Refusal | undefined {
   if (custom !== undefined) return { status: 'refused', error: custom.name, args: custom.args }
   if (isRevert(error)) return { status: 'refused', error: 'Reverted', args: { reason: error.message } }
   return undefined
-}
-
-/** Returns the result of the work, or throws the signal's reason if that comes first. */
-async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return work
-  // The caller is gone, so nobody hears of this error.
-  work.catch(() => undefined)
-  signal.throwIfAborted()
-  const { promise, reject } = Promise.withResolvers<never>()
-  const onAbort = (): void => reject(signal.reason)
-  signal.addEventListener('abort', onAbort)
-  try {
-    return await Promise.race([work, promise])
-  } finally {
-    signal.removeEventListener('abort', onAbort)
-  }
 }
