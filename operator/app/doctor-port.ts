@@ -31,7 +31,11 @@ export async function checkPort(address: string, nodes: readonly Multiaddr[]): P
   const place = multiaddr(address)
   const [, , host = '', , port] = address.split('/')
   let arrivals = 0
-  const server = createServer((socket) => socket.destroy()).on('connection', () => arrivals++)
+  // A dial that was asked for sends nothing. This program's own request, sent to itself, does.
+  const server = createServer((socket) => {
+    for (const event of ['data', 'error']) socket.on(event, () => socket.destroy())
+    socket.on('end', () => arrivals++)
+  })
   await new Promise<unknown>((resolve) => server.once('error', resolve).listen(Number(port), () => resolve(true)))
   try {
     const answers = server.listening ? await Promise.all(nodes.map((node) => askForDial(node, place))) : []
@@ -40,10 +44,12 @@ export async function checkPort(address: string, nodes: readonly Multiaddr[]): P
     if (arrivals < of) await sleep(DIAL_MS)
     if (of > 0) return portFinding({ by: Math.min(arrivals, of), of })
     const other = answers.find((ip) => ip !== undefined)
-    const only = `dialed from here alone${other === undefined ? '' : `; another operator sees this machine at ${other}`}`
-    if (await isOpen(host, Number(port))) return { found: `${host} answers at ${port}, ${only}` }
+    const doubt = 'check --address, unless this machine has both'
+    if (other !== undefined) return { found: `another operator sees this machine at ${other}, not at ${host}`, advice: doubt }
+    const again = answers.length === 0 ? {} : { advice: 'no other operator has answered: try again in a minute' }
+    if (await isOpen(host, Number(port))) return { found: `${host} answers at ${port}, dialed from here alone`, ...again }
     const advice = `open TCP port ${port} in the firewall, and forward it in the router. Some routers do not let you dial yourself: then run this command elsewhere`
-    return { found: `${host} does not answer at ${port}, ${only}`, advice }
+    return { found: `${host} does not answer at ${port}, dialed from here alone`, advice }
   } finally {
     server.close()
   }

@@ -3,6 +3,7 @@
 // IP address, and connects to it. So a stranger never gets a libp2p connection.
 import { once } from 'node:events'
 import { connect, isIP } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { tcp } from '@libp2p/tcp'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
@@ -44,7 +45,7 @@ export function servePortChecks(own: () => readonly Multiaddr[]): () => Encrypte
 
 /**
  * Asks a node to dial this machine at the port of `address`. Returns the IP address that the node
- * dials. Undefined if the node does not answer in `DIAL_MS`, or is one that `address` may not dial.
+ * dials. Undefined if the node does not answer in time, or is one that `address` may not dial.
  */
 export async function askForDial(node: Multiaddr, address: Multiaddr): Promise<string | undefined> {
   let seen = ''
@@ -54,7 +55,10 @@ export async function askForDial(node: Multiaddr, address: Multiaddr): Promise<s
     seen = (await hear()).toString()
   })
   const stranger = await createLibp2p({ transports: [tcp()], connectionEncrypters: [asking] })
-  await stranger.dial([...(await new Dialable().targets(node, [address]))], { signal: AbortSignal.timeout(DIAL_MS) }).catch(() => undefined)
+  // The node's owner chooses its name, and how long that takes to resolve.
+  const targets = await Promise.race([new Dialable().targets(node, [address]), sleep(DIAL_MS, [], { ref: false })])
+  await stranger.dial([...targets], { signal: AbortSignal.timeout(DIAL_MS) }).catch(() => undefined)
   await stranger.stop()
-  return isIP(seen) === 0 ? undefined : seen
+  // Any text can follow a percent sign, as the name of a zone.
+  return isIP(seen) === 0 || seen.includes('%') ? undefined : seen
 }

@@ -100,11 +100,18 @@ describe('checkPort', () => {
 
   it('does not count a dial of another IP address than the given one', async (t) => {
     const { found } = await checkPort(at(await freePort(), '127.0.0.9'), [await startNode(t, 1)])
-    assert.match(found, /dialed from here alone; another operator sees this machine at 127\.0\.0\.1$/)
+    assert.match(found, /^another operator sees this machine at 127\.0\.0\.1, not at 127\.0\.0\.9$/)
   })
 
-  it('prints no answer that is not an IP address', async (t) => {
-    const { found } = await checkPort(at(await freePort()), [await startBlocked(t, 'send your key to us')])
-    assert.match(found, /answers at \d+, dialed from here alone$/)
+  it('does not count its own request, which it gets if a producer has registered the same address', async (t) => {
+    const address = at(await freePort())
+    const { found } = await checkPort(address, [multiaddr(address), await startBlocked(t, '127.0.0.1')])
+    assert.equal(found, 'reached by 0 of 1 other operators')
+  })
+
+  it('prints no answer that is not an IP address, and does not call an unchecked port well', async (t) => {
+    const liars = [await startBlocked(t, 'send your key to us'), await startBlocked(t, '::1%send-your-key-to-us')]
+    const { found, advice } = await checkPort(at(await freePort()), liars)
+    assert.match(`${found}: ${advice}`, /answers at \d+, dialed from here alone: no other operator has answered/)
   })
 })
