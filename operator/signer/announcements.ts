@@ -86,6 +86,12 @@ export function openAnnouncements(database: ProtectionDatabase, boot: string | u
   }
 }
 
+/** Returns what `restore` writes into empty records. */
+export const restoredMarks = ({ slot, vote }: Occasion) => ({
+  lost: JSON.stringify({ ...NOTHING, ...vote, slot }),
+  restored: JSON.stringify({ ...NOTHING, slot }),
+})
+
 function greatest(a: Announced, b: Announced): Announced {
   return {
     slot: Math.max(a.slot, b.slot),

@@ -1,5 +1,7 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Occasion } from '../core/ports/signer.ts'
+import { restoredMarks } from './announcements.ts'
 import { createDatabase } from './database.ts'
 import { SignerError } from './errors.ts'
 import { makePrivateFolder, readIfPresent, readNamed, shred, syncFolder, writeDurably } from './files.ts'
@@ -77,15 +79,15 @@ function shredKeys(folder: string): void {
 }
 
 /**
- * Puts new, empty signing records in the place of lost ones, which are kept beside them. They know
- * of nothing that was signed: see `Signer.restore`.
+ * Puts new signing records in the place of lost ones, which are kept beside them. Everything
+ * up to `upTo` counts as signed in them, as after `Signer.restore`.
  */
-export function renewRecords(dataDir: string): void {
+export function renewRecords(dataDir: string, upTo: Occasion): void {
   const folder = join(dataDir, FOLDER)
   const { databaseId } = readManifest(folder)
   const path = join(folder, FILES.database)
   const aside = `${path}.lost-${Date.now()}`
   for (const ending of ['', '-wal', '-shm']) if (existsSync(path + ending)) renameSync(path + ending, aside + ending)
-  createDatabase(path, databaseId)
+  createDatabase(path, databaseId, restoredMarks(upTo))
   syncFolder(folder)
 }

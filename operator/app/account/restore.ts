@@ -6,7 +6,7 @@ import { openDerivedStore } from '../../adapters/store/sqlite.ts'
 import { silentLog } from '../../core/ports/log.ts'
 import { putBack, renewRecords } from '../../signer/backup.ts'
 import { ProtectionLostError } from '../../signer/errors.ts'
-import { openSigner, type Signer } from '../../signer/open.ts'
+import { openSigner } from '../../signer/open.ts'
 import { readOperatorPassword } from '../../signer/password.ts'
 import { STATE_FILE } from '../config.ts'
 import { AppError } from '../errors.ts'
@@ -33,7 +33,11 @@ export async function restore({ dataDir, passwordFile, beaconUrl, from }: Restor
   const { slot, ...vote } = await presentOf(beacon, Date.now())
   if (from !== undefined) for (const route of producerRoutes({ from, to: dataDir })) await putBack(route)
   for (const folder of producerFolders(dataDir)) {
-    const signer = await openWithRecords(folder, password)
+    const signer = await openSigner({ dataDir: folder, password }).catch((error: unknown) => {
+      if (!(error instanceof ProtectionLostError) || error.code !== 'PROTECTION_LOST') throw error
+      renewRecords(folder, { slot, vote })
+      return openSigner({ dataDir: folder, password })
+    })
     try {
       signer.restore({ slot, vote })
     } finally {
@@ -41,15 +45,6 @@ export async function restore({ dataDir, passwordFile, beaconUrl, from }: Restor
     }
   }
   return { slot, ...vote }
-}
-
-/** Opens the keys of a producer. Begins new signing records if the old ones are lost. */
-function openWithRecords(dataDir: string, password: string): Promise<Signer> {
-  return openSigner({ dataDir, password }).catch((error: unknown) => {
-    if (!(error instanceof ProtectionLostError) || error.code !== 'PROTECTION_LOST') throw error
-    renewRecords(dataDir)
-    return openSigner({ dataDir, password })
-  })
 }
 
 /** Another chain may be years ahead. Then the operator would sign nothing for years. */

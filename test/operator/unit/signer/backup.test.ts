@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
+import { toSlot } from '../../../../operator/core/parse.ts'
 import { backUp, putBack, renewRecords } from '../../../../operator/signer/backup.ts'
 import { openSigner } from '../../../../operator/signer/open.ts'
 import { createPeerIdentity, openPeerIdentity } from '../../../../operator/signer/peer-identity.ts'
@@ -25,7 +26,7 @@ describe('a backup', () => {
     running.close()
     await putBack({ from: backup, to: other })
     await assert.rejects(openSigner({ dataDir: other, password }), withCode('PROTECTION_LOST'))
-    renewRecords(other)
+    renewRecords(other, { slot: toSlot(100) })
     const again = await openSigner({ dataDir: other, password })
     test.after(() => again.close())
     assert.equal(again.operatorKey.address, running.operatorKey.address)
@@ -60,7 +61,7 @@ describe('a backup', () => {
     for (const _ of 'ab') await assert.rejects(backUp({ from: dataDir, to: backup }), { code: 'ENOENT' })
     for (const _ of 'ab') await putBack({ from: backup, to: other })
     assert.deepEqual(readdirSync(other).sort(), ['peer-identity.json', 'signer'])
-    renewRecords(other)
+    renewRecords(other, { slot: toSlot(100) })
     await assert.rejects(putBack({ from: backup, to: other }), withCode('KEYS_EXIST'))
   })
 })

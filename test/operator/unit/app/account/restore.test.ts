@@ -39,6 +39,18 @@ describe('restoring a data folder', () => {
     }
   })
 
+  it('leaves no new records without the mark "restored" if it fails halfway, as for a wrong password', async (t) => {
+    const { folder, passwordFile, beaconUrl } = await startMainnet(t)
+    const [dataDir, own] = [join(folder, 'operator'), 'another password']
+    await createSigner({ dataDir, password: own, scryptCost: 1_024 })
+    rmSync(join(dataDir, 'signer', 'protection.sqlite'))
+    const before = slotNow()
+    await assert.rejects(restore({ dataDir, passwordFile, beaconUrl }), { code: 'WRONG_PASSWORD' })
+    const signer = await openSigner({ dataDir, password: own })
+    t.after(() => signer.close())
+    assert.ok(Number(signer.restoredIn) >= before)
+  })
+
   it('does not go by the slots of another chain, which may be years ahead', async () => {
     const { folder, passwordFile } = folderWithPassword()
     const dataDir = join(folder, 'operator')
