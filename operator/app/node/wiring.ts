@@ -82,7 +82,7 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   const spec = await waitFor({ what: 'the beacon node', board, log }, () => loadFirstSpec(beaconUrls, signal), signal)
   const beacon = createBeaconHub({ node: await openBeaconNodes({ urls: beaconUrls, spec, log, relay }), log }, signal)
   const versions = watchVersions({ beaconUrls, rpcUrls, log }, signal)
-  board.add({ beacon, versions, unknownFork: watchForks({ url: beaconUrls[0] ?? '', spec, log }, signal) })
+  board.add({ beacon, versions, unknownFork: watchForks({ urls: beaconUrls, spec, log }, signal) })
   // A process whose beacon node is not synced leaves the work to others.
   const present = { what: 'the present of the chain', board, log }
   await waitFor(present, () => presentOf(beacon, clock.now(), signal), signal)
