@@ -1,3 +1,4 @@
+import { placeOf } from '../../adapters/p2p/identity.ts'
 import type { P2pNetwork } from '../../adapters/p2p/network.ts'
 import { reasonOf } from '../../core/errors.ts'
 import type { Milliseconds, ProducerId } from '../../core/ids.ts'
@@ -15,6 +16,7 @@ export type ObstacleCode =
   | 'STARTING'
   | 'PRODUCER_LEFT'
   | 'RECORDS_LOST'
+  | 'NOT_SERVED'
   | 'BEACON_NODE'
   | 'EXECUTION_CLIENT'
   | 'HEAD_OLD'
@@ -124,6 +126,7 @@ export class Readiness {
   #whileRunning(): readonly Obstacle[] {
     const { selves, chain, network, beacon, lost = [] } = this.#sources
     const obstacles: Obstacle[] = lost.map((reason) => ({ code: 'RECORDS_LOST', reason }))
+    if (network !== undefined && lost.length === 0) obstacles.push(...unserved(this.#sources, network.peerId))
     if (selves?.every((self) => chain?.view().head.producers.get(self)?.isGone)) {
       obstacles.push({
         code: 'PRODUCER_LEFT',
@@ -170,6 +173,12 @@ export class Readiness {
     if (this.#headDelays.length > HEADS_TIMED) this.#headDelays.shift()
   }
 }
+
+/** Finds producers that this node does not serve, although their address proves its peer id. */
+const unserved = ({ chain, selves }: ReadinessSources, peerId: string): readonly Obstacle[] =>
+  [...(chain?.view().head.producers.values() ?? [])]
+    .filter((one) => one.peerAddress.includes(peerId) && !one.isGone && !selves?.includes(one.id) && placeOf(one)[0]?.peerId === peerId)
+    .map(({ id }) => ({ code: 'NOT_SERVED', reason: `producer ${id} is registered for this node, but not served: restart the operator` }))
 
 const slotsText = (count: number): string => (count === 1 ? '1 slot' : `${count} slots`)
 

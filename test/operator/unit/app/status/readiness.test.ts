@@ -3,12 +3,15 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
+import { addressToRegister, placeOf } from '../../../../../operator/adapters/p2p/identity.ts'
 import type { BeaconHub } from '../../../../../operator/app/node/beacon-hub.ts'
 import { watchDiskSpace } from '../../../../../operator/app/status/disk-space.ts'
 import { Readiness, type ReadinessSources, RUNNING, STANDING_BY } from '../../../../../operator/app/status/readiness.ts'
+import { toAddress } from '../../../../../operator/core/parse.ts'
 import type { HeadEvent } from '../../../../../operator/core/ports/beacon.ts'
 import type { Clock } from '../../../../../operator/core/ports/clock.ts'
 import type { EndpointHealth } from '../../../../../operator/core/ports/health.ts'
+import { seedOf } from '../../adapters/support/peers.ts'
 import { recordingLog, slot, TestClock } from '../../duties/support.ts'
 
 const SLOT_MS = 12_000
@@ -60,6 +63,26 @@ describe('readiness', () => {
   it('is not there while a producer of the folder is left out, and says why', async () => {
     const { readiness } = await running({ lost: ['run "openpools restore"'] })
     assert.deepEqual(readiness.obstacles(), [{ code: 'RECORDS_LOST', reason: 'run "openpools restore"' }])
+  })
+
+  it('is not there while a new producer of this node waits for a restart, which no stranger can pretend', async () => {
+    const { readiness } = await running()
+    const register = async (id: number, node: number, isGone = false) => {
+      const operator = toAddress(`0x${String(id).repeat(40)}`)
+      return {
+        id,
+        operator,
+        isGone,
+        peerAddress: await addressToRegister({ address: '/ip4/127.0.0.1/tcp/1', seed: seedOf(node), operator }),
+      }
+    }
+    const [served, added, gone, other] = await Promise.all([register(1, 1), register(2, 1), register(3, 1, true), register(4, 2)])
+    const producers = new Map([served, added, gone, other, { ...other, id: 5, peerAddress: added.peerAddress }].map((one) => [one.id, one]))
+    const network = { peerId: placeOf(served)[0]?.peerId, addresses: () => ['/ip4/127.0.0.1/tcp/1'] }
+    const chain = { view: () => ({ head: { producers } }), onChange() {} }
+    readiness.add({ selves: [1], network, chain } as unknown as Partial<ReadinessSources>)
+    const reason = 'producer 2 is registered for this node, but not served: restart the operator'
+    assert.deepEqual(readiness.obstacles(), [{ code: 'NOT_SERVED', reason }])
   })
 
   it('is not there while the operator starts', () => {
