@@ -30,7 +30,7 @@ services:
     security_opt:
       - no-new-privileges:true
     healthcheck:
-      test: [CMD, /opt/openpools/openpools, status]
+      test: [CMD, node, -e, "fetch('http://127.0.0.1:8645/ready').then(({ ok }) => process.exit(ok ? 0 : 1))"]
       interval: 60s
       start_period: 10m
 
