@@ -5,7 +5,6 @@ import { ClientError } from '../client/errors.ts'
 import { type Network, openNetwork } from '../client/network.ts'
 import { explain, refusalOf } from '../client/refusals.ts'
 import { ReceiptError } from '../operator/adapters/chain/receipt.ts'
-import { transact } from '../operator/adapters/chain/transact.ts'
 import { connectProvider } from '../operator/adapters/chain/wallet.ts'
 import { json, publishedDirectory, rpcUrl, walletKeyFile, walletPasswordFile } from '../operator/app/cli/flags.ts'
 import { print } from '../operator/app/cli/print.ts'
@@ -13,6 +12,7 @@ import { ethText } from '../operator/core/amounts.ts'
 import { OpenPoolsError } from '../operator/core/errors.ts'
 import type { Address } from '../operator/core/ids.ts'
 import { type KeyFiles, openWallet } from '../operator/signer/wallet.ts'
+import { seeThrough } from './sending.ts'
 
 export type ConnectionFlags = { readonly rpcUrl: string; readonly directory?: Address; readonly json?: true }
 export type WalletFlags = ConnectionFlags & KeyFiles
@@ -51,15 +51,15 @@ export async function connectWallet(flags: WalletFlags): Promise<{ readonly netw
 }
 
 /**
- * Sends a transaction like `transact`, and again if it was included but reverted. Another account
+ * Sends a transaction like `seeThrough`, and again if it was included but reverted. Another account
  * may have done the same step first. Then the second try costs nothing, and ends with the
  * contract's reason.
  */
 export async function transactAgain(wallet: Wallet, request: TransactionRequest): Promise<TransactionReceipt> {
   try {
-    return await transact(wallet, request)
+    return await seeThrough(wallet, request)
   } catch (error) {
-    if (error instanceof ReceiptError && error.code === 'REVERTED') return transact(wallet, request)
+    if (error instanceof ReceiptError && error.code === 'REVERTED') return seeThrough(wallet, request)
     throw error
   }
 }

@@ -23,6 +23,8 @@ import { type BeaconFlags, openWork, withBeacon } from './work.ts'
 
 type RescueFlags = BeaconFlags & { readonly amount: bigint | typeof ALL }
 
+const LOOK_MS = 2_000
+
 /** Adds `rescue`. */
 export function addRescueCommand(program: Command): void {
   withBeacon(program.command('rescue').summary('get your ETH out with nobody’s help').description(DESCRIPTION))
@@ -45,6 +47,7 @@ async function rescue(flags: RescueFlags): Promise<void> {
   const ended = new AbortController()
   const look = await openWork(flags, { network, wallet, onSent: journal.note }, ended.signal)
   const person = { network, wallet, journal }
+  await afterEarlierTransactions(person)
   const first = await look()
   let paid = 0n
   if (flags.amount === ALL) await unwrapAll(person)
@@ -71,6 +74,15 @@ async function rescue(flags: RescueFlags): Promise<void> {
   const cost = journal.steps.reduce((sum, { receipt }) => sum + receipt.fee, 0n)
   const steps = journal.steps.map(({ call, receipt }) => ({ call, ...receiptData(receipt) }))
   say(flags, `${ethText(paid)} paid to ${wallet.address}; all steps together cost ${ethText(cost)} of gas`, { paid, cost, steps })
+}
+
+/** Waits for what the account has sent before. An earlier rescue may have asked for the amount. */
+async function afterEarlierTransactions({ wallet, journal }: Person): Promise<void> {
+  const sent = await wallet.getNonce('pending')
+  while ((await wallet.getNonce('latest')) < Math.min(sent, await wallet.getNonce('pending'))) {
+    journal.tell('an earlier transaction of this account is in no block yet: waiting for it')
+    await sleep(LOOK_MS)
+  }
 }
 
 type Holding = { readonly amount: RescueFlags['amount']; readonly held: bigint; readonly open: number }

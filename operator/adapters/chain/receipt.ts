@@ -32,7 +32,8 @@ export async function waitForReceipt(
       return null
     })
     if (receipt?.status === 0) {
-      throw new ReceiptError('REVERTED', `transaction ${hash} was included, but reverted: it cost its gas and did nothing else`, { hash })
+      const message = `transaction ${receipt.hash} was included, but reverted: it cost its gas and did nothing else`
+      throw new ReceiptError('REVERTED', message, { hash: receipt.hash })
     }
     if (receipt !== null) return receipt
     await sleep(POLL_MS)

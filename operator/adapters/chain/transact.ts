@@ -12,12 +12,16 @@ import { WalletError } from './wallet.ts'
  */
 export async function transact(wallet: BaseWallet, request: TransactionRequest): Promise<TransactionReceipt> {
   const provider = wallet.provider as JsonRpcProvider
+  return waitForReceipt(provider, await broadcast(provider, await prepare(wallet, request)))
+}
+
+/** Simulates a person's transaction, and returns it signed. Throws like `transact`. */
+export async function prepare(wallet: BaseWallet, request: TransactionRequest): Promise<string> {
+  const provider = wallet.provider as JsonRpcProvider
   await assertHolds({ provider, address: wallet.address, value: BigInt(request.value ?? 0n) })
   await wallet.call(request)
   const [estimate, head] = await Promise.all([wallet.estimateGas(request), provider.getBlock('latest')])
-  const gasLimit = gasLimitOf({ estimate, blockGasLimit: head?.gasLimit })
-  const hash = await broadcast(provider, await sign(wallet, { ...request, gasLimit }))
-  return waitForReceipt(provider, hash)
+  return sign(wallet, { ...request, gasLimit: gasLimitOf({ estimate, blockGasLimit: head?.gasLimit }) })
 }
 
 type Payment = { readonly provider: Provider; readonly address: string; readonly value: bigint }
