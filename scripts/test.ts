@@ -11,13 +11,16 @@ It shows one line for each part, and the errors of tests that fail. The full out
   options: {},
 })
 
-/** Returns the step that runs the tests of some folders in `test`, in this order. */
-function nodeTests(name: string, folders: readonly string[]): Step {
-  const files = folders.flatMap((folder) => globSync(`test/${folder}/**/*.test.ts`).sort())
+/** Returns the tests of some folders in `test`, in this order. */
+const testsIn = (...folders: string[]): readonly string[] => folders.flatMap((folder) => globSync(`test/${folder}/**/*.test.ts`).sort())
+
+/** Returns the step that runs some files of tests. */
+function nodeTests(name: string, files: readonly string[]): Step {
   const flags = ['--disable-warning=ExperimentalWarning', '--import=./test/support/untracked.ts']
   return { name, command: [process.execPath, ...flags, 'scripts/support/run-tests.ts', ...files] }
 }
-const contractTests = globSync('test/contracts/**/*.test.ts').sort()
+const waiting = testsIn('e2e', 'dapp', 'client', 'deploy', 'stake', 'scripts', 'devnet', 'docs', 'operator/unit/adapters')
+const computing = testsIn('operator', 'bench').filter((file) => !waiting.includes(file))
 
 // The operator's tests use the committed bindings. Meanwhile new ones are built in another folder,
 // to compare them. The folder is emptied first, because a build keeps the bindings of contracts
@@ -26,7 +29,7 @@ const bindings = 'cache/bindings'
 rmSync(bindings, { recursive: true, force: true })
 process.env.BINDINGS_FOLDER = bindings
 
-// Tests on a real chain mostly wait for its slots. Beside them run the ones that compute.
+// Tests on real chains and sockets mostly wait. Beside them run the ones that compute.
 await runSideBySide(
   'cache/test',
   [
@@ -34,12 +37,12 @@ await runSideBySide(
     { name: 'types of the page', command: ['tsc', '--noEmit', '--project', 'dapp'] },
     { name: 'layers, format and lint', command: ['biome', 'check', '--error-on-warnings'] },
     { name: 'floating promises', command: ['oxlint', '--type-aware', '--deny-warnings'] },
-    nodeTests('real chains, programs and docs', ['e2e', 'dapp', 'client', 'deploy', 'stake', 'scripts', 'devnet', 'docs']),
+    nodeTests('real chains, programs and docs', waiting),
   ],
   [
     { name: 'contracts compile', command: ['hardhat', 'build'] },
     { name: 'bindings are fresh', command: [process.execPath, 'scripts/check-bindings.ts', bindings] },
-    { name: 'contracts', command: ['hardhat', 'test', 'mocha', '--no-compile', ...contractTests] },
-    nodeTests('operator', ['operator', 'bench']),
+    { name: 'contracts', command: ['hardhat', 'test', 'mocha', '--no-compile', ...testsIn('contracts')] },
+    nodeTests('operator', computing),
   ],
 )

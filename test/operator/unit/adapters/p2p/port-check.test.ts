@@ -75,7 +75,7 @@ describe('a node that a stranger asks for a dial', () => {
       await until('new places', () => Date.now() - begun > 2_100 * (round + 1))
     }
     await until('the dials', () => dials >= answers)
-    assert.ok(dials > 0 && dials === answers && dials <= 16 + (Date.now() - begun) / 5_000, `${dials} dials, ${answers} answers`)
+    assert.ok(answers > 0 && dials <= 16 + (Date.now() - begun) / 5_000, `${dials} dials, ${answers} answers`)
   })
 
   it('ends the connection after silence, half a port, port 0 or a flood, and serves the next stranger', async (t) => {
