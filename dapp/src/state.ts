@@ -263,12 +263,14 @@ export async function send(calls: Calls, wallet: Connection, onStep: (step: Step
     // Asked for again and again: ethers would wait for the block after it, and a quiet chain may
     // have none.
     const sentAt = Date.now()
-    let receipt = await provider.getTransactionReceipt(hash)
+    // A request that fails says nothing about the transaction.
+    const look = () => provider.getTransactionReceipt(hash).catch(() => null)
+    let receipt = await look()
     while (receipt === null) {
       // The wallet may have replaced it by another, for a higher fee.
       if (Date.now() - sentAt > RECEIPT_PATIENCE_MS) throw new Error(LATE)
       await pause(RECEIPT_POLL_MS)
-      receipt = await provider.getTransactionReceipt(hash)
+      receipt = await look()
     }
     if (receipt.status !== 1) throw new Error(FAILED)
     if (isStepwise) onStep('proving')

@@ -10,6 +10,7 @@ import { gzipSync } from 'node:zlib'
 import { type BaseWallet, parseEther } from 'ethers'
 import { openNetwork } from '../../client/network.ts'
 import { StakingPool__factory } from '../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
+import { until } from '../operator/unit/adapters/support/wait.ts'
 import { CHROMIUM } from './support/browser.ts'
 import { startNetwork, type TestNetwork } from './support/network.ts'
 import { lieTo, misdirect } from './support/nonsense.ts'
@@ -282,7 +283,13 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await tab.connect()
     tab.wallet.replaces = true
     await tab.page.getByLabel('Amount').fill('1')
+    // A request that fails says nothing about the transaction.
+    let failed = 0
+    await tab.page.route('**/*', (route) =>
+      route.request().postData()?.includes('eth_getTransactionReceipt') && failed++ < 2 ? route.abort() : route.continue(),
+    )
     await tab.button('Stake 1 ETH').click()
+    await until('more requests for the receipt', () => failed > 2, 30_000)
     await tab.says('Waiting for Ethereum')
     await tab.page.clock.fastForward('11:00')
     await tab.says('Ethereum has not taken this transaction yet.')
