@@ -27,6 +27,8 @@ export function tableOf(outcome: Outcome): string {
   const eth = (wei: unknown): string => `${formatEther(BigInt(String(wei)))} ETH`
   const taken = `${excused.attestations} attestations, ${excused.proposals} proposals`
   const notJudged = ['not judged', `${taken}, missed while the host took much of this machine`] as const
+  // The clients of another Ethereum are not measured.
+  const peaks = Object.entries(peakRssMb).flatMap(([name, mb]) => (mb > 0 ? [`${name} ${mb} MB`] : []))
   const rows: readonly (readonly [string, string])[] = [
     ['deposited by stakers', eth(outcome.deposited)],
     ['claimed back', eth(outcome.claimed)],
@@ -46,7 +48,7 @@ export function tableOf(outcome: Outcome): string {
     ['key generation', `${outcome.dkgMs} ms (median)`],
     ['consensus', `p50 ${consensusMs.p50.toFixed(1)} ms, p95 ${consensusMs.p95.toFixed(1)} ms`],
     ['slots', String(outcome.slots)],
-    ['peak memory', `execution ${peakRssMb.execution} MB, beacon ${peakRssMb.beacon} MB, operator ${peakRssMb.operator} MB`],
+    ['peak memory', peaks.join(', ')],
     [
       'memory of an operator',
       `${operatorRssMb.from} MB when all pools were active, ${operatorRssMb.to} MB at the end (${operatorRssMb.perEpoch} MB an epoch)`,
