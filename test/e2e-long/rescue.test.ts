@@ -125,7 +125,7 @@ describe('stake rescue, on a real chain whose operators are all gone', { timeout
     first.child.kill('SIGTERM')
     await first.end
     const before = await provider.getBalance(staker.address)
-    const { code, stdout, stderr } = await rescue().end
+    const { code, stdout, stderr } = await rescue('--amount', '60').end
     assert.equal(code, 0, stdout + stderr)
     assert.match(stdout, /asked the beacon chain for ETH of the pools \(gas: .*\n(.*\n)*claimed \S+ ETH/)
     assert.ok((await provider.getBalance(staker.address)) - before > parseEther('59'))
@@ -181,8 +181,8 @@ describe('stake rescue, on a real chain whose operators are all gone', { timeout
     assert.equal(code, 0, stdout + stderr)
     const { paid, steps } = JSON.parse(stdout) as { readonly paid: string; readonly steps: readonly { readonly call: string }[] }
     assert.deepEqual(
-      steps.slice(0, 2).map(({ call }) => call),
-      ['windDown.declare', 'withdrawalQueue.takeBack'],
+      steps.slice(0, 4).map(({ call }) => call),
+      ['withdrawalQueue.requestWithdrawal', 'windDown.declare', 'withdrawalQueue.takeBack', 'withdrawalQueue.takeBack'],
     )
     assert.equal(steps.at(-1)?.call, 'windDown.redeem')
     assert.ok(Number(paid) > LEAST_PART * Number(held), `${paid} of ${held}`)
