@@ -8,6 +8,7 @@ import { putBack, renewRecords } from '../../signer/backup.ts'
 import { ProtectionLostError } from '../../signer/errors.ts'
 import { openSigner } from '../../signer/open.ts'
 import { readOperatorPassword } from '../../signer/password.ts'
+import { openPeerIdentity } from '../../signer/peer-identity.ts'
 import { STATE_FILE } from '../config.ts'
 import { AppError } from '../errors.ts'
 import { producerFolders, producerRoutes } from '../folders.ts'
@@ -28,6 +29,8 @@ export type RestoreRequest = {
  */
 export async function restore({ dataDir, passwordFile, beaconUrl, from }: RestoreRequest): Promise<Present> {
   const password = readOperatorPassword(passwordFile)
+  // A wrong password must not leave half a copy behind.
+  if (from !== undefined) openPeerIdentity({ dataDir: from, password })
   const beacon = await connectBeaconNode({ url: beaconUrl, log: silentLog })
   assertOwnChain(dataDir, beacon.spec.depositChainId)
   const { slot, ...vote } = await presentOf(beacon, Date.now())

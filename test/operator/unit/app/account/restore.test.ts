@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { rmSync, writeFileSync } from 'node:fs'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { NetworkStore } from '../../../../../operator/adapters/chain/network-store.ts'
@@ -26,6 +26,10 @@ describe('restoring a data folder', () => {
     for (const route of producerRoutes({ from: lost, to: backup })) await backUp(route)
     const before = slotNow()
     const request = { dataDir, passwordFile, beaconUrl }
+    const wrong = { ...request, from: backup, passwordFile: join(folder, 'wrong') }
+    writeFileSync(wrong.passwordFile, 'another password', { mode: 0o600 })
+    await assert.rejects(restore(wrong), { code: 'WRONG_PASSWORD' })
+    assert.equal(existsSync(dataDir), false)
     const { slot, sourceEpoch, targetEpoch } = await restore({ ...request, from: backup })
     assert.ok(slot >= before && slot <= slotNow())
     assert.deepEqual([sourceEpoch, targetEpoch], [targetEpoch - 1, Math.floor(slot / 32)])
