@@ -55,7 +55,7 @@ const GIB = 2 ** 30
  */
 export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
   const { address, relayUrl } = checkup
-  const reached = await reachedOf(checkup)
+  const { reached = null, notReady = [] } = (await statusOf(checkup)) ?? {}
   const signal = AbortSignal.timeout(60_000)
   const beacons = named('beacon node', checkup.beaconUrls, (url) => loadBeaconSpec(url, signal))
   const clients = named('execution client', checkup.rpcUrls, (url) => ChainRpc.connect({ url }, signal))
@@ -69,6 +69,7 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
     ...(reached !== null || address === undefined
       ? []
       : [['port', () => dialFinding(address, nodesOf(checkup.directory, clients, signal))] as const]),
+    ...notReady.map(({ reason }) => ['operator', () => ({ what: 'operator', found: 'is not ready', advice: reason })] as const),
     ['disk', () => diskFinding(checkup.dataDir)],
     ['memory', memoryFinding],
   ]
@@ -153,16 +154,18 @@ async function gasFinding(rpc: ChainRpc, dataDir: string): Promise<Finding> {
   const { operatorAddress } = publicKeysOf(dataDir)
   const balance = toAmount('eth_getBalance', await rpc.request('eth_getBalance', [operatorAddress, 'latest']))
   const finding = { what: 'gas', found: `the operator key holds ${ethText(balance)}` }
-  return balance < LOW_BALANCE ? { ...finding, advice: `send ETH to ${operatorAddress}` } : finding
+  return balance < LOW_BALANCE
+    ? { ...finding, advice: `send ETH to ${operatorAddress}, or let "register --fund-operator" do that` }
+    : finding
 }
 
-/** Returns what others say of the operator's port. Null if they do not, or if it does not run. */
-async function reachedOf({ url, dataDir }: Checkup): Promise<OperatorStatus['reached']> {
+/** Returns the status of the folder's operator. Undefined if it does not run. */
+async function statusOf({ url, dataDir }: Checkup): Promise<OperatorStatus | undefined> {
   try {
-    const { operator, reached } = await readStatus(url)
-    return operator === publicKeysOf(dataDir).operatorAddress ? reached : null
+    const status = await readStatus(url)
+    return status.operator === publicKeysOf(dataDir).operatorAddress ? status : undefined
   } catch {
-    return null
+    return undefined
   }
 }
 

@@ -122,6 +122,20 @@ describe('doctor', () => {
     assert.match((await portAt('127.0.0.2'))?.advice ?? '', /^open TCP port/)
   })
 
+  it('tells why the running operator is not ready', async (t) => {
+    const { dataDir } = await newSigner(t)
+    const status = {
+      operator: publicKeysOf(dataDir).operatorAddress,
+      producers: [],
+      notReady: [{ code: 'NOT_SERVED', reason: 'restart it' }],
+    }
+    const running = new TestServer((_, response) => sendJson(response, status))
+    await running.start()
+    t.after(() => running.stop())
+    const findings = await findingsWith(t, { head_slot: slotNow() }, { dataDir, url: running.url })
+    assert.deepEqual(findings.get('operator'), { what: 'operator', found: 'is not ready', advice: 'restart it' })
+  })
+
   it('believes what others tell the running operator about its port, more than a dial from here', async (t) => {
     const { dataDir } = await newSigner(t)
     let status: object = {}
