@@ -6,6 +6,8 @@ type Changing = Pick<CeremonyProgress, 'stage' | 'since' | 'waitingFor' | 'patie
 
 /** Keeps how a ceremony goes, and tells the observer about each change. */
 export class Progress {
+  /** Why the result is not on chain, if the contract has said that. */
+  hindrance: string | undefined
   readonly #ports: Pick<CeremonyPorts, 'observer' | 'clock'>
   readonly #ceremony: Ceremony
   readonly #faults: FaultBook
@@ -64,7 +66,7 @@ export class Progress {
     const broken = this.#faults.all().map(({ rule, reason }) => `${reason} (${rule})`)
     const late =
       stage === 'publish' || stage === 'confirm' ? 'its result was not on chain by the deadline' : `not past the stage "${stage}" in time`
-    return [...broken, ...missing].join('; ') || late
+    return [...broken, ...missing].join('; ') || this.hindrance || late
   }
 
   #set(change: Partial<Changing>): void {

@@ -52,10 +52,12 @@ export async function publish(play: Play, publishing: Publishing): Promise<never
     const signed = await goodOnes(play, publishing, judged)
     const sent = await send(play, completion(play, publishing, signed))
     const facts = { pool: poolId, round, signers: signed.length, ...sent }
+    progress.hindrance = undefined
     if (sent.status === 'included') {
       ports.log.info('ceremony published', facts)
       progress.enter('confirm')
     } else if (NOT_YET.includes(sent.error)) {
+      progress.hindrance = `the key was made, but the network took no new pool in time (${sent.error})`
       ports.log.info('a key waits until the network takes a new pool', facts)
     } else {
       ports.log.warn('ceremony not published yet', facts)

@@ -229,6 +229,15 @@ describe('key generations', () => {
     )
   })
 
+  it('tell that the network took no new pool, if their round ends meanwhile', async (test) => {
+    const world = await makeWorld(test, { size: 4, sendFailure: () => 'NotEnoughFreeEther' })
+    world.chain.draw(0)
+    await world.until('all to try', () => world.members.every(({ id }) => (world.chain.attempts.get(id) ?? 0) > 1))
+    world.chain.draw(1)
+    await world.until('all to end', ended(world))
+    for (const member of world.members) assert.match(member.ended[0]?.reason ?? '', /took no new pool in time \(NotEnoughFreeEther\)$/)
+  })
+
   it('A32 end with a key, and name after the deadline a member that was away, and one that came too late for a share', async (test) => {
     for (const isBack of [false, true]) {
       const world = await makeWorld(test, { size: 4, absent: [2], deadline: DEADLINE })
