@@ -188,8 +188,8 @@ export async function openSigner(options: {
         })
       },
       isStandstillOver: () => standstill.isOver(),
-      resume(present, fewSlots) {
-        const isRecent = !standstill.isOver() && present.slot <= announcements.last + fewSlots
+      resume(present, expected) {
+        const isRecent = !standstill.isOver() && announcements.last >= expected
         if (!isRecent) {
           database.together(() => {
             announcements.lose(present)

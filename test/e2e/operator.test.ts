@@ -204,6 +204,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     await first.until('the other gone', ({ peersConnected }) => peersConnected === 0)
     second = run('second', 6, ['--address', p2p(6)])
     await second.until('ready again', ({ ready, peersConnected }) => ready && peersConnected === 1)
+    assert.match(second.said, /"peersAnswered":1,"lastHeardInSlot":\d+/)
     await second.until('the new address on chain', () => second.said.includes('address registered'))
   })
 

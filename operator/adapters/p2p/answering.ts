@@ -1,10 +1,16 @@
+import { once } from 'node:events'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
+import type { PeerNode } from './address-book.ts'
 import { frugalNoise } from './encryption.ts'
+import type { Heard, Heartbeats } from './heartbeats.ts'
 import type { PeerAddress } from './identity.ts'
 import { Dialable } from './reach.ts'
+
+/** Peers that are asked before a start. Those that got heartbeats come first, if they are up. */
+const ASKED = 24
 
 /**
  * Returns whether a peer answers at its address. Uses a key of its own, so that a node can ask for
@@ -29,4 +35,25 @@ export async function isAnswering({ peerId, address }: PeerAddress, timeoutMs: n
   await stranger.dial([...targets], { signal: AbortSignal.timeout(timeoutMs) }).catch(() => undefined)
   await stranger.stop()
   return isThere
+}
+
+type Question = { readonly heartbeats: Heartbeats; readonly nodes: ReadonlyMap<string, PeerNode>; readonly own: readonly Multiaddr[] }
+
+/**
+ * Asks peers about this node, before it listens. Uses connections of its own, which carry no
+ * messages. Returns what has come after `timeoutMs`. Dials the same addresses as `isAnswering`.
+ */
+export async function askPeers({ heartbeats, nodes, own }: Question, timeoutMs: number): Promise<Heard> {
+  const privateKey = heartbeats.owner.key
+  const asking = await createLibp2p({ privateKey, transports: [tcp()], connectionEncrypters: [frugalNoise()], streamMuxers: [yamux()] })
+  const signal = AbortSignal.timeout(timeoutMs)
+  const late = once(signal, 'abort').then(() => [])
+  const dials = heartbeats.choose(nodes, ASKED).map(async ({ places }) => {
+    // The peer chooses its name, and how long that takes to resolve.
+    const targets = await Promise.race([Promise.all(places.map((place) => new Dialable().targets(place, own))), late])
+    return asking.dial(targets.flat(), { signal })
+  })
+  const heard = await heartbeats.ask(dials, signal)
+  await asking.stop()
+  return heard
 }

@@ -38,6 +38,7 @@ export class DialBack {
   /** Dials the peer that asks, only where it has registered, and tells it the outcome. */
   async answer(stream: Stream, { peerId, places }: PeerNode, own: readonly Multiaddr[]): Promise<void> {
     if (!this.admits(peerId, Date.now())) throw new Error('asked too often')
+    stream.addEventListener('message', () => stream.abort(new Error('expected no bytes')))
     const answers = await Promise.all(places.map((address) => isAnswering({ peerId, address }, DIAL_MS, own)))
     stream.send(Uint8Array.of(answers.includes(true) ? 1 : 0))
     await stream.close()

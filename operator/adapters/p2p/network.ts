@@ -4,7 +4,7 @@ import { yamux } from '@libp2p/yamux'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2p } from 'libp2p'
 import { OpenPoolsError, reasonOf } from '../../core/errors.ts'
-import type { ProducerId } from '../../core/ids.ts'
+import type { ProducerId, Slot } from '../../core/ids.ts'
 import { listenFailure } from '../../core/listen-failure.ts'
 import type { Log } from '../../core/ports/log.ts'
 import { CHANNELS, type Channel, type MessageHandler, type Network, type Reached } from '../../core/ports/network.ts'
@@ -13,18 +13,22 @@ import { Arrivals, HANDSHAKE_MS } from './arrivals.ts'
 import { DIAL_BACK, DialBack } from './dial-back.ts'
 import { frugalNoise } from './encryption.ts'
 import { FrameMemory } from './frame-memory.ts'
+import { answerHeartbeat, CHALLENGE, HEARTBEAT, type Heard, type Heartbeats } from './heartbeats.ts'
 import { placeOf, privateKeyFromSeed } from './identity.ts'
 import { type Letter, protocolOf } from './letters.ts'
 import { Peer, type PeerStatus } from './peer.ts'
 import { servePortChecks } from './port-check.ts'
 import { Dialable } from './reach.ts'
 import { Turns } from './turns.ts'
+import type { Connection, Stream } from './types.ts'
 
 const SWEEP_MS = 5_000
 /**
  * Milliseconds that the peer with the greater id waits. So two nodes make one connection, not two.
  */
 const SECOND_DIALER_MS = 1_000
+/** Peers that get the heartbeats of this node. */
+const TOLD = 8
 
 /**
  * Says why the peer network cannot start.
@@ -39,6 +43,7 @@ export type NetworkOptions = {
   readonly seed: Uint8Array
   /** Multiaddresses to listen on, such as /ip4/0.0.0.0/tcp/9000. */
   readonly listen: readonly string[]
+  readonly heartbeats?: Heartbeats
   readonly log: Log
 }
 
@@ -48,7 +53,7 @@ export type P2pNetwork = Awaited<ReturnType<typeof startNetwork>>
  * Starts the libp2p host of all producers of this node, with a stream to each other node for each
  * channel. Throws `NetworkError` if it cannot listen.
  */
-export async function startNetwork({ selves, seed, listen, log }: NetworkOptions) {
+export async function startNetwork({ selves, seed, listen, heartbeats, log }: NetworkOptions) {
   const privateKey = await privateKeyFromSeed(seed)
   const peerId = peerIdFromPrivateKey(privateKey).toString()
   const peers = new Map<string, Peer>()
@@ -138,10 +143,14 @@ export async function startNetwork({ selves, seed, listen, log }: NetworkOptions
   node.addEventListener('connection:close', ({ detail }) => peers.get(detail.remotePeer.toString())?.ended(detail))
   await serveChannels(node, peers)
   const dialBack = new DialBack()
-  await node.handle(DIAL_BACK, (stream, { remotePeer }) => {
-    const peer = peers.get(remotePeer.toString())
-    if (peer?.admits(stream)) dialBack.answer(stream, peer.node, own()).catch((error: Error) => stream.abort(error))
-  })
+  const serve = (protocol: string, answer: (stream: Stream, from: Connection, peer: Peer) => Promise<void>): Promise<void> =>
+    node.handle(protocol, (stream, from) => {
+      const peer = peers.get(from.remotePeer.toString())
+      if (peer?.admits(stream)) answer(stream, from, peer).catch((error: Error) => stream.abort(error))
+    })
+  await serve(DIAL_BACK, (stream, _, peer) => dialBack.answer(stream, peer.node, own()))
+  await serve(HEARTBEAT, answerHeartbeat)
+  if (heartbeats !== undefined) await serve(CHALLENGE, (stream) => heartbeats.prove(stream))
   const sweep = setInterval(() => {
     for (const peer of peers.values()) peer.checkProgress(Date.now())
     dialBack.ask(node.getConnections(), Date.now()).catch(() => undefined)
@@ -162,6 +171,12 @@ export async function startNetwork({ selves, seed, listen, log }: NetworkOptions
 
     /** What other nodes say of this one's port. Undefined if none has told. */
     reached: (): Reached | undefined => dialBack.reached,
+
+    /** Leaves a heartbeat with some connected peers, and returns what they prove. */
+    async beat(slot: Slot, signal: AbortSignal): Promise<Heard | undefined> {
+      const connected = [...peers].flatMap(([id, { connections }]) => connections.slice(-1).map((newest) => [id, newest] as const))
+      return heartbeats?.ask(heartbeats.choose(new Map(connected), TOLD), signal, slot)
+    },
 
     /** Returns the network as one of this node's producers sees it. */
     of: (self: ProducerId): Network => ({

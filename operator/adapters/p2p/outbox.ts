@@ -20,7 +20,7 @@ type Waiting = { readonly letter: Letter; readonly at: number }
 export type OutboxOptions = {
   readonly limits: ChannelLimits
   /** Makes a new stream on the present connection. It rejects if there is none. */
-  readonly open: () => Promise<Stream>
+  readonly open: (signal: AbortSignal) => Promise<Stream>
 }
 
 /** Keeps the messages for one peer on one channel, up to a limit, and sends them. */
@@ -30,7 +30,7 @@ export class Outbox {
   readonly #queue: Waiting[] = []
   #queuedBytes = 0
   #stream: Stream | undefined
-  #opening = false
+  #opening: AbortController | undefined
   #pumping = false
   #blockedSince: number | undefined
   dropped = 0
@@ -100,6 +100,9 @@ export class Outbox {
 
   /** Sends on the newest connection from now on. */
   move(): void {
+    // The process behind an older connection may be paused, and never answer.
+    this.#opening?.abort()
+    this.#opening = undefined
     const stream = this.#stream
     this.#stream = undefined
     stream?.close({ signal: AbortSignal.timeout(CLOSE_MS) }).catch((error: Error) => stream.abort(error))
@@ -107,10 +110,12 @@ export class Outbox {
   }
 
   #reopen(): void {
-    if (this.#opening) return
-    this.#opening = true
-    this.#open()
+    if (this.#opening !== undefined) return
+    const opening = new AbortController()
+    this.#opening = opening
+    this.#open(opening.signal)
       .then((stream) => {
+        if (opening.signal.aborted) return stream.abort(new Error('there is a newer connection'))
         this.#stream = stream
         this.#blockedSince = undefined
         stream.addEventListener('drain', () => this.pump())
@@ -120,7 +125,7 @@ export class Outbox {
       })
       .catch(() => undefined)
       .finally(() => {
-        this.#opening = false
+        if (this.#opening === opening) this.#opening = undefined
         if (this.#stream !== undefined) this.pump()
       })
   }

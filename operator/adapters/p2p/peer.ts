@@ -55,6 +55,8 @@ export class Peer {
 
   /** Messages that named a producer of another node, or of none. */
   #strayed = 0
+  /** The peer's latest heartbeat. It gets that back when it asks. */
+  heartbeat: Buffer | undefined
 
   constructor(node: PeerNode, shell: Shell) {
     this.#node = node
@@ -79,6 +81,10 @@ export class Peer {
 
   get node(): PeerNode {
     return this.#node
+  }
+
+  get connections(): readonly Connection[] {
+    return [...this.#connections]
   }
 
   get refused(): boolean {
@@ -150,7 +156,7 @@ export class Peer {
   }
 
   #outboxOf(channel: Channel): Outbox {
-    return new Outbox({ limits: CHANNEL_LIMITS[channel], open: () => this.#openStream(channel) })
+    return new Outbox({ limits: CHANNEL_LIMITS[channel], open: (signal) => this.#openStream(channel, signal) })
   }
 
   #inboxOf(channel: Channel): Inbox {
@@ -175,7 +181,7 @@ export class Peer {
   }
 
   #disconnect(reason: Error): void {
-    const connections = [...this.#connections]
+    const { connections } = this
     this.#connections.clear()
     for (const inbox of this.#inboxes.values()) inbox.detach()
     for (const connection of connections) connection.abort(reason)
@@ -189,10 +195,15 @@ export class Peer {
     this.#redialMs = Math.min(LAST_REDIAL_MS, this.#redialMs * 2)
   }
 
-  #openStream(channel: Channel): Promise<Stream> {
-    const connection = [...this.#connections].findLast(({ status }) => status === 'open')
-    if (connection === undefined) return Promise.reject(new Error('not connected'))
-    return connection.newStream(protocolOf(channel), { signal: AbortSignal.timeout(STREAM_TIMEOUT_MS) })
+  /** Tries the newest connection first. A twin that only asks about this peer takes no messages. */
+  async #openStream(channel: Channel, given: AbortSignal): Promise<Stream> {
+    const signal = AbortSignal.any([given, AbortSignal.timeout(STREAM_TIMEOUT_MS)])
+    for (const connection of this.connections.toReversed()) {
+      signal.throwIfAborted()
+      const stream = await connection.newStream(protocolOf(channel), { signal }).catch(() => undefined)
+      if (stream !== undefined) return stream
+    }
+    throw new Error('not connected')
   }
 
   // Adds a random part, so that nodes do not return at the same moment.

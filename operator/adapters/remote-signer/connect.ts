@@ -165,6 +165,6 @@ function keysOf(link: Link, producer: number, { operator, signingKey, restoredIn
     rotation: { ...rotation, commit: changing(rotation.commit) },
     restoredIn,
     isStandstillOver: () => link.now({ producer, call: 'isStandstillOver' }) as boolean,
-    resume: (present, fewSlots) => link.now({ producer, call: 'resume' }, present, fewSlots) as boolean,
+    resume: (present, expected) => link.now({ producer, call: 'resume' }, present, expected) as boolean,
   }
 }

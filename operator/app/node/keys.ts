@@ -1,6 +1,5 @@
 import { join } from 'node:path'
 import { openDerivedStore } from '../../adapters/store/sqlite.ts'
-import type { Producer } from '../../core/network.ts'
 import { toAddress } from '../../core/parse.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
 import type { Log } from '../../core/ports/log.ts'
@@ -14,7 +13,6 @@ import { producerFolder, producerFolders } from '../folders.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { OwnKeys } from './producers.ts'
 import { openSharedKeys, type Work } from './shared-keys.ts'
-import { assertAlone } from './twin.ts'
 
 /** The keys of a node, in its own data folder or in a signer process. */
 export type KeySource = {
@@ -23,10 +21,8 @@ export type KeySource = {
   readonly lost: readonly string[]
   /** The 32-byte seed of the peer id. */
   readonly seed: Uint8Array
-  /**
-   * Resolves once no other process works with the keys of these producers. Throws `AppError` TWIN.
-   */
-  takeOver(producers: readonly Producer[], work: Work): Promise<void>
+  /** Resolves once this process is the one that works with these keys. */
+  takeOver(work: Work): Promise<void>
 }
 
 type Shell = { readonly config: Pick<OperatorConfig, 'dataDir' | 'keys'>; readonly lifecycle: Lifecycle; readonly log: Log }
@@ -63,14 +59,10 @@ export async function openKeys(shell: Shell): Promise<KeySource> {
     const { producers, seed, takeOver } = await openSharedKeys(keys, shell)
     const folders = producers.map((_, at) => producerFolder(dataDir, at + 1))
     for (const folder of folders) makePrivateFolder(folder)
-    return {
-      ...{ keys: withStores(producers, folders, shell), lost: [], seed },
-      // There may be a copy of the signer process, with records of its own.
-      takeOver: (selves, work) => takeOver(work).then(() => assertAlone(selves)),
-    }
+    return { keys: withStores(producers, folders, shell), lost: [], seed, takeOver }
   }
   const { signers, ...rest } = await openFolder({ dataDir, ...keys }, shell.lifecycle.onStop)
-  return { keys: withStores([...signers.values()], [...signers.keys()], shell), ...rest, takeOver: assertAlone }
+  return { keys: withStores([...signers.values()], [...signers.keys()], shell), ...rest, takeOver: async () => {} }
 }
 
 /** Opens what this node has noted for each producer. Throws `StoreError`. */

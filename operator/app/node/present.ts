@@ -21,7 +21,7 @@ const EPOCHS_AHEAD = 8
  */
 const EPOCHS_BEHIND = 1
 /** Milliseconds. An operator that starts again on this machine within this time has its records. */
-const FEW_MS = 60_000
+export const FEW_MS = 60_000
 const LOOK_MS = 1_000
 
 type Chain = Pick<BeaconNode, 'spec' | 'header' | 'finality'>
@@ -55,14 +55,22 @@ type Records = {
   readonly log: Log
 }
 
-/** Lets each signer compare its records with the present. Throws the same errors as `presentOf`. */
-export async function resume({ signers, beacon, clock, log }: Records, signal: AbortSignal): Promise<void> {
+/**
+ * Lets each signer compare its records with the present, and with the latest slot in which peers
+ * have `heard` this node. Throws what `presentOf` throws, also if that slot is still to come.
+ */
+export async function resume({ signers, beacon, clock, log }: Records, signal: AbortSignal, heard = -1): Promise<void> {
   const { slot, ...vote } = await presentOf(beacon, clock.now(), signal)
-  const few = Math.ceil(FEW_MS / beacon.spec.slotDurationMs)
+  if (heard > slot) {
+    const message = `peers have heard this operator in slot ${heard}, but its clock and beacon node are at slot ${slot}: set the clock`
+    throw new AppError('SYNCING', message, { heard, slot })
+  }
+  const recent = slot - Math.ceil(FEW_MS / beacon.spec.slotDurationMs)
   // Each of them has to be told.
-  const old = signers.filter((signer) => signer.resume({ slot, vote }, few))
+  const old = signers.filter((signer) => signer.resume({ slot, vote }, Math.max(recent, heard)))
   if (old.length === 0) return
-  const reason = 'no record of the last minute since this machine started: the data folder may be an old copy'
+  const missing = heard > Math.max(recent, 0) ? `slot ${heard}, in which peers heard this operator,` : 'the last minute'
+  const reason = `no record of ${missing} since this machine started: the data folder may be an old copy`
   log.info('everything up to now counts as signed', { reason, slot, attestsFromEpoch: vote.targetEpoch + 1 })
 }
 

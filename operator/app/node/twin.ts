@@ -1,28 +1,105 @@
-import { setTimeout as sleep } from 'node:timers/promises'
-import { isAnswering } from '../../adapters/p2p/answering.ts'
+// Finds a twin: another operator that runs with the same keys and signing records of its own
+// (docs/decisions/0030-old-copies.md).
+import { setTimeout as delay } from 'node:timers/promises'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { multiaddr } from '@multiformats/multiaddr'
+import { AddressBook, type RegisteredPeer } from '../../adapters/p2p/address-book.ts'
+import { askPeers, isAnswering } from '../../adapters/p2p/answering.ts'
+import type { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
 import { placeOf } from '../../adapters/p2p/identity.ts'
-import type { Producer } from '../../core/network.ts'
+import type { P2pNetwork } from '../../adapters/p2p/network.ts'
+import type { ProducerId, Slot } from '../../core/ids.ts'
+import type { Clock } from '../../core/ports/clock.ts'
+import { type Log, silentLog } from '../../core/ports/log.ts'
+import { sleep } from '../../core/time.ts'
+import { SlotClock } from '../../duties/time.ts'
 import { AppError } from '../errors.ts'
+import type { BeaconHub } from './beacon-hub.ts'
+import { FEW_MS } from './present.ts'
 
 /** Milliseconds. A node on the other side of the world answers within 1,000. */
 const PATIENCE_MS = 3_000
 /** Milliseconds in which a process ends that has lost its work to this one. */
 const ENDING_MS = 2_000
+/** Milliseconds between two heartbeats. */
+export const HEARTBEAT_MS = 5_000
+const WHY = 'as two at once can get validators slashed'
+
+type Start = {
+  readonly heartbeats: Heartbeats
+  readonly selves: readonly ProducerId[]
+  /** All registered producers, also those of this node. */
+  readonly peers: readonly RegisteredPeer[]
+  /** The multiaddress on which this node will listen. */
+  readonly listen: string
+  readonly log: Log
+}
 
 /**
- * Throws `AppError` TWIN if another operator runs with the keys of these producers. Asks at their
- * registered addresses, before this operator listens.
+ * Looks for a twin before this operator listens: at its registered addresses, and through its
+ * peers. Returns the latest slot in which they heard this node, or −1. Throws `AppError` TWIN.
  */
-export async function assertAlone(producers: readonly Pick<Producer, 'operator' | 'peerAddress'>[]): Promise<void> {
-  const places = new Map(producers.flatMap(placeOf).map((place) => [place.address.toString(), place]))
-  const answering = async (): Promise<string | undefined> => {
-    const answers = await Promise.all([...places.values()].map((place) => isAnswering(place, PATIENCE_MS, [place.address])))
-    return [...places.keys()].find((_, at) => answers[at])
+export async function assertAlone({ heartbeats, selves, peers, listen, log }: Start): Promise<number> {
+  const registered = peers
+    .filter(({ producer }) => selves.includes(producer))
+    .flatMap(({ operator, address }) => placeOf({ operator, peerAddress: address }))
+  const places = [...new Map(registered.map((place) => [place.address.toString(), place])).values()]
+  const own = [multiaddr(listen), ...places.map(({ address }) => address)]
+  // The network tells of unusable addresses later.
+  const nodes = new AddressBook({ selves, peerId: peerIdFromPrivateKey(heartbeats.owner.key).toString(), log: silentLog }).update(peers)
+  const look = async () => {
+    const [heard, ...answers] = await Promise.all([
+      askPeers({ heartbeats, nodes, own }, PATIENCE_MS),
+      ...places.map((place) => isAnswering(place, PATIENCE_MS, [place.address])),
+    ])
+    const address = places.find((_, at) => answers[at])?.address.toString()
+    if (address !== undefined) return { heard, twin: `answers at ${address}` }
+    return { heard, twin: heard.twinSince === undefined ? undefined : connectedSince(heard.twinSince) }
   }
-  if ((await answering()) === undefined) return
-  await sleep(ENDING_MS)
-  const address = await answering()
-  if (address === undefined) return
-  const message = `another operator with the same keys answers at ${address}: stop it first, as two at once can get validators slashed`
-  throw new AppError('TWIN', message, { address })
+  const first = await look()
+  const { heard, twin } = first.twin === undefined ? first : await delay(ENDING_MS).then(look)
+  if (twin !== undefined) throw new AppError('TWIN', `another operator with the same keys ${twin}: stop it first, ${WHY}`)
+  const slot = Math.max(first.heard.slot, heard.slot)
+  log.info('no other operator with the same keys found', { peersAnswered: heard.answers, lastHeardInSlot: slot < 0 ? undefined : slot })
+  return slot
+}
+
+const connectedSince = (ms: number): string => `is connected to peers since ${new Date(ms).toISOString()}`
+
+type Running = {
+  readonly network: Pick<P2pNetwork, 'beat'>
+  readonly heartbeats: { readonly owner: Pick<Heartbeats['owner'], 'since'> }
+  readonly beacon: Pick<BeaconHub, 'spec' | 'latest'>
+  readonly clock: Clock
+  readonly log: Log
+  /** Ends this process. */
+  readonly end: (reason: string) => void
+}
+
+/**
+ * Leaves heartbeats with peers until the signal aborts. Ends this process if they prove a twin that
+ * began earlier, or a heartbeat of a time that is still to come here.
+ */
+export async function watchTwins({ network, heartbeats, beacon, clock, log, end }: Running, signal: AbortSignal): Promise<void> {
+  const time = new SlotClock(clock, beacon.spec)
+  const few = Math.ceil(FEW_MS / time.slotMs)
+  let latest = 0
+  let hadTwin = false
+  for (;;) {
+    await sleep(clock, HEARTBEAT_MS, signal)
+    // Otherwise a clock that is years ahead would keep this node from starting for years.
+    const slot = Math.max(0, Math.min(time.now(), (beacon.latest().head?.slot ?? 0) + 1)) as Slot
+    latest = Math.max(latest, slot)
+    const { twinSince, slot: heard = -1 } = (await network.beat(slot, AbortSignal.timeout(PATIENCE_MS))) ?? {}
+    // A process that has lost its work to this one can still answer once.
+    if (twinSince !== undefined && hadTwin) {
+      const twin = `another operator with the same keys ${connectedSince(twinSince)}`
+      if (twinSince <= heartbeats.owner.since) return end(`TWIN: ${twin}: stop it first, ${WHY}`)
+      log.error(`TWIN: another operator with the same keys began later: stop it, ${WHY}`, { since: new Date(twinSince).toISOString() })
+    }
+    hadTwin = twinSince !== undefined
+    if (heard > Math.max(latest, time.now()) + few) {
+      return end(`peers have heard this operator in slot ${heard}, which is still to come here: this machine may be an old copy`)
+    }
+  }
 }

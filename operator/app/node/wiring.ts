@@ -7,6 +7,8 @@ import { createRelay } from '../../adapters/beacon/relay.ts'
 import { startFollower } from '../../adapters/chain/follower.ts'
 import { toAmount } from '../../adapters/chain/quantity.ts'
 import { systemClock as clock } from '../../adapters/clock.ts'
+import { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
+import { privateKeyFromSeed } from '../../adapters/p2p/identity.ts'
 import { startNetwork } from '../../adapters/p2p/network.ts'
 import { openJobQueue } from '../../adapters/queue/job-queue.ts'
 import { logged } from '../../core/background.ts'
@@ -32,6 +34,7 @@ import type { Lifecycle } from './lifecycle.ts'
 import { createPayer } from './payer.ts'
 import { presentOf, resume, resumeAfterJumps } from './present.ts'
 import { findRegistered, peersOf, registeredOf } from './producers.ts'
+import { assertAlone, watchTwins } from './twin.ts'
 import { watchVersions } from './versions.ts'
 import { waitFor } from './waiting.ts'
 import { startWork } from './work.ts'
@@ -113,23 +116,25 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   onStop('queue', () => queue.close())
 
   // Another process of this operator may do the work. Then this one is ready to take over.
+  const owner = { chainId: String(rpc.identity.chainId), genesis: rpc.identity.genesis, directory }
+  await takeOver({
+    network: owner,
+    canWork: () => beacon.health().some(({ state }) => state === 'up' || state === 'behind'),
+    enter: board.enter,
+  })
+  // A copy of the data folder may run somewhere, with signing records of its own.
   board.enter('looking for another operator with the same keys')
-  await takeOver(
-    selves.flatMap((self) => chain.view().head.producers.get(self) ?? []),
-    {
-      network: { chainId: String(rpc.identity.chainId), genesis: rpc.identity.genesis, directory },
-      canWork: () => beacon.health().some(({ state }) => state === 'up' || state === 'behind'),
-      enter: board.enter,
-    },
-  )
+  const networkName = `${owner.chainId}/${owner.genesis}/${directory}`
+  const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: networkName, since: clock.now() })
+  const heard = await assertAlone({ heartbeats, selves, peers: peersOf(chain.view().head), listen: config.listen, log })
   // Everything up to now may count as signed for good. So it must be certain which chain this is.
   const records = { signers: keys.map(({ signer }) => signer), beacon, clock, log }
-  await waitFor(present, () => resume(records, signal), signal)
+  await waitFor(present, () => resume(records, signal, heard), signal)
   resumeAfterJumps(records, signal).catch(logged(log, 'watching the clock', signal))
   board.enter('starting its services')
 
   // Connects to the other producers.
-  const network = await startNetwork({ selves, seed, listen: [config.listen], log })
+  const network = await startNetwork({ selves, seed, listen: [config.listen], heartbeats, log })
   onStop('network', () => network.close())
   let met: unknown
   const meet = (): void => {
@@ -140,6 +145,7 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   meet()
   chain.onChange(meet)
   board.add({ network })
+  watchTwins({ network, heartbeats, beacon, clock, log, end: lifecycle.end }, signal).catch(logged(log, 'looking for twins', signal))
 
   // Starts the work.
   const payer = createPayer({ rpc, deployment, store, log, slotMs: spec.slotDurationMs, keys: first }, signal)

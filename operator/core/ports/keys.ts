@@ -16,9 +16,9 @@ export type ProducerKeys = {
   /** Returns whether the clock has jumped. No duty is signed before `resume`. */
   isStandstillOver(): boolean
   /**
-   * Is told the present slot at each start, and after each jump of the clock. If the last record is
-   * more than `fewSlots` older, the disk or the machine may be an old copy. Then everything up to
+   * Is told the present slot at each start, and after each jump of the clock. If the records end
+   * before the slot `expected`, the disk or the machine may be an old copy. Then everything up to
    * now counts as signed. Returns whether that is so.
    */
-  resume(present: Occasion, fewSlots: number): boolean
+  resume(present: Occasion, expected: number): boolean
 }

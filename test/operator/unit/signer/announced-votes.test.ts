@@ -109,11 +109,11 @@ describe('announced votes', () => {
     before.signer.operatorKey.announce({ slot: 40 as Slot })
     before.signer.close()
     const soon = await open()
-    assert.equal(soon.signer.resume({ slot: 45 as Slot, vote: vote(4, 5) }, 5), false)
+    assert.equal(soon.signer.resume({ slot: 45 as Slot, vote: vote(4, 5) }, 40), false)
     soon.vote(5)()
     soon.signer.close()
     const late = await open()
-    assert.equal(late.signer.resume({ slot: 46 as Slot, vote: vote(4, 6) }, 5), true)
+    assert.equal(late.signer.resume({ slot: 46 as Slot, vote: vote(4, 6) }, 41), true)
     assert.throws(late.vote(6), withCode('TARGET_TOO_OLD'))
     const block = { poolId: 1 as PoolId, round: 0, epoch: 5 as Epoch, signingRoot: rootOf(1) }
     assert.throws(() => late.signer.shares.signBlock({ ...block, slot: 46 as Slot }), withCode('SLOT_TOO_OLD'))
@@ -124,7 +124,7 @@ describe('announced votes', () => {
     late.signer.close()
     const again = await open()
     test.after(() => again.signer.close())
-    assert.equal(again.signer.resume({ slot: 50 as Slot, vote: vote(4, 6) }, 5), false)
+    assert.equal(again.signer.resume({ slot: 50 as Slot, vote: vote(4, 6) }, 45), false)
     assert.throws(again.vote(6), withCode('TARGET_TOO_OLD'))
   })
 
@@ -133,7 +133,7 @@ describe('announced votes', () => {
     first.close()
     const resumedOn = async (boot: string): Promise<boolean> => {
       const { operatorKey, resume, close } = await openSigner({ dataDir, password, boot })
-      const isOld = resume({ slot: 41 as Slot, vote: vote(4, 5) }, 5)
+      const isOld = resume({ slot: 41 as Slot, vote: vote(4, 5) }, 36)
       operatorKey.announce({ slot: 40 as Slot })
       close()
       return isOld
@@ -150,7 +150,7 @@ describe('announced votes', () => {
     const sign = (target: number) =>
       shares.signAttestation({ poolId: 1 as PoolId, round: 0, slot: 0 as Slot, ...vote(4, target), signingRoot: rootOf(target) })
     operatorKey.announce({ slot: 40 as Slot })
-    resume({ slot: 40 as Slot }, 5)
+    resume({ slot: 40 as Slot }, 35)
     sign(5)
     const { now } = Date
     test.mock.method(Date, 'now', () => now() + 61_000)
@@ -158,7 +158,7 @@ describe('announced votes', () => {
     assert.throws(() => sign(6), withCode('CLOCK_JUMPED'))
     // The slots after the jump may have been announced already.
     operatorKey.announce({ slot: 47 as Slot })
-    assert.equal(resume({ slot: 45 as Slot, vote: vote(4, 6) }, 5), true)
+    assert.equal(resume({ slot: 45 as Slot, vote: vote(4, 6) }, 40), true)
     assert.throws(() => sign(6), withCode('TARGET_TOO_OLD'))
     sign(7)
   })

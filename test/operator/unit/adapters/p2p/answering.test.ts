@@ -5,7 +5,6 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { isAnswering } from '../../../../../operator/adapters/p2p/answering.ts'
 import { parsePeerAddress } from '../../../../../operator/adapters/p2p/identity.ts'
 import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
-import { assertAlone } from '../../../../../operator/app/node/twin.ts'
 import { toProducerId } from '../../../../../operator/core/parse.ts'
 import { recordingLog } from '../support/log.ts'
 import { operatorOf, registeredAt, seedOf } from '../support/peers.ts'
@@ -23,13 +22,7 @@ it('a peer answers where it listens, also to its own twin, and nobody else passe
   assert.equal(await at(1, place), true)
   assert.equal(await at(2, place), false)
   assert.equal(await at(1, place, []), false, 'a node with public addresses alone dials no internal one')
-  const { address: peerAddress } = await registeredAt(1, place)
-  const own = { operator: operatorOf(1), peerAddress }
-  await assert.rejects(assertAlone([own]), { code: 'TWIN', message: /stop it first/ })
-  // A process that has just lost its work to this one needs a moment to end.
-  const alone = assertAlone([own])
-  setTimeout(() => void network.close(), 1_000)
-  await alone
+  await network.close()
   assert.equal(await at(1, place), false)
   // Somebody takes the connection and says nothing.
   const silent = createServer().listen(Number(place.split('/').at(-1)), '127.0.0.1')

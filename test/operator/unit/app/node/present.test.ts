@@ -32,6 +32,18 @@ describe('the present', () => {
     await assert.rejects(presentOf(beaconAt(1_000), 1_257 * SLOT_MS), { code: 'SYNCING' })
   })
 
+  it('is not before the slot in which peers have heard this node, and the records must reach that slot', async () => {
+    const told: number[] = []
+    const signers = [{ isStandstillOver: () => false, resume: (_: Occasion, expected: number) => told.push(expected) > 0 }]
+    const clock = new TestClock()
+    await clock.advanceTo(1_000 * SLOT_MS)
+    const resumeWith = (heard: number) =>
+      resume({ signers, clock, beacon: beaconAt(1_000), log: recordingLog().log }, new AbortController().signal, heard)
+    for (const heard of [-1, 900, 998, 1_000]) await resumeWith(heard)
+    await assert.rejects(resumeWith(1_001), { code: 'SYNCING', message: /peers have heard this operator in slot 1001/ })
+    assert.deepEqual(told, [995, 995, 998, 1_000])
+  })
+
   it('is told to the signer at the start, and again after each jump of the clock until the chain has told it', async () => {
     const told: Occasion[] = []
     let isOver = false
@@ -41,8 +53,8 @@ describe('the present', () => {
         if (isSilent) throw new Error('the signer process has not answered')
         return isOver
       },
-      resume(present: Occasion, fewSlots: number) {
-        assert.equal(fewSlots, 5)
+      resume(present: Occasion, expected: number) {
+        assert.equal(expected, present.slot - 5)
         told.push(present)
         isOver = false
         return true

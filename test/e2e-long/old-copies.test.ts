@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict'
+import { cpSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { freePorts } from '../../devnet/chain/execution/ports.ts'
+import { type Operator, startOperator } from '../../devnet/life/operators.ts'
+import { RunningCluster } from '../support/running-cluster.ts'
+
+/** Three of the four members have to sign, and one is off. So each attestation needs the member that is copied. */
+describe('copies of a member that cannot reach its own registered address', { timeout: 2_400_000 }, () => {
+  const cluster = new RunningCluster()
+  let member: Operator
+  let copies = 0
+
+  const stop = async (operator: Operator): Promise<void> => {
+    operator.state = 'stopped'
+    operator.process?.signal('SIGTERM')
+    await operator.process?.ended
+  }
+  /** Starts it with an empty log, and with ports that nobody has registered. */
+  const start = async (operator: Operator): Promise<Operator> => {
+    const [p2pPort = 0, httpPort = 0] = await freePorts({ host: '127.0.0.1', count: 2 })
+    const moved = { ...operator, p2pPort, httpPort }
+    rmSync(join(moved.folder, 'operator.log'))
+    startOperator(moved, cluster.parts.network, cluster.watchers)
+    // The test itself judges how it ends.
+    moved.state = 'stopped'
+    return moved
+  }
+  const logOf = ({ folder }: Operator): string => readFileSync(join(folder, 'operator.log'), 'utf8')
+  const running = (operator: Operator) =>
+    cluster.eventually(async () => (await cluster.statusOf(operator))?.state === 'running' || undefined)
+  /** Stops the member, copies its folder, and starts it again. */
+  const copy = async (): Promise<Operator> => {
+    const folder = `${member.folder}-copy-${++copies}`
+    await stop(member)
+    cpSync(member.folder, folder, { recursive: true })
+    member = await start(member)
+    await running(member)
+    return { ...member, folder }
+  }
+
+  before(async () => {
+    await cluster.start()
+    await cluster.attestOn()
+    const [first, second] = cluster.parts.operators
+    assert.ok(first && second)
+    member = first
+    await stop(second)
+  })
+  after(() => cluster.stop())
+
+  it('a twin does not start, and the member attests on', async () => {
+    const copied = await copy()
+    await cluster.attestOn()
+    const twin = await start(copied)
+    assert.equal(await twin.process?.ended, 1)
+    assert.match(logOf(twin), /"code":"TWIN".*is connected to peers since/)
+    await cluster.attestOn()
+  })
+
+  it('a twin that has started while the member was paused ends when the member wakes up', async () => {
+    const copied = await copy()
+    await cluster.attestOn()
+    member.process?.signal('SIGSTOP')
+    const twin = await start(copied)
+    await running(twin)
+    member.process?.signal('SIGCONT')
+    assert.equal(await twin.process?.ended, 1)
+    assert.match(logOf(twin), /"reason":"TWIN: another operator with the same keys is connected to peers/)
+    await cluster.attestOn()
+  })
+
+  it('a disk that is rolled back by less than a minute is noticed, and a plain restart costs nothing', async () => {
+    const earlier = await copy()
+    assert.doesNotMatch(logOf(member), /counts as signed/)
+    const later = cluster.slotNow() + 15
+    await cluster.eventually(async () => cluster.slotNow() >= later || undefined)
+    await stop(member)
+    member = await start(earlier)
+    await running(member)
+    assert.match(logOf(member), /no record of slot \d+, in which peers heard this operator/)
+    await cluster.attestOn()
+  })
+})

@@ -1,0 +1,173 @@
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { describe, it, type TestContext } from 'node:test'
+import { noise } from '@libp2p/noise'
+import { tcp } from '@libp2p/tcp'
+import { yamux } from '@libp2p/yamux'
+import { multiaddr } from '@multiformats/multiaddr'
+import { createLibp2p } from 'libp2p'
+import { CHALLENGE, HEARTBEAT, Heartbeats } from '../../../../../operator/adapters/p2p/heartbeats.ts'
+import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
+import { protocolOf } from '../../../../../operator/adapters/p2p/letters.ts'
+import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
+import type { Connection } from '../../../../../operator/adapters/p2p/types.ts'
+import type { Slot } from '../../../../../operator/core/ids.ts'
+import { toProducerId } from '../../../../../operator/core/parse.ts'
+import { recordingLog } from '../support/log.ts'
+import { registeredAt, seedOf } from '../support/peers.ts'
+import { until } from '../support/wait.ts'
+
+const [ONE, TWO] = [toProducerId(1), toProducerId(2)]
+const NOBODY = { answers: 1, slot: -1, twinSince: undefined }
+const patiently = (): AbortSignal => AbortSignal.timeout(20_000)
+const placeOf = (address: unknown): string => String(address).replace(/\/p2p\/.*/, '')
+const heartbeatsOf = async (producer: number, since = 0, network = 'test') =>
+  new Heartbeats({ key: await privateKeyFromSeed(seedOf(producer)), network, since })
+
+async function start(t: TestContext, producer: number, since = 0, network = 'test'): Promise<P2pNetwork> {
+  const options = { selves: [toProducerId(producer)], seed: seedOf(producer), listen: ['/ip4/127.0.0.1/tcp/0'], log: recordingLog() }
+  const node = await startNetwork({ ...options, heartbeats: await heartbeatsOf(producer, since, network) })
+  t.after(() => node.close())
+  return node
+}
+
+/** Starts a host with a producer's key and none of the operator's code. */
+async function bare(t: TestContext, producer: number) {
+  const host = await createLibp2p({
+    ...{ privateKey: await privateKeyFromSeed(seedOf(producer)), addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] } },
+    ...{ transports: [tcp()], connectionEncrypters: [noise()], streamMuxers: [yamux()] },
+  })
+  t.after(() => host.stop())
+  return host
+}
+
+/** Connects nodes of producer 1 to producer 2, one after the other. */
+async function connect(nodes: readonly P2pNetwork[], address: unknown): Promise<void> {
+  for (const node of nodes) {
+    node.setPeers([await registeredAt(2, placeOf(address))])
+    await until('connected', () => node.status()[0]?.connected === true)
+  }
+}
+
+async function honestPeer(t: TestContext): Promise<P2pNetwork> {
+  const peer = await start(t, 2)
+  peer.setPeers([await registeredAt(1)])
+  return peer
+}
+
+describe('heartbeats', { concurrency: true }, () => {
+  it('come back with the highest slot, and twins learn when the other one began', async (t) => {
+    const [peer, first, second] = await Promise.all([honestPeer(t), start(t, 1, 111), start(t, 1, 222)])
+    await connect([first], peer.addresses()[0])
+    assert.deepEqual(await first.beat(300 as Slot, patiently()), NOBODY)
+    await connect([second], peer.addresses()[0])
+    assert.deepEqual(await second.beat(255 as Slot, patiently()), { answers: 1, slot: 300, twinSince: 111 })
+    assert.deepEqual(await first.beat(301 as Slot, patiently()), { answers: 1, slot: 300, twinSince: 222 })
+  })
+
+  it('of the same key on another network prove nothing', async (t) => {
+    const [peer, elsewhere, node] = await Promise.all([honestPeer(t), start(t, 1, 0, 'another'), start(t, 1)])
+    await connect([elsewhere, node], peer.addresses()[0])
+    await elsewhere.beat(9_000_000 as Slot, patiently())
+    assert.deepEqual(await node.beat(1 as Slot, patiently()), NOBODY)
+  })
+
+  it('cannot be forged by a peer: not with the node’s own answers, old ones, swapped ones or noise', async (t) => {
+    const [liar, node] = await Promise.all([bare(t, 2), start(t, 1, 111)])
+    const proofOf = async (connection: Connection, challenge: Uint8Array): Promise<Buffer> => {
+      const stream = await connection.newStream(CHALLENGE)
+      stream.send(challenge)
+      const [{ data }] = await Promise.race([once(stream, 'message'), once(stream, 'close')])
+      stream.abort(new Error('read'))
+      return Buffer.from(data?.subarray() ?? new Uint8Array(72))
+    }
+    type Lie = (asked: Buffer, connection: Connection) => Promise<Buffer | undefined>
+    let lie: Lie
+    let before: Buffer = Buffer.alloc(0)
+    await liar.handle(HEARTBEAT, async (stream, connection) => {
+      const asked = Buffer.from((await once(stream, 'message'))[0].data.subarray())
+      const answer = await lie(asked, connection)
+      before = asked.subarray(0, 32)
+      if (answer !== undefined) stream.send(answer)
+    })
+    await connect([node], liar.getMultiaddrs()[0])
+    const twice = (bytes: Buffer): Buffer => Buffer.concat([bytes, bytes])
+    const lies: Record<string, Lie> = {
+      'its own challenge': async (asked, connection) => twice(await proofOf(connection, asked.subarray(0, 32))),
+      'its challenge of before': async (_, connection) => {
+        const proof = await proofOf(connection, before)
+        assert.equal(proof.readBigUInt64BE(), 111n)
+        return twice(proof)
+      },
+      'its heartbeat as a proof': async (asked) => Buffer.concat([Buffer.alloc(72), asked.subarray(32)]),
+      'its heartbeat with another slot': async (asked) => twice(asked.subarray(32).fill(1, 4, 5)),
+      noise: async () => randomBytes(144),
+      'the highest numbers': async () => Buffer.alloc(144, 0xff),
+    }
+    for (const [name, told] of Object.entries(lies)) {
+      lie = told
+      assert.deepEqual(await node.beat(5 as Slot, patiently()), NOBODY, name)
+    }
+    for (const answer of [undefined, randomBytes(143), randomBytes(100_000)]) {
+      lie = async () => answer
+      assert.deepEqual(await node.beat(5 as Slot, AbortSignal.timeout(200)), { ...NOBODY, answers: 0 })
+    }
+  })
+
+  it('cost a node little: it ends streams that are silent or too long, and refuses a flood', async (t) => {
+    const [peer, asker] = await Promise.all([honestPeer(t), bare(t, 1)])
+    const connection = await asker.dial(multiaddr(peer.addresses()[0]))
+    const ask = async (protocol: string, length: number): Promise<void> => {
+      const stream = await connection.newStream(protocol)
+      if (length > 0) stream.send(randomBytes(length))
+      await until('the end of the stream', () => stream.status !== 'open')
+    }
+    await Promise.all([HEARTBEAT, CHALLENGE].flatMap((protocol) => [0, 1, 32, 104, 1 << 20].map((length) => ask(protocol, length))))
+    assert.equal(peer.status()[0]?.refusedUntil, 0)
+    for (let more = 0; more < 200 && connection.status === 'open'; more++) await ask(HEARTBEAT, 105).catch(() => undefined)
+    assert.ok((peer.status()[0]?.refusedUntil ?? 0) > Date.now())
+  })
+
+  it('go to the same peers for all nodes of a key, and to others for another key', async () => {
+    const peers = Array.from({ length: 100 }, (_, at) => [`peer ${at}`, at] as const)
+    const [first, twin, other] = await Promise.all([heartbeatsOf(1), heartbeatsOf(1, 5), heartbeatsOf(2)])
+    assert.deepEqual(twin.choose(new Map(peers.toReversed()), 24).slice(0, 8), first.choose(new Map(peers), 8))
+    assert.notDeepEqual(other.choose(new Map(peers), 8), first.choose(new Map(peers), 8))
+  })
+})
+
+describe('a connection that only asks', { concurrency: true }, () => {
+  const heardBy = (node: P2pNetwork): number[] => {
+    const heard: number[] = []
+    node.of(ONE).onMessage('duty', (_, [first = 0]) => void heard.push(first))
+    return heard
+  }
+  const ask = async (t: TestContext, peer: P2pNetwork): Promise<void> => {
+    const asker = await bare(t, 1)
+    assert.equal((await (await heartbeatsOf(1)).ask([asker.dial(multiaddr(peer.addresses()[0]))], patiently())).answers, 1)
+  }
+
+  it('takes no messages from the node that runs', async (t) => {
+    const [peer, node] = await Promise.all([honestPeer(t), start(t, 1)])
+    const heard = heardBy(node)
+    await connect([node], peer.addresses()[0])
+    await ask(t, peer)
+    peer.of(TWO).send(ONE, 'duty', Uint8Array.of(7))
+    await until('the message', () => heard.includes(7))
+  })
+
+  it('does not leave messages waiting for a paused process, when the next one connects', async (t) => {
+    const [peer, paused, next] = await Promise.all([honestPeer(t), bare(t, 1), start(t, 1)])
+    const heard = heardBy(next)
+    const connection = await paused.dial(multiaddr(peer.addresses()[0]))
+    await paused.handle(protocolOf('duty'), () => {})
+    // From now on it reads nothing.
+    ;(connection as unknown as { readonly maConn: { pause(): void } }).maConn.pause()
+    await ask(t, peer)
+    peer.of(TWO).send(ONE, 'duty', Uint8Array.of(1))
+    await connect([next], peer.addresses()[0])
+    peer.of(TWO).send(ONE, 'duty', Uint8Array.of(7))
+    await until('the message', () => heard.includes(7))
+  })
+})
