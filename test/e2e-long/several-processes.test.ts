@@ -2,19 +2,47 @@ import assert from 'node:assert/strict'
 import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
+import { Redis } from 'ioredis'
 import { freePorts } from '../../devnet/chain/execution/ports.ts'
-import { type Operator, startOperator } from '../../devnet/life/operators.ts'
+import { type Endpoints, type Operator, startOperator } from '../../devnet/life/operators.ts'
 import { startRedis, WITHOUT_REDIS } from '../support/redis.ts'
 import { RunningCluster } from '../support/running-cluster.ts'
 
 /** Three of the four members have to sign. One of them has a signer process and two others. */
 describe('an operator of several processes', { skip: WITHOUT_REDIS, timeout: 2_400_000 }, () => {
   const cluster = new RunningCluster()
+  let redis: Awaited<ReturnType<typeof startRedis>>
+  let workers: readonly Operator[] = []
+
+  async function startSeveral(operator: Operator, network: Endpoints): Promise<void> {
+    const [port = 0, ...free] = await freePorts({ host: '127.0.0.1', count: 5 })
+    const signerFlags = ['--data-dir', operator.folder, '--password-file', operator.owner.passwordFile, '--signer-port', String(port)]
+    const folder = dirname(operator.folder)
+    cluster.watchers.processes.start('signer', 'operator/app/cli/main.ts', ['signer', ...signerFlags], join(folder, 'signer.log'))
+    const accessKeyFile = join(operator.folder, 'signer-access.key')
+    await cluster.eventually(async () => existsSync(accessKeyFile) || undefined)
+    const flags = ['--signer', `127.0.0.1:${port}`, '--signer-key-file', accessKeyFile, '--redis-url', redis.url]
+    workers = ['work-1', 'work-2'].map((name, at): Operator => {
+      const [p2pPort = 0, httpPort = 0] = free.slice(2 * at)
+      const worker = { ...operator, name, p2pPort, httpPort, folder: join(folder, name) }
+      mkdirSync(worker.folder)
+      startOperator(worker, network, cluster.watchers, { flags })
+      return worker
+    })
+  }
+
   before(async () => {
-    await cluster.start()
+    redis = await startRedis()
+    await cluster.start({
+      start: (operator, network) =>
+        operator.producerId === 1 ? startSeveral(operator, network) : startOperator(operator, network, cluster.watchers),
+    })
     await cluster.attestOn()
   })
-  after(() => cluster.stop())
+  after(async () => {
+    await cluster.stop()
+    redis.server.kill('SIGKILL')
+  })
 
   const stop = async (operator: Operator | undefined): Promise<Operator> => {
     assert.ok(operator)
@@ -29,28 +57,18 @@ describe('an operator of several processes', { skip: WITHOUT_REDIS, timeout: 2_4
       return undefined
     })
 
-  it('goes on when the process that works is paused, and ends it when it wakes up', async (test) => {
-    const { operators, network } = cluster.parts
-    await stop(operators[1])
-    const moved = await stop(operators[0])
-    const redis = await startRedis()
-    test.after(() => redis.server.kill('SIGKILL'))
-    const [port = 0, ...free] = await freePorts({ host: '127.0.0.1', count: 5 })
-    const signerFlags = ['--data-dir', moved.folder, '--password-file', moved.owner.passwordFile, '--signer-port', String(port)]
-    const folder = dirname(moved.folder)
-    const { processes } = cluster.watchers
-    processes.start('signer', 'operator/app/cli/main.ts', ['signer', ...signerFlags], join(folder, 'signer.log'))
-    const accessKeyFile = join(moved.folder, 'signer-access.key')
-    await cluster.eventually(async () => existsSync(accessKeyFile) || undefined)
+  it('has made its key by a job in Redis', async (test) => {
+    const client = new Redis(redis.url)
+    test.after(() => client.disconnect())
+    assert.notDeepEqual(await client.keys('openpools:jobs:*:job-keygen/*'), [])
+    assert.deepEqual(
+      workers.filter(({ folder }) => existsSync(join(folder, 'jobs'))),
+      [],
+    )
+  })
 
-    const flags = ['--signer', `127.0.0.1:${port}`, '--signer-key-file', accessKeyFile, '--redis-url', redis.url]
-    const workers = ['work-1', 'work-2'].map((name, at): Operator => {
-      const [p2pPort = 0, httpPort = 0] = free.slice(2 * at)
-      const worker = { ...moved, name, p2pPort, httpPort, folder: join(folder, name) }
-      mkdirSync(worker.folder)
-      startOperator(worker, network, cluster.watchers, { flags })
-      return worker
-    })
+  it('goes on when the process that works is paused, and ends it when it wakes up', async () => {
+    await stop(cluster.parts.operators[1])
     const first = await working(workers)
     await cluster.attestOn()
     first.state = 'stopped'
@@ -60,5 +78,6 @@ describe('an operator of several processes', { skip: WITHOUT_REDIS, timeout: 2_4
     assert.ok(((await cluster.statusOf(second))?.duties.attestations.done ?? 0) > 0)
     first.process?.signal('SIGCONT')
     assert.equal(await first.process?.ended, 1)
+    await cluster.attestOn()
   })
 })

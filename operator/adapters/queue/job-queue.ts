@@ -1,25 +1,15 @@
 import { existsSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { createPostgresBackend, DelayedError, runMigrations, withBackend } from 'bullmq'
-import PQueue from 'p-queue'
 import { reasonOf } from '../../core/errors.ts'
 import type { Log } from '../../core/ports/log.ts'
-import type { Job, JobOutcome, JobQueue } from '../../core/ports/queue.ts'
+import type { Job, JobHandler, JobQueue } from '../../core/ports/queue.ts'
 import { lockFolder } from '../store/lock.ts'
 import { EmbeddedDatabase } from './database.ts'
+import { finishing, HELD, jobOptions, MOST_INTERRUPTIONS } from './jobs.ts'
 
 const { Queue, Worker } = withBackend(createPostgresBackend)
 const SCHEMA = 'bullmq'
-const FIRST_RETRY_MS = 1_000
-const LAST_RETRY_MS = 60_000
-const LONGEST_SLEEP_MS = 2 ** 31 - 1
-/** How often a job may be interrupted: as often as the 32-bit column allows in practice. */
-const MOST_INTERRUPTIONS = 1_000_000
-/** Jobs that are taken from the database at a time. Jobs between two attempts wait in memory. */
-const HELD = 10_000
-/** Finished jobs that are kept. An event that comes again then makes no second job. */
-const KEPT_DONE = 20_000
 /** Only this process works on these jobs. So an expired lock only means that it was busy. */
 const LOCK_MS = 600_000
 /** Seconds between two looks for jobs, in case a notification was lost. */
@@ -28,8 +18,6 @@ const CLOSE_MS = 10_000
 const DATABASE = 'postgres'
 
 type Stored = { readonly id: string; readonly data: Job['data'] }
-type Handler = (job: Job, signal: AbortSignal) => Promise<JobOutcome>
-type Work = { readonly queue: string; readonly handler: Handler; readonly places: PQueue }
 
 /** Makes the empty database before its first use. So the first start is as fast as any other. */
 export async function prepareJobQueue(folder: string): Promise<void> {
@@ -95,18 +83,16 @@ class BullJobQueue implements JobQueue {
   }
 
   async add(queue: string, id: string, data: Job['data']): Promise<void> {
-    // BullMQ refuses ids that are whole numbers, or that have colons.
-    const jobId = `job-${id.replaceAll('%', '%25').replaceAll(':', '%3A')}`
-    await this.#queue(queue).add(queue, { id, data }, { jobId, removeOnComplete: { count: KEPT_DONE } })
+    await this.#queue(queue).add(queue, { id, data }, jobOptions(id))
   }
 
-  process(queue: string, concurrency: number, handler: Handler): void {
+  process(queue: string, concurrency: number, handler: JobHandler): void {
     if (this.#workers.has(queue)) throw new Error(`queue ${queue} has a handler already`)
-    const work = { queue, handler, places: new PQueue({ concurrency }) }
+    const finish = finishing({ queue, concurrency, handler }, this.#log, this.#stop.signal)
     const worker = new Worker<Stored>(
       queue,
       async (job, token) => {
-        if (await this.#finish(work, { ...job.data, attempt: job.attemptsStarted })) return
+        if (await finish({ ...job.data, attempt: job.attemptsStarted })) return
         await job.moveToDelayed(Date.now(), token)
         throw new DelayedError()
       },
@@ -143,32 +129,6 @@ class BullJobQueue implements JobQueue {
     queue.on('error', (error) => this.#log.error('job queue', { queue: name, reason: reasonOf(error) }))
     this.#queues.set(name, queue)
     return queue
-  }
-
-  /** Tries a job until it is done. Returns false if the queue closes first. */
-  async #finish(work: Work, { id, data, attempt: first }: Job): Promise<boolean> {
-    const { signal } = this.#stop
-    let failures = 0
-    for (let attempt = first; !signal.aborted; attempt++) {
-      const outcome = await work.places.add(() => this.#attempt(work, { id, data, attempt }))
-      if (outcome === 'failed') failures++
-      else if (outcome.done) return true
-      const pause = outcome === 'failed' ? Math.min(LAST_RETRY_MS, FIRST_RETRY_MS * 2 ** (failures - 1)) : outcome.retryInMs
-      await sleep(Math.min(pause, LONGEST_SLEEP_MS), undefined, { signal }).catch(() => undefined)
-    }
-    return false
-  }
-
-  async #attempt({ queue, handler }: Work, job: Job): Promise<JobOutcome | 'failed'> {
-    try {
-      const outcome = await handler(job, this.#stop.signal)
-      if (!outcome.done) this.#log.debug('job waits', { queue, id: job.id, reason: outcome.reason, retryInMs: outcome.retryInMs })
-      return outcome
-    } catch (error) {
-      if (!this.#stop.signal.aborted)
-        this.#log.warn('job failed, will be retried', { queue, id: job.id, attempt: job.attempt, reason: reasonOf(error) })
-      return 'failed'
-    }
   }
 }
 

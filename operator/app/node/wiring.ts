@@ -11,6 +11,7 @@ import { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../adapters/p2p/identity.ts'
 import { startNetwork } from '../../adapters/p2p/network.ts'
 import { openJobQueue } from '../../adapters/queue/job-queue.ts'
+import { openRedisQueue } from '../../adapters/queue/redis-queue.ts'
 import { logged } from '../../core/background.ts'
 import type { Slot } from '../../core/ids.ts'
 import type { NetworkState } from '../../core/network.ts'
@@ -112,11 +113,16 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   if (producers.length < keys.length) {
     log.warn('some producers in the data folder are not registered: they are left out until the next start', { registered: selves })
   }
-  const queue = await openJobQueue({ folder: join(config.dataDir, JOBS_FOLDER), log })
+  const owner = { chainId: String(rpc.identity.chainId), genesis: rpc.identity.genesis, directory }
+  const networkName = `${owner.chainId}/${owner.genesis}/${directory}`
+  const redisUrl = 'redisUrl' in config.keys ? config.keys.redisUrl : undefined
+  const queue =
+    redisUrl === undefined
+      ? await openJobQueue({ folder: join(config.dataDir, JOBS_FOLDER), log })
+      : openRedisQueue({ url: redisUrl, secret: seed, network: networkName, log })
   onStop('queue', () => queue.close())
 
   // Another process of this operator may do the work. Then this one is ready to take over.
-  const owner = { chainId: String(rpc.identity.chainId), genesis: rpc.identity.genesis, directory }
   await takeOver({
     network: owner,
     canWork: () => beacon.health().some(({ state }) => state === 'up' || state === 'behind'),
@@ -124,7 +130,6 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   })
   // A copy of the data folder may run somewhere, with signing records of its own.
   board.enter('looking for another operator with the same keys')
-  const networkName = `${owner.chainId}/${owner.genesis}/${directory}`
   const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: networkName, since: clock.now() })
   const heard = await assertAlone({ heartbeats, selves, peers: peersOf(chain.view().head), listen: config.listen, log })
   // Everything up to now may count as signed for good. So it must be certain which chain this is.

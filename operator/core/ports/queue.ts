@@ -4,6 +4,8 @@ export type JobOutcome = { readonly done: true } | { readonly done: false; reado
 /** `attempt` counts from 1. After the n-th restart it begins at n + 1. */
 export type Job = { readonly id: string; readonly data: Readonly<Record<string, string | number>>; readonly attempt: number }
 
+export type JobHandler = (job: Job, signal: AbortSignal) => Promise<JobOutcome>
+
 /**
  * Jobs that survive a restart. A known id adds nothing, so an event that comes twice makes one job.
  * An interrupted job runs again. If a handler throws, the queue tries again after a growing pause.
@@ -14,6 +16,6 @@ export type JobQueue = {
    * Sets the only handler of a queue. It runs `concurrency` jobs at once. Jobs that wait for their
    * next try do not count.
    */
-  process(queue: string, concurrency: number, handler: (job: Job, signal: AbortSignal) => Promise<JobOutcome>): void
+  process(queue: string, concurrency: number, handler: JobHandler): void
   close(): Promise<void>
 }

@@ -65,9 +65,10 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
       passwordFile().makeOptionMandatory(false),
       flag('--signer <host:port>', 'signer process that has the keys, instead of the data folder').argParser(parsePlace),
       flag('--signer-key-file <file>', 'copy of "signer-access.key" from the data folder of the signer process').argParser(parsePath),
-      flag('--redis-url <url>', 'Redis that several processes with one signer share: one works, the others stand by').argParser(
-        parseRedisUrl,
-      ),
+      flag(
+        '--redis-url <url>',
+        'Redis that several processes with one signer share for their jobs: one works, the others stand by',
+      ).argParser(parseRedisUrl),
       rpcUrls(),
       beaconUrls(),
       flag(
