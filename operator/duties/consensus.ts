@@ -1,4 +1,4 @@
-import { reasonOf } from '../core/errors.ts'
+import { OpenPoolsError, reasonOf } from '../core/errors.ts'
 import type { MemberIndex, Milliseconds, ProducerId, Root } from '../core/ids.ts'
 import type { Clock } from '../core/ports/clock.ts'
 import type { Log } from '../core/ports/log.ts'
@@ -166,6 +166,7 @@ export class Consensus {
       refused: new Set<Uint8Array>(),
       input: undefined as Uint8Array | undefined,
       inputFailure: undefined as unknown,
+      silenced: undefined as unknown,
     }
     const { promise, resolve } = Promise.withResolvers<Decision>()
     const { firstRoundMs } = this.#ports.settings
@@ -209,7 +210,13 @@ export class Consensus {
       else progress.refused.add(value)
       return valid
     }
-    const session = this.#openSession(duty, { isValid, onDecided: resolve, onRound, onProposed: question.onProposed })
+    const onRefused = (refusal: unknown): void => {
+      // After an old copy of the records that is the rule, and the start has told of it.
+      const level = refusal instanceof OpenPoolsError && refusal.code === 'RECORDS_LOST' ? 'debug' : 'warn'
+      this.#ports.log[level]('the operator key’s gate refused a consensus message', { duty: dutyId(duty), reason: reasonOf(refusal) })
+      progress.silenced = refusal
+    }
+    const session = this.#openSession(duty, { isValid, onDecided: resolve, onRound, onRefused, onProposed: question.onProposed })
     const stop = onChange(() => session.reconsider())
     instance.receive = (from, body) => {
       progress.heard.add(from)
@@ -261,6 +268,7 @@ export class Consensus {
       readonly isValid: AgreeQuestion['isValid']
       readonly onDecided: (decision: Decision) => void
       readonly onRound: (round: number) => void
+      readonly onRefused: (refusal: unknown) => void
       readonly onProposed: AgreeQuestion['onProposed']
     },
   ): QbftSession {
@@ -278,7 +286,7 @@ export class Consensus {
       members: pool.operators,
       verifyEcdsa,
       limits: limitsOf(duty),
-      onRefused: (reason) => log.warn('the operator key’s gate refused a consensus message', { duty: id, reason: reasonOf(reason) }),
+      onRefused: callbacks.onRefused,
     })
     const sendFrame = (to: MemberIndex, frame: Uint8Array): void => {
       const producer = pool.members[to - 1]
@@ -364,9 +372,12 @@ type Progress = {
   readonly refused: ReadonlySet<Uint8Array>
   readonly input: Uint8Array | undefined
   readonly inputFailure: unknown
+  /** Why the operator key has signed no message. Undefined if it has refused none. */
+  readonly silenced: unknown
 }
 
-function failureOf({ heard, refused, input, inputFailure }: Progress, pool: DutyPool): DutyError {
+function failureOf({ heard, refused, input, inputFailure, silenced }: Progress, pool: DutyPool): DutyError {
+  if (silenced !== undefined) return new DutyError('SIGNER_REFUSED', reasonOf(silenced))
   if (input === undefined && inputFailure instanceof DutyError) return inputFailure
   const voices = heard.size + 1
   if (voices < pool.quorum) return new DutyError('MEMBERS_SILENT', `${voices} of ${pool.members.length}, expected ${pool.quorum}`)

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { ProducerId, Slot } from '../../../../operator/core/ids.ts'
 import type { Network } from '../../../../operator/core/ports/network.ts'
+import type { OperatorKey } from '../../../../operator/core/ports/signer.ts'
 import type { AgreeQuestion } from '../../../../operator/duties/consensus.ts'
 import { Consensus, LAST_PREPARE_MS, MAX_VALUE_BYTES } from '../../../../operator/duties/consensus.ts'
 import { DutyError } from '../../../../operator/duties/reasons.ts'
@@ -11,6 +12,7 @@ import { encodeQbftFrame, openDutyFrame } from '../../../../operator/protocol/me
 import { qbftDigest } from '../../../../operator/protocol/messages/qbft.ts'
 import { leaderOf } from '../../../../operator/protocol/qbft/identity.ts'
 import { INSTANCE_CODES, type SignedStatement, type Statement, ZERO_ROOT } from '../../../../operator/protocol/qbft/types.ts'
+import { GateError } from '../../../../operator/signer/errors.ts'
 import { gatedKey, newDisk, ungatedKey } from '../../simulation/signer.ts'
 import { attestationDuty, crypto, member, proposalDuty, recordingLog, root, settle, TestClock, testPool } from './support.ts'
 
@@ -20,7 +22,7 @@ const value = (text: string): Uint8Array => new TextEncoder().encode(text)
 type Frame = { readonly from: number; readonly to: number; readonly bytes: Uint8Array }
 
 /** A cluster of four, each member with its consensus; frames are delivered by hand. */
-function setUp(dutyOf: (pool: DutyPool) => AgreeQuestion['duty'] = attestationDuty) {
+function setUp(dutyOf: (pool: DutyPool) => AgreeQuestion['duty'] = attestationDuty, keyChange: Partial<OperatorKey> = {}) {
   const clock = new TestClock()
   const frames: Frame[] = []
   const { log, lines } = recordingLog()
@@ -35,7 +37,15 @@ function setUp(dutyOf: (pool: DutyPool) => AgreeQuestion['duty'] = attestationDu
     const disk = disks[self - 1]
     const operatorKey = disk === undefined ? ungatedKey(operator) : gatedKey({ disk, operator, afterWrite: () => {} })
     const settings = { domainSeparator: root('domain'), firstRoundMs: 1_000 }
-    return new Consensus({ clock, network, operatorKey, verifyEcdsa: crypto.verifyEcdsa, log, settings, awayAfterMs: AWAY_MS })
+    return new Consensus({
+      clock,
+      network,
+      operatorKey: { ...operatorKey, ...keyChange },
+      verifyEcdsa: crypto.verifyEcdsa,
+      log,
+      settings,
+      awayAfterMs: AWAY_MS,
+    })
   }
   const members = [1, 2, 3, 4].map(consensusOf)
   const at = (self: number): Consensus => {
@@ -306,6 +316,27 @@ describe('consensus of duties', () => {
     await blind.deliver()
     end.abort()
     await Promise.all(blinded.map((one) => assert.rejects(one, code('NO_BEACON_DATA'))))
+  })
+
+  it('does not blame the others if its own key must be silent, and warns only of a contradiction', async () => {
+    for (const [refusal, warns] of [
+      ['RECORDS_LOST', false],
+      ['CONFLICTING_MESSAGE', true],
+    ] as const) {
+      const signOnce = (): never => {
+        throw new GateError(refusal, 'expected silence')
+      }
+      const { agree, lines } = setUp(attestationDuty, { signOnce })
+      const end = new AbortController()
+      const decision = agree(1, {}, end)
+      await settle()
+      end.abort()
+      await assert.rejects(decision, code('SIGNER_REFUSED'))
+      assert.equal(
+        lines.some(({ level }) => level === 'warn'),
+        warns,
+      )
+    }
   })
 
   it('looks again at a refused value when the own view changes', async () => {
