@@ -68,6 +68,7 @@ describe('copies of a member that cannot reach its own registered address', { ti
     member.process?.signal('SIGCONT')
     assert.equal(await twin.process?.ended, 1)
     assert.match(logOf(twin), /"reason":"TWIN: another operator with the same keys is connected to peers/)
+    assert.match(logOf(member), /began later, so everything up to now counts as signed/)
     await cluster.attestOn()
   })
 

@@ -75,7 +75,16 @@ export async function resume({ signers, beacon, clock, log }: Records, signal: A
 }
 
 /**
- * Does the same after each jump of the clock, until the signal aborts. The machine may have slept,
+ * Lets everything up to now count as signed, whatever the records say. Throws the same errors as
+ * `presentOf`.
+ */
+export async function distrust({ signers, beacon, clock }: Records, signal: AbortSignal): Promise<void> {
+  const { slot, ...vote } = await presentOf(beacon, clock.now(), signal)
+  for (const signer of signers) signer.resume({ slot, vote }, Number.MAX_SAFE_INTEGER)
+}
+
+/**
+ * Calls `resume` after each jump of the clock, until the signal aborts. The machine may have slept,
  * or be a copy.
  */
 export async function resumeAfterJumps(records: Records, signal: AbortSignal): Promise<void> {

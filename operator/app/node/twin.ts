@@ -72,6 +72,8 @@ type Running = {
   readonly beacon: Pick<BeaconHub, 'spec' | 'latest'>
   readonly clock: Clock
   readonly log: Log
+  /** Hears of a twin that began later. It may have signed what this node's records do not show. */
+  readonly onLaterTwin: () => void
   /** Ends this process. */
   readonly end: (reason: string) => void
 }
@@ -80,24 +82,31 @@ type Running = {
  * Leaves heartbeats with peers until the signal aborts. Ends this process if they prove a twin that
  * began earlier, or a heartbeat of a time that is still to come here.
  */
-export async function watchTwins({ network, heartbeats, beacon, clock, log, end }: Running, signal: AbortSignal): Promise<void> {
+export async function watchTwins(
+  { network, heartbeats, beacon, clock, log, onLaterTwin, end }: Running,
+  signal: AbortSignal,
+): Promise<void> {
   const time = new SlotClock(clock, beacon.spec)
   const few = Math.ceil(FEW_MS / time.slotMs)
   let latest = 0
-  let hadTwin = false
+  let wasEarlier = false
   for (;;) {
     await sleep(clock, HEARTBEAT_MS, signal)
     // Otherwise a clock that is years ahead would keep this node from starting for years.
     const slot = Math.max(0, Math.min(time.now(), (beacon.latest().head?.slot ?? 0) + 1)) as Slot
     latest = Math.max(latest, slot)
     const { twinSince, slot: heard = -1 } = (await network.beat(slot, AbortSignal.timeout(PATIENCE_MS))) ?? {}
+    const isEarlier = twinSince !== undefined && twinSince <= heartbeats.owner.since
     // A process that has lost its work to this one can still answer once.
-    if (twinSince !== undefined && hadTwin) {
-      const twin = `another operator with the same keys ${connectedSince(twinSince)}`
-      if (twinSince <= heartbeats.owner.since) return end(`TWIN: ${twin}: stop it first, ${WHY}`)
-      log.error(`TWIN: another operator with the same keys began later: stop it, ${WHY}`, { since: new Date(twinSince).toISOString() })
+    if (isEarlier && wasEarlier) return end(`TWIN: another operator with the same keys ${connectedSince(twinSince)}: stop it first, ${WHY}`)
+    wasEarlier = isEarlier
+    if (twinSince !== undefined && !isEarlier) {
+      const since = new Date(twinSince).toISOString()
+      log.error(`TWIN: another operator with the same keys began later, so everything up to now counts as signed: stop it, ${WHY}`, {
+        since,
+      })
+      onLaterTwin()
     }
-    hadTwin = twinSince !== undefined
     if (heard > Math.max(latest, time.now()) + few) {
       return end(`peers have heard this operator in slot ${heard}, which is still to come here: this machine may be an old copy`)
     }

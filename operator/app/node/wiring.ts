@@ -33,7 +33,7 @@ import { watchForks } from './forks.ts'
 import { openKeys } from './keys.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import { createPayer } from './payer.ts'
-import { presentOf, resume, resumeAfterJumps } from './present.ts'
+import { distrust, presentOf, resume, resumeAfterJumps } from './present.ts'
 import { findRegistered, peersOf, registeredOf } from './producers.ts'
 import { assertAlone, watchTwins } from './twin.ts'
 import { watchVersions } from './versions.ts'
@@ -150,7 +150,10 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   meet()
   chain.onChange(meet)
   board.add({ network })
-  watchTwins({ network, heartbeats, beacon, clock, log, end: lifecycle.end }, signal).catch(logged(log, 'looking for twins', signal))
+  const onLaterTwin = (): void => void distrust(records, signal).catch(logged(log, 'marking everything as signed', signal))
+  watchTwins({ network, heartbeats, beacon, clock, log, onLaterTwin, end: lifecycle.end }, signal).catch(
+    logged(log, 'looking for twins', signal),
+  )
 
   // Starts the work.
   const payer = createPayer({ rpc, deployment, store, log, slotMs: spec.slotDurationMs, keys: first }, signal)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { presentOf, resume, resumeAfterJumps } from '../../../../../operator/app/node/present.ts'
+import { distrust, presentOf, resume, resumeAfterJumps } from '../../../../../operator/app/node/present.ts'
 import type { BeaconNode } from '../../../../../operator/core/ports/beacon.ts'
 import type { Occasion } from '../../../../../operator/core/ports/signer.ts'
 import { recordingLog, settle, slot, TestClock } from '../../duties/support.ts'
@@ -41,7 +41,8 @@ describe('the present', () => {
       resume({ signers, clock, beacon: beaconAt(1_000), log: recordingLog().log }, new AbortController().signal, heard)
     for (const heard of [-1, 900, 998, 1_000]) await resumeWith(heard)
     await assert.rejects(resumeWith(1_001), { code: 'SYNCING', message: /peers have heard this operator in slot 1001/ })
-    assert.deepEqual(told, [995, 995, 998, 1_000])
+    await distrust({ signers, clock, beacon: beaconAt(1_000), log: recordingLog().log }, new AbortController().signal)
+    assert.deepEqual(told, [995, 995, 998, 1_000, Number.MAX_SAFE_INTEGER])
   })
 
   it('is told to the signer at the start, and again after each jump of the clock until the chain has told it', async () => {

@@ -61,23 +61,26 @@ describe('an operator that runs', () => {
     const beacon = { spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 }, latest: () => ({ head: { slot: head } }) }
     const abort = new AbortController()
     const running = { network, clock, heartbeats: { owner: { since: SINCE } }, log: dutyLog().log, end: (why: string) => ends.push(why) }
-    watchTwins({ ...running, beacon: beacon as never }, abort.signal).catch(() => undefined)
+    let doubts = 0
+    watchTwins({ ...running, onLaterTwin: () => doubts++, beacon: beacon as never }, abort.signal).catch(() => undefined)
     for (const _ of answers) {
       await clock.advanceTo(clock.now() + HEARTBEAT_MS)
       await settle()
     }
     abort.abort()
-    return { told, end: ends.join() }
+    return { told, doubts, end: ends.join() }
   }
 
-  it('ends for a twin that began earlier, and goes on beside one that began later: that one ends', async () => {
+  it('ends for a twin that began earlier, and distrusts its records for one that began later: that one ends', async () => {
     const [earlier, later] = [{ twinSince: SINCE - 1 }, { twinSince: SINCE + 1 }]
     assert.match((await watch([earlier, earlier])).end, /^TWIN: /)
-    assert.equal((await watch([later, later, later])).end, '')
+    const { end, doubts } = await watch([later, later, {}])
+    assert.deepEqual([end, doubts], ['', 2])
   })
 
   it('does not end for a process that has lost its work and answers once more', async () => {
-    assert.equal((await watch([{ twinSince: 0 }, {}, { twinSince: 0 }, {}])).end, '')
+    const { end, doubts } = await watch([{ twinSince: 0 }, {}, { twinSince: 0 }, {}])
+    assert.deepEqual([end, doubts], ['', 0])
   })
 
   it('ends if peers have heard it at a time that is still to come, as after a machine was resumed', async () => {
