@@ -6,7 +6,6 @@ import { freePorts } from '../../devnet/chain/execution/ports.ts'
 import { type Operator, startOperator } from '../../devnet/life/operators.ts'
 import { RunningCluster } from '../support/running-cluster.ts'
 
-/** Three of the four members have to sign, and one is off. So each attestation needs the member that is copied. */
 describe('copies of a member that cannot reach its own registered address', { timeout: 2_400_000 }, () => {
   const cluster = new RunningCluster()
   let member: Operator
@@ -30,6 +29,12 @@ describe('copies of a member that cannot reach its own registered address', { ti
   const logOf = ({ folder }: Operator): string => readFileSync(join(folder, 'operator.log'), 'utf8')
   const running = (operator: Operator) =>
     cluster.eventually(async () => (await cluster.statusOf(operator))?.state === 'running' || undefined)
+  /** Waits until the member has done two more attestations. */
+  const attests = async (): Promise<void> => {
+    const done = async (): Promise<number | undefined> => (await cluster.statusOf(member))?.duties.attestations.done
+    const before = await cluster.eventually(done)
+    await cluster.eventually(async () => ((await done()) ?? 0) >= before + 2 || undefined)
+  }
   /** Stops the member, copies its folder, and starts it again. */
   const copy = async (): Promise<Operator> => {
     const folder = `${member.folder}-copy-${++copies}`
@@ -41,27 +46,24 @@ describe('copies of a member that cannot reach its own registered address', { ti
   }
 
   before(async () => {
-    await cluster.start()
+    await cluster.start({ choices: { rotationPeriod: 10_000n } })
     await cluster.attestOn()
-    const [first, second] = cluster.parts.operators
-    assert.ok(first && second)
-    member = first
-    await stop(second)
+    member = cluster.parts.operators[0] ?? assert.fail('no operator')
   })
   after(() => cluster.stop())
 
   it('a twin does not start, and the member attests on', async () => {
     const copied = await copy()
-    await cluster.attestOn()
+    await attests()
     const twin = await start(copied)
     assert.equal(await twin.process?.ended, 1)
     assert.match(logOf(twin), /"code":"TWIN".*is connected to peers since/)
-    await cluster.attestOn()
+    await attests()
   })
 
   it('a twin that has started while the member was paused ends when the member wakes up', async () => {
     const copied = await copy()
-    await cluster.attestOn()
+    await attests()
     member.process?.signal('SIGSTOP')
     const twin = await start(copied)
     await running(twin)
@@ -69,7 +71,7 @@ describe('copies of a member that cannot reach its own registered address', { ti
     assert.equal(await twin.process?.ended, 1)
     assert.match(logOf(twin), /"reason":"TWIN: another operator with the same keys is connected to peers/)
     assert.match(logOf(member), /began later, so everything up to now counts as signed/)
-    await cluster.attestOn()
+    await attests()
   })
 
   it('a disk that is rolled back by less than a minute is noticed, and a plain restart costs nothing', async () => {
@@ -81,6 +83,6 @@ describe('copies of a member that cannot reach its own registered address', { ti
     member = await start(earlier)
     await running(member)
     assert.match(logOf(member), /no record of slot \d+, in which peers heard this operator/)
-    await cluster.attestOn()
+    await attests()
   })
 })

@@ -39,6 +39,8 @@ type Owner = {
   readonly network: string
   /** When this node began, in Unix milliseconds. */
   readonly since: number
+  /** Throws if another process has taken over this one's work and records. That is no twin. */
+  readonly assertWorking?: () => unknown
 }
 
 /** Signs the heartbeats and proofs of this node, and checks those that peers return. */
@@ -84,6 +86,7 @@ export class Heartbeats {
   async prove(stream: Stream): Promise<void> {
     const challenge = await receive(stream, CHALLENGE_BYTES, AbortSignal.timeout(PROOF_MS))
     if ([...this.#open].some((own) => own.equals(challenge))) throw new Error('the challenge is of this node')
+    this.owner.assertWorking?.()
     await reply(stream, await this.#sign(this.owner.since, challenge))
   }
 

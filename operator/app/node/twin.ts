@@ -89,18 +89,15 @@ export async function watchTwins(
   const time = new SlotClock(clock, beacon.spec)
   const few = Math.ceil(FEW_MS / time.slotMs)
   let latest = 0
-  let wasEarlier = false
   for (;;) {
     await sleep(clock, HEARTBEAT_MS, signal)
     // Otherwise a clock that is years ahead would keep this node from starting for years.
     const slot = Math.max(0, Math.min(time.now(), (beacon.latest().head?.slot ?? 0) + 1)) as Slot
     latest = Math.max(latest, slot)
     const { twinSince, slot: heard = -1 } = (await network.beat(slot, AbortSignal.timeout(PATIENCE_MS))) ?? {}
-    const isEarlier = twinSince !== undefined && twinSince <= heartbeats.owner.since
-    // A process that has lost its work to this one can still answer once.
-    if (isEarlier && wasEarlier) return end(`TWIN: another operator with the same keys ${connectedSince(twinSince)}: stop it first, ${WHY}`)
-    wasEarlier = isEarlier
-    if (twinSince !== undefined && !isEarlier) {
+    if (twinSince !== undefined) {
+      if (twinSince <= heartbeats.owner.since)
+        return end(`TWIN: another operator with the same keys ${connectedSince(twinSince)}: stop it first, ${WHY}`)
       const since = new Date(twinSince).toISOString()
       log.error(`TWIN: another operator with the same keys began later, so everything up to now counts as signed: stop it, ${WHY}`, {
         since,

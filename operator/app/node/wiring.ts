@@ -130,7 +130,9 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   })
   // A copy of the data folder may run somewhere, with signing records of its own.
   board.enter('looking for another operator with the same keys')
-  const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: networkName, since: clock.now() })
+  // A signer process answers only the process that works.
+  const assertWorking = () => first.signer.isStandstillOver()
+  const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: networkName, since: clock.now(), assertWorking })
   const heard = await assertAlone({ heartbeats, selves, peers: peersOf(chain.view().head), listen: config.listen, log })
   // Everything up to now may count as signed for good. So it must be certain which chain this is.
   const records = { signers: keys.map(({ signer }) => signer), beacon, clock, log }

@@ -22,12 +22,12 @@ const [ONE, TWO] = [toProducerId(1), toProducerId(2)]
 const NOBODY = { answers: 1, slot: -1, twinSince: undefined }
 const patiently = (): AbortSignal => AbortSignal.timeout(20_000)
 const placeOf = (address: unknown): string => String(address).replace(/\/p2p\/.*/, '')
-const heartbeatsOf = async (producer: number, since = 0, network = 'test') =>
-  new Heartbeats({ key: await privateKeyFromSeed(seedOf(producer)), network, since })
+const heartbeatsOf = async (producer: number, owner: Partial<Heartbeats['owner']> = {}) =>
+  new Heartbeats({ key: await privateKeyFromSeed(seedOf(producer)), network: 'test', since: 0, ...owner })
 
-async function start(t: TestContext, producer: number, since = 0, network = 'test'): Promise<P2pNetwork> {
+async function start(t: TestContext, producer: number, owner: Partial<Heartbeats['owner']> = {}): Promise<P2pNetwork> {
   const options = { selves: [toProducerId(producer)], seed: seedOf(producer), listen: ['/ip4/127.0.0.1/tcp/0'], log: recordingLog() }
-  const node = await startNetwork({ ...options, heartbeats: await heartbeatsOf(producer, since, network) })
+  const node = await startNetwork({ ...options, heartbeats: await heartbeatsOf(producer, owner) })
   t.after(() => node.close())
   return node
 }
@@ -58,7 +58,7 @@ async function honestPeer(t: TestContext): Promise<P2pNetwork> {
 
 describe('heartbeats', { concurrency: true }, () => {
   it('come back with the highest slot, and twins learn when the other one began', async (t) => {
-    const [peer, first, second] = await Promise.all([honestPeer(t), start(t, 1, 111), start(t, 1, 222)])
+    const [peer, first, second] = await Promise.all([honestPeer(t), start(t, 1, { since: 111 }), start(t, 1, { since: 222 })])
     await connect([first], peer.addresses()[0])
     assert.deepEqual(await first.beat(300 as Slot, patiently()), NOBODY)
     await connect([second], peer.addresses()[0])
@@ -67,14 +67,21 @@ describe('heartbeats', { concurrency: true }, () => {
   })
 
   it('of the same key on another network prove nothing', async (t) => {
-    const [peer, elsewhere, node] = await Promise.all([honestPeer(t), start(t, 1, 0, 'another'), start(t, 1)])
+    const [peer, elsewhere, node] = await Promise.all([honestPeer(t), start(t, 1, { network: 'another' }), start(t, 1)])
     await connect([elsewhere, node], peer.addresses()[0])
     await elsewhere.beat(9_000_000 as Slot, patiently())
     assert.deepEqual(await node.beat(1 as Slot, patiently()), NOBODY)
   })
 
+  it('prove no twin in a process that has lost its work to this one', async (t) => {
+    const assertWorking = (): never => assert.fail('fenced')
+    const [peer, before, node] = await Promise.all([honestPeer(t), start(t, 1, { assertWorking }), start(t, 1)])
+    await connect([before, node], peer.addresses()[0])
+    assert.deepEqual(await node.beat(1 as Slot, patiently()), NOBODY)
+  })
+
   it('cannot be forged by a peer: not with the node’s own answers, old ones, swapped ones or noise', async (t) => {
-    const [liar, node] = await Promise.all([bare(t, 2), start(t, 1, 111)])
+    const [liar, node] = await Promise.all([bare(t, 2), start(t, 1, { since: 111 })])
     const proofOf = async (connection: Connection, challenge: Uint8Array): Promise<Buffer> => {
       const stream = await connection.newStream(CHALLENGE)
       stream.send(challenge)
@@ -131,7 +138,7 @@ describe('heartbeats', { concurrency: true }, () => {
 
   it('go to the same peers for all nodes of a key, and to others for another key', async () => {
     const peers = Array.from({ length: 100 }, (_, at) => [`peer ${at}`, at] as const)
-    const [first, twin, other] = await Promise.all([heartbeatsOf(1), heartbeatsOf(1, 5), heartbeatsOf(2)])
+    const [first, twin, other] = await Promise.all([heartbeatsOf(1), heartbeatsOf(1, { since: 5 }), heartbeatsOf(2)])
     assert.deepEqual(twin.choose(new Map(peers.toReversed()), 24).slice(0, 8), first.choose(new Map(peers), 8))
     assert.notDeepEqual(other.choose(new Map(peers), 8), first.choose(new Map(peers), 8))
   })

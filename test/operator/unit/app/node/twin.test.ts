@@ -73,14 +73,9 @@ describe('an operator that runs', () => {
 
   it('ends for a twin that began earlier, and distrusts its records for one that began later: that one ends', async () => {
     const [earlier, later] = [{ twinSince: SINCE - 1 }, { twinSince: SINCE + 1 }]
-    assert.match((await watch([earlier, earlier])).end, /^TWIN: /)
+    assert.match((await watch([{}, earlier])).end, /^TWIN: /)
     const { end, doubts } = await watch([later, later, {}])
     assert.deepEqual([end, doubts], ['', 2])
-  })
-
-  it('does not end for a process that has lost its work and answers once more', async () => {
-    const { end, doubts } = await watch([{ twinSince: 0 }, {}, { twinSince: 0 }, {}])
-    assert.deepEqual([end, doubts], ['', 0])
   })
 
   it('ends if peers have heard it at a time that is still to come, as after a machine was resumed', async () => {
