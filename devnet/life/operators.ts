@@ -4,7 +4,7 @@ import { freePorts } from '../chain/execution/ports.ts'
 import type { Deaths } from './deaths.ts'
 import type { MemoryWatch } from './memory.ts'
 import type { Person } from './people.ts'
-import type { Processes, Running } from './processes.ts'
+import type { Processes, Running, Surroundings } from './processes.ts'
 
 type Registered = { readonly producers: readonly { readonly producerId: number }[] }
 
@@ -112,10 +112,8 @@ export async function leave({ folder, owner }: Operator, network: Endpoints, pro
 
 export type Watchers = { readonly processes: Processes; readonly memory: MemoryWatch; readonly deaths: Deaths }
 
-/**
- * What tests change about an operator's process: its program, its last flags and its environment.
- */
-export type Circumstances = { readonly program?: string; readonly flags?: readonly string[]; readonly env?: NodeJS.ProcessEnv }
+/** What tests change about an operator's process: its surroundings and its last flags. */
+export type Circumstances = Surroundings & { readonly flags?: readonly string[] }
 
 /**
  * Starts an operator's process, for the first time or again. If the process ends and was not killed
@@ -125,11 +123,11 @@ export function startOperator(
   operator: Operator,
   network: Endpoints,
   { processes, memory, deaths }: Watchers,
-  { program = CLI, flags = [], env = {} }: Circumstances = {},
+  { flags = [], ...surroundings }: Circumstances = {},
 ): void {
   const process = processes.start(
     operator.name,
-    program,
+    CLI,
     [
       'run',
       ...['--data-dir', operator.folder, '--password-file', operator.owner.passwordFile],
@@ -138,7 +136,7 @@ export function startOperator(
       ...flags,
     ],
     join(operator.folder, 'operator.log'),
-    env,
+    surroundings,
   )
   operator.process = process
   operator.state = 'running'

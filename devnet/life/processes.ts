@@ -18,6 +18,13 @@ export type Running = {
   readonly lastWords: () => string
 }
 
+export type Surroundings = {
+  /** Variables that are added to those of this process. */
+  readonly env?: NodeJS.ProcessEnv
+  /** A command that runs Node under its own process id, such as `nsenter` with its flags. */
+  readonly launcher?: readonly string[]
+}
+
 /** A line in which a program says why it ends is short. */
 const LONGEST_LINE = 400
 const lastLineOf = (file: string): string => (readFileSync(file, 'utf8').trimEnd().split('\n').at(-1) ?? '').slice(0, LONGEST_LINE)
@@ -47,13 +54,11 @@ export class Processes {
     return output.trim()
   }
 
-  /**
-   * Starts a program that goes on; its output goes to a log file. `env` is added to this process's
-   * own variables.
-   */
-  start(name: string, script: string, args: readonly string[], logFile: string, env: NodeJS.ProcessEnv = {}): Running {
+  /** Starts a program that goes on; its output goes to a log file. */
+  start(name: string, script: string, args: readonly string[], logFile: string, { env = {}, launcher = [] }: Surroundings = {}): Running {
     const log = createWriteStream(logFile, { flags: 'a' })
-    const child = spawn(process.execPath, [...NODE_FLAGS, ...ENDS_WITH_LIFE, script, ...args], {
+    const [command = '', ...words] = [...launcher, process.execPath, ...NODE_FLAGS, ...ENDS_WITH_LIFE, script, ...args]
+    const child = spawn(command, words, {
       cwd: ROOT,
       env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],

@@ -4,17 +4,21 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 /** A TCP connection to a server that can be unplugged and plugged in again, on one port. */
 export class Outlet {
   readonly #target: { readonly host: string; readonly port: number }
+  readonly #host: string
   readonly #sockets = new Set<Socket>()
   #server: Server | undefined
-  #port = 0
+  #port: number
 
-  constructor(url: string) {
-    const { hostname, port } = new URL(url)
-    this.#target = { host: hostname, port: Number(port) }
+  /** Takes the URL of the server, and the place where the outlet listens. */
+  constructor(url: string, { host = '127.0.0.1', port = 0 } = {}) {
+    const target = new URL(url)
+    this.#target = { host: target.hostname, port: Number(target.port) }
+    this.#host = host
+    this.#port = port
   }
 
   get url(): string {
-    return `http://127.0.0.1:${this.#port}`
+    return `http://${this.#host}:${this.#port}`
   }
 
   async plugIn(): Promise<void> {
@@ -33,7 +37,7 @@ export class Outlet {
         one.pipe(other)
       }
     })
-    server.listen(this.#port, '127.0.0.1')
+    server.listen(this.#port, this.#host)
     await once(server, 'listening')
     this.#port = (server.address() as AddressInfo).port
     this.#server = server

@@ -1,40 +1,83 @@
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
+import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { shell } from './namespaces.ts'
 
-const LOOK_MS = 20
-const CUT = Number.POSITIVE_INFINITY
+/** The address at which members reach this process. */
+export const HUB = '10.0.0.254'
+/** Returns the address that a member has in its namespace. */
+export const hostOf = (member: number): string => `10.0.0.${member}`
+/** Returns the address that other members dial and see. The relay of the member listens there. */
+export const outerHostOf = (member: number): string => `10.0.1.${member}`
+/** Returns the address of a stranger. This process can dial from it. */
+export const strangerOf = (stranger: number): string => `10.0.2.${stranger}`
 
-/** The address of a member. Each has its own, so that a relay sees who dials. */
-export const hostOf = (member: number): string => `127.0.0.${10 + member}`
+const namespaceOf = (member: number): string => `/dev/shm/member-${member}`
+/** Returns the command that runs a program in a member's namespace. The program ends with this process, even while it is paused. */
+export const launcherOf = (member: number) => ['setpriv', '--pdeathsig', 'KILL', 'nsenter', `--net=${namespaceOf(member)}`] as const
+
+/** The bridge drops the packets, so their sender learns nothing. It lets no member go round the relays. */
+const RULES = `table bridge links {
+  set cut { type ipv4_addr . ipv4_addr; }
+  chain from_members { type filter hook input priority 0; ip saddr . ip daddr @cut drop; }
+  chain to_members { type filter hook output priority 0; ip daddr . ip saddr @cut drop; }
+  chain between_members { type filter hook forward priority 0; policy drop; }
+}`
+
 const idOf = (one: number, other: number): string => [one, other].sort().join()
+/** Returns the ends of both halves of a link, as elements of the set `cut`. Each half joins a member and the relay. */
+const halvesOf = ([one = 0, other = 0]: readonly number[]): string =>
+  `{ ${hostOf(one)} . ${outerHostOf(other)}, ${hostOf(other)} . ${outerHostOf(one)} }`
 
 /**
- * The links between members. Each member registers a port of 127.0.0.1, where a relay listens. It
- * passes everything on to the same port of the member's own address.
+ * The links between members. Each member has a network namespace, which a bridge joins to this process.
+ * A relay stands before each member, as a router does. The relay slows links, and the kernel cuts them.
  */
 export class Links {
   readonly #delays = new Map<string, number>()
   readonly #servers: Server[] = []
   readonly #sockets = new Set<Socket>()
 
+  /** Builds the network of this process. The fresh /dev/shm holds the namespaces, and hides them from the machine. */
+  constructor() {
+    shell(`mount -t tmpfs tmpfs /dev/shm
+      ip link set lo up
+      ip address add ${outerHostOf(254)}/24 dev lo
+      ip address add ${strangerOf(254)}/24 dev lo
+      ip link add name hub address 02:00:00:00:00:01 up type bridge
+      ip address add ${HUB}/24 dev hub
+      echo '${RULES}' | nft -f -`)
+  }
+
+  /** Makes the namespace of a member, and opens the relay to its port. */
   async open(member: number, port: number): Promise<void> {
-    const server = createServer((socket) => {
-      const dialer = Number(socket.remoteAddress?.split('.').at(-1)) - 10
-      const delay = (): number => this.#delays.get(idOf(dialer, member)) ?? 0
-      // It comes from the dialer's address, as without a relay.
-      const through = connect({ host: hostOf(member), port, localAddress: socket.remoteAddress ?? '' })
-      void this.#pass(socket, through, delay)
-      void this.#pass(through, socket, delay)
+    const namespace = namespaceOf(member)
+    shell(`touch ${namespace}
+      unshare --net=${namespace} ip link set lo up
+      ip link add name member-${member} master hub up type veth peer name eth0 netns ${namespace}
+      nsenter --net=${namespace} sh -ec '
+        ip link set eth0 up
+        ip address add ${hostOf(member)}/24 dev eth0
+        ip route add default via ${HUB}'`)
+    const server = createServer({ noDelay: true }, (socket) => {
+      const dialer = Number(socket.remoteAddress?.split('.').at(-1))
+      const through = connect({ host: hostOf(member), port, localAddress: outerHostOf(dialer), noDelay: true })
+      void this.#pass(socket, through, idOf(dialer, member))
+      void this.#pass(through, socket, idOf(dialer, member))
     })
-    server.listen(port, '127.0.0.1')
+    server.listen(port, outerHostOf(member))
     await once(server, 'listening')
     this.#servers.push(server)
   }
 
-  /** Holds back all packets between two members, as a broken line does. */
+  /** Drops all packets between two members, as a broken line does. */
   cut(members: readonly number[]): void {
-    this.slow(members, CUT)
+    shell(`nft add element bridge links cut '${halvesOf(members)}'`)
+  }
+
+  heal(members: readonly number[]): void {
+    shell(`nft delete element bridge links cut '${halvesOf(members)}'`)
   }
 
   /** Delays all packets between two members. 0: the link is as it was. */
@@ -47,20 +90,14 @@ export class Links {
     for (const socket of this.#sockets) socket.destroy()
   }
 
-  async #pass(from: Socket, to: Socket, delay: () => number): Promise<void> {
-    this.#sockets.add(from)
-    try {
-      for await (const chunk of from) {
-        if (delay() > 0 && delay() < CUT) await sleep(delay())
-        while (delay() === CUT) await sleep(LOOK_MS)
-        if (!to.write(chunk)) await once(to, 'drain')
-      }
-    } catch {
-      // One of the two has closed the connection.
-    } finally {
-      this.#sockets.delete(from)
-      from.destroy()
-      to.destroy()
+  async #pass(from: Socket, to: Socket, link: string): Promise<void> {
+    const delays = this.#delays
+    async function* delayed(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+      for await (const chunk of chunks) yield delays.get(link) ? await sleep(delays.get(link), chunk) : chunk
     }
+    this.#sockets.add(from)
+    // Ignores a broken connection: the pipeline has closed both sockets then.
+    await pipeline(from, delayed, to).catch(() => undefined)
+    this.#sockets.delete(from)
   }
 }

@@ -1,6 +1,7 @@
 import { globSync } from 'node:fs'
-import { numberOf, readFlags } from '../../../scripts/support/flags.ts'
+import { numberOf, readFlags, refuse } from '../../../scripts/support/flags.ts'
 import { Random } from '../simulation/random.ts'
+import { moveIntoNamespaces } from './namespaces.ts'
 import { ALL_KINDS, planTroubles } from './plan.ts'
 import { runTroubles } from './run.ts'
 
@@ -12,6 +13,8 @@ It ends with a table, and with status 1 unless all of this holds:
   npm run chaos -- [--minutes 30] [--seed N] [--slot-seconds N]
 
 A seed decides all troubles. Real time decides the rest, so the same seed may end in another way.
+Each operator runs in a network namespace of its own, and the kernel drops the packets of a cut link.
+This needs Linux with user namespaces, and the packages util-linux, iproute2 and nftables. It needs no root.
 Clocks move only where the package faketime is installed.`
 const { values } = readFlags({
   name: 'chaos',
@@ -21,6 +24,9 @@ const { values } = readFlags({
 const lengthMs = numberOf('chaos', { minutes: values.minutes }, { least: 1, fraction: true }) * 60_000
 const seed = numberOf('chaos', { seed: values.seed ?? String(Date.now() % 1_000_000) }, { least: 0 })
 const slotSeconds = numberOf('chaos', { 'slot-seconds': values['slot-seconds'] }, { least: 1, most: 12 })
+
+const obstacle = moveIntoNamespaces()
+if (obstacle !== undefined) refuse('chaos', obstacle)
 
 const [faketime] = globSync('/usr/lib/*/faketime/libfaketimeMT.so.1')
 if (faketime === undefined) console.log('The package faketime is missing: no clock moves.')

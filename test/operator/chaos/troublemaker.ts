@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { type Circumstances, type Endpoints, type Operator, startOperator, type Watchers } from '../../../devnet/life/operators.ts'
 import { Outlet } from '../../support/outlet.ts'
 import type { Random } from '../simulation/random.ts'
-import { hostOf, Links } from './links.ts'
+import { HUB, hostOf, Links, launcherOf, outerHostOf } from './links.ts'
 import type { Kind, Trouble } from './plan.ts'
 import { flood } from './strangers.ts'
 
@@ -14,6 +14,8 @@ type Seat = {
   readonly circumstances: Circumstances
   readonly beacon: Outlet
   readonly execution: Outlet
+  /** Brings the operator's HTTP port to 127.0.0.1 of this process. */
+  readonly http: Outlet
   readonly clock: string
 }
 
@@ -31,16 +33,21 @@ export class Troublemaker {
   }
 
   async seat(operator: Operator, network: Endpoints): Promise<void> {
-    const { producerId, p2pPort, folder } = operator
-    const [beacon, execution] = [new Outlet(network.beaconUrl), new Outlet(network.executionUrl)]
-    await Promise.all([beacon.plugIn(), execution.plugIn(), this.#links.open(producerId, p2pPort)])
+    const { producerId, p2pPort, httpPort, folder } = operator
+    const host = hostOf(producerId)
+    const [beacon, execution] = [new Outlet(network.beaconUrl, { host: HUB }), new Outlet(network.executionUrl, { host: HUB })]
+    const http = new Outlet(`http://${host}:${httpPort}`, { port: httpPort })
+    await Promise.all([beacon.plugIn(), execution.plugIn(), http.plugIn(), this.#links.open(producerId, p2pPort)])
     const clock = join(folder, 'clock')
     const seat: Seat = {
-      ...{ operator, beacon, execution, clock },
+      ...{ operator, beacon, execution, http, clock },
       network: { ...network, beaconUrl: beacon.url, executionUrl: execution.url },
       circumstances: {
-        program: 'test/operator/chaos/operator.ts',
-        flags: ['--listen', `/ip4/${hostOf(producerId)}/tcp/${p2pPort}`],
+        launcher: launcherOf(producerId),
+        flags: [
+          ...['--listen', `/ip4/${host}/tcp/${p2pPort}`, '--http-host', host],
+          ...['--address', `/ip4/${outerHostOf(producerId)}/tcp/${p2pPort}`],
+        ],
         env: this.#clockVariables(clock),
       },
     }
@@ -61,7 +68,9 @@ export class Troublemaker {
   async close(): Promise<void> {
     this.#links.close()
     for (const strangers of this.#floods.values()) strangers.abort()
-    await Promise.all([...this.#seats.values()].flatMap(({ beacon, execution }) => [beacon.unplug(), execution.unplug()]))
+    await Promise.all(
+      [...this.#seats.values()].flatMap(({ beacon, execution, http }) => [beacon.unplug(), execution.unplug(), http.unplug()]),
+    )
   }
 
   readonly #acts: Readonly<Record<Kind, Record<'begin' | 'end', (seat: Seat, trouble: Trouble) => unknown>>> = {
@@ -77,7 +86,7 @@ export class Troublemaker {
     'clock moved': { begin: (seat, { amount }) => this.#setClock(seat, amount), end: (seat) => this.#setClock(seat, 0) },
     'beacon node restarted': { begin: ({ beacon }) => beacon.unplug(), end: ({ beacon }) => beacon.plugIn() },
     'execution client restarted': { begin: ({ execution }) => execution.unplug(), end: ({ execution }) => execution.plugIn() },
-    'link cut': { begin: (_, { members }) => this.#links.cut(members), end: (_, { members }) => this.#links.slow(members, 0) },
+    'link cut': { begin: (_, { members }) => this.#links.cut(members), end: (_, { members }) => this.#links.heal(members) },
     'link slow': {
       begin: (_, { members, amount }) => this.#links.slow(members, amount),
       end: (_, { members }) => this.#links.slow(members, 0),
