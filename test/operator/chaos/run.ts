@@ -16,7 +16,8 @@ const STAKES = [96, 64]
 const STARTS_MS = 2_400_000
 /** Epochs. The duties are judged here; `npm run simulate -- --rotation` breaks rotations. */
 const NO_ROTATION = 10_000n
-const SAMPLE_MS = 5_000
+/** Stays well below the 5 s that `MachineWatch` takes for a pause. */
+const SAMPLE_MS = 2_000
 const LEAST_DONE = 0.99
 /** A memory is flat if it grows by less than this part and these MB from the first half of the run to its last quarter. */
 const FLAT = { part: 0.1, mb: 15 } as const
