@@ -16,6 +16,9 @@ const LAST_REFUSAL_MS = 600_000
 /** Connections of one peer at a time. Two dials at once and a dead connection are usual. */
 const MAX_CONNECTIONS = 4
 const STREAM_TIMEOUT_MS = 10_000
+/** No node serves this protocol. A refusal shows that the connection works. */
+const PROBE = '/open-pools/probe'
+const PROBE_MS = 5_000
 /** Streams that a peer may open. One for each channel stays open as long as the connection. */
 const STREAMS = { burst: 64, perSecond: 1 }
 
@@ -55,6 +58,8 @@ export class Peer {
 
   /** Messages that named a producer of another node, or of none. */
   #strayed = 0
+  /** Whether messages were sent, and whether any came, since the last `checkProgress`. */
+  #lately = { sent: false, heard: false }
   /** The peer's latest heartbeat. It gets that back when it asks. */
   heartbeat: Buffer | undefined
 
@@ -99,6 +104,7 @@ export class Peer {
   }
 
   send(channel: Channel, letter: Letter): void {
+    this.#lately.sent = true
     if (!this.refused) this.#outboxes.get(channel)?.push(letter)
   }
 
@@ -147,6 +153,8 @@ export class Peer {
   checkProgress(now: number): void {
     for (const inbox of this.#inboxes.values()) inbox.checkProgress(now)
     for (const outbox of this.#outboxes.values()) outbox.pump()
+    if (this.#lately.sent && !this.#lately.heard) for (const connection of this.#connections) void probe(connection)
+    this.#lately = { sent: false, heard: false }
   }
 
   close(): void {
@@ -162,6 +170,7 @@ export class Peer {
   #inboxOf(channel: Channel): Inbox {
     const onFrame = (frame: Uint8Array): void => {
       const letter = readLetter(frame)
+      this.#lately.heard = true
       // The connection proves the node, and the chain says for which producers it may speak.
       if (this.#node.producers.includes(letter.from)) this.#shell.onLetter(channel, letter)
       else this.#strayed++
@@ -210,4 +219,15 @@ export class Peer {
   #jitter(ms: number): number {
     return ms * (0.75 + Math.random() / 2)
   }
+}
+
+/**
+ * Ends a connection that does not answer, so that the peer is dialed again. Otherwise TCP would
+ * wait as long again as the line was broken.
+ */
+async function probe(connection: Connection): Promise<void> {
+  const signal = AbortSignal.timeout(PROBE_MS)
+  const stream = await connection.newStream(PROBE, { signal }).catch(() => undefined)
+  stream?.abort(new Error('answered'))
+  if (signal.aborted) connection.abort(new Error('the peer does not answer'))
 }

@@ -102,6 +102,22 @@ describe('Network over libp2p', () => {
     )
   })
 
+  it('ends a connection that has gone silent while it sends, and keeps that of a peer that only has nothing to say', async () => {
+    const [node, quiet, gone] = await Promise.all([start(1), start(2), rogue(3)])
+    const registered = [await addressOf(node), await addressOf(quiet), await registeredAt(3)]
+    for (const member of [node, quiet]) member.setPeers(registered)
+    const connection = await gone.dial(multiaddr(node.addresses()[0]))
+    await until('connected', () => node.status().every(({ connected }) => connected))
+    ;(connection as unknown as { readonly maConn: { pause(): void } }).maConn.pause()
+    for (const to of [2, 3]) node.send(toProducerId(to), 'duty', bytes('hello'))
+    const isEnded = (): boolean => {
+      assert.ok(node.status()[0]?.connected)
+      return node.status()[1]?.connected === false
+    }
+    // The regular ping comes only after a minute.
+    await until('the end of the connection', isEnded, 50_000)
+  })
+
   it('follows a producer that moves to another process, while the first one still has its connection', async () => {
     const [a, b] = await pair()
     const got: string[] = []
