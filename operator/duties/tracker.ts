@@ -182,7 +182,9 @@ export class DutyTracker {
     if (failure !== undefined) this.#miss(duty, failure)
     this.#amend(id, { included: false })
     this.#ports.metrics.notIncluded(duty.type)
-    this.#ports.log.warn('duty not on chain', { duty: id, reason: 'NOT_INCLUDED', help: REASONS.NOT_INCLUDED.long })
+    // A duty that this node has not published keeps its own reason.
+    const reason = this.#records.get(id)?.reason ?? 'NOT_INCLUDED'
+    this.#ports.log.warn('duty not on chain', { duty: id, reason, help: REASONS[reason].long })
   }
 
   #found({ duty, failure }: Awaited, slot: Slot): void {

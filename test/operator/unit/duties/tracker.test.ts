@@ -20,9 +20,10 @@ describe('an attestation that the beacon node refuses', () => {
       includedAttesters: async () => [{ slot: duty.slot, committeeIndex, positions: [validatorCommitteeIndex], root: root('data') }],
     } as unknown as BeaconNode
     const { metrics, told } = recordingMetrics()
-    const made = new DutyTracker({ beacon, metrics, log: recordingLog().log, witness: { included: () => {} } })
+    const { log, lines } = recordingLog()
+    const made = new DutyTracker({ beacon, metrics, log, witness: { included: () => {} } })
     made.due(duty)
-    return { tracker: made, told, look: () => made.onHead(root('head'), AbortSignal.timeout(5_000)) }
+    return { tracker: made, told, lines, look: () => made.onHead(root('head'), AbortSignal.timeout(5_000)) }
   }
 
   it('is done if the chain has it, whoever published it first', async () => {
@@ -43,13 +44,14 @@ describe('an attestation that the beacon node refuses', () => {
   })
 
   it('is missed, for that reason, if no block includes it', () => {
-    const { tracker: made, told } = tracker()
+    const { tracker: made, told, lines } = tracker()
     made.missed(duty, refusal)
     made.prune(slot(164))
     assert.equal(made.records()[0]?.state, 'running')
     made.prune(slot(165))
     assert.deepEqual([made.records()[0]?.state, made.records()[0]?.reason], ['missed', 'BROADCAST_REFUSED'])
     assert.deepEqual(told, ['due attestation', 'missed attestation BROADCAST_REFUSED', 'notIncluded attestation'])
+    assert.equal(lines.at(-1)?.data.reason, 'BROADCAST_REFUSED', 'the log does not say that it was published')
   })
 })
 
