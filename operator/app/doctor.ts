@@ -61,7 +61,7 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
   const clients = named('execution client', checkup.rpcUrls, (url) => ChainRpc.connect({ url }, signal))
   const checks: readonly (readonly [what: string, check: () => Finding | Promise<Finding>])[] = [
     ...beacons.map(({ what, url, answer }) => [what, async () => beaconFinding({ what, url }, await answer)] as const),
-    ...clients.map(({ what, answer }) => [what, async () => executionFinding(what, await answer)] as const),
+    ...clients.map(({ what, answer }) => [what, async () => executionFinding(what, await answer, checkup.directory)] as const),
     ['network', () => networkFinding(checkup.directory, { beacons, clients }, signal)],
     ...(relayUrl === undefined ? [] : [['relay', () => relayFinding(relayUrl, clients)] as const]),
     ['gas', async () => gasFinding(await firstOf(clients), checkup.dataDir)],
@@ -107,8 +107,13 @@ async function beaconFinding(
   return { what, found: `synced, at slot ${head}` }
 }
 
-async function executionFinding(what: string, rpc: ChainRpc): Promise<Finding> {
+async function executionFinding(what: string, rpc: ChainRpc, address: Address): Promise<Finding> {
   if ((await rpc.request('eth_syncing', [])) !== false) return { what, found: 'is syncing', advice: 'wait until it is synced' }
+  // An operator reads the events of new blocks only, so old receipts may be gone.
+  const trouble = await rpc
+    .request('eth_getLogs', [{ address, fromBlock: 'latest', toBlock: 'latest' }])
+    .then((logs) => (Array.isArray(logs) ? undefined : 'expected a list'), reasonOf)
+  if (trouble !== undefined) return { what, found: `gives no logs: ${trouble}`, advice: 'let it serve eth_getLogs, or use another client' }
   return { what, found: `synced, of chain ${rpc.identity.chainId}` }
 }
 

@@ -76,6 +76,25 @@ describe('doctor', () => {
     assert.doesNotMatch(JSON.stringify([...findings]), /secret/)
   })
 
+  it('tells whether the execution client gives logs', async (t) => {
+    const block = {
+      number: '0x1',
+      hash: `0x${'aa'.repeat(32)}`,
+      parentHash: `0x${'00'.repeat(32)}`,
+      timestamp: '0x64',
+      gasLimit: '0x1c9c380',
+    }
+    const found = async (more: object): Promise<string> => {
+      const client = rpcServer({ eth_chainId: () => '0x1', eth_getBlockByNumber: () => block, eth_syncing: () => false, ...more })
+      await client.start()
+      t.after(() => client.stop())
+      const finding = (await findingsWith(t, { head_slot: slotNow() }, { rpcUrls: [client.url] })).get('execution client')
+      return `${finding?.found}; ${finding?.advice}`
+    }
+    assert.equal(await found({ eth_getLogs: () => [] }), 'synced, of chain 1; undefined')
+    assert.match(await found({}), /^gives no logs: .*; let it serve eth_getLogs/)
+  })
+
   it('tells whether the relay answers, and whether it sells blocks of this chain that the others sign', async (t) => {
     const rootOf = (byte: string): string => `0x${byte.repeat(32)}`
     const ref = { number: '0x1', parentHash: rootOf('00'), timestamp: '0x64', gasLimit: '0x1c9c380' }
