@@ -1,4 +1,4 @@
-import { once } from 'node:events'
+import { once, setMaxListeners } from 'node:events'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -12,13 +12,20 @@ import { Dialable } from './reach.ts'
 /** Peers that are asked before a start. Those that got heartbeats come first, if they are up. */
 const ASKED = 24
 
+/** Returns what may be dialed, or nothing when the signal aborts. A name can be slow to resolve. */
+async function targetsOf(places: readonly Multiaddr[], own: readonly Multiaddr[], signal: AbortSignal): Promise<Multiaddr[]> {
+  const late = once(signal, 'abort').then(() => [])
+  return (await Promise.race([Promise.all(places.map((place) => new Dialable().targets(place, own))), late])).flat()
+}
+
 /**
  * Returns whether a peer answers at its address. Uses a key of its own, so that a node can ask for
  * its own peer id. False after `timeoutMs`. Dials public addresses, and the kinds of addresses that
  * are in `own`.
  */
 export async function isAnswering({ peerId, address }: PeerAddress, timeoutMs: number, own: readonly Multiaddr[]): Promise<boolean> {
-  const targets = await new Dialable().targets(address, own)
+  const signal = AbortSignal.timeout(timeoutMs)
+  const targets = await targetsOf([address], own, signal)
   if (targets.length === 0) return false
   let isThere = false
   const stranger = await createLibp2p({
@@ -32,7 +39,7 @@ export async function isAnswering({ peerId, address }: PeerAddress, timeoutMs: n
       },
     },
   })
-  await stranger.dial([...targets], { signal: AbortSignal.timeout(timeoutMs) }).catch(() => undefined)
+  await stranger.dial(targets, { signal }).catch(() => undefined)
   await stranger.stop()
   return isThere
 }
@@ -47,12 +54,8 @@ export async function askPeers({ heartbeats, nodes, own }: Question, timeoutMs: 
   const privateKey = heartbeats.owner.key
   const asking = await createLibp2p({ privateKey, transports: [tcp()], connectionEncrypters: [frugalNoise()], streamMuxers: [yamux()] })
   const signal = AbortSignal.timeout(timeoutMs)
-  const late = once(signal, 'abort').then(() => [])
-  const dials = heartbeats.choose(nodes, ASKED).map(async ({ places }) => {
-    // The peer chooses its name, and how long that takes to resolve.
-    const targets = await Promise.race([Promise.all(places.map((place) => new Dialable().targets(place, own))), late])
-    return asking.dial(targets.flat(), { signal })
-  })
+  setMaxListeners(0, signal)
+  const dials = heartbeats.choose(nodes, ASKED).map(async ({ places }) => asking.dial(await targetsOf(places, own, signal), { signal }))
   const heard = await heartbeats.ask(dials, signal)
   await asking.stop()
   return heard

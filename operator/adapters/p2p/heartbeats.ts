@@ -2,7 +2,7 @@
 // (docs/decisions/0030-old-copies.md). A peer only passes on what the node's own key has signed. So
 // no peer can lie, and one honest peer is enough.
 import { hash, randomBytes } from 'node:crypto'
-import { once } from 'node:events'
+import { once, setMaxListeners } from 'node:events'
 import type { Slot } from '../../core/ids.ts'
 import type { privateKeyFromSeed } from './identity.ts'
 import type { Connection, Stream } from './types.ts'
@@ -68,6 +68,7 @@ export class Heartbeats {
    * has come when the signal aborts.
    */
   async ask(peers: readonly (Connection | Promise<Connection>)[], signal: AbortSignal, slot?: Slot): Promise<Heard> {
+    setMaxListeners(0, signal)
     const challenge = randomBytes(CHALLENGE_BYTES)
     this.#open.add(challenge)
     const question = Buffer.concat([challenge, slot === undefined ? NONE : await this.#sign(slot)])

@@ -1,4 +1,4 @@
-import { lookup } from 'node:dns/promises'
+import dns, { lookup, Resolver } from 'node:dns/promises'
 import { BlockList, isIP } from 'node:net'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 
@@ -43,7 +43,20 @@ export function reachOf(ip: string): Reach {
 /** Returns the IP addresses of a host. None if its name does not resolve. */
 export type Resolve = (host: string) => Promise<readonly string[]>
 
-const byDns: Resolve = async (host) => (await lookup(host, { all: true })).map(({ address }) => address)
+/** Milliseconds of the first of two tries. */
+const DNS_MS = 2_000
+/** Names that no stranger's server answers for. */
+const LOCAL_NAME = /^[^.]+$|\.(local|localhost)$/i
+
+// The system resolves only a few names at a time, and has no time limit. A peer with a slow name
+// server could hold up all other names, also those of this node's clients.
+async function byDns(host: string): Promise<readonly string[]> {
+  if (LOCAL_NAME.test(host)) return (await lookup(host, { all: true })).map(({ address }) => address)
+  const resolver = new Resolver({ timeout: DNS_MS, tries: 2 })
+  resolver.setServers(dns.getServers())
+  const found = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)])
+  return found.flatMap((end) => (end.status === 'fulfilled' ? end.value : []))
+}
 
 /**
  * Decides which addresses a node may dial. A stranger could register the address of a machine

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { createSocket } from 'node:dgram'
+import dns from 'node:dns/promises'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { describe, it } from 'node:test'
@@ -45,6 +47,26 @@ describe('where a node may dial', () => {
     assert.deepEqual(await targets('dns4/inside.example', 'anywhere'), [String(at('ip4/8.8.4.4'))])
     assert.deepEqual(await targets('dns4/rebound.example', 'home'), [String(at('ip4/127.0.0.1'))])
     assert.deepEqual(await targets('dns6/rebound.example', 'home'), [])
+  })
+
+  it('is found while the names of other peers get no answer', async (t) => {
+    // Answers questions for the IPv4 address of one name, and no others (RFC 1035, section 4.1).
+    const server = createSocket('udp4', (question, from) => {
+      const end = question.indexOf(0, 12) + 5
+      if (!question.includes('honest')) return
+      const isForIp4 = question.readUInt16BE(end - 4) === 1
+      const header = Buffer.from([0x81, 0x80, 0, 1, 0, isForIp4 ? 1 : 0, 0, 0, 0, 0])
+      const record = Buffer.from(isForIp4 ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 8, 8, 4, 4] : [])
+      server.send([question.subarray(0, 2), header, question.subarray(12, end), record], from.port, from.address)
+    }).bind(0, '127.0.0.1')
+    await once(server, 'listening')
+    t.after(() => server.close())
+    t.mock.method(dns, 'getServers', () => [`127.0.0.1:${server.address().port}`])
+    const dialable = new Dialable()
+    const slow = Array.from({ length: 16 }, (_, name) => dialable.ipsOf(at(`dns/slow-${name}.example`)))
+    const quick = Promise.all(['dns/honest.example', 'dns4/localhost'].map((host) => dialable.ipsOf(at(host))))
+    assert.deepEqual(await Promise.race([quick, ...slow]), [['8.8.4.4'], ['127.0.0.1']])
+    assert.deepEqual((await Promise.all(slow)).flat(), [])
   })
 
   it('is not inside the operator’s own machine, whatever a producer registers', async () => {
