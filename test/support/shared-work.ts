@@ -20,6 +20,7 @@ const WORKERS = 3
 /** Milliseconds in which a process ends that has woken up and lost its work. */
 const ENDING_MS = 5_000
 
+type Plan = { readonly slots: number; readonly slotMs: number; readonly leaseMs: number; readonly silentPort?: number }
 type Signature = Extract<Said, { readonly slot: number }> & { readonly by: number }
 export type Outcome = {
   readonly signatures: readonly Signature[]
@@ -77,8 +78,8 @@ class Worker {
  * Runs a signer process, a Redis and three work processes for some slots. Kills the processes, or
  * pauses them past their lease, at random. At least one is always left in peace.
  */
-export async function shareWork(plan: { readonly slots: number; readonly slotMs: number; readonly leaseMs: number }): Promise<Outcome> {
-  const { slots, slotMs, leaseMs } = plan
+export async function shareWork(plan: Plan): Promise<Outcome> {
+  const { slots, slotMs, leaseMs, silentPort } = plan
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-shared-'))
   const [signer, redis] = [await startSigner(folder), await startRedis()]
   const workers = Array.from({ length: WORKERS }, () => new Worker())
@@ -87,7 +88,7 @@ export async function shareWork(plan: { readonly slots: number; readonly slotMs:
   const count = { kills: 0, pauses: 0 }
   try {
     const { host, port, accessKeyFile } = signer
-    const settings = { place: { host, port, accessKeyFile, redisUrl: redis.url }, leaseMs, slotMs, genesis: Date.now() }
+    const settings = { place: { host, port, accessKeyFile, redisUrl: redis.url }, leaseMs, slotMs, silentPort, genesis: Date.now() }
     for (const [by, worker] of workers.entries()) {
       worker.start(settings, (said) => {
         if (said.said === 'refused') refused.push(said.reason)

@@ -2,15 +2,26 @@
 // second signature for a slot contradicts the first.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Heartbeats } from '../../operator/adapters/p2p/heartbeats.ts'
+import { privateKeyFromSeed } from '../../operator/adapters/p2p/identity.ts'
 import type { SignerPlace } from '../../operator/app/config.ts'
 import { live } from '../../operator/app/node/lifecycle.ts'
 import { openSharedKeys } from '../../operator/app/node/shared-keys.ts'
+import { assertAlone } from '../../operator/app/node/twin.ts'
 import { reasonOf } from '../../operator/core/errors.ts'
 import type { Epoch, PoolId, Slot } from '../../operator/core/ids.ts'
 import { bytesToHex, toRoot } from '../../operator/core/parse.ts'
+import { registeredAt } from '../operator/unit/adapters/support/peers.ts'
 import { NETWORK } from './signer-process.ts'
 
-export type Settings = { readonly place: SignerPlace; readonly leaseMs: number; readonly slotMs: number; readonly genesis: number }
+export type Settings = {
+  readonly place: SignerPlace
+  readonly leaseMs: number
+  readonly slotMs: number
+  readonly genesis: number
+  /** The port of a peer that takes connections and says nothing. A look for a twin waits for it. */
+  readonly silentPort: number | undefined
+}
 /** What the process says, a line each. */
 export type Said =
   | { readonly said: 'ready' }
@@ -24,14 +35,19 @@ export type Said =
     }
 
 const say = (line: Said): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
-const { place, leaseMs, slotMs, genesis } = JSON.parse(process.argv[2] ?? '') as Settings
+const { place, leaseMs, slotMs, genesis, silentPort } = JSON.parse(process.argv[2] ?? '') as Settings
 
 await live('warn', async ({ log, lifecycle }) => {
-  const { producers, takeOver } = await openSharedKeys(place, { log, lifecycle, leaseMs })
+  const { producers, seed, takeOver } = await openSharedKeys(place, { log, lifecycle, leaseMs })
   const [keys] = producers
   if (keys === undefined) throw new Error('expected a producer')
   say({ said: 'ready' })
   await takeOver({ network: NETWORK, canWork: () => true, enter: () => {} })
+  if (silentPort !== undefined) {
+    const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: 'test', since: Date.now() })
+    const peers = [await registeredAt(2, `/ip4/127.0.0.1/tcp/${silentPort}`)]
+    await assertAlone({ heartbeats, selves: [], peers, listen: '/ip4/127.0.0.1/tcp/0', log })
+  }
   const pool = { poolId: 1 as PoolId, round: 0 }
   for (;;) {
     const slot = Math.floor((Date.now() - genesis) / slotMs) as Slot

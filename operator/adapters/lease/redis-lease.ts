@@ -9,7 +9,7 @@ import type { Log } from '../../core/ports/log.ts'
  * lease for a part of it, so that the next process has time to begin.
  */
 export const LEASE_MS = 12_000
-const KEPT = 2 / 3
+const KEPT = 1 / 2
 const RENEWALS = 6
 const LOOKS = 12
 const ANSWER_MS = 1_000
