@@ -34,6 +34,7 @@ export function openAnnouncements(database: ProtectionDatabase, boot: string | u
   const last = recall('announced')
   let lost = isSameBoot || lastBoot === UNKNOWN_BOOT ? recall('lost') : greatest(recall('lost'), last)
   const restored = recall('restored')
+  let heartbeat = Number(read.get('heartbeat')?.value ?? -1)
   let announced = isSameBoot ? last : NOTHING
   /** Notes that records may be missing. Everything up to here counts as signed, for good. */
   const lose = ({ slot, vote }: Occasion): void => {
@@ -52,6 +53,15 @@ export function openAnnouncements(database: ProtectionDatabase, boot: string | u
      */
     get last(): number {
       return announced.slot
+    },
+    /** The highest slot of a heartbeat. −1 before the first. */
+    get heartbeat(): number {
+      return heartbeat
+    },
+    /** Records a heartbeat. If a power cut loses the record, the records only look old. */
+    noteHeartbeat(slot: Slot): void {
+      if (slot > heartbeat) database.record(() => write.run('heartbeat', String(slot)), 'written')
+      heartbeat = Math.max(heartbeat, slot)
     },
     /** The slot in which the records were found to come from a backup. −1 if they never did. */
     restored: restored.slot,

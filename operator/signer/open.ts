@@ -188,8 +188,9 @@ export async function openSigner(options: {
         })
       },
       isStandstillOver: () => standstill.isOver(),
+      noteHeartbeat: announcements.noteHeartbeat,
       resume(present, expected) {
-        const isRecent = !standstill.isOver() && announcements.last >= expected
+        const isRecent = !standstill.isOver() && announcements.last >= expected.announced && announcements.heartbeat >= expected.heartbeat
         if (!isRecent) {
           database.together(() => {
             announcements.lose(present)

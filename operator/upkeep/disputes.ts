@@ -35,7 +35,7 @@ const MAX_ATTEMPTS = 100
 type Charge = { readonly guilty: ProducerId; readonly others: readonly ProducerId[]; readonly call: Call }
 
 /**
- * Has the contract judge members that dealt badly or complained falsely. The evidence is on disk
+ * Has the contract judge members that dealt badly or complained falsely. The evidence is a job
  * before `raise` resolves. The other members take turns at sending it.
  */
 export function startDisputes({ self, chain, contracts, beacon, queue, log }: DisputePorts): Disputes {

@@ -70,14 +70,14 @@ describe('copies of a member that cannot reach its own registered address', { ti
     member.process?.signal('SIGCONT')
     assert.equal(await twin.process?.ended, 1)
     assert.match(logOf(twin), /"reason":"TWIN: another operator with the same keys is connected to peers/)
-    assert.match(logOf(member), /began later, so everything up to now counts as signed/)
+    await cluster.eventually(async () => logOf(member).includes('a twin may have signed') || undefined)
     await attests()
   })
 
   it('a disk that is rolled back by less than a minute is noticed, and a plain restart costs nothing', async () => {
     const earlier = await copy()
     assert.doesNotMatch(logOf(member), /counts as signed/)
-    const later = cluster.slotNow() + 15
+    const later = cluster.slotNow() + 8
     await cluster.eventually(async () => cluster.slotNow() >= later || undefined)
     await stop(member)
     member = await start(earlier)

@@ -165,6 +165,7 @@ function keysOf(link: Link, producer: number, { operator, signingKey, restoredIn
     rotation: { ...rotation, commit: changing(rotation.commit) },
     restoredIn,
     isStandstillOver: () => link.now({ producer, call: 'isStandstillOver' }) as boolean,
+    noteHeartbeat: (slot) => void link.now({ producer, call: 'noteHeartbeat' }, slot),
     resume: (present, expected) => link.now({ producer, call: 'resume' }, present, expected) as boolean,
   }
 }

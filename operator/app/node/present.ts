@@ -67,7 +67,7 @@ export async function resume({ signers, beacon, clock, log }: Records, signal: A
   }
   const recent = slot - Math.ceil(FEW_MS / beacon.spec.slotDurationMs)
   // Each of them has to be told.
-  const old = signers.filter((signer) => signer.resume({ slot, vote }, Math.max(recent, heard)))
+  const old = signers.filter((signer) => signer.resume({ slot, vote }, { announced: recent, heartbeat: heard }))
   if (old.length === 0) return
   const missing = heard > Math.max(recent, 0) ? `slot ${heard}, in which peers heard this operator,` : 'the last minute'
   const reason = `no record of ${missing} since this machine started: the data folder may be an old copy`
@@ -80,7 +80,8 @@ export async function resume({ signers, beacon, clock, log }: Records, signal: A
  */
 export async function distrust({ signers, beacon, clock }: Records, signal: AbortSignal): Promise<void> {
   const { slot, ...vote } = await presentOf(beacon, clock.now(), signal)
-  for (const signer of signers) signer.resume({ slot, vote }, Number.MAX_SAFE_INTEGER)
+  const never = Number.MAX_SAFE_INTEGER
+  for (const signer of signers) signer.resume({ slot, vote }, { announced: never, heartbeat: never })
 }
 
 /**

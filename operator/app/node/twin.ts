@@ -8,8 +8,10 @@ import { askPeers, isAnswering } from '../../adapters/p2p/answering.ts'
 import type { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
 import { placeOf } from '../../adapters/p2p/identity.ts'
 import type { P2pNetwork } from '../../adapters/p2p/network.ts'
+import { logged } from '../../core/background.ts'
 import type { ProducerId, Slot } from '../../core/ids.ts'
 import type { Clock } from '../../core/ports/clock.ts'
+import type { ProducerKeys } from '../../core/ports/keys.ts'
 import { type Log, silentLog } from '../../core/ports/log.ts'
 import { sleep } from '../../core/time.ts'
 import { SlotClock } from '../../duties/time.ts'
@@ -72,40 +74,50 @@ type Running = {
   readonly beacon: Pick<BeaconHub, 'spec' | 'latest'>
   readonly clock: Clock
   readonly log: Log
-  /** Hears of a twin that began later. It may have signed what this node's records do not show. */
-  readonly onLaterTwin: () => void
+  readonly signers: readonly Pick<ProducerKeys, 'noteHeartbeat'>[]
+  /** Lets everything up to now count as signed. */
+  readonly distrust: () => Promise<void>
   /** Ends this process. */
   readonly end: (reason: string) => void
 }
 
 /**
  * Leaves heartbeats with peers until the signal aborts. Ends this process if they prove a twin that
- * began earlier, or a heartbeat of a time that is still to come here.
+ * began no later, or a heartbeat of a time that is still to come here. Distrusts the records if
+ * another process has run. `heardAtStart` is what `assertAlone` has returned.
  */
-export async function watchTwins(
-  { network, heartbeats, beacon, clock, log, onLaterTwin, end }: Running,
-  signal: AbortSignal,
-): Promise<void> {
+export async function watchTwins(running: Running, heardAtStart: number, signal: AbortSignal): Promise<void> {
+  const { network, heartbeats, beacon, clock, log, signers, distrust, end } = running
   const time = new SlotClock(clock, beacon.spec)
   const few = Math.ceil(FEW_MS / time.slotMs)
-  let latest = 0
-  for (;;) {
-    await sleep(clock, HEARTBEAT_MS, signal)
+  /** Heartbeats up to this slot are of this process or of one before, or were dealt with. */
+  let known = Math.max(heardAtStart, time.now() + 1)
+  let isInDoubt = false
+
+  const beat = async (): Promise<void> => {
     // Otherwise a clock that is years ahead would keep this node from starting for years.
     const slot = Math.max(0, Math.min(time.now(), (beacon.latest().head?.slot ?? 0) + 1)) as Slot
-    latest = Math.max(latest, slot)
+    for (const signer of signers) signer.noteHeartbeat(slot)
     const { twinSince, slot: heard = -1 } = (await network.beat(slot, AbortSignal.timeout(PATIENCE_MS))) ?? {}
-    if (twinSince !== undefined) {
-      if (twinSince <= heartbeats.owner.since)
-        return end(`TWIN: another operator with the same keys ${connectedSince(twinSince)}: stop it first, ${WHY}`)
-      const since = new Date(twinSince).toISOString()
-      log.error(`TWIN: another operator with the same keys began later, so everything up to now counts as signed: stop it, ${WHY}`, {
-        since,
-      })
-      onLaterTwin()
+    const isOfAnother = heard > known
+    known = Math.max(known, slot, heard)
+    if (twinSince !== undefined && twinSince <= heartbeats.owner.since) {
+      return end(`TWIN: another operator with the same keys ${connectedSince(twinSince)}: stop it first, ${WHY}`)
     }
-    if (heard > Math.max(latest, time.now()) + few) {
+    if (isOfAnother && heard > time.now() + few) {
       return end(`peers have heard this operator in slot ${heard}, which is still to come here: this machine may be an old copy`)
     }
+    if (isOfAnother || twinSince !== undefined) {
+      log.error(`TWIN: another operator with the same keys has run beside this one: stop it, ${WHY}`, { heardInSlot: heard })
+      isInDoubt = true
+    }
+    if (!isInDoubt) return
+    await distrust()
+    isInDoubt = false
+    log.info('everything up to now counts as signed', { reason: 'a twin may have signed what the records do not show' })
+  }
+  for (;;) {
+    await sleep(clock, HEARTBEAT_MS, signal)
+    await beat().catch(logged(log, 'looking for twins', signal))
   }
 }

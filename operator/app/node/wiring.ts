@@ -152,10 +152,8 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   meet()
   chain.onChange(meet)
   board.add({ network })
-  const onLaterTwin = (): void => void distrust(records, signal).catch(logged(log, 'marking everything as signed', signal))
-  watchTwins({ network, heartbeats, beacon, clock, log, onLaterTwin, end: lifecycle.end }, signal).catch(
-    logged(log, 'looking for twins', signal),
-  )
+  const watched = { ...records, network, heartbeats, distrust: () => distrust(records, signal), end: lifecycle.end }
+  watchTwins(watched, heard, signal).catch(logged(log, 'looking for twins', signal))
 
   // Starts the work.
   const payer = createPayer({ rpc, deployment, store, log, slotMs: spec.slotDurationMs, keys: first }, signal)

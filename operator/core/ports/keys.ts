@@ -15,10 +15,15 @@ export type ProducerKeys = {
   readonly restoredIn: Slot | undefined
   /** Returns whether the clock has jumped. No duty is signed before `resume`. */
   isStandstillOver(): boolean
+  /** Records the slot of a heartbeat, before peers get it. */
+  noteHeartbeat(slot: Slot): void
   /**
-   * Is told the present slot at each start, and after each jump of the clock. If the records end
-   * before the slot `expected`, the disk or the machine may be an old copy. Then everything up to
-   * now counts as signed. Returns whether that is so.
+   * Is told the present slot at each start, and after each jump of the clock. If the records lack
+   * what is expected, the disk or the machine may be an old copy. Then everything up to now counts
+   * as signed. Returns whether that is so.
    */
-  resume(present: Occasion, expected: number): boolean
+  resume(present: Occasion, expected: Expected): boolean
 }
+
+/** The slots that the newest records have at least: the last announced one, and a heartbeat's. */
+export type Expected = { readonly announced: number; readonly heartbeat: number }

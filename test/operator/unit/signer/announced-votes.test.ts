@@ -28,6 +28,9 @@ function isSynced(test: TestContext, epochs: ReturnType<typeof vote>): boolean {
   return key.settled() === undefined
 }
 
+/** Expects records of this slot, and no heartbeat. */
+const since = (announced: number) => ({ announced, heartbeat: -1 })
+
 describe('announced votes', () => {
   it('are not synced one by one; those beyond in source or target are', (test) => {
     assert.equal(isSynced(test, vote(4, 5)), false)
@@ -109,11 +112,11 @@ describe('announced votes', () => {
     before.signer.operatorKey.announce({ slot: 40 as Slot })
     before.signer.close()
     const soon = await open()
-    assert.equal(soon.signer.resume({ slot: 45 as Slot, vote: vote(4, 5) }, 40), false)
+    assert.equal(soon.signer.resume({ slot: 45 as Slot, vote: vote(4, 5) }, since(40)), false)
     soon.vote(5)()
     soon.signer.close()
     const late = await open()
-    assert.equal(late.signer.resume({ slot: 46 as Slot, vote: vote(4, 6) }, 41), true)
+    assert.equal(late.signer.resume({ slot: 46 as Slot, vote: vote(4, 6) }, since(41)), true)
     assert.throws(late.vote(6), withCode('TARGET_TOO_OLD'))
     const block = { poolId: 1 as PoolId, round: 0, epoch: 5 as Epoch, signingRoot: rootOf(1) }
     assert.throws(() => late.signer.shares.signBlock({ ...block, slot: 46 as Slot }), withCode('SLOT_TOO_OLD'))
@@ -124,7 +127,7 @@ describe('announced votes', () => {
     late.signer.close()
     const again = await open()
     test.after(() => again.signer.close())
-    assert.equal(again.signer.resume({ slot: 50 as Slot, vote: vote(4, 6) }, 45), false)
+    assert.equal(again.signer.resume({ slot: 50 as Slot, vote: vote(4, 6) }, since(45)), false)
     assert.throws(again.vote(6), withCode('TARGET_TOO_OLD'))
   })
 
@@ -133,12 +136,25 @@ describe('announced votes', () => {
     first.close()
     const resumedOn = async (boot: string): Promise<boolean> => {
       const { operatorKey, resume, close } = await openSigner({ dataDir, password, boot })
-      const isOld = resume({ slot: 41 as Slot, vote: vote(4, 5) }, 36)
+      const isOld = resume({ slot: 41 as Slot, vote: vote(4, 5) }, since(36))
       operatorKey.announce({ slot: 40 as Slot })
       close()
       return isOld
     }
     assert.deepEqual([await resumedOn('first'), await resumedOn('first'), await resumedOn('second')], [true, false, true])
+  })
+
+  it('are all up to the present if peers know a heartbeat that the records lack, also in an announced slot', async (test) => {
+    const { dataDir, signer: first } = await newSigner(test)
+    first.operatorKey.announce({ slot: 43 as Slot })
+    for (const slot of [41, 40]) first.noteHeartbeat(slot as Slot)
+    first.close()
+    const { resume, close } = await openSigner({ dataDir, password })
+    test.after(close)
+    assert.deepEqual(
+      [41, 42].map((heartbeat) => resume({ slot: 43 as Slot }, { announced: 38, heartbeat })),
+      [false, true],
+    )
   })
 
   it('are none after the clock has jumped ahead, before the present is told', async (test) => {
@@ -150,7 +166,7 @@ describe('announced votes', () => {
     const sign = (target: number) =>
       shares.signAttestation({ poolId: 1 as PoolId, round: 0, slot: 0 as Slot, ...vote(4, target), signingRoot: rootOf(target) })
     operatorKey.announce({ slot: 40 as Slot })
-    resume({ slot: 40 as Slot }, 35)
+    resume({ slot: 40 as Slot }, since(35))
     sign(5)
     const { now } = Date
     test.mock.method(Date, 'now', () => now() + 61_000)
@@ -158,7 +174,7 @@ describe('announced votes', () => {
     assert.throws(() => sign(6), withCode('CLOCK_JUMPED'))
     // The slots after the jump may have been announced already.
     operatorKey.announce({ slot: 47 as Slot })
-    assert.equal(resume({ slot: 45 as Slot, vote: vote(4, 6) }, 40), true)
+    assert.equal(resume({ slot: 45 as Slot, vote: vote(4, 6) }, since(40)), true)
     assert.throws(() => sign(6), withCode('TARGET_TOO_OLD'))
     sign(7)
   })

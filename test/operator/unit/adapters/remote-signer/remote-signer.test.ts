@@ -81,7 +81,8 @@ describe('a signer process', { timeout: 300_000 }, () => {
     assert.throws(() => keysOf(first).shares.signAttestation(vote(1, 1)), withCode('FENCED'))
     // Its clock or its chain may be wrong, and everything up to now may count as signed for good.
     const upTo = { slot: 1_000_000 as Slot }
-    assert.throws(() => keysOf(first).resume(upTo, 5), withCode('FENCED'))
+    assert.throws(() => keysOf(first).resume(upTo, { announced: 0, heartbeat: 0 }), withCode('FENCED'))
+    assert.throws(() => keysOf(first).noteHeartbeat(upTo.slot), withCode('FENCED'))
     first.claim(10, NETWORK)
     // Pools of another network have the same numbers. Their terms would erase the shares.
     assert.throws(() => second.claim(11, { ...NETWORK, directory: '0x22' }), withCode('OTHER_CHAIN'))

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { distrust, presentOf, resume, resumeAfterJumps } from '../../../../../operator/app/node/present.ts'
 import type { BeaconNode } from '../../../../../operator/core/ports/beacon.ts'
+import type { Expected } from '../../../../../operator/core/ports/keys.ts'
 import type { Occasion } from '../../../../../operator/core/ports/signer.ts'
 import { recordingLog, settle, slot, TestClock } from '../../duties/support.ts'
 
@@ -34,7 +35,7 @@ describe('the present', () => {
 
   it('is not before the slot in which peers have heard this node, and the records must reach that slot', async () => {
     const told: number[] = []
-    const signers = [{ isStandstillOver: () => false, resume: (_: Occasion, expected: number) => told.push(expected) > 0 }]
+    const signers = [{ isStandstillOver: () => false, resume: (_: Occasion, { heartbeat }: Expected) => told.push(heartbeat) > 0 }]
     const clock = new TestClock()
     await clock.advanceTo(1_000 * SLOT_MS)
     const resumeWith = (heard: number) =>
@@ -42,7 +43,7 @@ describe('the present', () => {
     for (const heard of [-1, 900, 998, 1_000]) await resumeWith(heard)
     await assert.rejects(resumeWith(1_001), { code: 'SYNCING', message: /peers have heard this operator in slot 1001/ })
     await distrust({ signers, clock, beacon: beaconAt(1_000), log: recordingLog().log }, new AbortController().signal)
-    assert.deepEqual(told, [995, 995, 998, 1_000, Number.MAX_SAFE_INTEGER])
+    assert.deepEqual(told, [-1, 900, 998, 1_000, Number.MAX_SAFE_INTEGER])
   })
 
   it('is told to the signer at the start, and again after each jump of the clock until the chain has told it', async () => {
@@ -54,8 +55,8 @@ describe('the present', () => {
         if (isSilent) throw new Error('the signer process has not answered')
         return isOver
       },
-      resume(present: Occasion, expected: number) {
-        assert.equal(expected, present.slot - 5)
+      resume(present: Occasion, expected: Expected) {
+        assert.deepEqual(expected, { announced: present.slot - 5, heartbeat: -1 })
         told.push(present)
         isOver = false
         return true

@@ -51,31 +51,41 @@ describe('an operator that runs', () => {
   const SLOT_MS = 12_000
   const SINCE = 1_000 * SLOT_MS
 
-  /** Lets the peers give these answers, one for each heartbeat. */
-  async function watch(answers: readonly Partial<Heard>[], { head = 1_000, now = SINCE } = {}) {
+  /** Lets the peers give these answers, one for each heartbeat. The first `failures` tries to distrust the records fail. */
+  async function watch(answers: readonly Partial<Heard>[], { head = 1_000, now = SINCE, failures = 0 } = {}) {
     const clock = new TestClock()
     await clock.advanceTo(now)
-    const told: number[] = []
-    const ends: string[] = []
+    const [told, noted, ends]: [number[], number[], string[]] = [[], [], []]
     const network = { beat: async (at: number) => ({ answers: 1, slot: -1, twinSince: undefined, ...answers[told.push(at) - 1] }) }
     const beacon = { spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 }, latest: () => ({ head: { slot: head } }) }
+    let doubts = 0 - failures
+    const distrust = async (): Promise<void> => assert.ok(++doubts > 0, 'the beacon node is down')
+    const signers = [{ noteHeartbeat: (at: number) => void noted.push(at) }]
     const abort = new AbortController()
-    const running = { network, clock, heartbeats: { owner: { since: SINCE } }, log: dutyLog().log, end: (why: string) => ends.push(why) }
-    let doubts = 0
-    watchTwins({ ...running, onLaterTwin: () => doubts++, beacon: beacon as never }, abort.signal).catch(() => undefined)
+    const running = { network, clock, signers, distrust, heartbeats: { owner: { since: SINCE } }, log: dutyLog().log }
+    watchTwins({ ...running, beacon: beacon as never, end: (why) => ends.push(why) }, -1, abort.signal).catch(() => undefined)
     for (const _ of answers) {
       await clock.advanceTo(clock.now() + HEARTBEAT_MS)
       await settle()
     }
     abort.abort()
+    assert.deepEqual(noted, told)
     return { told, doubts, end: ends.join() }
   }
 
-  it('ends for a twin that began earlier, and distrusts its records for one that began later: that one ends', async () => {
-    const [earlier, later] = [{ twinSince: SINCE - 1 }, { twinSince: SINCE + 1 }]
-    assert.match((await watch([{}, earlier])).end, /^TWIN: /)
-    const { end, doubts } = await watch([later, later, {}])
+  it('ends for a twin that began no later, and distrusts its records for one that began later: that one ends', async () => {
+    for (const twinSince of [SINCE - 1, SINCE]) assert.match((await watch([{}, { twinSince }])).end, /^TWIN: /)
+    const { end, doubts } = await watch([{ twinSince: SINCE + 1 }, { twinSince: SINCE + 1 }, {}])
     assert.deepEqual([end, doubts], ['', 2])
+  })
+
+  it('distrusts its records once for a heartbeat that it has not sent, however often a peer shows that', async () => {
+    assert.equal((await watch([{ slot: 1_000 }, { slot: 1_001 }])).doubts, 0)
+    assert.equal((await watch([{ slot: 1_003 }, { slot: 1_003 }, { slot: 1_002 }])).doubts, 1)
+  })
+
+  it('tries that again until it works', async () => {
+    assert.equal((await watch([{ slot: 1_003 }, {}, {}, {}], { failures: 2 })).doubts, 1)
   })
 
   it('ends if peers have heard it at a time that is still to come, as after a machine was resumed', async () => {
