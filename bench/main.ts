@@ -32,7 +32,7 @@ const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Pro
   // This starts a chain, and lives through two years on it.
   page: () => [async () => (await import('./page.ts')).benchPage()],
   proposals: () => [16, 24].map((size) => () => benchProposals({ size, slots: 200 })),
-  // This takes an epoch of mainnet, 6.4 minutes, for each that is measured.
+  // This takes 8 minutes for each epoch, and 2 minutes to start.
   seats: ({ epochs }) => [async () => (await import('./seats.ts')).benchSeats({ epochs })],
   state: () => [() => benchState()],
   qbft: ({ decisions }) => [() => benchQbft({ size: 4, decisions }), () => benchQbft({ size: 7, decisions })],
@@ -60,7 +60,7 @@ const program = speakAs(new Command('bench'))
   .option('--duties <n>', 'attestations', parseCount, 200)
   .option('--decisions <n>', 'QBFT decisions of each size', parseCount, 500)
   .option('--slots <n>', 'slots to live through for memory', parseCount, 20_000)
-  .option('--epochs <n>', 'epochs of 6.4 minutes to measure seats', parseCount, 1)
+  .option('--epochs <n>', 'epochs of 6.4 minutes to record and replay for seats', parseCount, 1)
   .option('--json', 'one JSON object in the place of tables')
   .action(async (names: readonly string[], options: Amounts & { readonly json?: true }) => {
     const machine = await describeMachine()

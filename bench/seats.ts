@@ -3,20 +3,24 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { freePorts } from '../devnet/chain/execution/ports.ts'
+import { systemClock } from '../operator/adapters/clock.ts'
 import { addressToRegister } from '../operator/adapters/p2p/identity.ts'
 import { makeKeys } from '../operator/app/account/keys.ts'
 import { openPeerIdentity } from '../operator/signer/peer-identity.ts'
 import { OperatorProcess } from '../test/support/operator-process.ts'
 import { ADDRESSES } from './cluster/ceremonies.ts'
-import { benchBeaconServer, benchChain, FIRST_EPOCH, SLOT_MS, SLOTS_PER_EPOCH } from './seats/beacon.ts'
+import { benchBeaconServer, benchChain, FIRST_MS, SLOT_MS, SLOTS_PER_EPOCH } from './seats/beacon.ts'
 import { benchExecution } from './seats/execution.ts'
-import { openOthers, startOthers } from './seats/others.ts'
-import { makePools, OTHERS, OWN, storeShares } from './seats/pools.ts'
+import { makePools, OTHERS, OWN, operatorKeys, storeShares } from './seats/pools.ts'
+import { RECORDED_FROM_MS, record } from './seats/record.ts'
+import { openOthers, replay } from './seats/replay.ts'
 import { type BenchResult, figure } from './support/figures.ts'
 
 const HOST = '127.0.0.1'
-/** Milliseconds that the operator has to start, before the first epoch that counts. */
-const LEAD_MS = 60_000
+/** Milliseconds that the bench has to record a slot. It needs less than a third of them. */
+const RECORD_MS = 3_000
+/** Milliseconds that the operator has to start, before the replay begins. */
+const START_MS = 48_000
 
 /** Returns the CPU time of a process in ms, as it tells Prometheus. */
 async function cpuMs(operator: OperatorProcess): Promise<number> {
@@ -24,19 +28,50 @@ async function cpuMs(operator: OperatorProcess): Promise<number> {
   return Number(seconds) * 1_000
 }
 
+/** Returns the warnings of a process so far, and how many messages about duties it has dropped. */
+async function complaintsOf(operator: OperatorProcess) {
+  const counts = (await operator.metrics()).matchAll(/^openpools_duty_messages_dropped_total\S* (\S+)/gm)
+  return {
+    warnings: operator.said.split('\n').filter((line) => /"level":"(warn|error)"/.test(line)),
+    dropped: [...counts].reduce((sum, [, count]) => sum + Number(count), 0),
+  }
+}
+
+/**
+ * Throws unless a process has done each recorded duty, and has no new complaint. A process that
+ * ignores the replay would look cheap. A bad signature makes a warning.
+ */
+async function assertFollowed(operator: OperatorProcess, duties: readonly string[], before: Awaited<ReturnType<typeof complaintsOf>>) {
+  const done = operator.said.match(/^.*"duty done".*$/gm)?.join() ?? ''
+  const missed = duties.filter((duty) => !done.includes(`"${duty}"`))
+  const now = await complaintsOf(operator)
+  const [warnings, dropped] = [now.warnings.slice(before.warnings.length), now.dropped - before.dropped]
+  if (duties.length > 0 && missed.length + dropped + warnings.length === 0) return
+  const counts = `${missed.length} of ${duties.length} duties not done, ${dropped} messages dropped, ${warnings.length} warnings`
+  throw new Error([`the operator did not follow the replay: ${counts}`, ...missed.slice(0, 5), ...warnings.slice(0, 5)].join('\n'))
+}
+
 /**
  * Measures one operator with 200 seats on mainnet's times. It is the shipped program, with its
- * disk, connections and nodes. This process plays both nodes and all other members.
+ * disk, connections and nodes. This process plays both nodes, and replays all other members.
  */
 export async function benchSeats({ epochs }: { readonly epochs: number }): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-seats-'))
-  const over = new AbortController()
   const [dataDir, passwordFile, password] = [join(folder, 'operator'), join(folder, 'password'), 'a password of the bench']
   mkdirSync(dataDir)
   writeFileSync(passwordFile, password, { mode: 0o600 })
   const pools = makePools()
   const keys = await makeKeys({ dataDir, passwordFile, count: OWN.length, lightKdf: true })
   await storeShares(pools, { dataDir, password })
+  const slots = epochs * SLOTS_PER_EPOCH
+  // The votes of the last slot are in the next block.
+  const untilMs = FIRST_MS + (slots + 1) * SLOT_MS
+  const startMs = Math.ceil((Date.now() + ((untilMs - RECORDED_FROM_MS) / SLOT_MS) * RECORD_MS) / 1_000) * 1_000
+  const genesisTimeMs = startMs + START_MS - RECORDED_FROM_MS
+  const recording = await record({ genesisTimeMs, pools, keys: operatorKeys({ dataDir, password }) }, untilMs)
+  if (Date.now() > startMs) throw new Error(`the recording took more than ${RECORD_MS} ms a slot: let nothing else run on this machine`)
+  await delay(startMs - Date.now())
+
   const [port = 0, httpPort = 0] = await freePorts({ host: HOST, count: 2 })
   const listen = `/ip4/${HOST}/tcp/${port}`
   const seed = openPeerIdentity({ dataDir, password })
@@ -49,14 +84,14 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
   const others = await openOthers()
   const peers = [...measured, ...others.map(({ card }) => card)]
 
-  const firstMs = Math.ceil((Date.now() + LEAD_MS) / 1_000) * 1_000
-  const chain = benchChain(firstMs - FIRST_EPOCH * SLOTS_PER_EPOCH * SLOT_MS)
+  const firstMs = genesisTimeMs + FIRST_MS
+  const chain = benchChain(genesisTimeMs, systemClock)
   const votes: number[] = []
   const publicKeys = pools.map(({ publicKey }) => publicKey)
   const beacon = benchBeaconServer(chain, publicKeys, (ms) => votes.push(ms))
   const execution = benchExecution(chain, { pools, peers })
   await Promise.all([beacon.start(), execution.start()])
-  await startOthers(others, { chain, beaconUrl: beacon.url, pools, peers, measured }, over.signal)
+  for (const { node } of others) node.setPeers(measured)
   const operator = new OperatorProcess({
     args: [
       ...['--data-dir', dataDir, '--password-file', passwordFile, '--directory', ADDRESSES.directory],
@@ -65,21 +100,22 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
     httpPort,
   })
   try {
-    await operator.until('all members connected', ({ peersConnected }) => peersConnected === OTHERS.length, LEAD_MS / 1_000)
+    await operator.until('all members connected', ({ peersConnected }) => peersConnected === OTHERS.length, START_MS / 1_000)
+    replay(recording.messages, others, genesisTimeMs)
     await delay(firstMs - Date.now())
     const used = [await cpuMs(operator)]
-    for (let slot = 1; slot <= epochs * SLOTS_PER_EPOCH; slot++) {
+    const ownCpu = process.cpuUsage()
+    // Before the replay nobody has answered the operator. So its earlier complaints do not count.
+    const before = await complaintsOf(operator)
+    for (let slot = 1; slot <= slots; slot++) {
       await delay(firstMs + slot * SLOT_MS - Date.now())
       used.push(await cpuMs(operator))
     }
-    // The votes of the last slot are in the next block.
+    const { user, system } = process.cpuUsage(ownCpu)
     await delay(SLOT_MS)
-    const duties = (await operator.status())?.duties
-    const said = Object.entries(duties ?? {}).flatMap(([name, counts]) =>
-      'due' in counts && Number(counts.due) > 0
-        ? [`${name}: ${JSON.stringify(counts).replaceAll(/[{}"]/g, '').replaceAll(',', ', ')}`]
-        : [],
-    )
+    await assertFollowed(operator, recording.duties, before)
+    const types = recording.duties.map((duty) => duty.split('/')[2])
+    const done = [...new Set(types)].map((type) => `${types.filter((one) => one === type).length} × ${type}`)
     return {
       name: 'seats',
       title: `One process with ${OWN.length} producers and ${pools.length} seats, in slots of 12 s`,
@@ -91,10 +127,12 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
         figure('into the slot, an attestation leaves', votes),
         figure('memory, at most', [operator.peakMb()], 'MB'),
       ],
-      notes: said,
+      notes: [
+        `done, and none missed: ${done.join(', ')}`,
+        `${recording.messages.length} messages replayed; the bench took ${Math.round((user + system) / 1_000 / slots)} ms of CPU time in a slot`,
+      ],
     }
   } finally {
-    over.abort()
     await operator.stop('SIGKILL')
     await Promise.all([beacon.stop(), execution.stop(), ...others.map(({ node }) => node.close())])
     rmSync(folder, { recursive: true, force: true })

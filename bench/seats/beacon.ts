@@ -2,9 +2,10 @@ import { hash } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
 import { BitArray } from '@chainsafe/ssz'
 import { attestationDataToSsz } from '../../operator/adapters/beacon/attestations.ts'
-import type { Epoch, PublicKey, Root, Slot } from '../../operator/core/ids.ts'
+import type { Epoch, Milliseconds, PublicKey, Root, Slot } from '../../operator/core/ids.ts'
 import { hexToBytes } from '../../operator/core/parse.ts'
-import type { AttestationDataValue } from '../../operator/core/ports/beacon.ts'
+import type { AttestationDataValue, HeadEvent } from '../../operator/core/ports/beacon.ts'
+import type { Clock } from '../../operator/core/ports/clock.ts'
 import { ssz } from '../../operator/protocol/ssz.ts'
 import { sendJson, TestServer } from '../../test/operator/unit/adapters/support/http.ts'
 import { rootOf } from '../cluster/beacon.ts'
@@ -24,18 +25,30 @@ export type BenchChain = ReturnType<typeof benchChain>
 
 /** Epochs before the pools' validators are active. */
 export const FIRST_EPOCH = 10
+/** Milliseconds from genesis to the first slot that counts. */
+export const FIRST_MS = FIRST_EPOCH * SLOTS_PER_EPOCH * SLOT_MS
 
-/** Returns a chain that has a block in each slot. All of it follows from the time. */
-export function benchChain(genesisTimeMs: number) {
-  const head = (): number => Math.floor((Date.now() - genesisTimeMs - BLOCK_MS) / SLOT_MS)
+/** Returns a chain that has a block in each slot. Its roots and votes follow from the slot. */
+export function benchChain(genesisTimeMs: number, clock: Clock) {
+  const head = (): number => Math.floor((clock.now() - genesisTimeMs - BLOCK_MS) / SLOT_MS)
   const epoch = (): number => Math.floor(head() / SLOTS_PER_EPOCH)
   const blockBefore = (at: number): Root => rootOf(1, at * SLOTS_PER_EPOCH - 1)
   const checkpoint = (at: number) => ({ epoch: at as Epoch, root: rootOf(1, at * SLOTS_PER_EPOCH) })
+  /** Calls the listener with each new head. */
+  const follow = (onHead: (event: HeadEvent) => void): void => {
+    const slot = (head() + 1) as Slot
+    clock.at((genesisTimeMs + slot * SLOT_MS + BLOCK_MS) as Milliseconds, () => {
+      const roots = { previousDutyDependentRoot: blockBefore(epoch() - 1), currentDutyDependentRoot: blockBefore(epoch()) }
+      onHead({ slot, block: rootOf(1, slot), ...roots })
+      follow(onHead)
+    })
+  }
   return {
     genesisTimeMs,
     genesisValidatorsRoot: rootOf(9, 9),
     head,
     epoch,
+    follow,
     finalized: () => epoch() - 2,
     checkpoint,
     /** Returns the slot or number that a root names. */
@@ -188,23 +201,14 @@ export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[],
   const tell = (type: string, data: object): void => {
     for (const listener of listeners) listener.write(`event: ${type}\ndata: ${JSON.stringify(data)}\n\n`)
   }
-  const follow = (slot: number): void => {
-    const epoch = Math.floor(slot / SLOTS_PER_EPOCH)
-    const timer = setTimeout(
-      () => {
-        tell('head', {
-          ...{ slot: String(slot), block: rootOf(1, slot), state: rootOf(3, slot), epoch_transition: slot % SLOTS_PER_EPOCH === 0 },
-          ...{ previous_duty_dependent_root: chain.dependentRoot(epoch), current_duty_dependent_root: chain.dependentRoot(epoch + 1) },
-        })
-        const { epoch: at, root: block } = served(chain.checkpoint(epoch - 2))
-        if (slot % SLOTS_PER_EPOCH === 0) tell('finalized_checkpoint', { block, state: rootOf(3, 0), epoch: at })
-        follow(slot + 1)
-      },
-      Math.max(0, chain.genesisTimeMs + slot * SLOT_MS + BLOCK_MS - Date.now()),
-    )
-    timer.unref()
-  }
-  follow(chain.head() + 1)
+  chain.follow(({ slot, block, previousDutyDependentRoot, currentDutyDependentRoot }) => {
+    tell('head', {
+      ...{ slot: String(slot), block, state: rootOf(3, slot), epoch_transition: slot % SLOTS_PER_EPOCH === 0 },
+      ...{ previous_duty_dependent_root: previousDutyDependentRoot, current_duty_dependent_root: currentDutyDependentRoot },
+    })
+    const { epoch, root } = served(chain.checkpoint(chain.finalized()))
+    if (slot % SLOTS_PER_EPOCH === 0) tell('finalized_checkpoint', { block: root, state: rootOf(3, 0), epoch })
+  })
 
   return new TestServer(({ url = '', method }, response, body) => {
     const { pathname, searchParams: query } = new URL(url, 'http://node')

@@ -1,12 +1,14 @@
 import { hash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { producerFolders } from '../../operator/app/folders.ts'
 import { thresholdOf } from '../../operator/core/cluster.ts'
 import type { MemberIndex, PoolId, ProducerId, PublicKey } from '../../operator/core/ids.ts'
 import { bytesToHex, hexToBytes, toPoolId, toProducerId, toPublicKey } from '../../operator/core/parse.ts'
 import { blst, GROUP_ORDER } from '../../operator/protocol/bls/backend.ts'
-import { readManifest } from '../../operator/signer/open.ts'
+import { FILES, FOLDER, readManifest } from '../../operator/signer/open.ts'
 import { openShareStore } from '../../operator/signer/share-store.ts'
+import { unsealWallet } from '../../operator/signer/wallet-file.ts'
 import { ROUND } from '../cluster/ceremonies.ts'
 
 export const SEATS = 200
@@ -16,7 +18,7 @@ export const OWN = Array.from({ length: 25 }, (_, at) => toProducerId(at + 1))
 export const OTHERS = Array.from({ length: 30 }, (_, at) => toProducerId(OWN.length + at + 1))
 const CLUSTER_SIZE = 16
 
-/** A pool whose key the bench has made. So it can sign for all members but the measured one. */
+/** A pool whose key the bench has made. So it can sign for all members. */
 export type BenchPool = {
   readonly id: PoolId
   readonly members: readonly ProducerId[]
@@ -48,11 +50,10 @@ function poolOf(at: number): BenchPool {
 
 export const makePools = (): readonly BenchPool[] => Array.from({ length: SEATS }, (_, at) => poolOf(at))
 
+type DataFolder = { readonly dataDir: string; readonly password: string }
+
 /** Gives the producers of a data folder their shares, as if they had made the keys. */
-export async function storeShares(
-  pools: readonly BenchPool[],
-  { dataDir, password }: { readonly dataDir: string; readonly password: string },
-) {
+export async function storeShares(pools: readonly BenchPool[], { dataDir, password }: DataFolder) {
   for (const [at, folder] of producerFolders(dataDir).entries()) {
     const signer = join(folder, 'signer')
     const store = await openShareStore({ folder: join(signer, 'shares'), password, databaseId: readManifest(signer).databaseId })
@@ -63,4 +64,20 @@ export async function storeShares(
       await store.add({ info, origin: 'generated', secret: secretAt(place) })
     }
   }
+}
+
+/** Returns the operator key of one of the other producers. */
+export const keyOfOther = (producer: ProducerId): Uint8Array => hash('sha256', `operator ${producer}`, 'buffer')
+
+/**
+ * Returns the operator keys of all producers. Members quote the signatures of each other, so the
+ * recording needs the real keys of the data folder.
+ */
+export function operatorKeys({ dataDir, password }: DataFolder): ReadonlyMap<ProducerId, Uint8Array> {
+  const keys = new Map(OTHERS.map((producer) => [producer, keyOfOther(producer)]))
+  for (const [at, folder] of producerFolders(dataDir).entries()) {
+    const path = join(folder, FOLDER, FILES.operatorKey)
+    keys.set(OWN[at] as ProducerId, unsealWallet({ text: readFileSync(path, 'utf8'), password, path }))
+  }
+  return keys
 }

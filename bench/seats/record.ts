@@ -1,0 +1,188 @@
+import { createBeaconNode } from '../../operator/adapters/beacon/node.ts'
+import { loadBeaconSpec } from '../../operator/adapters/beacon/spec.ts'
+import { BoundedMap } from '../../operator/core/bounded-map.ts'
+import { thresholdOf } from '../../operator/core/cluster.ts'
+import type { BlsSignature, MemberIndex, ProducerId, ValidatorIndex } from '../../operator/core/ids.ts'
+import { bytesToHex, hexToBytes } from '../../operator/core/parse.ts'
+import type { Aggregation, BeaconNode } from '../../operator/core/ports/beacon.ts'
+import { type Log, silentLog } from '../../operator/core/ports/log.ts'
+import type { MessageHandler, Network } from '../../operator/core/ports/network.ts'
+import { SELECTED_AHEAD } from '../../operator/duties/due.ts'
+import { DutyService, type DutyServicePorts } from '../../operator/duties/service.ts'
+import type { DutyPool } from '../../operator/duties/types.ts'
+import { combinePartials } from '../../operator/protocol/bls/threshold.ts'
+import { addressOf, signEcdsa } from '../../operator/protocol/messages/ecdsa.ts'
+import { domainSeparatorOf } from '../../operator/protocol/messages/eip712.ts'
+import { Random } from '../../test/operator/simulation/random.ts'
+import { ProcessClock, Scheduler } from '../../test/operator/simulation/scheduler.ts'
+import { ADDRESSES, ROUND } from '../cluster/ceremonies.ts'
+import { type BenchChain, benchBeaconServer, benchChain, FIRST_MS, SLOT_MS } from './beacon.ts'
+import { type BenchPool, OWN } from './pools.ts'
+
+/** Milliseconds from genesis to the start of the recording. Aggregators are selected early. */
+export const RECORDED_FROM_MS = FIRST_MS - SELECTED_AHEAD * SLOT_MS
+/** Milliseconds that a message is on its way. */
+const MESSAGE_MS = { least: 20, most: 80 }
+
+/** A message to a measured producer. It arrives `ms` after genesis. */
+export type Recorded = { readonly from: ProducerId; readonly to: ProducerId; readonly bytes: Uint8Array; readonly ms: number }
+
+const nothing = (): void => {}
+const done = async (): Promise<void> => {}
+
+/** Group signatures by the partial signatures that they were made of. */
+const combined = new BoundedMap<string, BlsSignature>(4_096)
+/** Combines partial signatures once for all members of a cluster. */
+const combine: typeof combinePartials = (partials, threshold) => {
+  const known = partials.find(({ signature }) => combined.has(signature))
+  const result = (known && combined.get(known.signature)) ?? combinePartials(partials, threshold)
+  for (const { signature } of partials) combined.set(signature, result)
+  return result
+}
+
+type Setting = {
+  /** The replay needs the same genesis, because registrations with builders sign the time. */
+  readonly genesisTimeMs: number
+  readonly pools: readonly BenchPool[]
+  /** The operator keys of all producers. */
+  readonly keys: ReadonlyMap<ProducerId, Uint8Array>
+}
+
+/**
+ * Lets all producers do their duties under a simulated clock, until `untilMs` after genesis.
+ * Returns what the measured producers heard, and which duties they did from the first slot on.
+ */
+export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: number) {
+  // The scheduler counts from genesis.
+  const scheduler = new Scheduler(RECORDED_FROM_MS)
+  const clock = new ProcessClock(scheduler, -genesisTimeMs)
+  const chain = benchChain(genesisTimeMs, clock)
+  const random = new Random(1)
+  const messages: Recorded[] = []
+  const duties: string[] = []
+  const noting: Log = {
+    ...silentLog,
+    info(message, data) {
+      if (message === 'duty done' && scheduler.now >= FIRST_MS) duties.push(String(data?.duty))
+    },
+  }
+  const handlers = new Map<ProducerId, MessageHandler>()
+  const networkOf = (self: ProducerId): Network => ({
+    self,
+    send(to, _, bytes) {
+      const ms = scheduler.now + random.int(MESSAGE_MS.least, MESSAGE_MS.most)
+      if (OWN.includes(to)) messages.push({ from: self, to, bytes, ms })
+      scheduler.at(ms, () => handlers.get(to)?.(self, bytes))
+    },
+    onMessage(_, handler) {
+      handlers.set(self, handler)
+      return nothing
+    },
+  })
+  const operatorOf = new Map([...keys].map(([producer, key]) => [producer, addressOf(key)]))
+  const dutyPools = pools.map(({ id, members, publicKey, publicShares }, at) => ({
+    ...{ poolId: id, round: ROUND, members, operators: members.flatMap((one) => operatorOf.get(one) ?? []), protocol: 1 },
+    ...{ quorum: thresholdOf(members.length), groupKey: publicKey, publicShares, feeRecipient: ADDRESSES.stakingPool },
+    validatorIndex: chain.validatorAt(at) as ValidatorIndex,
+  }))
+  const over = new AbortController()
+  const publicKeys = pools.map(({ publicKey }) => publicKey)
+  const server = benchBeaconServer(chain, publicKeys, nothing)
+  await server.start()
+  try {
+    const client = createBeaconNode({ url: server.url, spec: await loadBeaconSpec(server.url), log: silentLog })
+    const all = dutyPools.map(({ validatorIndex }) => validatorIndex)
+    const beacon = sharedBeacon(client, { chain, scheduler, all })
+    for (const [self, key] of keys) {
+      const log = OWN.includes(self) ? noting : silentLog
+      startProducer({ key, clock, beacon, network: networkOf(self), log, pools, dutyPools }, over.signal)
+    }
+    await scheduler.run(untilMs, () => false)
+    return { messages, duties }
+  } finally {
+    over.abort()
+    await server.stop()
+  }
+}
+
+type Sharing = { readonly chain: BenchChain; readonly scheduler: Scheduler; readonly all: readonly ValidatorIndex[] }
+
+/** Returns one beacon node for all producers. The simulated time stands still while it answers. */
+function sharedBeacon(client: BeaconNode, { chain, scheduler, all }: Sharing): BeaconNode {
+  // One request serves all members.
+  const answers = new BoundedMap<string, Promise<unknown>>(64)
+  const once = <T>(name: string, ask: () => Promise<T>): Promise<T> => {
+    const answer = (answers.get(name) as Promise<T> | undefined) ?? scheduler.hold(ask())
+    if (!answers.has(name)) answers.set(name, answer)
+    return answer
+  }
+  const unpublished = <Task, Subject>(work: Aggregation<Task, Subject>): Aggregation<Task, Subject> => ({
+    ...work,
+    collect: (...asked) => scheduler.hold(work.collect(...asked)),
+    publish: done,
+  })
+  return {
+    ...client,
+    follow: ({ onHead }) => chain.follow(onHead),
+    aggregates: unpublished(client.aggregates),
+    contributions: unpublished(client.contributions),
+    async attesterDuties(epoch, indices) {
+      const { duties, dependentRoot } = await once(`attesters/${epoch}`, () => client.attesterDuties(epoch, all))
+      return { dependentRoot, duties: duties.filter(({ validatorIndex }) => indices.includes(validatorIndex)) }
+    },
+    async syncPeriod(epoch, indices) {
+      const { duties, ...period } = await once(`sync/${epoch}`, () => client.syncPeriod(epoch, all))
+      return { ...period, duties: duties.filter(({ validatorIndex }) => indices.includes(validatorIndex)) }
+    },
+    proposerDuties: (epoch) => once(`proposers/${epoch}`, () => client.proposerDuties(epoch)),
+    header: (id) => once(`header/${id}/${chain.head()}`, () => client.header(id)),
+    attestationData: async (slot) => chain.vote(slot),
+    includedAttesters: async () => [],
+    includedSyncPositions: async () => [],
+    ...{
+      publishAttestation: done,
+      publishSyncMessage: done,
+      prepareProposers: done,
+      subscribeToCommittees: done,
+      subscribeToSyncCommittee: done,
+    },
+  }
+}
+
+type Seats = Pick<DutyServicePorts, 'clock' | 'beacon' | 'network' | 'log'> & {
+  readonly key: Uint8Array
+  readonly pools: readonly BenchPool[]
+  readonly dutyPools: readonly Omit<DutyPool, 'self'>[]
+}
+
+/** Starts the shipped duties of a producer. It signs all, verifies nothing and keeps no records. */
+function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: Seats, signal: AbortSignal): void {
+  const own = dutyPools.flatMap((pool) => {
+    const place = pool.members.indexOf(network.self) + 1
+    return place === 0 ? [] : [{ ...pool, self: place as MemberIndex }]
+  })
+  const secrets = new Map(own.map(({ poolId, self: place }) => [poolId, pools[poolId - 1]?.secretAt(place)]))
+  const sign: DutyServicePorts['signer']['signRoot'] = ({ poolId, signingRoot }) =>
+    bytesToHex(secrets.get(poolId)?.sign(hexToBytes(signingRoot)).toBytes(false) ?? new Uint8Array()) as ReturnType<
+      DutyServicePorts['signer']['signRoot']
+    >
+  const allows = (): undefined => undefined
+  new DutyService({
+    ...{ clock, beacon, network, log, stopwatch: () => performance.now(), verifyEcdsa: () => true, pools: { at: () => own } },
+    signer: {
+      ...{ pools: () => [], checkAttestation: allows, checkBlock: allows },
+      ...{ signAttestation: (vote) => sign({ ...vote, epoch: vote.targetEpoch }), signBlock: sign, signRoot: sign },
+    },
+    operatorKey: {
+      ...{ address: addressOf(key), together: (work) => work(), announce: nothing, settled: () => undefined, recall: () => [] },
+      signOnce: (_, digest) => signEcdsa(digest, key),
+    },
+    scheme: { combine, combineAgreeing: () => undefined, verify: () => true },
+    witness: { signed: nothing, included: nothing },
+    metrics: {
+      ...{ due: nothing, stage: nothing, latency: nothing, decided: nothing, missed: nothing },
+      ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, completed: nothing },
+    },
+    settings: { domainSeparator: domainSeparatorOf({ chainId: 1n, contract: ADDRESSES.keyGeneration }), firstRoundMs: 2_000 },
+  }).start(signal)
+}
