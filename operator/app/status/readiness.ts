@@ -153,7 +153,7 @@ export class Readiness {
     const obstacles: Obstacle[] = []
     if (behind > mostBehind) {
       const reason = `the beacon node's head is ${behind} slots old: the node is not synced, or this clock is ahead`
-      obstacles.push({ code: 'HEAD_OLD', reason })
+      obstacles.push({ code: 'HEAD_OLD', reason: latest().head === undefined ? 'the beacon node has not told its head yet' : reason })
     } else if (ahead > 0)
       obstacles.push({ code: 'CLOCK', reason: `the head is ${slotsText(ahead)} ahead of this clock: set the clock (NTP)` })
     else if (delay > Math.max(slotDurationMs, LATE_MS)) {
