@@ -55,6 +55,7 @@ export const withdrawalsStage: Stage<AfterRotation, Withdrawals> = {
     const [first, second] = stakers
     if (first === undefined || second === undefined) throw new Error('expected two stakers')
     const requests = eventsSoFar(provider, (from) => poolWithdrawals.queryFilter(poolWithdrawals.filters.WithdrawalAsked(), from))
+    const firstBlock = await provider.getBlockNumber()
     // A visitor may have deposited more than these stakers can ask for.
     let isDiluted = false
     const beyondFree = async ({ address }: Person, beyond: bigint): Promise<bigint> => {
@@ -66,9 +67,13 @@ export const withdrawalsStage: Stage<AfterRotation, Withdrawals> = {
     }
     let claimed = await withdraw(world, first, await beyondFree(first, FIRST_BEYOND), signal)
     // A pool that exits has no duties any more.
-    const counting = stopCountingWhenAsked(world, requests, signal)
-    claimed += await withdraw(world, second, await beyondFree(second, SECOND_BEYOND), signal)
-    await counting
+    let isPaid = false
+    const paying = withdraw(world, second, await beyondFree(second, SECOND_BEYOND), signal).finally(() => {
+      isPaid = true
+    })
+    claimed += (await Promise.all([paying, stopCountingWhenAsked(world, { requests, isOver: () => isPaid }, signal)]))[0]
+    // A visitor's deposit may have paid a staker, so that no pool had to.
+    isDiluted ||= (await stakingPool.queryFilter(stakingPool.filters.Deposited(), firstBlock)).length > 0
     const asked = (await requests()).map(({ args }) => args)
     const [living, exited] = [asked.filter(({ isExit }) => !isExit).length, asked.filter(({ isExit }) => isExit).length]
     if (!isDiluted && (living === 0 || exited === 0))
@@ -82,8 +87,14 @@ export const withdrawalsStage: Stage<AfterRotation, Withdrawals> = {
 
 type Asked = { readonly args: { readonly poolId: bigint; readonly isExit: boolean } }
 
-async function stopCountingWhenAsked(world: WithPools, requests: () => Promise<readonly Asked[]>, signal: AbortSignal): Promise<void> {
-  const exiting = await until(async () => (await requests()).find(({ args }) => args.isExit), signal)
+type Asking = { readonly requests: () => Promise<readonly Asked[]>; readonly isOver: () => boolean }
+
+async function stopCountingWhenAsked(world: WithPools, { requests, isOver }: Asking, signal: AbortSignal): Promise<void> {
+  const exiting = await until(async () => {
+    const isLastLook = isOver()
+    return (await requests()).find(({ args }) => args.isExit) ?? (isLastLook ? 'none' : undefined)
+  }, signal)
+  if (exiting === 'none') return
   const pool = world.pools.find(({ poolId }) => poolId === Number(exiting.args.poolId))
   const head = (await world.beacon.header('head'))?.slot ?? 0
   if (pool !== undefined) world.duties.unwatch(pool.validatorIndex, Math.floor(head / world.slotsPerEpoch))
