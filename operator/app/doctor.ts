@@ -16,7 +16,7 @@ import { fetchReasonOf, reasonOf } from '../core/errors.ts'
 import type { Address } from '../core/ids.ts'
 import { toPublicKey, toRoot } from '../core/parse.ts'
 import type { ChainSpec } from '../core/ports/beacon.ts'
-import { publicKeysOf } from '../signer/open.ts'
+import { FOLDER, publicKeysOf } from '../signer/open.ts'
 import { checkPort, drawNodes } from './doctor-port.ts'
 import { callTo, readNetwork } from './node/execution.ts'
 import { relaysOf } from './relays.ts'
@@ -156,6 +156,10 @@ async function relayFinding(relayUrl: string, clients: Nodes['clients']): Promis
 }
 
 async function gasFinding(rpc: ChainRpc, dataDir: string): Promise<Finding> {
+  if (!existsSync(join(dataDir, FOLDER))) {
+    const advice = 'make them with "openpools keys". If a signer process has them, give its --data-dir'
+    return { what: 'gas', found: `cannot be checked: there are no keys in ${dataDir}`, advice }
+  }
   const { operatorAddress } = publicKeysOf(dataDir)
   const balance = toAmount('eth_getBalance', await rpc.request('eth_getBalance', [operatorAddress, 'latest']))
   const finding = { what: 'gas', found: `the operator key holds ${ethText(balance)}` }
