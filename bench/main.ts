@@ -51,10 +51,11 @@ const program = speakAs(new Command('bench'))
     [
       'Measures, on this machine: DKG and duties of clusters whose members are processes of their own, QBFT alone, and what stays in memory.',
       'Nothing else should run meanwhile: the load when it began is printed with the figures.',
+      'docs/bench.md says what each name measures. "seats" takes 10 minutes, and "dkg-24" needs 4 GB.',
     ].join('\n'),
   )
   .addArgument(
-    new Argument('[names...]', `what to measure; everything but ${ON_REQUEST.join(' and ')} when not given`).choices(Object.keys(BENCHES)),
+    new Argument('[names...]', `what to measure; without a name, all but these: ${ON_REQUEST.join(', ')}`).choices(Object.keys(BENCHES)),
   )
   .option('--ceremonies <n>', 'DKGs of each size', parseCount, 40)
   .option('--duties <n>', 'attestations', parseCount, 200)

@@ -10,8 +10,9 @@ links are cut and slowed, beacon nodes and execution clients restart, clocks mov
 It ends with a table, and with status 1 unless all of this holds:
   no signature is slashable, 99 % of the duties that a quorum could do are on the chain, and the memory stays flat.
 
-  npm run chaos -- [--minutes 30] [--seed N] [--slot-seconds N]
+  npm run chaos -- [--minutes 30] [--seed N] [--slot-seconds 2]
 
+Run it on a machine with nothing else to do. A slow machine needs longer slots.
 A seed decides all troubles. Real time decides the rest, so the same seed may end in another way.
 Each operator runs in a network namespace of its own, and the kernel drops the packets of a cut link.
 This needs Linux with user namespaces, and the packages util-linux, iproute2 and nftables. It needs no root.
