@@ -69,8 +69,8 @@ export async function resume({ signers, beacon, clock, log }: Records, signal: A
   // Each of them has to be told.
   const old = signers.filter((signer) => signer.resume({ slot, vote }, { announced: recent, heartbeat: heard }))
   if (old.length === 0) return
-  const missing = heard > Math.max(recent, 0) ? `slot ${heard}, in which peers heard this operator,` : 'the last minute'
-  const reason = `no record of ${missing} since this machine started: the data folder may be an old copy`
+  const missing = heard > Math.max(recent, 0) ? `slot ${heard}, in which peers heard this operator` : 'the last minute'
+  const reason = `no record of ${missing}, or the machine has started again: the data folder may be an old copy`
   log.info('everything up to now counts as signed', { reason, slot, attestsFromEpoch: vote.targetEpoch + 1 })
 }
 
