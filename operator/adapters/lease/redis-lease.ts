@@ -65,7 +65,12 @@ export type Lease = {
 export function openLease({ url, name, leaseMs = LEASE_MS, log, onLost }: Options): Lease {
   const key = `openpools:lease:${name}`
   const own = randomUUID()
-  const redis = new Redis(url, { commandTimeout: ANSWER_MS, enableOfflineQueue: false, maxRetriesPerRequest: 0 })
+  const redis = new Redis(url, {
+    commandTimeout: ANSWER_MS,
+    enableOfflineQueue: false,
+    maxRetriesPerRequest: 0,
+    retryStrategy: () => leaseMs / LOOKS,
+  })
   /** Why Redis gives no lease. Undefined while it does. */
   let trouble: string | undefined
   const fail = (error: unknown): void => {
@@ -73,12 +78,19 @@ export function openLease({ url, name, leaseMs = LEASE_MS, log, onLost }: Option
     trouble = reasonOf(error)
   }
   redis.on('error', fail)
+  /** Redis may have lost the lease. The process that works gets until then to take it again. */
+  let waitUntil = 0
+  let connections = 0
+  redis.on('ready', () => {
+    if (connections++ > 0 || trouble !== undefined) waitUntil = performance.now() + leaseMs * KEPT
+  })
   const ended = new AbortController()
 
   /** Returns 0 if another process has the lease. Undefined if Redis gives none. */
   const hold = async (): Promise<number | undefined> => {
     try {
       const number = Number(await redis.eval(HOLD, 1, key, own, Math.ceil(leaseMs * KEPT)))
+      if (trouble !== undefined) log.info('Redis gives leases again')
       trouble = undefined
       return number
     } catch (error) {
@@ -97,7 +109,7 @@ export function openLease({ url, name, leaseMs = LEASE_MS, log, onLost }: Option
   return {
     async take({ canWork, onWait }, signal) {
       for (;;) {
-        const number = canWork() ? await hold() : 0
+        const number = canWork() && performance.now() >= waitUntil ? await hold() : 0
         if (number !== undefined && number > 0) {
           renew(canWork).catch(() => undefined)
           return number

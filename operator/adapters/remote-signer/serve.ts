@@ -54,6 +54,8 @@ export async function serveKeys({ host, port, accessKey, seed, producers, log, b
     if (holder !== undefined && fence <= holder.fence)
       throw new RemoteSignerError('FENCED', 'expected a newer lease: another process works')
     bind(network as FolderOwner)
+    if (holder !== undefined && holder.socket !== socket)
+      log.warn('a process is ousted: if that happens often, check that all have the same --redis-url')
     // What the earlier process still asks for is not answered.
     holder?.socket.destroy()
     holder = { fence, socket }

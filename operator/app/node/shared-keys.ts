@@ -61,14 +61,36 @@ export async function openSharedKeys(place: SignerPlace, shell: Shell): Promise<
   const remote = await connect(place, shell)
   lifecycle.onStop('connection to the signer process', () => remote.close())
   const { producers, seed } = remote
-  // Without Redis no other process is to work. If one does, the one that began later goes on.
-  if (url === undefined) return { producers, seed, takeOver: async ({ network }) => remote.claim(Date.now() * 1_000, network) }
+  let isTold = false
+  const standBy = (enter: Work['enter']): void => {
+    if (!isTold) log.info(STANDING_BY)
+    isTold = true
+    enter(STANDING_BY)
+  }
+  const claim = (fence: number, network: FolderOwner): void => {
+    remote.claim(fence, network)
+    log.info('this process does the work now')
+  }
+  // A process without a lease ousts nobody. Otherwise two processes would oust each other for ever.
+  const takeOverIfFree: SharedKeys['takeOver'] = async ({ network, enter }) => {
+    for (;;) {
+      try {
+        return claim(0, network)
+      } catch (error) {
+        if (!(error instanceof RemoteSignerError) || error.code !== 'FENCED') throw error
+      }
+      standBy(enter)
+      await sleep(RETRY_MS, undefined, { signal: lifecycle.signal })
+    }
+  }
+  if (url === undefined) return { producers, seed, takeOver: takeOverIfFree }
   const onLost = (): void => lifecycle.end('another process has taken over')
   const lease = openLease({ url, name: producers[0]?.operatorKey.address ?? '', onLost, log, ...(leaseMs !== undefined && { leaseMs }) })
   lifecycle.onStop('lease', () => lease.release())
   const takeOver: SharedKeys['takeOver'] = async ({ network, canWork, enter }) => {
-    const onWait = (trouble: string | undefined): void => enter(trouble === undefined ? STANDING_BY : `waiting for Redis: ${trouble}`)
-    remote.claim(await lease.take({ canWork, onWait }, lifecycle.signal), network)
+    const onWait = (trouble: string | undefined): void =>
+      trouble === undefined ? standBy(enter) : enter(`waiting for Redis (check --redis-url, with its password): ${trouble}`)
+    claim(await lease.take({ canWork, onWait }, lifecycle.signal), network)
   }
   return { producers, seed, takeOver }
 }

@@ -58,7 +58,7 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
       'Give several beacon nodes and execution clients, the preferred one first: duties go on while one beacon node answers.',
       'Endpoints that are down are waited for; /status of the HTTP port says what it waits for.',
       'The signal SIGUSR2 turns the log level "debug" on, and off again, without a restart.',
-      'It ends with status 1 when waiting would not help: a wrong password, keys in use, not registered, different chains.',
+      'It ends with status 1 when waiting would not help: a wrong password of the keys, keys in use, not registered, different chains.',
     ],
     flags: [
       dataDir(),

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { describe, it, type TestContext } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 import { type Lease, openLease } from '../../../../../operator/adapters/lease/redis-lease.ts'
 import { startRedis, WITHOUT_REDIS } from '../../../../support/redis.ts'
@@ -41,11 +42,29 @@ describe('a lease in Redis', { skip: WITHOUT_REDIS, timeout: 60_000 }, () => {
     await once(redis.server, 'close')
     await first.release()
     const isDown = Promise.withResolvers<void>()
-    const taken = leaseAt(test, redis.url, 12_000).take({ canWork, onWait: (trouble) => trouble && isDown.resolve() }, signal)
+    const taken = leaseAt(test, redis.url, 1_000).take({ canWork, onWait: (trouble) => trouble && isDown.resolve() }, signal)
     await isDown.promise
     const again = await startRedis(redis.port)
     test.after(() => again.server.kill('SIGKILL'))
     assert.ok((await taken) > number)
+  })
+
+  it('stays with its holder when Redis comes back empty', async (test) => {
+    const redis = await redisFor(test)
+    const [first, second] = [leaseAt(test, redis.url, 12_000), leaseAt(test, redis.url, 12_000)]
+    await first.take({ canWork }, signal)
+    const isDown = Promise.withResolvers<void>()
+    const end = new AbortController()
+    test.after(() => end.abort())
+    const taken = second.take({ canWork, onWait: (trouble) => trouble?.includes('ECONNREFUSED') && isDown.resolve() }, end.signal)
+    redis.server.kill('SIGKILL')
+    await isDown.promise
+    const again = await startRedis(redis.port)
+    test.after(() => again.server.kill('SIGKILL'))
+    const admin = new Redis(redis.url)
+    test.after(() => admin.disconnect())
+    while ((await admin.dbsize()) === 0) await sleep(20)
+    assert.equal(await Promise.race([taken, sleep(200, 'waits')]), 'waits')
   })
 
   it('goes to a process that can work', async (test) => {

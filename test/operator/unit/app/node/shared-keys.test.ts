@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { openSharedKeys } from '../../../../../operator/app/node/shared-keys.ts'
 import { WITHOUT_REDIS } from '../../../../support/redis.ts'
 import { assertSound, shareWork } from '../../../../support/shared-work.ts'
+import { NETWORK, startSigner } from '../../../../support/signer-process.ts'
+import { recordingLog } from '../../adapters/support/log.ts'
+import { folderOf } from '../../signer/support.ts'
 
 it('processes that are killed and paused never contradict each other', { skip: WITHOUT_REDIS, timeout: 300_000 }, async () => {
   const outcome = await shareWork({ slots: 60, slotMs: 100, leaseMs: 1_000 })
@@ -11,4 +15,27 @@ it('processes that are killed and paused never contradict each other', { skip: W
       outcome.signatures.some((one) => one.said === said),
       said,
     )
+})
+
+it('a process without Redis ousts nobody: it stands by until the one that works has ended', { timeout: 120_000 }, async (t) => {
+  const signer = await startSigner(folderOf(t))
+  t.after(() => signer.child.kill('SIGKILL'))
+  const open = async () => {
+    const closers: (() => unknown)[] = []
+    const close = () => Promise.all(closers.map((closer) => closer()))
+    t.after(close)
+    const onStop = (_: string, closer: () => unknown): void => void closers.push(closer)
+    const lifecycle = { signal: t.signal, onStop, stop: async () => {}, end: () => {} }
+    return { ...(await openSharedKeys(signer, { lifecycle, log: recordingLog() })), close }
+  }
+  const [first, second] = [await open(), await open()]
+  const state = Promise.withResolvers<string>()
+  const work = { network: NETWORK, canWork: () => true, enter: state.resolve }
+  await first.takeOver(work)
+  const taken = second.takeOver(work)
+  assert.match(await Promise.race([state.promise, taken.then(() => 'works')]), /^standing by/)
+  assert.equal(first.producers[0]?.isStandstillOver(), false)
+  await first.close()
+  await taken
+  assert.equal(second.producers[0]?.isStandstillOver(), false)
 })
