@@ -47,10 +47,15 @@ export function createRelay(url: string) {
       // The relay has to answer in a form that can be read here.
       const { host, 'accept-encoding': encoding, ...headers } = request.headers
       const passed = ask({ ...server, path: `${base}${asked}`, method: request.method, headers }, (answer) => {
-        if (asked.startsWith(BID_PATH) && answer.statusCode === 200) keep(answer)
-        response.writeHead(answer.statusCode ?? 502, answer.headers)
-        answer.pipe(response)
         answer.on('error', () => response.destroy())
+        try {
+          response.writeHead(answer.statusCode ?? 502, answer.headers)
+        } catch {
+          // Node reads some answers that it refuses to write, such as one with the status 099.
+          return void response.destroy()
+        }
+        if (asked.startsWith(BID_PATH) && answer.statusCode === 200) keep(answer)
+        answer.pipe(response)
       })
       passed.on('error', () => (response.headersSent ? response.destroy() : response.writeHead(502).end()))
       response.on('close', () => passed.destroy())

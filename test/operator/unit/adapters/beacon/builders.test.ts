@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net'
 import { after, before, describe, it } from 'node:test'
 import { SecretKey } from '@chainsafe/blst'
 import type { BeaconNodeClient } from '../../../../../operator/adapters/beacon/node.ts'
@@ -134,4 +135,16 @@ describe('blocks of builders', () => {
     await relayServer.stop()
     assert.equal((await post()).status, 502)
   })
+})
+
+it('a relay cannot end the operator with an answer that Node refuses to pass on', async (test) => {
+  for (const head of ['099 Odd', '200 OK\r\ntrailer: x']) {
+    const liar = createTcpServer((socket) => socket.once('data', () => socket.end(`HTTP/1.1 ${head}\r\ncontent-length: 0\r\n\r\n`)))
+    const urlOf = async (server: Server): Promise<string> => {
+      test.after(() => server.close())
+      await once(server.listen(0, '127.0.0.1'), 'listening')
+      return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+    }
+    await assert.rejects(fetch(await urlOf(createServer(createRelay(await urlOf(liar)).pass))))
+  }
 })
