@@ -89,7 +89,8 @@ export function openLease({ url, name, leaseMs = LEASE_MS, log, onLost }: Option
   /** Returns 0 if another process has the lease. Undefined if Redis gives none. */
   const hold = async (): Promise<number | undefined> => {
     try {
-      const number = Number(await redis.eval(HOLD, 1, key, own, Math.ceil(leaseMs * KEPT)))
+      const number = await redis.eval(HOLD, 1, key, own, Math.ceil(leaseMs * KEPT))
+      if (typeof number !== 'number' || !Number.isSafeInteger(number) || number < 0) throw new Error('expected the number of a lease')
       if (trouble !== undefined) log.info('Redis gives leases again')
       trouble = undefined
       return number

@@ -96,6 +96,12 @@ describe('a lease in Redis', { skip: WITHOUT_REDIS, timeout: 60_000 }, () => {
     assert.ok((await taken) > 0)
   })
 
+  it('is not taken with an answer that is no number of a lease', async (test) => {
+    const answers = [2 ** 60, 0.5, '1e9', 7]
+    test.mock.method(Redis.prototype, 'eval', async () => answers.shift())
+    assert.equal(await leaseAt(test, (await redisFor(test)).url, 120).take({ canWork }, signal), 7)
+  })
+
   it('tells its holder when another process has it', async (test) => {
     const { url } = await redisFor(test)
     const [first, second] = [leaseAt(test, url, 1_000), leaseAt(test, url, 12_000)]
