@@ -2,6 +2,7 @@ import * as crypto from 'node:crypto'
 import { createCipheriv, createDecipheriv, createHash, createSecretKey, randomBytes, randomUUID } from 'node:crypto'
 import { promisify } from 'node:util'
 import { Keystore } from '@chainsafe/bls-keystore'
+import { reasonOf } from '../core/errors.ts'
 import { bytesToHex } from '../core/parse.ts'
 import { blst } from '../protocol/bls/backend.ts'
 import { SignerError } from './errors.ts'
@@ -45,7 +46,7 @@ export async function stretchPassword(password: string, way: KeystoreKdf): Promi
   return { key: await stretch(password, kdf), kdf }
 }
 
-function stretch(password: string, kdf: Kdf): Promise<Buffer> {
+async function stretch(password: string, kdf: Kdf): Promise<Buffer> {
   const secret = Buffer.from(password.normalize('NFKD').replace(CONTROL_CODES, ''), 'utf8')
   const salt = Buffer.from(kdf.params.salt, 'hex')
   if (kdf.function === 'pbkdf2') return pbkdf2(secret, salt, kdf.params.c, kdf.params.dklen, 'sha256')
@@ -91,7 +92,7 @@ export async function readKeystore(path: string, password: string, known: Stretc
   if (text === undefined) throw new SignerError('BAD_FILE', `expected an EIP-2335 keystore at ${path}, found none`, { path })
   const secret = await decryptKeystore({ text, password, path, known })
   const found = bytesToHex(secret.toPublicKey().toBytes())
-  const named = `0x${Keystore.parse(text).pubkey.replace(/^0x/, '').toLowerCase()}`
+  const named = `0x${String(Keystore.parse(text).pubkey).replace(/^0x/, '').toLowerCase()}`
   if (found !== named) throw new SignerError('BAD_FILE', `expected ${path} to hold the key of ${named}, it holds ${found}`, { path })
   return secret
 }
@@ -114,12 +115,16 @@ export async function decryptKeystore(options: {
   const how = JSON.stringify(kdf)
   const stretching = known.get(how) ?? stretch(password, kdf)
   known.set(how, stretching)
-  const key = await stretching
+  const key = await stretching.catch((cause: unknown) => {
+    throw new SignerError('BAD_FILE', `cannot make a key from the password as ${path} says: ${reasonOf(cause)}`, { path }, { cause })
+  })
   const ciphertext = Buffer.from(cipher.message, 'hex')
   if (createHash('sha256').update(key.subarray(16, 32)).update(ciphertext).digest('hex') !== checksum.message.toLowerCase()) {
     throw new SignerError('WRONG_PASSWORD', `the password does not open ${path}`, { path })
   }
   const iv = Buffer.from(cipher.params.iv, 'hex')
+  if (iv.length !== 16 || key.length < 32)
+    throw new SignerError('BAD_FILE', `expected an IV of 16 bytes and a key of 32 in ${path}`, { path })
   const bytes = createDecipheriv('aes-128-ctr', createSecretKey(key.subarray(0, 16)), iv).update(ciphertext)
   try {
     return blst.SecretKey.fromBytes(bytes)

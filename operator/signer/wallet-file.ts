@@ -9,13 +9,15 @@ const hex = z.string().regex(/^([0-9a-fA-F]{2})+$/)
 const length = z.literal(32)
 // Limits, so that a manipulated file cannot use up the machine's memory or time.
 const whole = (most: number) => z.int().min(1).max(most)
+/** Returns whether scrypt takes this cost (RFC 7914). */
+const isScryptCost = ({ n, r }: { readonly n: number; readonly r: number }): boolean => n > 1 && (n & (n - 1)) === 0 && n < 2 ** (16 * r)
 const walletFile = z.object({
   version: z.literal(3),
-  crypto: z.object({ cipher: z.literal('aes-128-ctr'), ciphertext: hex, cipherparams: z.object({ iv: hex }), mac: hex }).and(
+  crypto: z.object({ cipher: z.literal('aes-128-ctr'), ciphertext: hex, cipherparams: z.object({ iv: hex.length(32) }), mac: hex }).and(
     z.discriminatedUnion('kdf', [
       z.object({
         kdf: z.literal('scrypt'),
-        kdfparams: z.object({ dklen: length, n: whole(2 ** 20), r: whole(16), p: whole(16), salt: hex }),
+        kdfparams: z.object({ dklen: length, n: whole(2 ** 20), r: whole(16), p: whole(16), salt: hex }).refine(isScryptCost),
       }),
       z.object({
         kdf: z.literal('pbkdf2'),

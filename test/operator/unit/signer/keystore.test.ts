@@ -82,6 +82,16 @@ describe('EIP-2335 keystores', () => {
     writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), pubkey: other }))
     await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
   })
+
+  it('refuse a cost or an IV that cannot be used, and a file that names no key', async (test) => {
+    const path = join(folderOf(test), 'key.json')
+    await writeKeystore({ path, secret, password: await stretchPassword(password, { kind: 'scrypt', cost: 16 }), description: '' })
+    const text = readFileSync(path, 'utf8')
+    for (const bad of [text.replace('"n":16', '"n":17'), text.replace('"iv":"', '"iv":"00'), text.replace(/"pubkey":"\w+",/, '')]) {
+      writeFileSync(path, bad)
+      await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
+    }
+  })
 })
 
 describe('wallet files', () => {
@@ -123,7 +133,8 @@ describe('wallet files', () => {
   it('refuse a wrong password and what is no wallet', () => {
     const text = sealWallet({ privateKey, address: wallet.address, password, cost: scryptCost })
     assert.throws(() => unsealWallet({ text, password: 'another one', path: 'x' }), withCode('WRONG_PASSWORD'))
-    for (const bad of ['', '{}', text.replace(`"n":${scryptCost}`, `"n":${2 ** 30}`)]) {
+    const costs = [2 ** 30, 1_000].map((cost) => text.replace(`"n":${scryptCost}`, `"n":${cost}`))
+    for (const bad of ['', '{}', ...costs, text.replace('"iv":"', '"iv":"00')]) {
       assert.throws(() => unsealWallet({ text: bad, password, path: 'x' }), withCode('BAD_FILE'))
     }
   })
