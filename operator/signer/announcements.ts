@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import type { Slot } from '../core/ids.ts'
 import type { Occasion, VoteEpochs } from '../core/ports/signer.ts'
 import type { ProtectionDatabase } from './database.ts'
+import { assertWhole } from './whole.ts'
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id'
 
@@ -39,6 +40,7 @@ export function openAnnouncements(database: ProtectionDatabase, boot: string | u
   /** Notes that records may be missing. Everything up to here counts as signed, for good. */
   const lose = ({ slot, vote }: Occasion): void => {
     const next = greatest(lost, { ...NOTHING, ...vote, slot })
+    assertWhole(next.slot, next.sourceEpoch, next.targetEpoch)
     database.record(() => write.run('lost', JSON.stringify(next)))
     lost = next
   }
@@ -60,6 +62,7 @@ export function openAnnouncements(database: ProtectionDatabase, boot: string | u
     },
     /** Records a heartbeat. If a power cut loses the record, the records only look old. */
     noteHeartbeat(slot: Slot): void {
+      assertWhole(slot)
       if (slot > heartbeat) database.record(() => write.run('heartbeat', String(slot)), 'written')
       heartbeat = Math.max(heartbeat, slot)
     },
@@ -85,6 +88,7 @@ export function openAnnouncements(database: ProtectionDatabase, boot: string | u
     announce({ slot, vote }: Occasion): void {
       const { sourceEpoch, targetEpoch } = vote ?? announced
       const next = { slot, sourceEpoch, targetEpoch }
+      assertWhole(slot, sourceEpoch, targetEpoch)
       if (isSame(next, announced)) return
       database.record(() => {
         write.run('boot', boot ?? UNKNOWN_BOOT)

@@ -5,8 +5,8 @@ import { promisify } from 'node:util'
 import { reasonOf } from '../core/errors.ts'
 import { fileErrorSentence } from '../core/file-errors.ts'
 import { migrate, type Versions, versionOf } from '../core/migrate.ts'
-import { isDamaged, SQLITE_BUSY, SQLITE_FULL, sqliteCodeOf } from '../core/sqlite-errors.ts'
-import { ProtectionLostError, SignerError } from './errors.ts'
+import { isDamaged, isWrongValue, SQLITE_BUSY, SQLITE_FULL, sqliteCodeOf } from '../core/sqlite-errors.ts'
+import { ProtectionLostError, RecordError, SignerError } from './errors.ts'
 
 // All records of signatures are in one file. So there is one thing to back up, to lock and to lose.
 const SCHEMA = `
@@ -183,7 +183,7 @@ export function openDatabase(path: string, id: string) {
   /**
    * Runs `write` as one transaction, as durable as asked when it returns. Inside another
    * transaction it joins that one. Throws `ProtectionLostError` if the file was replaced or cannot
-   * be written. Then nothing may be signed.
+   * be written, and `RecordError` for a value of a wrong type. Then nothing may be signed.
    */
   const record = <T>(write: () => T, durability: Durability = 'synced'): T => {
     if (joint?.failure !== undefined) throw joint.failure
@@ -196,6 +196,10 @@ export function openDatabase(path: string, id: string) {
       return result
     } catch (cause) {
       undo()
+      // Inside a larger transaction, earlier steps may have changed what this process remembers.
+      if (!outer && joint === undefined && isWrongValue(cause)) {
+        throw new RecordError('BAD_VALUE', `expected a request that can be recorded: ${reasonOf(cause)}`, {}, { cause })
+      }
       const failure = lost(cause)
       if (joint !== undefined) joint.failure = failure
       throw failure

@@ -24,6 +24,12 @@ export class SignerError extends OpenPoolsError<
 export class ProtectionLostError extends OpenPoolsError<'PROTECTION_LOST' | 'CANNOT_WRITE'> {}
 
 /**
+ * Says why a request leaves no record, so that nothing is signed for it. The records are unharmed.
+ * - BAD_VALUE: a value of the request is missing, or of another type: run one release everywhere
+ */
+export class RecordError extends OpenPoolsError<'BAD_VALUE'> {}
+
+/**
  * Says why the operator key refuses to sign a message to the cluster.
  * - CONFLICTING_MESSAGE: the key has signed another message in the same place
  * - RECORDS_LOST: the key may have signed another message before the machine stopped

@@ -4,6 +4,7 @@ import type { OnceKey, Said } from '../core/ports/signer.ts'
 import type { Announcements } from './announcements.ts'
 import type { Durability, ProtectionDatabase } from './database.ts'
 import { GateError } from './errors.ts'
+import { assertWhole } from './whole.ts'
 
 /** Stands for messages that belong to no slot: those of ceremonies. */
 const NO_SLOT = 0
@@ -43,6 +44,7 @@ export function openGate(database: ProtectionDatabase, announcements: Pick<Annou
      */
     pass(key: OnceKey, digest: Root, body?: Uint8Array) {
       const { slot = NO_SLOT, domain, instance, round, type } = key
+      assertWhole(slot, round)
       const place = [slot, domain, instance, round, type] as const
       const earlier = slot > newest ? undefined : find.get(...place)?.digest
       if (earlier === digest) return database.assertSound()

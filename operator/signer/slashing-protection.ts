@@ -2,6 +2,7 @@ import type { Epoch, PublicKey, Root, Slot } from '../core/ids.ts'
 import type { Announcements } from './announcements.ts'
 import type { ProtectionDatabase } from './database.ts'
 import { SlashingProtectionError, type SlashingRule } from './errors.ts'
+import { assertWhole } from './whole.ts'
 
 export type SignedAttestation = {
   readonly publicKey: PublicKey
@@ -135,6 +136,7 @@ export function createSlashingProtection(database: ProtectionDatabase, announcem
      * nothing.
      */
     recordAttestation(attestation: SignedAttestation) {
+      assertWhole(attestation.sourceEpoch, attestation.targetEpoch)
       const verdict = judgeAttestation(attestation)
       if (verdict.kind === 'refused') throw new SlashingProtectionError(verdict.rule, verdict.reason)
       if (verdict.kind === 'repeat') return database.assertSound()
@@ -146,6 +148,7 @@ export function createSlashingProtection(database: ProtectionDatabase, announcem
     },
     /** Does the same for a block. */
     recordBlock(block: SignedBlock) {
+      assertWhole(block.slot)
       const verdict = judgeBlock(block)
       if (verdict.kind === 'refused') throw new SlashingProtectionError(verdict.rule, verdict.reason)
       if (verdict.kind === 'repeat') return database.assertSound()

@@ -124,6 +124,11 @@ describe('a signer process', { timeout: 300_000 }, () => {
     assert.deepEqual(ceremony.begun(), [context])
     assert.match(signingKey.sign(rootOf(3)), /^0x[0-9a-f]{192}$/)
     await assert.rejects(ceremony.reveal(context as never, []), { name: 'RemoteSignerError' })
+    // A value of a wrong type is no failure of the disk.
+    assert.throws(() => operatorKey.signOnce({ ...word(3), type: null as never }, rootOf(1)), withCode('BAD_VALUE'))
+    assert.throws(() => keysOf(remote).shares.signAttestation(vote(2 ** 53, 1)), withCode('BAD_VALUE'))
+    assert.throws(() => operatorKey.announce({ slot: 'x' as never }), withCode('BAD_VALUE'))
+    assert.match(operatorKey.signOnce(word(3), rootOf(1)), /^0x/)
   })
 
   it('answers nobody without the access key, and outlives garbage', async () => {
