@@ -55,6 +55,9 @@ export type Answer = { readonly id: number; readonly result?: unknown; readonly 
  * - WRONG_ACCESS_KEY: the file with the access key is not that of the signer process
  * - FENCED: another process has taken over the work
  * - BAD_REQUEST: the signer process does not know this call: run one release everywhere
+ * - BAD_ANSWER: the answer of the signer process cannot be read: run one release everywhere
  * - CANNOT_LISTEN: the port is taken, or the address is not of this machine
  */
-export class RemoteSignerError extends OpenPoolsError<'UNREACHABLE' | 'WRONG_ACCESS_KEY' | 'FENCED' | 'BAD_REQUEST' | 'CANNOT_LISTEN'> {}
+export class RemoteSignerError extends OpenPoolsError<
+  'UNREACHABLE' | 'WRONG_ACCESS_KEY' | 'FENCED' | 'BAD_REQUEST' | 'BAD_ANSWER' | 'CANNOT_LISTEN'
+> {}

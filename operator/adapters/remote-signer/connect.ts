@@ -118,9 +118,20 @@ async function openLink({ host, port, accessKey }: Place, onLost: (reason: strin
 
 function resultOf({ text, lost }: Received): unknown {
   if (text === undefined) throw new RemoteSignerError('UNREACHABLE', `the connection to the signer process is lost: ${lost}`)
-  const { result, failure } = fromText(text) as Answer
+  const { result, failure } = readAnswer(text)
   if (failure !== undefined) throw new RemoteSignerError(failure.code, failure.message)
   return result
+}
+
+function readAnswer(text: string): Answer {
+  try {
+    const answer = fromText(text) as Answer
+    const { failure } = answer
+    if (failure === undefined || (typeof failure.code === 'string' && typeof failure.message === 'string')) return answer
+  } catch {
+    // The reason is left out, because it quotes the text. An answer can hold a secret.
+  }
+  throw new RemoteSignerError('BAD_ANSWER', 'expected a result or a failure from the signer process: run one release everywhere')
 }
 
 /** Returns a producer's keys, whose functions ask the signer process. */
