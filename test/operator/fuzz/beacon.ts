@@ -8,7 +8,7 @@ const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 
 /** Asks a beacon node for all that an operator asks it, about the slot that it is in. */
 export function questions(node: BeaconNode): Readonly<Record<string, () => Promise<unknown>>> {
-  const slot = toSlot(Math.floor((Date.now() - node.spec.genesisTimeMs) / node.spec.slotDurationMs))
+  const slot = toSlot(Math.max(0, Math.floor((Date.now() - node.spec.genesisTimeMs) / node.spec.slotDurationMs)))
   const epoch = toEpoch(Math.floor(slot / node.spec.slotsPerEpoch))
   return {
     attesterDuties: () => node.attesterDuties(epoch, VALIDATORS),
