@@ -8,18 +8,24 @@ import { DECODERS } from './messages.ts'
 import { operatorAmongLiars } from './operator.ts'
 import { LyingRelay } from './relay.ts'
 import { fuzz } from './run.ts'
+import { attack } from './target.ts'
+import { TARGETS } from './targets.ts'
 
-const HELP = `Gives the operator spoiled messages and answers, for some minutes. Each third of the time goes to one part:
-  messages of other producers, answers of a beacon node, and a whole operator whose two clients give odd answers.
-Ends with status 1 if anything but a typed error comes of it.
+const HELP = `Gives the operator spoiled messages and answers, for some minutes. Each quarter of the time goes to one part:
+  - messages of other producers
+  - answers of a beacon node
+  - a whole operator whose two clients give odd answers
+  - heartbeats, challenges, dial-backs, port checks, registered addresses, the signer process, Redis, a relay, and files
+Ends with status 1 if anything but a typed error comes of it, if a forgery counts, or if an honest input fails afterwards.
+Leaves out Redis if redis-server is not installed.
 
-  npm run fuzz -- [--minutes 3] [--seed 1]`
+  npm run fuzz -- [--minutes 4] [--seed 1]`
 const { values } = readFlags({
   name: 'fuzz',
   help: HELP,
-  options: { minutes: { type: 'string', default: '3' }, seed: { type: 'string', default: '1' } },
+  options: { minutes: { type: 'string', default: '4' }, seed: { type: 'string', default: '1' } },
 })
-const partMs = numberOf('fuzz', { minutes: values.minutes }, { least: 0.1, fraction: true }) * 20_000
+const partMs = numberOf('fuzz', { minutes: values.minutes }, { least: 0.1, fraction: true }) * 15_000
 const seed = numberOf('fuzz', { seed: values.seed }, { least: 0 })
 /** Messages of one decoder in a row. */
 const BATCH = 2_000
@@ -63,5 +69,20 @@ try {
   say('a whole operator', outcome.counts, outcome.faults)
 } finally {
   await chain.stop()
+}
+
+// These come after the chain, which sets Lodestar's preset.
+for (const target of TARGETS) {
+  if (target.skip) {
+    console.log(`skip ${target.name.padEnd(28)} ${target.skip}`)
+    continue
+  }
+  let end: number | undefined
+  const { read, refused, lost, faults } = await attack(target, seed * 1e9, (tally) => {
+    end ??= Date.now() + partMs / TARGETS.length
+    return Date.now() > end && tally.read + tally.refused + tally.lost > 20
+  })
+  if (read + refused === 0) faults.push('no input has reached the decoder')
+  say(target.name, `${read} read, ${refused} refused, ${lost} lost on the way`, faults)
 }
 process.exit(hasFaults ? 1 : 0)

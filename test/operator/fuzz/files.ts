@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { toSlot } from '../../../operator/core/parse.ts'
+import { blst } from '../../../operator/protocol/bls/backend.ts'
+import { createDatabase, openDatabase } from '../../../operator/signer/database.ts'
+import { InterchangeError } from '../../../operator/signer/errors.ts'
+import { createInterchange } from '../../../operator/signer/interchange.ts'
+import { readKeystore, stretchPassword, writeKeystore } from '../../../operator/signer/keystore.ts'
+import { createSlashingProtection } from '../../../operator/signer/slashing-protection.ts'
+import { sealWallet, unsealWallet } from '../../../operator/signer/wallet-file.ts'
+import { password, rootOf, unannounced } from '../unit/signer/support.ts'
+import { newFolder } from './places.ts'
+import { refusedBy, type Target } from './target.ts'
+
+/** The cost of scrypt. It is low, so that many files can be read. */
+const COST = 16
+const SECRET = Buffer.alloc(32, 7)
+
+const interchange: Target = {
+  name: 'files: slashing protection',
+  async open(after) {
+    const path = join(newFolder(after), 'protection.sqlite')
+    createDatabase(path, 'test')
+    const database = openDatabase(path, 'test')
+    after(() => database.close())
+    const records = createInterchange(database, createSlashingProtection(database, unannounced))
+    const chain = { genesisValidatorsRoot: rootOf(1), slot: toSlot(3_200), slotsPerEpoch: 32 }
+    const [block, vote] = [{ slot: '320' }, { source_epoch: '9', target_epoch: '10', signing_root: rootOf(2) }]
+    const file = {
+      metadata: { interchange_format_version: '5', genesis_validators_root: rootOf(1) },
+      data: [{ pubkey: `0x${'aa'.repeat(48)}`, signed_blocks: [block], signed_attestations: [vote] }],
+    }
+    return async (noise) => {
+      const before = records.export(rootOf(1))
+      try {
+        records.import(String(noise.json(file)), chain)
+      } catch (error) {
+        if (!(error instanceof InterchangeError)) throw error
+        assert.equal(records.export(rootOf(1)), before, 'a refused file has left records')
+        return 'refused'
+      }
+      // This throws if the file has left a record that no honest file can have.
+      records.import(records.export(rootOf(1)), chain)
+      return 'read'
+    }
+  },
+}
+
+const keystores: Target = {
+  name: 'files: BLS keys',
+  async open(after) {
+    const path = join(newFolder(after), 'keystore.json')
+    const stretched = await stretchPassword(password, { kind: 'scrypt', cost: COST })
+    await writeKeystore({ path, secret: blst.SecretKey.fromBytes(SECRET), password: stretched, description: '' })
+    const file: unknown = JSON.parse(readFileSync(path, 'utf8'))
+    return async (noise) => {
+      writeFileSync(path, noise.json(file))
+      try {
+        assert.ok(SECRET.equals((await readKeystore(path, password)).toBytes()), 'the file gives another key')
+        return 'read'
+      } catch (error) {
+        return refusedBy(error)
+      }
+    }
+  },
+}
+
+const wallets: Target = {
+  name: 'files: wallets',
+  async open() {
+    const file = JSON.parse(sealWallet({ privateKey: SECRET, address: '', password, cost: COST }))
+    return async (noise) => {
+      const text = String(noise.json(file))
+      try {
+        const key = unsealWallet({ text, password, path: 'wallet.json' })
+        // The checksum of this format does not cover the IV.
+        assert.ok(key.equals(SECRET) || !text.includes(file.crypto.cipherparams.iv), 'the file gives another key')
+        return 'read'
+      } catch (error) {
+        return refusedBy(error)
+      }
+    }
+  },
+}
+
+export const FILES: readonly Target[] = [interchange, keystores, wallets]

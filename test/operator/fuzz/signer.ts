@@ -1,0 +1,120 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { connect } from 'node:tls'
+import { Worker } from 'node:worker_threads'
+import { CALLS, RECORD_CALLS } from '../../../operator/adapters/remote-signer/calls.ts'
+import { ENCRYPTION } from '../../../operator/adapters/remote-signer/channel.ts'
+import { connectSigner } from '../../../operator/adapters/remote-signer/connect.ts'
+import { toText } from '../../../operator/adapters/remote-signer/text.ts'
+import { readAccessKey } from '../../../operator/signer/access-key.ts'
+import { NETWORK, startSigner } from '../../support/signer-process.ts'
+import { rootOf } from '../unit/signer/support.ts'
+import { endOf, newFolder } from './places.ts'
+import { refusedBy, type Target } from './target.ts'
+
+const NAMES = Object.entries(CALLS).flatMap(([part, { now, later }]) => [...now, ...later].map((call) => `${part}.${call}`))
+const VOTE = { poolId: 1, round: 0, slot: 64, epoch: 2, sourceEpoch: 1, targetEpoch: 2, signingRoot: rootOf(1) }
+const WORD = { domain: 'Test', instance: 'a', round: 0, type: 'prepare', slot: 64 }
+const CONTEXT = { chainId: 1n, contract: `0x${'11'.repeat(20)}`, poolId: 2, round: 1, attempt: 0, size: 4, threshold: 3, self: 1 }
+const callOf = (call: string, ...args: readonly unknown[]) => ({ id: 1, producer: 0, call, args })
+const SIGNED = callOf('shares.signAttestation', VOTE)
+const DOUBLE = callOf('shares.signAttestation', { ...VOTE, signingRoot: rootOf(2) })
+const LEARN = callOf('shares.learn', { head: new Map(), finalized: new Map(), finalizedEpoch: 0, slotsPerEpoch: 32 })
+const REQUESTS = [
+  ...[SIGNED, DOUBLE, callOf('shares.signBlock', VOTE), callOf('shares.signRoot', VOTE), callOf('signingKey.sign', rootOf(3))],
+  callOf('operatorKey.signOnce', WORD, rootOf(1), Uint8Array.of(1, 2, 3)),
+  callOf('operatorKey.announce', { slot: 64, vote: { sourceEpoch: 1, targetEpoch: 2 } }),
+  callOf('transactionSigner.signTransaction', '0x02c90180808080808080c0'),
+  LEARN,
+  callOf('ceremony.begin', CONTEXT),
+  { id: 1, call: 'claim', args: [1, NETWORK] },
+]
+const plain = (value: unknown): unknown => JSON.parse(toText(value))
+
+const requests: Target = {
+  name: 'signer: requests',
+  async open(after) {
+    const { child, host, port, accessKeyFile } = await startSigner(newFolder(after))
+    const ended = once(child, 'close')
+    after(() => child.kill('SIGKILL') && ended)
+    const psk = readAccessKey(accessKeyFile)
+    let lease = 1
+    /** Sends a line on a new connection. Returns all answers but that of the claim. Undefined if the signer has not got the line. */
+    const ask = async (line: Uint8Array | string, hasLease = true): Promise<string | undefined> => {
+      const socket = connect({
+        ...ENCRYPTION,
+        host,
+        port,
+        checkServerIdentity: () => undefined,
+        pskCallback: () => ({ psk, identity: 'x' }),
+      })
+      let heard = ''
+      const first = { id: 0, call: hasLease ? 'claim' : 'greet', args: [++lease, NETWORK] }
+      socket.setEncoding('utf8').write(`${toText(first)}\n`)
+      socket.on('data', (text: string) => {
+        if (!heard.includes('\n') && text.includes('\n')) socket.write(Buffer.concat([Buffer.from(line), Buffer.from('\n')]))
+        heard += text
+        if (heard.split('\n').length > 2) socket.end()
+      })
+      await endOf(socket.setTimeout(60_000, () => socket.destroy(new Error('silent'))))
+      assert.notEqual(socket.errored?.message, 'silent', `the signer does not answer ${line}`)
+      assert.equal(child.exitCode ?? child.signalCode, null, 'the signer process has ended')
+      return heard.includes('\n') ? heard.slice(heard.indexOf('\n') + 1) : undefined
+    }
+    return async ({ random, json }) => {
+      if (random === undefined) {
+        await ask(toText(LEARN))
+        const isSigned = /"result":"0x[\da-f]{384}"/.test((await ask(toText(SIGNED))) ?? '')
+        return isSigned && (await ask(toText(DOUBLE)))?.includes('DOUBLE_VOTE') ? 'read' : 'refused'
+      }
+      // Each call gets the arguments of the others too.
+      const request = { ...random.pick(REQUESTS), ...(random.chance(0.3) ? { call: random.pick([...NAMES, ...RECORD_CALLS]) } : {}) }
+      // Most lines keep their beginning, so that the spoiled arguments reach the keys.
+      const beginning = toText({ ...request, args: 0 }).slice(0, -2)
+      const line = random.chance(0.3) ? json(plain(request)) : Buffer.from(`${beginning}${json(plain(request.args))}}`)
+      const hasLease = random.chance(0.8)
+      const answer = await ask(line, hasLease)
+      // The signer keeps spoiled terms, and signs no duty until it learns the next ones.
+      if (request.call === LEARN.call) await ask(toText(LEARN))
+      if (answer === undefined) return 'lost'
+      assert.doesNotMatch(answer, /CANNOT_WRITE|PROTECTION_LOST/, `the signer gives up after ${line}`)
+      if (/"result":"0x/.test(answer)) assert.ok(hasLease, `the signer signs without a lease: ${line}`)
+      if (/"result":"0x/.test(answer) && line.includes(SIGNED.call)) {
+        const { targetEpoch, signingRoot } = JSON.parse(String(line).split('\n')[0] ?? '').args[0]
+        assert.ok(Number(targetEpoch) !== VOTE.targetEpoch || signingRoot === VOTE.signingRoot, `the signer votes twice: ${line}`)
+      }
+      return answer.includes('"result"') ? 'read' : 'refused'
+    }
+  },
+}
+
+const ANSWERS = [
+  { result: [{ poolId: 1, chainId: 1n, body: Uint8Array.of(1, 2), shares: new Map([[1, rootOf(1)]]), none: undefined }] },
+  { failure: { code: 'DOUBLE_VOTE', message: 'another vote was signed' } },
+] as const
+
+const answers: Target = {
+  name: 'signer: answers',
+  async open(after) {
+    const accessKey = new Uint8Array(32).fill(1)
+    // The caller blocks its thread while it waits. So the signer needs another one.
+    const thread = new Worker(new URL('./echo-signer.ts', import.meta.url), { workerData: accessKey })
+    after(() => thread.terminate())
+    const [port] = await once(thread, 'message')
+    const remote = await connectSigner({ host: '127.0.0.1', port, accessKey }, () => undefined)
+    after(() => remote.close())
+    const { begun, begin } = remote.producers[0]?.ceremony ?? assert.fail('no producer')
+    return async ({ random, json }) => {
+      const call: (answer: never) => unknown = random?.chance(0.5) ? begun : begin
+      try {
+        return (await call(json(plain(random?.pick(ANSWERS) ?? ANSWERS[0])) as never)) === 'lost' ? 'lost' : 'read'
+      } catch (error) {
+        const fate = refusedBy(error)
+        assert.equal(typeof (error as { readonly code: unknown }).code, 'string', 'an error has no code')
+        return fate
+      }
+    }
+  },
+}
+
+export const SIGNER: readonly Target[] = [requests, answers]

@@ -1,0 +1,80 @@
+import { OpenPoolsError } from '../../../operator/core/errors.ts'
+import { Random } from '../simulation/random.ts'
+import { until } from '../unit/adapters/support/wait.ts'
+import { spoil, spoilJson } from './noise.ts'
+
+/** Spoils an input. The noise of an honest attempt changes nothing. */
+export type Noise = {
+  /** Is undefined in an honest attempt. */
+  readonly random: Random | undefined
+  /** Returns at least one byte, because a socket cannot carry less. */
+  bytes(honest: Uint8Array): Buffer
+  /** Spoils the values or the text. */
+  json(honest: unknown): Buffer
+}
+
+/** Says what a decoder did with an input. `lost`: the input did not reach it. */
+export type Fate = 'read' | 'refused' | 'lost'
+/** Takes something that must be done at the end. */
+export type After = (close: () => unknown) => void
+
+/** A decoder that needs sockets, files or processes around it. */
+export type Target = {
+  readonly name: string
+  /** Why the target cannot run on this machine. */
+  readonly skip?: string | false
+  /** Matches the stack of a known fault in a library. That one does not count. */
+  readonly known?: RegExp
+  /** Starts the real code. Returns a function that gives it one input, and throws for a fault. */
+  open(after: After): Promise<(noise: Noise) => Promise<Fate>>
+}
+
+export type Tally = Record<Fate, number> & { readonly faults: string[] }
+
+const HONEST: Noise = { random: undefined, bytes: (honest) => Buffer.from(honest), json: (honest) => Buffer.from(JSON.stringify(honest)) }
+const PATIENCE_MS = 60_000
+const MOST_FAULTS = 5
+
+function noiseOf(random: Random): Noise {
+  const bytes = (honest: Uint8Array): Buffer => {
+    const spoiled = spoil(random, honest, [honest])
+    return spoiled.length > 0 ? Buffer.from(spoiled) : bytes(honest)
+  }
+  const json = (honest: unknown): Buffer =>
+    random.chance(0.3) ? bytes(HONEST.json(honest)) : HONEST.json(spoilJson(random, honest) ?? null)
+  return { random, bytes, json }
+}
+
+/** Returns `refused` for a typed error. Throws any other error. */
+export function refusedBy(error: unknown): Fate {
+  if (error instanceof OpenPoolsError) return 'refused'
+  throw error
+}
+
+/** Gives a target spoiled inputs until `isOver`, one for each seed. An honest input must be read before and after them. */
+export async function attack(target: Target, from: number, isOver: (tally: Tally) => boolean): Promise<Tally> {
+  const tally: Tally = { read: 0, refused: 0, lost: 0, faults: [] }
+  const closers: (() => unknown)[] = []
+  let seed = from
+  const fault = (error: unknown): void => {
+    if (!target.known?.test(String((error as Error).stack))) tally.faults.push(`input ${seed}: ${String(error).slice(0, 300)}`)
+  }
+  // Node reports unhandled rejections here too.
+  process.on('uncaughtException', fault)
+  try {
+    const attempt = await target.open((close) => closers.unshift(close))
+    // A busy machine can miss a time limit of the real code. So the honest input is repeated.
+    const beHonest = () => until('an honest input is read', async () => (await attempt(HONEST)) === 'read', PATIENCE_MS)
+    await beHonest()
+    for (; !isOver(tally) && tally.faults.length < MOST_FAULTS; seed++) {
+      await attempt(noiseOf(new Random(seed))).then((fate) => tally[fate]++, fault)
+    }
+    await beHonest()
+  } catch (error) {
+    fault(error)
+  } finally {
+    for (const close of closers) await close()
+    process.off('uncaughtException', fault)
+  }
+  return tally
+}

@@ -1,0 +1,8 @@
+import { BIDS } from './bids.ts'
+import { FILES } from './files.ts'
+import { PEERS } from './peers.ts'
+import { REDIS } from './redis.ts'
+import { SIGNER } from './signer.ts'
+import type { Target } from './target.ts'
+
+export const TARGETS: readonly Target[] = [...PEERS, ...SIGNER, ...REDIS, BIDS, ...FILES]
