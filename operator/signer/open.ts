@@ -141,12 +141,16 @@ export async function openSigner(options: {
   assertNativeBls()
   const { password, boot = bootId() } = options
   const folder = join(options.dataDir, FOLDER)
-  const { databaseId, storage } = readManifest(folder)
+  const { databaseId, storage, operatorAddress } = readManifest(folder)
   const database = openDatabase(join(folder, FILES.database), databaseId)
   try {
     const walletPath = join(folder, FILES.operatorKey)
     const privateKey = unsealWallet({ text: readIfPresent(walletPath)?.toString('utf8') ?? '', password, path: walletPath })
     assertPrivateKey(privateKey)
+    // The checksum of a key file leaves out its IV. With a damaged IV the file gives another key.
+    if (addressOf(privateKey) !== operatorAddress) {
+      throw new SignerError('BAD_FILE', `expected the key of ${operatorAddress} in ${walletPath}: put a backup back`, { path: walletPath })
+    }
     const signingKey = createSigningKey(await readKeystore(join(folder, FILES.signingKey), password))
     const storageKey = stretch(password, Buffer.from(storage.salt, 'hex'), storage.cost)
     const shareStore = await openShareStore({ folder: join(folder, FILES.shares), password, databaseId })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { chmodSync, copyFileSync, existsSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, copyFileSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -65,6 +65,14 @@ describe('key folder', () => {
     await assert.rejects(openSigner({ dataDir, password: 'not the password' }), withCode('WRONG_PASSWORD'))
     const again = await openSigner({ dataDir, password })
     again.close()
+  })
+
+  it('does not open as another operator if its key file is damaged', async (test) => {
+    const { dataDir, signer } = await newSigner(test)
+    signer.close()
+    const path = join(dataDir, 'signer', 'operator-key.json')
+    writeFileSync(path, readFileSync(path, 'utf8').replace(/"iv":"\w+"/, `"iv":"${'00'.repeat(16)}"`))
+    await assert.rejects(openSigner({ dataDir, password }), withCode('BAD_FILE'))
   })
 
   it('serves one process at a time', async (test) => {
