@@ -2,7 +2,8 @@ import { BIDS } from './bids.ts'
 import { FILES } from './files.ts'
 import { PEERS } from './peers.ts'
 import { REDIS } from './redis.ts'
+import { REQUESTS } from './requests.ts'
 import { SIGNER } from './signer.ts'
 import type { Target } from './target.ts'
 
-export const TARGETS: readonly Target[] = [...PEERS, ...SIGNER, ...REDIS, BIDS, ...FILES]
+export const TARGETS: readonly Target[] = [...PEERS, ...SIGNER, ...REDIS, BIDS, REQUESTS, ...FILES]

@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict'
+import { connect } from 'node:net'
+import { answerPage } from '../../../dapp/server/answer.ts'
+import { freePorts } from '../../../devnet/chain/execution/ports.ts'
+import { createRelay } from '../../../operator/adapters/beacon/relay.ts'
+import { startHttp } from '../../../operator/app/http.ts'
+import type { NodeMetrics } from '../../../operator/app/metrics.ts'
+import type { OperatorStatus } from '../../../operator/app/status.ts'
+import { rpcServer } from '../unit/adapters/support/json-rpc.ts'
+import { endOf } from './places.ts'
+import type { Target } from './target.ts'
+
+/** Stands for a key in the URL of the execution client. */
+const SECRET = 'a-secret-of-the-owner'
+const CHAIN_ID = { jsonrpc: '2.0', id: 1, method: 'eth_chainId', params: [] }
+const HONEST = [
+  { line: 'GET /status' },
+  { line: 'GET /ready' },
+  { line: 'GET /network.json' },
+  { line: 'GET /eth/v1/builder/status' },
+  { line: 'POST /rpc', body: CHAIN_ID },
+  { line: 'POST /count', body: { request: '1' } },
+] as const satisfies readonly { readonly line: string; readonly body?: object }[]
+/** Milliseconds without a byte after which a request counts as unfinished. */
+const SILENT_MS = 200
+
+export const REQUESTS: Target = {
+  name: 'requests to the HTTP port',
+  async open(after) {
+    const client = rpcServer({ eth_chainId: () => '0x1' })
+    await client.start()
+    after(() => client.stop())
+    const source = { files: async () => [], directory: `0x${'ab'.repeat(20)}`, countCall: async () => undefined }
+    const page = answerPage({ ...source, rpcUrls: [`${client.url}/${SECRET}`] })
+    const [port = 0] = await freePorts({ host: '127.0.0.1', count: 1 })
+    const status = () => ({ state: 'running', ready: true, notReady: [] }) as unknown as OperatorStatus
+    const relay = createRelay('http://127.0.0.1:9')
+    const http = await startHttp({ host: '127.0.0.1', port, status, metrics: {} as NodeMetrics, page, relay })
+    after(() => http.close())
+    return async ({ random, bytes, json }) => {
+      const asked: { readonly line: string; readonly body?: object } = random?.pick(HONEST) ?? HONEST[4]
+      const isBodySpoiled = asked.body !== undefined && random?.chance(0.6) === true
+      const body = isBodySpoiled ? json(asked.body) : Buffer.from(JSON.stringify(asked.body) ?? '')
+      const headers = ['host: 127.0.0.1', 'content-type: application/json', `content-length: ${body.length}`, 'connection: close']
+      const head = Buffer.from(`${asked.line} HTTP/1.1\r\n${headers.join('\r\n')}\r\n\r\n`)
+      let answer = ''
+      const socket = connect({ host: '127.0.0.1', port }).on('data', (part) => {
+        answer += part.toString()
+      })
+      socket.setTimeout(SILENT_MS, () => socket.end()).write(Buffer.concat([isBodySpoiled ? head : bytes(head), body]))
+      await endOf(socket)
+      assert.ok(!answer.includes(SECRET), answer)
+      assert.doesNotMatch(answer, /^HTTP\/1\.1 500/)
+      if (answer === '') return 'lost'
+      return answer.startsWith('HTTP/1.1 200') && !answer.includes('"error"') ? 'read' : 'refused'
+    }
+  },
+}
