@@ -63,6 +63,7 @@ export function readQbft(reader: ByteReader, limits: QbftLimits): QbftMessage {
   if (code === DECIDED_BY_COMMITS || code === DECIDED_BY_PREPARES) {
     const base = statement(code === DECIDED_BY_COMMITS ? 'commit' : 'prepare', reader.u32(), reader.hex(32) as Root)
     const proof = readSigners(reader, limits, base)
+    if (proof.length === 0) throw new CodecError('MALFORMED', 'expected the signers of a decision, got none')
     return { kind: 'decided', proof, value: readValue(reader, limits) }
   }
   if (code < PROPOSAL || code > ROUND_CHANGE) throw new CodecError('MALFORMED', `expected a QBFT message type from 1 to 6, got ${code}`)
@@ -78,7 +79,9 @@ export function readQbft(reader: ByteReader, limits: QbftLimits): QbftMessage {
     case PROPOSAL: {
       const signed = { ...statement('prepare', round, reader.hex(32) as Root), sender, signature }
       const roundChanges = readRoundChanges(reader, limits, round)
-      const prepares = readSigners(reader, limits, statement('prepare', reader.u32(), signed.value))
+      const preparedRound = reader.u32()
+      const prepares = readSigners(reader, limits, statement('prepare', preparedRound, signed.value))
+      if (prepares.length === 0 && preparedRound > 0) throw new CodecError('MALFORMED', 'expected the prepares of a round, got none')
       return { kind: 'statement', signed, roundChanges, prepares, value: readValue(reader, limits) }
     }
     default: {

@@ -95,6 +95,15 @@ describe('QBFT messages', () => {
     }
   })
 
+  it('name no round that nobody has signed', () => {
+    const read = (bytes: Uint8Array) => () => readQbft(new ByteReader(bytes), limits)
+    assert.throws(read(encode({ kind: 'decided', proof: [], value: randomBytes(9) })), CodecError)
+    const proposal = encode({ kind: 'statement', signed: by(3, statement()), roundChanges: [], prepares: [], value: new Uint8Array() })
+    assert.doesNotThrow(read(proposal))
+    // The round of the prepares stands before their count, and before the length of the value.
+    assert.throws(read(proposal.with(-6, 1)), CodecError)
+  })
+
   it('are signed so that ecrecover names the operator', () => {
     const key = randomBytes(32)
     const [address, verify] = [addressOf(key), verifyEcdsa]
