@@ -153,7 +153,7 @@ export class Peer {
   checkProgress(now: number): void {
     for (const inbox of this.#inboxes.values()) inbox.checkProgress(now)
     for (const outbox of this.#outboxes.values()) outbox.pump()
-    if (this.#lately.sent && !this.#lately.heard) for (const connection of this.#connections) void probe(connection)
+    if (this.#lately.sent && !this.#lately.heard) Promise.all(this.connections.map(probe)).catch(() => undefined)
     this.#lately = { sent: false, heard: false }
   }
 

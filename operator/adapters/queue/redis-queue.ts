@@ -74,12 +74,11 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
     const key = `${name}/${job.id}`
     const known = begun.get(key)
     if (known !== undefined) return known
-    const finished = finish(job)
-    begun.set(key, finished)
     let isOpen = true
-    void finished.then(() => {
+    const finished = finish(job).finally(() => {
       isOpen = false
     })
+    begun.set(key, finished)
     const keepStored = async (): Promise<void> => {
       for (;;) {
         await sleep(paceMs ?? STORE_MS, undefined, { ref: false })
@@ -87,7 +86,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
         await store(name, job)
       }
     }
-    void keepStored()
+    keepStored().catch(onError)
     return finished
   }
 
@@ -103,7 +102,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
     async add(name, id, data) {
       const isDone = await Promise.race([store(name, { id, data }), sleep(ANSWER_MS, false, { ref: false })])
       const finish = workers.get(name)?.finish
-      if (!isDone && finish !== undefined) void run(name, { id, data, attempt: 1 }, finish)
+      if (!isDone && finish !== undefined) run(name, { id, data, attempt: 1 }, finish).catch(onError)
     },
 
     process(name, concurrency, handler) {
