@@ -2,7 +2,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { reasonOf } from '../../core/errors.ts'
 import type { Address, ProducerId } from '../../core/ids.ts'
 import type { Log } from '../../core/ports/log.ts'
-import { type PeerAddress, parsePeerAddress } from './identity.ts'
+import { type PeerAddress, parsePeerAddress, placeOf } from './identity.ts'
 
 /** A registered producer, its operator, and the address that it registered. */
 export type RegisteredPeer = { readonly producer: ProducerId; readonly operator: Address; readonly address: string }
@@ -67,6 +67,13 @@ export class AddressBook {
     this.#refused = refused
     return nodes
   }
+}
+
+/** Returns the usable addresses that the producers of this node have registered, each once. */
+export function ownPlacesOf(selves: readonly ProducerId[], registered: readonly RegisteredPeer[]): readonly PeerAddress[] {
+  const mine = registered.filter(({ producer }) => selves.includes(producer))
+  const places = mine.flatMap(({ operator, address }) => placeOf({ operator, peerAddress: address }))
+  return [...new Map(places.map((place) => [place.address.toString(), place])).values()]
 }
 
 function withProducer(node: PeerNode | undefined, producer: ProducerId, { peerId, address }: PeerAddress): PeerNode {

@@ -1,9 +1,11 @@
 import { once, setMaxListeners } from 'node:events'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
-import type { Multiaddr } from '@multiformats/multiaddr'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import type { PeerNode } from './address-book.ts'
+import type { ProducerId } from '../../core/ids.ts'
+import { silentLog } from '../../core/ports/log.ts'
+import { AddressBook, ownPlacesOf, type RegisteredPeer } from './address-book.ts'
 import { frugalNoise } from './encryption.ts'
 import type { Heard, Heartbeats } from './heartbeats.ts'
 import type { PeerAddress } from './identity.ts'
@@ -44,15 +46,26 @@ export async function isAnswering({ peerId, address }: PeerAddress, timeoutMs: n
   return isThere
 }
 
-type Question = { readonly heartbeats: Heartbeats; readonly nodes: ReadonlyMap<string, PeerNode>; readonly own: readonly Multiaddr[] }
+/** The node that asks its peers. */
+export type Question = {
+  readonly heartbeats: Heartbeats
+  readonly selves: readonly ProducerId[]
+  /** All registered producers, also those of this node. */
+  readonly peers: readonly RegisteredPeer[]
+  /** The multiaddress on which this node will listen. */
+  readonly listen: string
+}
 
 /**
  * Asks peers about this node, before it listens. Uses connections of its own, which carry no
  * messages. Returns what has come after `timeoutMs`. Dials the same addresses as `isAnswering`.
  */
-export async function askPeers({ heartbeats, nodes, own }: Question, timeoutMs: number): Promise<Heard> {
+export async function askPeers({ heartbeats, selves, peers, listen }: Question, timeoutMs: number): Promise<Heard> {
   const privateKey = heartbeats.owner.key
   const asking = await createLibp2p({ privateKey, transports: [tcp()], connectionEncrypters: [frugalNoise()], streamMuxers: [yamux()] })
+  const own = [multiaddr(listen), ...ownPlacesOf(selves, peers).map(({ address }) => address)]
+  // The network tells of unusable addresses later.
+  const nodes = new AddressBook({ selves, peerId: asking.peerId.toString(), log: silentLog }).update(peers)
   const signal = AbortSignal.timeout(timeoutMs)
   setMaxListeners(0, signal)
   const dials = heartbeats.choose(nodes, ASKED).map(async ({ places }) => asking.dial(await targetsOf(places, own, signal), { signal }))

@@ -8,13 +8,13 @@ import type { ProducerId, Slot } from '../../core/ids.ts'
 import { listenFailure } from '../../core/listen-failure.ts'
 import type { Log } from '../../core/ports/log.ts'
 import { CHANNELS, type Channel, type MessageHandler, type Network, type Reached } from '../../core/ports/network.ts'
-import { AddressBook, type PeerNode, type RegisteredPeer } from './address-book.ts'
+import { AddressBook, ownPlacesOf, type PeerNode, type RegisteredPeer } from './address-book.ts'
 import { Arrivals, HANDSHAKE_MS } from './arrivals.ts'
 import { DIAL_BACK, DialBack } from './dial-back.ts'
 import { frugalNoise } from './encryption.ts'
 import { FrameMemory } from './frame-memory.ts'
 import { answerHeartbeat, CHALLENGE, HEARTBEAT, type Heard, type Heartbeats } from './heartbeats.ts'
-import { placeOf, privateKeyFromSeed } from './identity.ts'
+import { privateKeyFromSeed } from './identity.ts'
 import { type Letter, protocolOf } from './letters.ts'
 import { Peer, type PeerStatus } from './peer.ts'
 import { servePortChecks } from './port-check.ts'
@@ -192,8 +192,7 @@ export async function startNetwork({ selves, seed, listen, heartbeats, log }: Ne
 
     /** Sets the producers to talk to. Disconnects all others. Those of this node are left out. */
     setPeers(registered: readonly RegisteredPeer[]): void {
-      const mine = registered.filter(({ producer }) => selves.includes(producer))
-      ownPlaces = mine.flatMap(({ operator, address }) => placeOf({ operator, peerAddress: address })).map(({ address }) => address)
+      ownPlaces = ownPlacesOf(selves, registered).map(({ address }) => address)
       const nodes = book.update(registered)
       for (const [id, peer] of peers) {
         if (nodes.has(id)) continue

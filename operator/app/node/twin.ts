@@ -1,18 +1,15 @@
 // Finds a twin: another operator that runs with the same keys and signing records of its own
 // (docs/decisions/0030-old-copies.md).
 import { setTimeout as delay } from 'node:timers/promises'
-import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import { multiaddr } from '@multiformats/multiaddr'
-import { AddressBook, type RegisteredPeer } from '../../adapters/p2p/address-book.ts'
-import { askPeers, isAnswering } from '../../adapters/p2p/answering.ts'
+import { ownPlacesOf } from '../../adapters/p2p/address-book.ts'
+import { askPeers, isAnswering, type Question } from '../../adapters/p2p/answering.ts'
 import type { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
-import { placeOf } from '../../adapters/p2p/identity.ts'
 import type { P2pNetwork } from '../../adapters/p2p/network.ts'
 import { logged } from '../../core/background.ts'
-import type { ProducerId, Slot } from '../../core/ids.ts'
+import type { Slot } from '../../core/ids.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
-import { type Log, silentLog } from '../../core/ports/log.ts'
+import type { Log } from '../../core/ports/log.ts'
 import { sleep } from '../../core/time.ts'
 import { SlotClock } from '../../duties/time.ts'
 import { AppError } from '../errors.ts'
@@ -27,31 +24,15 @@ const ENDING_MS = 2_000
 export const HEARTBEAT_MS = 5_000
 const WHY = 'as two at once can get validators slashed'
 
-type Start = {
-  readonly heartbeats: Heartbeats
-  readonly selves: readonly ProducerId[]
-  /** All registered producers, also those of this node. */
-  readonly peers: readonly RegisteredPeer[]
-  /** The multiaddress on which this node will listen. */
-  readonly listen: string
-  readonly log: Log
-}
-
 /**
  * Looks for a twin before this operator listens: at its registered addresses, and through its
  * peers. Returns the latest slot in which they heard this node, or −1. Throws `AppError` TWIN.
  */
-export async function assertAlone({ heartbeats, selves, peers, listen, log }: Start): Promise<number> {
-  const registered = peers
-    .filter(({ producer }) => selves.includes(producer))
-    .flatMap(({ operator, address }) => placeOf({ operator, peerAddress: address }))
-  const places = [...new Map(registered.map((place) => [place.address.toString(), place])).values()]
-  const own = [multiaddr(listen), ...places.map(({ address }) => address)]
-  // The network tells of unusable addresses later.
-  const nodes = new AddressBook({ selves, peerId: peerIdFromPrivateKey(heartbeats.owner.key).toString(), log: silentLog }).update(peers)
+export async function assertAlone({ heartbeats, selves, peers, listen, log }: Question & { readonly log: Log }): Promise<number> {
+  const places = ownPlacesOf(selves, peers)
   const look = async () => {
     const [heard, ...answers] = await Promise.all([
-      askPeers({ heartbeats, nodes, own }, PATIENCE_MS),
+      askPeers({ heartbeats, selves, peers, listen }, PATIENCE_MS),
       ...places.map((place) => isAnswering(place, PATIENCE_MS, [place.address])),
     ])
     const address = places.find((_, at) => answers[at])?.address.toString()
