@@ -8,6 +8,7 @@ const MEANINGS: Readonly<Record<string, (path: string, what?: string) => string>
   EACCES: (path) => `no permission for ${path}: check who owns it`,
   EPERM: (path) => `no permission for ${path}: check who owns it`,
   EROFS: (path) => `${path} cannot be written: its file system is read-only`,
+  ELOOP: (path) => `the links on the way to ${path} lead in a circle`,
   ENOSPC: () => 'the disk is full',
 }
 

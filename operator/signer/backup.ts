@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { Occasion } from '../core/ports/signer.ts'
+import { realPath } from '../core/real-path.ts'
 import { restoredMarks } from './announcements.ts'
 import { createDatabase } from './database.ts'
 import { SignerError } from './errors.ts'
@@ -38,10 +39,10 @@ export async function putBack(route: Route): Promise<void> {
  * if other keys are in the way, or keys with signing records.
  */
 async function copyKeys({ from, to }: Route, refusal: (target: string) => string): Promise<number> {
-  const [source, target] = [join(from, FOLDER), join(to, FOLDER)]
+  const [source, target] = [join(from, FOLDER), realPath(join(to, FOLDER))]
   const [unfinished, replaced] = [`${target}.tmp`, `${target}.old`]
   const manifest = readManifest(source)
-  const isCopy = (): boolean => !existsSync(join(target, FILES.database)) && readManifest(target).databaseId === manifest.databaseId
+  const isCopy = (): boolean => !readdirSync(target).includes(FILES.database) && readManifest(target).databaseId === manifest.databaseId
   if (existsSync(target) && !isCopy()) throw new SignerError('KEYS_EXIST', refusal(target), { target })
   for (const left of [unfinished, replaced]) shredKeys(left)
   makePrivateFolder(join(unfinished, FILES.shares))
@@ -51,7 +52,7 @@ async function copyKeys({ from, to }: Route, refusal: (target: string) => string
   await writeDurably(join(to, PEER_IDENTITY), readNamed(join(from, PEER_IDENTITY)))
   if (existsSync(target)) renameSync(target, replaced)
   renameSync(unfinished, target)
-  syncFolder(to)
+  syncFolder(dirname(target))
   shredKeys(replaced)
   return shares
 }
@@ -85,9 +86,9 @@ function shredKeys(folder: string): void {
 export function renewRecords(dataDir: string, upTo: Occasion): void {
   const folder = join(dataDir, FOLDER)
   const { databaseId } = readManifest(folder)
-  const path = join(folder, FILES.database)
+  const path = realPath(join(folder, FILES.database))
   const aside = `${path}.lost-${Date.now()}`
   for (const ending of ['', '-wal', '-shm']) if (existsSync(path + ending)) renameSync(path + ending, aside + ending)
   createDatabase(path, databaseId, restoredMarks(upTo))
-  syncFolder(folder)
+  syncFolder(dirname(path))
 }

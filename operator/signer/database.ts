@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { reasonOf } from '../core/errors.ts'
 import { fileErrorSentence } from '../core/file-errors.ts'
 import { migrate, type Versions, versionOf } from '../core/migrate.ts'
+import { realPath } from '../core/real-path.ts'
 import { isDamaged, isWrongValue, SQLITE_BUSY, SQLITE_FULL, sqliteCodeOf } from '../core/sqlite-errors.ts'
 import { ProtectionLostError, RecordError, SignerError } from './errors.ts'
 
@@ -95,8 +96,13 @@ function connect(path: string): DatabaseSync {
 /**
  * Opens the database with this id. Throws `ProtectionLostError`, or `SignerError` if it is in use.
  */
-export function openDatabase(path: string, id: string) {
+export function openDatabase(named: string, id: string) {
+  const path = realPath(named)
   const opened = statSync(path, { throwIfNoEntry: false })
+  if (opened === undefined && path !== named) {
+    const message = `${named} is a link to ${path}, and nothing is there: mount that disk. If it is lost for good, remove the link`
+    throw new ProtectionLostError('CANNOT_WRITE', message, { path, id })
+  }
   if (opened === undefined) {
     throw new ProtectionLostError('PROTECTION_LOST', `expected the database of signing records at ${path}, found none`, { path, id })
   }
@@ -129,7 +135,7 @@ export function openDatabase(path: string, id: string) {
 
   // If the file was deleted or replaced, no restart could see the new records.
   const assertPresent = (): void => {
-    const now = statSync(path, { throwIfNoEntry: false })
+    const now = statSync(named, { throwIfNoEntry: false })
     if (now === undefined || now.ino !== opened.ino || now.dev !== opened.dev) {
       throw new ProtectionLostError('PROTECTION_LOST', `the database of signing records at ${path} was removed or replaced`, { path, id })
     }

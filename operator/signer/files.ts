@@ -17,6 +17,7 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
+import { realPath } from '../core/real-path.ts'
 import { SignerError } from './errors.ts'
 
 const OWNER_ONLY_FILE = 0o600
@@ -77,7 +78,8 @@ export function makePrivateFolder(path: string): void {
  * Writes a file that only its owner can read. After a crash it is there as a whole or not at all.
  * On disk when the promise resolves.
  */
-export async function writeDurably(path: string, content: Uint8Array | string): Promise<void> {
+export async function writeDurably(named: string, content: Uint8Array | string): Promise<void> {
+  const path = realPath(named)
   const temporary = `${path}.${randomBytes(6).toString('hex')}${UNFINISHED}`
   const descriptor = openSync(temporary, 'wx', OWNER_ONLY_FILE)
   try {

@@ -6,6 +6,7 @@ import { fileErrorSentence } from '../../core/file-errors.ts'
 import { migrate, type Versions, versionOf } from '../../core/migrate.ts'
 import type { Log } from '../../core/ports/log.ts'
 import type { Store } from '../../core/ports/store.ts'
+import { realPath } from '../../core/real-path.ts'
 import { isDamaged, SQLITE_FULL, sqliteCodeOf } from '../../core/sqlite-errors.ts'
 
 /** Bytes of the largest file. A node that needs more has a fault. */
@@ -42,10 +43,11 @@ export function openDerivedStore({ path, log }: { readonly path: string; readonl
     return openStore(path)
   } catch (error) {
     if (!(error instanceof StoreError) || error.code !== 'DAMAGED') throw error
-    const aside = `${path}.broken`
+    const file = realPath(path)
+    const aside = `${file}.broken`
     log.warn('the store is damaged: setting it aside and deriving its content again', { path, aside, reason: error.message })
     // SQLite would use the old log for the new file.
-    for (const part of ['-wal', '-shm', '']) if (existsSync(`${path}${part}`)) renameSync(`${path}${part}`, `${aside}${part}`)
+    for (const part of ['-wal', '-shm', '']) if (existsSync(`${file}${part}`)) renameSync(`${file}${part}`, `${aside}${part}`)
     return openStore(path)
   }
 }

@@ -6,7 +6,7 @@ import { toAddress, toPoolId, toProducerId } from '../../core/parse.ts'
 import { dialersOf } from '../account/dialers.ts'
 import type { ProducerChoice } from '../account/producer.ts'
 import { LOG_LEVELS } from '../config.ts'
-import { isHostName, parsePath } from './typed.ts'
+import { assertBare, isHostName, parsePath } from './typed.ts'
 
 const MULTIADDR = /^\/(ip4|ip6|dns|dns4|dns6)\/([^/\s]+)\/tcp\/(\d{1,5})$/
 const HOSTS: Readonly<Record<string, string>> = { ip4: 'an IPv4 address', ip6: 'an IPv6 address' }
@@ -17,6 +17,7 @@ const MOST_DIGITS = 12
 
 function parsed<T>(read: (text: string) => T | undefined, expected: string): (text: string) => T {
   return (text) => {
+    assertBare(text)
     const value = read(text)
     if (value === undefined) throw new InvalidArgumentError(`Expected ${expected}.`)
     return value
@@ -24,7 +25,8 @@ function parsed<T>(read: (text: string) => T | undefined, expected: string): (te
 }
 
 function httpUrl(text: string): URL | undefined {
-  const url = URL.canParse(text) ? new URL(text) : undefined
+  // Two URLs with a space or a semicolon between them would pass as one.
+  const url = URL.canParse(text) && !/\s|[,;]https?:\/\/|[,;]$/.test(text) ? new URL(text) : undefined
   return url?.protocol === 'http:' || url?.protocol === 'https:' ? url : undefined
 }
 
@@ -105,6 +107,7 @@ export function parseAddress(text: string): Address {
 
 /** Reads a TCP multiaddress without a peer id. */
 export function parseMultiaddr(text: string): string {
+  assertBare(text)
   const match = MULTIADDR.exec(text)
   if (match === null) throw new InvalidArgumentError('Expected a multiaddr without a peer id, such as /ip4/203.0.113.7/tcp/9000.')
   const [, kind = '', host = ''] = match

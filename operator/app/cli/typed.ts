@@ -18,7 +18,26 @@ function folderOfTyping(): string {
 }
 
 /** Finds a private key in hex, or a recovery phrase. */
-const SECRET = /^\s*((0x)?[0-9a-f]{64}|([a-z]{3,8}\s+){11,23}[a-z]{3,8})\s*$/i
+const SECRET = /^[^\w./]*((0x)?[0-9a-f]{64}|([a-z]{3,8}\s+){11,23}[a-z]{3,8})[^\w/]*(#.*)?$/is
+
+/** What a shell would have removed or replaced. Docker's `--env-file`, for one, keeps it all. */
+const LEFTOVERS: readonly (readonly [RegExp, string])[] = [
+  [/\p{Cc}/u, 'a control character, such as the line ending of Windows: save the file with LF'],
+  [/\p{Cf}/u, 'an invisible character, as copying from a web page leaves it: type the value again'],
+  [/^\s|\s$/, 'a space at its start or end: remove it'],
+  [/^["'`‘’‚“”„«»]|["'`‘’“”«»]$/, 'quotes that no shell has removed: write it without them'],
+  [/\s#/, 'a comment behind it: give the comment a line of its own'],
+  [/\$[{(]|(^|\/)\$\w/, 'a variable that no shell has replaced: write its value'],
+  [/^-/, 'a flag in its place: give the value that is missing before that flag'],
+  [/^=/, 'a "=" too many: remove it'],
+  [/…|^<.*>$/, 'the placeholder of an example: put your own value there'],
+]
+
+/** Throws `InvalidArgumentError` if a typed value has a part that its typist did not mean. */
+export function assertBare(text: string): void {
+  const [, leftover] = LEFTOVERS.find(([pattern]) => pattern.test(text)) ?? []
+  if (leftover !== undefined) throw new InvalidArgumentError(`Expected the value alone, got ${leftover}.`)
+}
 
 /**
  * Returns the absolute path that a person means. The shell does not replace `~` in
@@ -31,9 +50,11 @@ export function parsePath(text: string): string {
     const message = 'expected the path of a file, got a secret itself: write it to a file, give its path, and clear your shell’s history'
     throw new CommanderError(1, 'openpools.secretTyped', message)
   }
+  assertBare(text)
+  if (/^[a-z]+:\/\//i.test(text)) throw new InvalidArgumentError('Expected a path, got a URL.')
   const [first = ''] = text.split('/', 1)
   if (first === '~') return resolve(homedir(), `.${text.slice(1)}`)
-  if (first.startsWith('~') || first.startsWith('$')) {
+  if (/^[~$%]/.test(first)) {
     throw new InvalidArgumentError(
       `Expected a path, got ${first}, which no shell has replaced: write the whole path, or ./${first} for a file of that name.`,
     )
@@ -46,6 +67,7 @@ export const isHostName = (text: string): boolean => /^(?=.*[a-z])[a-z0-9]([a-z0
 
 /** Reads an address or name to listen on. An empty one would mean all interfaces. */
 export function parseHost(text: string): string {
+  assertBare(text)
   if (isIP(text) !== 0 || isHostName(text)) return text
   throw new InvalidArgumentError('Expected an IP address or a host name without a port, such as 127.0.0.1.')
 }

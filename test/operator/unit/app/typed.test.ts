@@ -3,6 +3,7 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { InvalidArgumentError } from 'commander'
+import { parseBeaconUrl, parseRedisUrl, parseRelayUrl, parseUrl } from '../../../../operator/app/cli/flags.ts'
 import { parseHost, parsePath, quoted } from '../../../../operator/app/cli/typed.ts'
 
 it('reads paths as their typist means them', () => {
@@ -13,8 +14,29 @@ it('reads paths as their typist means them', () => {
   for (const text of ['', ' ', '~somebody/.op1', '$HOME/.op1']) assert.throws(() => parsePath(text), InvalidArgumentError, text)
 })
 
+it('refuses what a file of settings, or an example, has left around a value', () => {
+  const readers = [
+    [parsePath, "/srv/Bob's pools #1"],
+    [parseUrl, 'http://node:8545/key'],
+    [parseBeaconUrl, 'http://node:5052/key'],
+    [parseRelayUrl, 'http://relay/'],
+    [parseRedisUrl, 'redis://:pa$s@redis/0'],
+  ] as const
+  for (const [read, typed] of readers) {
+    const good = typed.replace(' #', '#')
+    assert.equal(read(good), good)
+    const before = [' ', '"', '=', '\uFEFF'].map((start) => start + good)
+    const after = ['\r', ' ', '"', '\u200B', ' # mine', '/$USER', '/$(whoami)', '/…'].map((end) => good + end)
+    for (const text of [...before, ...after, `"${good}"`, `'${good}'`, `“${good}”`, '--json', '<folder>']) {
+      assert.throws(() => read(text), { code: 'commander.invalidArgument', message: /^Expected the value alone/ }, JSON.stringify(text))
+    }
+  }
+  for (const text of ['file:///data', '%h/.op1']) assert.throws(() => parsePath(text), InvalidArgumentError, text)
+  for (const between of [' ', ';']) assert.throws(() => parseUrl(`http://a/${between}http://b/`), InvalidArgumentError)
+})
+
 it('never repeats a secret that was typed in the place of a file', () => {
-  for (const secret of [`0x${'5c'.repeat(32)}`, '5C'.repeat(32), `${'test '.repeat(11)}junk`]) {
+  for (const secret of [`0x${'5c'.repeat(32)}`, '5C'.repeat(32), `${'test '.repeat(11)}junk`, `"0x${'5c'.repeat(32)}"\r`]) {
     assert.throws(
       () => parsePath(secret),
       (error: Error) =>

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { toSlot } from '../../../../operator/core/parse.ts'
@@ -63,5 +63,43 @@ describe('a backup', () => {
     assert.deepEqual(readdirSync(other).sort(), ['peer-identity.json', 'signer'])
     renewRecords(other, { slot: toSlot(100) })
     await assert.rejects(putBack({ from: backup, to: other }), withCode('KEYS_EXIST'))
+  })
+})
+
+describe('a link to another disk', () => {
+  /** Moves a file or folder away, and leaves a link. Returns its new place. */
+  function link(test: TestContext, path: string): string {
+    const place = join(folderOf(test), 'moved')
+    renameSync(path, place)
+    symlinkSync(place, path)
+    return place
+  }
+
+  it('works for the signing records, also after a restore, and is no loss while the disk is away', async (test) => {
+    const { dataDir, running } = await operator(test)
+    running.close()
+    const records = join(dataDir, 'signer', 'protection.sqlite')
+    const place = link(test, records)
+    ;(await openSigner({ dataDir, password })).close()
+    renewRecords(dataDir, { slot: toSlot(100) })
+    assert.ok(lstatSync(records).isSymbolicLink())
+    const again = await openSigner({ dataDir, password })
+    assert.equal(again.restoredIn, 100)
+    again.close()
+    renameSync(place, `${place}-away`)
+    await assert.rejects(openSigner({ dataDir, password }), { code: 'CANNOT_WRITE', message: /is a link to .* mount that disk/ })
+    await assert.rejects(backUp({ from: dataDir, to: dataDir }), withCode('KEYS_EXIST'))
+  })
+
+  it('stays a link when a backup is written through it', async (test) => {
+    const { dataDir, running } = await operator(test)
+    running.close()
+    const to = folderOf(test)
+    await backUp({ from: dataDir, to })
+    const linked = ['signer', 'peer-identity.json'].map((name) => join(to, name))
+    for (const path of linked) link(test, path)
+    await backUp({ from: dataDir, to })
+    for (const path of linked) assert.ok(lstatSync(path).isSymbolicLink(), path)
+    assert.equal(readdirSync(join(to, 'signer', 'shares')).length, 2)
   })
 })
