@@ -9,6 +9,6 @@ COPY --from=release /release/open-pools-*[0-9] /opt/openpools/
 RUN mkdir /data && chown node:node /data
 USER node
 VOLUME /data
-EXPOSE 9000
+EXPOSE 8640
 ENTRYPOINT ["/opt/openpools/openpools"]
 CMD ["--help"]

@@ -17,7 +17,7 @@ services:
       - --beacon-url=${CL_NODE:-http://consensus:5052}
       - --directory=${DIRECTORY:?the address of the directory contract}
     ports:
-      - ${OPENPOOLS_PORT:-9000}:9000/tcp
+      - ${OPENPOOLS_PORT:-8640}:8640/tcp
     volumes:
       - data:/data
     secrets:

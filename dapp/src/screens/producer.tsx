@@ -232,7 +232,7 @@ function Printed({ isFirst }: { readonly isFirst: boolean }) {
           {`openpools register --print …
   --owner ${account ?? '0x…'}
   --directory ${known.addresses.directory}
-  --address /ip4/…/tcp/9000`}
+  --address /ip4/…/tcp/8640`}
         </code>
       </pre>
       <div class="amount">

@@ -10,7 +10,7 @@ import type { Address } from '../../core/ids.ts'
  */
 export class PeerAddressError extends OpenPoolsError<'NOT_A_PEER_ADDRESS'> {}
 
-/** A registered address, such as /ip4/203.0.113.7/tcp/9000/p2p/12D3Koo…. Its proof is checked. */
+/** A registered address, such as /ip4/203.0.113.7/tcp/8640/p2p/12D3Koo…. Its proof is checked. */
 export type PeerAddress = { readonly peerId: string; readonly address: Multiaddr }
 
 // The contract takes any text. Honest addresses are far shorter.
@@ -61,7 +61,7 @@ export function parsePeerAddress(text: string, operator: Address): PeerAddress {
     }
     return { peerId: peerId.toString(), address }
   } catch (error) {
-    const reason = `expected an address like /ip4/203.0.113.7/tcp/9000/p2p/12D3Koo…, got ${text.slice(0, 80)}: ${reasonOf(error)}`
+    const reason = `expected an address like /ip4/203.0.113.7/tcp/8640/p2p/12D3Koo…, got ${text.slice(0, 80)}: ${reasonOf(error)}`
     throw new PeerAddressError('NOT_A_PEER_ADDRESS', reason)
   }
 }

@@ -41,7 +41,7 @@ export type NetworkOptions = {
   readonly selves: readonly ProducerId[]
   /** The 32-byte ed25519 seed of the node's peer id. */
   readonly seed: Uint8Array
-  /** Multiaddresses to listen on, such as /ip4/0.0.0.0/tcp/9000. */
+  /** Multiaddresses to listen on, such as /ip4/0.0.0.0/tcp/8640. */
   readonly listen: readonly string[]
   readonly heartbeats?: Heartbeats
   readonly log: Log

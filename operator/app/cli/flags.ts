@@ -109,7 +109,7 @@ export function parseAddress(text: string): Address {
 export function parseMultiaddr(text: string): string {
   assertBare(text)
   const match = MULTIADDR.exec(text)
-  if (match === null) throw new InvalidArgumentError('Expected a multiaddr without a peer id, such as /ip4/203.0.113.7/tcp/9000.')
+  if (match === null) throw new InvalidArgumentError('Expected a multiaddr without a peer id, such as /ip4/203.0.113.7/tcp/8640.')
   const [, kind = '', host = ''] = match
   const isHost = kind === 'ip4' ? isIPv4 : kind === 'ip6' ? isIPv6 : isHostName
   if (!isHost(host)) throw new InvalidArgumentError(`Expected ${HOSTS[kind] ?? 'a host name'} after /${kind}/, got ${host}.`)

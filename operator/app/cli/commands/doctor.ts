@@ -27,7 +27,7 @@ export function doctorCommand(): Command {
     ],
     example: [
       'openpools doctor --data-dir ~/.openpools --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 \\',
-      '  --directory 0x… --address /ip4/203.0.113.7/tcp/9000',
+      '  --directory 0x… --address /ip4/203.0.113.7/tcp/8640',
     ],
   }).action(async ({ rpcUrl, beaconUrl, ...flags }: Flags) => {
     const { examine } = await import('../../doctor.ts')

@@ -33,7 +33,7 @@ export function keysCommand(): Command {
       '',
       `The keys are in ${flags.dataDir}. Back it up, then register ("openpools register --help" tells the rest):`,
       `  openpools register --data-dir ${quoted(flags.dataDir)} --password-file ${quoted(flags.passwordFile)} --rpc-url … --directory 0x… \\`,
-      '    --owner-key-file … --owner-password-file … --fund-operator 0.5 --address /ip4/…/tcp/9000',
+      '    --owner-key-file … --owner-password-file … --fund-operator 0.5 --address /ip4/…/tcp/8640',
     ]
     print({ json: flags.json === true, text, data: { producers: keys } })
   })

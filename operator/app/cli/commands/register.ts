@@ -83,7 +83,7 @@ export function registerCommand(): Command {
     example: [
       'openpools register --data-dir ~/.openpools --password-file ~/.openpools-password \\',
       '  --rpc-url http://127.0.0.1:8545 --directory 0x… --owner-key-file owner.json --owner-password-file owner.password \\',
-      '  --fund-operator 0.5 --address /ip4/203.0.113.7/tcp/9000',
+      '  --fund-operator 0.5 --address /ip4/203.0.113.7/tcp/8640',
       'openpools register --print --owner 0x… --data-dir … --password-file … --rpc-url … --directory 0x… --address …',
     ],
   }).action(async (flags: Flags) => {

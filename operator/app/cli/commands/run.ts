@@ -76,7 +76,7 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
         'a relay, or mev-boost, for blocks of builders; also give your beacon node this operator’s HTTP address as its builder',
       ).argParser(parseRelayUrl),
       directory(),
-      flag('--listen <multiaddr>', 'where to listen for other operators').argParser(parseMultiaddr).default('/ip4/0.0.0.0/tcp/9000'),
+      flag('--listen <multiaddr>', 'where to listen for other operators').argParser(parseMultiaddr).default('/ip4/0.0.0.0/tcp/8640'),
       flag('--address <multiaddr>', 'where others reach it from now on, if that is not what was registered').argParser(parseDialable),
       flag('--http-host <address>', 'address of the HTTP server').argParser(parseHost).default('127.0.0.1'),
       flag('--http-port <port>', 'port of the web page, and of /health, /ready, /status and /metrics').argParser(parsePort).default(8645),
@@ -90,7 +90,7 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
     ],
     example: [
       'openpools run --data-dir ~/.openpools --password-file ~/.openpools-password --directory 0x… \\',
-      '  --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 --listen /ip4/0.0.0.0/tcp/9000',
+      '  --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 --listen /ip4/0.0.0.0/tcp/8640',
     ],
   }).action(async ({ rpcUrl, beaconUrl, passwordFile: own, signer, signerKeyFile, redisUrl, ...flags }: Flags) => {
     const keys = keysBy({ passwordFile: own, signer, signerKeyFile, redisUrl })
