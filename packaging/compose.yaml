@@ -12,6 +12,8 @@ services:
     command:
       - run
       - --data-dir=/data
+      # For Prometheus and the beacon node, in Docker's network. The port is not published.
+      - --http-host=0.0.0.0
       - --password-file=/run/secrets/password
       - --rpc-url=${EL_RPC_NODE:-http://execution:8545}
       - --beacon-url=${CL_NODE:-http://consensus:5052}

@@ -32,6 +32,52 @@ groups:
         annotations:
           summary: "The chain lacks {{ $value | humanizePercentage }} of the last hour's duties."
           runbook: duties-are-missed
+      - alert: OpenPoolsMemberAbsent
+        expr: >-
+          sum by (instance, producer) (increase(openpools_duties_missed_total{type="attestation"}[1h]))
+          / sum by (instance, producer) (increase(openpools_duties_due_total{type="attestation"}[1h])) > 0.5
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "Producer {{ $labels.producer }} misses most attestations. Even if the others carry its pools, it loses pay."
+          runbook: this-member-is-absent
+      - alert: OpenPoolsNoDuties
+        expr: >-
+          sum by (instance, producer) (openpools_active_seats) > 0
+          unless sum by (instance, producer) (increase(openpools_duties_due_total{type="attestation"}[30m])) > 0
+        for: 30m
+        labels: { severity: critical }
+        annotations:
+          summary: "Producer {{ $labels.producer }} has seats, and does not even begin their attestations."
+          runbook: this-member-is-absent
+      - alert: OpenPoolsShareMissing
+        expr: openpools_active_seats{share="no"} > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "Producer {{ $labels.producer }} lacks its share of a pool, and cannot sign for it."
+          runbook: this-member-is-absent
+      - alert: OpenPoolsBondCharged
+        # A value is NaN until the operator has read the bond. `>= 0` leaves those out.
+        expr: openpools_charged_eth > min_over_time((openpools_charged_eth >= 0)[3d:5m])
+        labels: { severity: warning }
+        annotations:
+          summary: "The bond of producer {{ $labels.producer }} was charged within the last three days."
+          runbook: the-bond-was-charged
+      - alert: OpenPoolsBondLow
+        expr: openpools_bond_missing_eth > 0.05
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The bond of producer {{ $labels.producer }} lacks {{ $value | humanize }} ETH."
+          runbook: the-bond-was-charged
+      - alert: OpenPoolsBackupOld
+        expr: time() - openpools_last_backup_timestamp_seconds > 2 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The keys have no backup of the last two days. A lost disk would cost the newer shares.
+          runbook: the-backup-is-old
       - alert: OpenPoolsFewPeers
         expr: openpools_peers_connected < 0.67 * openpools_peers_known
         for: 15m

@@ -1,6 +1,10 @@
+import { FunctionFragment } from 'ethers'
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client'
+import { INTERFACES } from '../adapters/chain/interfaces.ts'
 import type { ProducerId } from '../core/ids.ts'
-import type { DutyMetrics } from '../duties/metrics.ts'
+import { DROP_REASONS, type DutyMetrics } from '../duties/metrics.ts'
+import { STAGES } from '../duties/pipeline.ts'
+import { REASONS } from '../duties/reasons.ts'
 import { DUTY_CODES } from '../duties/types.ts'
 import type { OperatorStatus } from './status.ts'
 
@@ -34,28 +38,71 @@ export function createMetrics(registry: Registry = new Registry()): NodeMetrics 
   }
 }
 
+/** All values of each label. */
+type Labels = Readonly<Record<string, readonly (string | number)[]>>
+
+/** Returns each way to choose one value for every label. */
+const seriesOf = (labels: Labels): readonly Record<string, string | number>[] =>
+  Object.entries(labels).reduce<Record<string, string | number>[]>(
+    (before, [name, values]) => before.flatMap((chosen) => values.map((value) => ({ ...chosen, [name]: value }))),
+    [{}],
+  )
+
+/**
+ * Returns what makes counters and histograms whose series all begin at 0. Prometheus counts the
+ * growth between two samples, so it never sees the event with which a series appears.
+ */
+function countingIn(registry: Registry) {
+  const about = (name: string, help: string, labels: Labels) => ({
+    name: `openpools_${name}`,
+    help,
+    labelNames: Object.keys(labels),
+    registers: [registry],
+  })
+  return {
+    counter(name: string, help: string, labels: Labels): Counter {
+      const made = new Counter(about(name, help, labels))
+      for (const series of seriesOf(labels)) made.inc(series, 0)
+      return made
+    },
+    histogram(name: string, help: string, labels: Labels, buckets: number[]): Histogram {
+      const made = new Histogram({ ...about(name, help, labels), buckets })
+      for (const series of seriesOf(labels)) made.zero(series)
+      return made
+    },
+  }
+}
+
 function upkeepMetrics(registry: Registry): Pick<NodeMetrics, 'upkeepSent'> {
-  const help = 'Upkeep transactions sent and included, by task'
-  const sent = new Counter({ name: 'openpools_upkeep_sent_total', help, labelNames: ['task'], registers: [registry] })
-  return { upkeepSent: (task) => sent.inc({ task }) }
+  const task = Object.entries(INTERFACES).flatMap(([contract, { fragments }]) =>
+    fragments.flatMap((one) => (FunctionFragment.isFragment(one) && !one.constant ? [`${contract}.${one.name}`] : [])),
+  )
+  const sent = countingIn(registry).counter('upkeep_sent_total', 'Upkeep transactions sent and included, by task', { task })
+  return { upkeepSent: (label) => sent.inc({ task: label }) }
 }
 
 function dutyMetrics(registry: Registry): NodeMetrics['dutiesOf'] {
-  const registers = [registry]
-  const counter = (name: string, help: string, labelNames: string[]) =>
-    new Counter({ name: `openpools_${name}`, help, labelNames, registers })
-  const histogram = (name: string, help: string, labelNames: string[], buckets: number[]) =>
-    new Histogram({ name: `openpools_${name}`, help, labelNames, buckets, registers })
+  const { counter, histogram } = countingIn(registry)
+  const ofType = { type: Object.keys(DUTY_CODES) }
+  // The producers are known later.
+  const ofProducer = { producer: [], ...ofType }
+  const ofReason = { ...ofProducer, reason: Object.keys(REASONS) }
 
-  const due = counter('duties_due_total', 'Duties of our pools that came due', ['producer', 'type'])
-  const completed = counter('duties_completed_total', 'Duties signed by the cluster and published', ['producer', 'type'])
-  const missed = counter('duties_missed_total', 'Duties given up, by reason', ['producer', 'type', 'reason'])
-  const onChain = counter('duties_on_chain_total', 'Duties that the canonical chain shows, or does not show in time', ['type', 'included'])
-  const decided = counter('duties_decided_total', 'Duties decided in the first QBFT round, or in a later one', ['type', 'round'])
-  const dropped = counter('duty_messages_dropped_total', 'Messages of peers about duties that were not taken up', ['reason'])
-  const stage = histogram('duty_stage_seconds', 'Time each stage of a duty took', ['type', 'stage'], SECONDS)
-  const latency = histogram('duty_latency_seconds', 'From the own value at hand to the group signature', ['type'], SECONDS)
-  const distance = histogram('duty_inclusion_slots', 'Slots from a duty to the block that includes it', ['type'], DISTANCES)
+  const due = counter('duties_due_total', 'Duties of our pools that came due', ofProducer)
+  const completed = counter('duties_completed_total', 'Duties signed by the cluster and published', ofProducer)
+  const missed = counter('duties_missed_total', 'Duties given up, by reason', ofReason)
+  const onChain = counter('duties_on_chain_total', 'Duties that the canonical chain shows, or does not show in time', {
+    ...ofType,
+    included: ['yes', 'no'],
+  })
+  const decided = counter('duties_decided_total', 'Duties decided in the first QBFT round, or in a later one', {
+    ...ofType,
+    round: ['first', 'later'],
+  })
+  const dropped = counter('duty_messages_dropped_total', 'Messages of peers about duties that were not taken up', { reason: DROP_REASONS })
+  const stage = histogram('duty_stage_seconds', 'Time each stage of a duty took', { ...ofType, stage: STAGES }, SECONDS)
+  const latency = histogram('duty_latency_seconds', 'From the own value at hand to the group signature', ofType, SECONDS)
+  const distance = histogram('duty_inclusion_slots', 'Slots from a duty to the block that includes it', ofType, DISTANCES)
 
   // Times are those of all producers together: each label would multiply their many buckets.
   const ofAll = {
@@ -70,7 +117,8 @@ function dutyMetrics(registry: Registry): NodeMetrics['dutiesOf'] {
     messageDropped: (reason) => dropped.inc({ reason }),
   } satisfies Partial<DutyMetrics>
   return (producer) => {
-    for (const type of Object.keys(DUTY_CODES)) for (const one of [due, completed]) one.inc({ producer, type }, 0)
+    for (const series of seriesOf({ ...ofProducer, producer: [producer] })) for (const one of [due, completed]) one.inc(series, 0)
+    for (const series of seriesOf({ ...ofReason, producer: [producer] })) missed.inc(series, 0)
     return {
       ...ofAll,
       due: (type) => due.inc({ producer, type }),
@@ -94,13 +142,30 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
   const earned = gauge('earned_eth', 'Pay in bETH that waits for the owner', ['producer'])
   const fork = gauge('unknown_fork_timestamp_seconds', 'When a fork begins that this release does not know')
   const counted = gauge('last_count_timestamp_seconds', 'When the last completed count was taken')
+  const held = gauge('bond_eth', 'What the bond is worth, with its rewards', ['producer'])
+  const lacking = gauge('bond_missing_eth', 'What "openpools add-bond" can pay into the bond', ['producer'])
+  const charged = gauge('charged_eth', 'What charges have taken from the bond since this data folder first saw it', ['producer'])
+  const attended = gauge('attendance_ratio', 'Part of the last attestations on the chain that this member has completed too', ['producer'])
+  const seats = gauge('active_seats', 'Seats in pools that attest, by whether the producer holds its share', ['producer', 'share'])
+  const backedUp = gauge('last_backup_timestamp_seconds', 'When "openpools backup" last copied the keys of this folder; 0 if never')
+  const eth = (wei: string | null | undefined): number => Number(wei ?? Number.NaN) / 1e18
   return (status) => {
-    for (const { producerId: producer, earned: pay } of status.producers) {
-      earned.set({ producer }, pay === null ? Number.NaN : Number(pay.pooledEth) / 1e18)
+    for (const { producerId: producer, earned: pay, bond, attendance } of status.producers) {
+      earned.set({ producer }, eth(pay?.pooledEth))
+      held.set({ producer }, eth(bond?.held))
+      lacking.set({ producer }, eth(bond?.missing))
+      charged.set({ producer }, eth(bond?.charged))
+      attended.set({ producer }, attendance ?? Number.NaN)
+      for (const share of ['yes', 'no']) seats.set({ producer, share }, 0)
     }
+    for (const { producerId: producer, phase, members, share } of status.pools) {
+      // A member of the next cluster has no duties yet.
+      if (phase === 'active' && members.includes(producer)) seats.inc({ producer, share: share ? 'yes' : 'no' })
+    }
+    backedUp.set((status.backedUpAt ?? Number.NaN) / 1_000)
     counted.set(status.countedAt === null ? Number.NaN : status.countedAt / 1_000)
     fork.set(status.unknownFork === null ? Number.NaN : status.unknownFork.at / 1_000)
-    balance.set(status.balance === null ? Number.NaN : Number(status.balance) / 1e18)
+    balance.set(eth(status.balance))
     ready.set(status.ready ? 1 : 0)
     peers.set(status.peersConnected)
     known.set(status.peersKnown)

@@ -4,6 +4,7 @@ import type { Address, Epoch, Milliseconds, PoolId, ProducerId, PublicKey, Slot,
 import type { EndpointHealth } from '../core/ports/health.ts'
 import type { Reached } from '../core/ports/network.ts'
 import type { DutyRecord } from '../duties/tracker.ts'
+import type { Bond } from './account/bond.ts'
 import type { DutySummary } from './status/duty-statistics.ts'
 import type { Obstacle } from './status/readiness.ts'
 
@@ -17,6 +18,13 @@ export type ProducerStatus = {
   readonly leaving: Epoch | null
   /** Wei of bETH and CDT that wait for the owner, as decimal numbers. */
   readonly earned: { readonly pooledEth: string; readonly cdt: string } | null
+  /** Wei, as decimal numbers. */
+  readonly bond: Bond | null
+  /**
+   * The part of the last attestations on the chain that this member has completed too, from 0 to 1.
+   * Pay goes by what the other members have seen.
+   */
+  readonly attendance: number | null
 }
 
 /** A pool of which a producer of this process holds a share, or will hold one. */
@@ -118,4 +126,6 @@ export type OperatorStatus = {
   readonly roundChanges: number
   /** The time of the last completed count. */
   readonly countedAt: Milliseconds | null
+  /** The time of the last backup, or 0. Null if a signer process has the keys. */
+  readonly backedUpAt: Milliseconds | null
 }

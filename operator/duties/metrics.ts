@@ -3,7 +3,8 @@ import type { ReasonCode } from './reasons.ts'
 import type { DutyType } from './types.ts'
 
 /** Why a message was dropped. `no-such-duty`: this node has not had the duty of the message. */
-export type DropReason = 'malformed' | 'unknown-pool' | 'not-a-member' | 'not-now' | 'other-protocol' | 'no-such-duty'
+export const DROP_REASONS = ['malformed', 'unknown-pool', 'not-a-member', 'not-now', 'other-protocol', 'no-such-duty'] as const
+export type DropReason = (typeof DROP_REASONS)[number]
 
 /** Is told how duties go on. Times are in milliseconds. */
 export type DutyMetrics = {

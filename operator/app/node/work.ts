@@ -18,6 +18,7 @@ import { domainSeparatorOf } from '../../protocol/messages/eip712.ts'
 import { startRotations } from '../../rotation/service.ts'
 import { startDisputes } from '../../upkeep/disputes.ts'
 import { startUpkeep } from '../../upkeep/service.ts'
+import { readBond } from '../account/bond.ts'
 import { followed, readEarnings } from '../account/earnings.ts'
 import type { OperatorConfig } from '../config.ts'
 import { allOf, type NodeMetrics } from '../metrics.ts'
@@ -115,7 +116,8 @@ function startProducer(ground: Ground & { readonly proofs: Proofs }, { self, ope
   startPay({ ...everyone, ...keys, proofs, attendance }, signal)
   const read = () => readEarnings({ contracts, chain, self })
   const earnings = followed({ what: 'what this producer has earned', read, log }, signal)
-  return { self, operator, shares, ceremonies, earnings, dutyRecords: () => duties.records() }
+  const bond = followed({ what: 'the bond', read: () => readBond({ contracts, store, self }), log }, signal)
+  return { self, operator, shares, ceremonies, earnings, bond, dutyRecords: () => duties.records() }
 }
 
 /** Returns the queue of one producer. Several of them can take part in one ceremony. */

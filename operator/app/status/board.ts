@@ -5,7 +5,9 @@ import type { ChainSpec } from '../../core/ports/beacon.ts'
 import type { ChainView } from '../../core/ports/chain.ts'
 import type { ShareSigner } from '../../core/ports/signer.ts'
 import type { DutyRecord } from '../../duties/tracker.ts'
+import type { Bond } from '../account/bond.ts'
 import type { Earnings } from '../account/earnings.ts'
+import { lastBackupAt } from '../last-backup.ts'
 import type { Versions } from '../node/versions.ts'
 import type { OperatorStatus, PoolPhase, PoolStatus, ProducerStatus, ServerStatus } from '../status.ts'
 import type { CeremonyStatistics } from './ceremony-statistics.ts'
@@ -21,6 +23,7 @@ export type ProducerSources = {
   readonly shares: ShareSigner
   readonly ceremonies: CeremonyStatistics
   readonly earnings: () => Earnings | undefined
+  readonly bond: () => Bond | undefined
   readonly dutyRecords: () => readonly DutyRecord[]
 }
 
@@ -42,6 +45,8 @@ export type StatusBoard = Pick<Readiness, 'enter'> & {
 }
 
 const MISSED_SHOWN = 10
+/** Attestations by which the attendance is judged. With one seat they take some three hours. */
+const ATTENDANCE_OF = 32
 
 /** Collects the parts of a node as they start, and returns its status at any moment. */
 export function createStatusBoard(first: StatusSources, { readiness }: { readonly readiness: Readiness }): StatusBoard {
@@ -94,19 +99,25 @@ function statusOf(sources: StatusSources, readiness: Readiness): OperatorStatus 
     dkgMs: producers.flatMap(({ ceremonies }) => ceremonies.durations()),
     ...durations,
     countedAt: counted === undefined || beacon === undefined ? null : startOf(counted, beacon.spec),
+    backedUpAt: lastBackupAt(dataDir),
   }
 }
 
 const startOf = (epoch: Epoch, { genesisTimeMs, slotsPerEpoch, slotDurationMs }: ChainSpec): Milliseconds =>
   (genesisTimeMs + epoch * slotsPerEpoch * slotDurationMs) as Milliseconds
 
-function producerStatus({ self, operator, earnings }: ProducerSources, view: ChainView | undefined): ProducerStatus {
+function producerStatus({ self, operator, earnings, bond, dutyRecords }: ProducerSources, view: ChainView | undefined): ProducerStatus {
   const earned = earnings()
+  const onChain = dutyRecords()
+    .filter(({ type, state, included }) => type === 'attestation' && state !== 'running' && included)
+    .slice(-ATTENDANCE_OF)
   return {
     producerId: self,
     operator,
     leaving: view?.head.producers.get(self)?.leaving ?? null,
     earned: earned === undefined ? null : { pooledEth: earned.pooledEth.toString(), cdt: earned.cdt.toString() },
+    bond: bond() ?? null,
+    attendance: onChain.length === 0 ? null : onChain.filter(({ state }) => state === 'completed').length / onChain.length,
   }
 }
 

@@ -27,6 +27,8 @@ export function backupCommand(): Command {
     let shares = 0
     for (const route of producerRoutes({ from, to })) shares += await backUp(route)
     const text = [`Copied the keys and ${shares === 1 ? '1 share' : `${shares} shares`} to ${to}.`]
+    const { noteBackup } = await import('../../last-backup.ts')
+    await noteBackup(from, to).catch(() => text.push(`${from} cannot be written, so the operator's metrics do not know of this backup.`))
     print({ json: asJson === true, text, data: { to, shares } })
   })
 }

@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { network } from 'hardhat'
 import { createReader } from '../../../../../operator/adapters/chain/contracts.ts'
+import { openStore } from '../../../../../operator/adapters/store/sqlite.ts'
+import { readBond } from '../../../../../operator/app/account/bond.ts'
 import { readEarnings } from '../../../../../operator/app/account/earnings.ts'
+import { noteBackup } from '../../../../../operator/app/last-backup.ts'
 import { createStatusBoard, type StatusSources } from '../../../../../operator/app/status/board.ts'
 import { createCeremonyStatistics } from '../../../../../operator/app/status/ceremony-statistics.ts'
 import { createDutyStatistics } from '../../../../../operator/app/status/duty-statistics.ts'
@@ -11,9 +16,11 @@ import type { OperatorStatus } from '../../../../../operator/app/status.ts'
 import type { NetworkState, Pool } from '../../../../../operator/core/network.ts'
 import { toPoolId, toProducerId } from '../../../../../operator/core/parse.ts'
 import type { ChainFollower } from '../../../../../operator/core/ports/chain.ts'
+import { IProducerRegistry__factory } from '../../../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
 import { startPool } from '../../../../support/network/pool-life.ts'
 import { recordingLog } from '../../adapters/support/log.ts'
 import { SimulatedChain } from '../../adapters/support/simulated-chain.ts'
+import { folderOf } from '../../signer/support.ts'
 
 const POOL = toPoolId(1)
 
@@ -33,13 +40,19 @@ test('a producer sees its pools, what phase they are in, and what it has earned'
   assert.equal(earnings.pooledEth, 0n, 'no pay sheet came yet')
   assert.ok(earnings.counted > 0)
 
+  const dataDir = folderOf(t)
+  const records = [
+    ...['missed', 'missed', 'missed', 'completed', 'running'].map((state) => ({ type: 'attestation', state, included: true })),
+    { type: 'attestation', state: 'missed', included: false },
+    { type: 'selection', state: 'completed' },
+  ]
   const read = (known: typeof earnings | undefined, shares: readonly object[] = []): OperatorStatus => {
     const producer = {
-      ...{ self, shares: { pools: () => shares }, earnings: () => known, dutyRecords: () => [] },
+      ...{ self, shares: { pools: () => shares }, earnings: () => known, bond: () => undefined, dutyRecords: () => records },
       ceremonies: createCeremonyStatistics(recordingLog()),
     }
     const versions = () => ({ beacon: ['Lodestar/v1.46.0', null], execution: [] })
-    const sources = { statistics: createDutyStatistics(), producers: [producer], chain: follower, versions }
+    const sources = { dataDir, statistics: createDutyStatistics(), producers: [producer], chain: follower, versions }
     const readiness = {
       obstacles: () => [],
       state: 'running',
@@ -65,6 +78,30 @@ test('a producer sees its pools, what phase they are in, and what it has earned'
     ['Lodestar/v1.46.0', null, null, null],
   )
   assert.equal(read(earnings, [{ groupKey: pool?.publicKey }]).pools[0]?.share, true)
+  assert.equal(read(earnings).producers[0]?.attendance, 0.25)
+
+  assert.equal(read(earnings).backedUpAt, null, 'a signer process has the keys')
+  mkdirSync(join(dataDir, 'signer'))
+  assert.equal(read(earnings).backedUpAt, 0)
+  await noteBackup(dataDir, '/mnt/backup')
+  assert.ok((read(earnings).backedUpAt ?? 0) > 0)
+
+  // Each reading stands for a new process.
+  const bond = async () => {
+    const store = openStore(join(dataDir, 'state.sqlite'))
+    const found = await readBond({ contracts: { read: contracts.read, parameters }, store, self })
+    store.close()
+    return [found.missing, found.charged].map((wei) => (Number(wei) / 1e18).toFixed(2))
+  }
+  const { parameters } = await chain.deployment()
+  assert.deepEqual(await bond(), ['0.00', '0.00'])
+  const { ethers, networkHelpers } = connection
+  await networkHelpers.setBalance(life.addresses.pools, 10n ** 20n)
+  const registry = IProducerRegistry__factory.connect(life.addresses.producers, await ethers.getImpersonatedSigner(life.addresses.pools))
+  await registry.charge([self], 10n ** 18n, 0)
+  assert.deepEqual(await bond(), ['1.00', '1.00'])
+  await registry.addBond(self, { value: 10n ** 18n / 2n })
+  assert.deepEqual(await bond(), ['0.50', '1.00'])
 
   /** The same pool, earlier or later in its life. */
   const phaseWith = (change: Partial<Pool>): string | undefined => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { Counter, Histogram, Registry } from 'prom-client'
 import { allOf, createMetrics } from '../../../../../operator/app/metrics.ts'
 import { createDutyStatistics } from '../../../../../operator/app/status/duty-statistics.ts'
 import { toProducerId } from '../../../../../operator/core/parse.ts'
@@ -62,12 +63,12 @@ describe('duty statistics', () => {
         execution: [],
       },
       producers: [
-        { producerId: 4, earned: { pooledEth: '1500000000000000000', cdt: '0' } },
+        { producerId: 4, earned: { pooledEth: '1500000000000000000', cdt: '0' }, bond: { held: '3900000000000000000' }, attendance: 0.5 },
         { producerId: 5, earned: null },
       ],
       pools: [
-        { producerId: 4, phase: 'active' },
-        { producerId: 4, phase: 'active' },
+        { producerId: 4, phase: 'active', members: [4], share: true },
+        { producerId: 4, phase: 'active', members: [9], share: false },
       ],
       unknownFork: null,
       balance: '500000000000000000',
@@ -87,6 +88,10 @@ describe('duty statistics', () => {
       'openpools_duty_messages_dropped_total{reason="not-now"} 1',
       'openpools_upkeep_sent_total{task="count"} 1',
       'openpools_ready 1',
+      'openpools_bond_eth{producer="4"} 3.9',
+      'openpools_attendance_ratio{producer="4"} 0.5',
+      'openpools_active_seats{producer="4",share="yes"} 1',
+      'openpools_active_seats{producer="4",share="no"} 0',
       'openpools_endpoint_up{endpoint="beacon",server="http://one"} 1',
       'openpools_endpoint_up{endpoint="beacon",server="http://two"} 0',
       'openpools_pools{producer="4",phase="active"} 2',
@@ -96,4 +101,26 @@ describe('duty statistics', () => {
     }
     assert.equal(statistics.summary().roundChanges, 1)
   })
+})
+
+it('has every series of a counter or histogram before its first event, which Prometheus would not count otherwise', async () => {
+  const registry = new Registry()
+  const metrics = createMetrics(registry)
+  const duties = metrics.dutiesOf(toProducerId(4))
+  const counting = registry.getMetricsAsArray().filter(({ name }) => !/^openpools_(nodejs|process)_/.test(name))
+  const series = async () => {
+    const own = counting.filter((one: unknown) => one instanceof Counter || one instanceof Histogram) as unknown as Counter[]
+    return Promise.all(own.map(async (one) => (await one.get()).values.length))
+  }
+  const before = await series()
+  assert.ok(before.length >= 10 && !before.includes(0))
+  duties.missed('proposal', 'NO_RANDAO')
+  duties.notIncluded('attestation')
+  duties.included('sync-message', 1)
+  duties.decided('attestation', 2)
+  duties.messageDropped('not-now')
+  duties.stage('payload', 'sign', 1)
+  duties.latency('proposal', 1)
+  metrics.upkeepSent('payroll.payHalf')
+  assert.deepEqual(await series(), before)
 })

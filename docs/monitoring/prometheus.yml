@@ -1,0 +1,11 @@
+# Settings of Prometheus for an operator. Put alerts.yml beside this file, or add both parts to your own.
+rule_files:
+  - alerts.yml
+
+scrape_configs:
+  # The alert OpenPoolsDown knows the job by this name.
+  - job_name: openpools
+    scrape_interval: 30s
+    static_configs:
+      # One target for each process. With packaging/compose.yaml it is openpools:8645.
+      - targets: ["127.0.0.1:8645"]
