@@ -1,4 +1,5 @@
 import type { Address } from '../core/ids.ts'
+import { type GasLimits, MOST_URGENT } from '../core/ports/chain.ts'
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
@@ -17,7 +18,7 @@ export type SignerPlace = {
 }
 
 /** The settings of a running operator. The contracts have everything that a network fixes. */
-export type OperatorConfig = {
+export type OperatorConfig = GasLimits & {
   /** The folder of keys, signing records, state and jobs. Only this operator may use it. */
   readonly dataDir: string
   readonly keys: OwnPassword | SignerPlace
@@ -39,6 +40,9 @@ export type OperatorConfig = {
   readonly maxExitFee: bigint
   readonly logLevel: LogLevel
 }
+
+/** What an operator pays for gas at most, unless it is told otherwise. */
+export const DEFAULT_GAS_LIMITS: GasLimits = { maxGasPrice: 30n * 10n ** 9n, dailyGasBudget: 5n * 10n ** 16n, maxUrgency: MOST_URGENT }
 
 /** The folder of jobs in the data folder. */
 export const JOBS_FOLDER = 'jobs'

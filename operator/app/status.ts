@@ -1,6 +1,7 @@
 import type { CeremonyProgress, RollCallProgress } from '../ceremonies/types.ts'
 import type { UnknownFork } from '../core/forks.ts'
 import type { Address, Epoch, Milliseconds, PoolId, ProducerId, PublicKey, Slot, ValidatorIndex } from '../core/ids.ts'
+import type { GasStatus } from '../core/ports/chain.ts'
 import type { EndpointHealth } from '../core/ports/health.ts'
 import type { Reached } from '../core/ports/network.ts'
 import type { DutyRecord } from '../duties/tracker.ts'
@@ -101,6 +102,7 @@ export type OperatorStatus = {
   readonly diskFree: number | null
   /** Wei that this account has for gas, as a decimal number. */
   readonly balance: string | null
+  readonly gas: GasStatus | null
   readonly peersConnected: number
   readonly peersKnown: number
   /** What others say of the port. They are asked every few minutes. */

@@ -3,6 +3,7 @@ import { reasonOf } from '../core/errors.ts'
 import type { BlsSignature, Epoch, MemberIndex, ProducerId, Root } from '../core/ids.ts'
 import type { Producer } from '../core/network.ts'
 import type { Call } from '../core/ports/chain.ts'
+import { HAS_DEADLINE } from '../core/ports/chain.ts'
 import { passBlocks, sleep } from '../core/time.ts'
 import type { AbsenceMessage } from '../protocol/messages/ceremony-codec.ts'
 import { TURN_BLOCKS } from '../protocol/turns.ts'
@@ -210,7 +211,7 @@ export class RollCall {
       this.#roll.members.flatMap(({ id }, at) => ((bits >> BigInt(at)) & 1n ? [id] : []))
     const facts = { absent: idsAt(naming.absent), signers: idsAt(naming.signers) }
     try {
-      const sent = await contracts.send(this.#roll.call(naming), signal)
+      const sent = await contracts.send({ ...this.#roll.call(naming), urgency: HAS_DEADLINE }, signal)
       if (sent.status === 'included') log.info('absent members named', facts)
       else log.debug('naming refused', { ...facts, error: sent.error })
     } catch (error) {

@@ -28,3 +28,6 @@ export function ethTexts(one: bigint, other: bigint): readonly [string, string] 
   const texts = [ethText(one), ethText(other)] as const
   return one !== other && texts[0] === texts[1] ? [`${exactEth(one)} ETH`, `${exactEth(other)} ETH`] : texts
 }
+
+/** Returns a price of gas (wei) for people to read: "1.5 gwei". */
+export const gweiText = (wei: bigint): string => `${exactEth(wei * WEI_PER_GWEI)} gwei`

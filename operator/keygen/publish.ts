@@ -2,6 +2,7 @@ import { bitsOf } from '../core/cluster.ts'
 import { reasonOf } from '../core/errors.ts'
 import type { MemberIndex, Root } from '../core/ids.ts'
 import type { Call } from '../core/ports/chain.ts'
+import { HAS_DEADLINE } from '../core/ports/chain.ts'
 import { passBlocks } from '../core/time.ts'
 import { publicKeyToEip2537, signatureToEip2537 } from '../protocol/bls/points.ts'
 import { wordsOf } from '../protocol/bls/words.ts'
@@ -72,7 +73,7 @@ async function send({ ports, signal }: Play, call: Call): Promise<Sent> {
   try {
     // All signatures of this node must be on record before they leave.
     await ports.operatorKey.settled()
-    const sent = await ports.contracts.send(call, signal)
+    const sent = await ports.contracts.send({ ...call, urgency: HAS_DEADLINE }, signal)
     return sent.status === 'included' ? { status: 'included', gasUsed: sent.gasUsed.toString() } : { status: 'refused', error: sent.error }
   } catch (error) {
     signal.throwIfAborted()

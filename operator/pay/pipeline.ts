@@ -157,13 +157,19 @@ export class DueSheet {
   }
 }
 
+/** A sheet that comes too late costs half of the pay. Dearer gas would cost more than that. */
+const SHEET_URGENCY = 3
+
 /** Sends a call to the payroll. Logs its outcome. */
 export async function sendToPayroll(
   { contracts, log }: Pick<PayPorts, 'contracts' | 'log'>,
   { method, args }: { readonly method: string; readonly args: readonly unknown[] },
   signal: AbortSignal,
 ): Promise<TransactionOutcome> {
-  const outcome = await contracts.send({ contract: 'payroll', method, args }, signal)
+  const outcome = await contracts.send(
+    { contract: 'payroll', method, args, ...(method === 'payBySheet' && { urgency: SHEET_URGENCY }) },
+    signal,
+  )
   const about = { method, of: String(args[0]) }
   if (outcome.status === 'included') log.info('pay sent', { ...about, hash: outcome.hash })
   else log.debug('pay refused', { ...about, error: outcome.error })

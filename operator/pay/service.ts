@@ -4,6 +4,7 @@ import { reasonOf } from '../core/errors.ts'
 import type { Epoch, PoolId, ProducerId } from '../core/ids.ts'
 import type { Pool } from '../core/network.ts'
 import type { ChainView } from '../core/ports/chain.ts'
+import { isHeldBack } from '../core/ports/chain.ts'
 import { decodePayMessage, type PayPeriod } from '../protocol/messages/pay.ts'
 import { rankOf, takingTurns, untilTurn } from '../protocol/turns.ts'
 import { DueSheet, duePeriod, epochNow, type PayPorts, sendToPayroll } from './pipeline.ts'
@@ -104,7 +105,11 @@ class PayOffice {
     if (period === this.#claimedIn) return
     const { shares, cdt } = (await contracts.read({ contract: 'payroll', method: 'payOf', args: [self] })) as Record<string, bigint>
     this.#claimedIn = period
-    if (shares || cdt) this.#send('claimPay', self).catch(logged(this.#ports.log, 'claiming pay', this.#signal))
+    if (!shares && !cdt) return
+    this.#send('claimPay', self).catch((error: unknown) => {
+      if (isHeldBack(error)) this.#claimedIn = -1
+      logged(this.#ports.log, 'claiming pay', this.#signal)(error)
+    })
   }
 
   /**

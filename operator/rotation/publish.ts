@@ -1,7 +1,7 @@
 import { bitsOf } from '../core/cluster.ts'
 import { reasonOf } from '../core/errors.ts'
 import type { Epoch, MemberIndex, ProducerId } from '../core/ids.ts'
-import { type Call, ChainError } from '../core/ports/chain.ts'
+import { type Call, ChainError, HAS_DEADLINE } from '../core/ports/chain.ts'
 import type { RotationView } from '../core/ports/rotation.ts'
 import { passBlocks, sleep } from '../core/time.ts'
 import { g1FromCompressed, g1FromPublicShare, signatureToEip2537 } from '../protocol/bls/points.ts'
@@ -211,7 +211,7 @@ async function send({ contracts, operatorKey }: RotationPorts, call: Call, signa
   try {
     // All signatures of this node must be on record before they leave.
     await operatorKey.settled()
-    const sent = await contracts.send(call, signal)
+    const sent = await contracts.send({ ...call, urgency: HAS_DEADLINE }, signal)
     return sent.status === 'included' ? undefined : sent.error
   } catch (error) {
     signal.throwIfAborted()

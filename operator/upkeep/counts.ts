@@ -1,5 +1,5 @@
 import { toPoolId, toValidatorIndex } from '../core/parse.ts'
-import type { Call } from '../core/ports/chain.ts'
+import { type Call, HAS_DEADLINE, MOST_URGENT } from '../core/ports/chain.ts'
 import { type CountedPool, ProofsError } from '../core/ports/proofs.ts'
 import { countGas, GAS_A_PART, POOLS_A_CALL } from './count-size.ts'
 import { livePools } from './pools.ts'
@@ -12,6 +12,11 @@ const PATIENCE = 8
  * requests would cost operators 8 counts a day.
  */
 const WORTH = 100n
+/**
+ * Times `countInterval`. From this age on an operator does not stop at the end of its turn. The
+ * beacon nodes of the next ones may no longer have the state of the snapshot.
+ */
+const OVERDUE = 3
 /** EIP-4788 knows 8,191 slots. A count has to be complete within them. */
 const USABLE_SLOTS = 8_000
 /** Serial numbers to look at for a snapshot. Other things take numbers too. */
@@ -43,8 +48,23 @@ export const countTask: Task = {
   isSlow: true,
   async run(work) {
     const need = await needOf(work)
-    if (need !== undefined) await countAll(work, need)
+    if (need !== undefined) await countAll(await withUrgency(work), need)
   },
+}
+
+/**
+ * Lets a count pay more the older the last one is, because the network ends without counts. The
+ * proofs of a snapshot have a deadline of their own (EIP-4788).
+ */
+async function withUrgency(work: Work): Promise<Work> {
+  const { countInterval, windDownAfter } = work.contracts.parameters
+  const age = work.epoch - Number(await read<bigint>(work, 'stakingPool', 'countedEpoch'))
+  const urgency = MOST_URGENT * Math.min(1, age / windDownAfter) ** 2
+  return {
+    ...work,
+    send: (call) => work.send({ ...call, urgency: Math.max(urgency, call.method === 'snapshot' ? 1 : HAS_DEADLINE) }),
+    ...(age >= OVERDUE * countInterval && { hasSent: () => false }),
+  }
 }
 
 /**
@@ -55,6 +75,8 @@ export async function countAll(work: Work, need: Need): Promise<void> {
   if (work.rests.isResting('count', work.epoch)) return
   work.rests.begin('count', work.epoch)
   for (let hasSnapshot = false; ; ) {
+    // A snapshot alone does not show that this operator can count.
+    if (work.hasSent?.()) return hasSnapshot ? work.rests.undo('count') : work.rests.end('count')
     const call = await nextCountCall(work, need)
     const isSnapshot = call?.method === 'snapshot'
     if (call === undefined) return work.rests.end('count')

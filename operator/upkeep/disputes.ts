@@ -2,6 +2,7 @@ import { reasonOf } from '../core/errors.ts'
 import type { ProducerId } from '../core/ids.ts'
 import type { BeaconNode } from '../core/ports/beacon.ts'
 import type { Call, ChainFollower, Contracts } from '../core/ports/chain.ts'
+import { HAS_DEADLINE } from '../core/ports/chain.ts'
 import { concatenated, type DealingDispute, type Disputes, disputeId } from '../core/ports/disputes.ts'
 import type { Log } from '../core/ports/log.ts'
 import type { JobQueue } from '../core/ports/queue.ts'
@@ -47,7 +48,7 @@ export function startDisputes({ self, chain, contracts, beacon, queue, log }: Di
     const rank = rankOf({ taskId: id, self, producers: others })
     const blocks = untilTurn({ rank, count: others.length }, chain.view().headBlock - Number(data.raisedIn))
     if (blocks > 0) return { done: false, retryInMs: blocks * slotMs, reason: "another member's turn" }
-    const outcome = await contracts.send(call, signal)
+    const outcome = await contracts.send({ ...call, urgency: HAS_DEADLINE }, signal)
     if (outcome.status === 'included') {
       log.info('dispute sent', { dispute: id, gasUsed: outcome.gasUsed.toString(), hash: outcome.hash })
       return { done: true }

@@ -1,3 +1,4 @@
+import { HAS_DEADLINE } from '../core/ports/chain.ts'
 import { livePools } from './pools.ts'
 import { isEnded, read, type Task, validatorsOf, type Work } from './task.ts'
 import { canGive } from './withdrawals.ts'
@@ -9,7 +10,7 @@ const POOLS_A_CALL = 32
 export const endingTask: Task = {
   id: 'end',
   async run(work) {
-    if (await isEnded(work)) return exitAll(work)
+    if (await isEnded(work)) return exitAll({ ...work, send: (call) => work.send({ ...call, urgency: HAS_DEADLINE }) })
     const counted = Number(await read<bigint>(work, 'stakingPool', 'countedEpoch'))
     if (work.epoch - counted >= work.contracts.parameters.windDownAfter) {
       await work.send({ contract: 'windDown', method: 'declare', args: [] })

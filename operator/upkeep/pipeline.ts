@@ -19,20 +19,32 @@ const SLOW_TURNS = 4
 export type UpkeepRun = {
   readonly view: ChainView
   readonly rests: Rests
+  /** The last turn in which each task has sent a transaction, by its id. */
+  readonly sentIn: Map<string, number>
   /** Runs a task, unless it still runs since an earlier block. Never rejects. */
   readonly run: (task: Task, work: Work) => Promise<void>
 }
 
 /**
  * Does the upkeep that is due at a new head: find a provable state → list the tasks → choose by
- * turns → run. A task reads whether it is due, proves its call and sends it.
+ * turns → run. A task reads whether it is due, proves its call and sends it. It sends one
+ * transaction in a turn. Otherwise it would still be sending when the next operator begins.
  */
-export async function performUpkeep(ports: UpkeepPorts, { view, rests, run }: UpkeepRun, signal: AbortSignal): Promise<void> {
+export async function performUpkeep(ports: UpkeepPorts, { view, rests, sentIn, run }: UpkeepRun, signal: AbortSignal): Promise<void> {
   const moment = await provableMoment(ports, view.head, signal)
   if (moment === undefined || signal.aborted) return
   const due = tasksAt(moment, ports).filter(turnsAt(ports, view))
-  const work = { ...ports, ...moment, rests, signal, send: (call: Call) => send(ports, call, signal) }
-  await Promise.all(due.map((task) => run(task, work)))
+  const runInTurn = async (task: Task): Promise<void> => {
+    const turn = Math.floor(view.headBlock / turnBlocksOf(task, ports))
+    const hasSent = (): boolean => sentIn.get(task.id) === turn
+    const sendInTurn = async (call: Call): Promise<TransactionOutcome> => {
+      const outcome = await send(ports, { ...(task.urgency && { urgency: task.urgency }), ...call }, signal)
+      if (outcome.hash !== undefined) sentIn.set(task.id, turn)
+      return outcome
+    }
+    if (!hasSent()) await run(task, { ...ports, ...moment, rests, signal, hasSent, send: sendInTurn })
+  }
+  await Promise.all(due.map(runInTurn))
 }
 
 /**
@@ -55,15 +67,19 @@ function tasksAt(moment: Moment, { payer, contracts }: Pick<UpkeepPorts, 'payer'
 }
 
 /** Returns a function that tells whether it is this operator's turn with a task. */
-function turnsAt({ selves, beacon }: UpkeepPorts, { head, headBlock }: ChainView): (task: Task) => boolean {
+function turnsAt(ports: UpkeepPorts, { head, headBlock }: ChainView): (task: Task) => boolean {
   const producers = takingTurns(head)
-  const turnBlocks = Math.max(TURN_BLOCKS, beacon.spec.slotsPerEpoch / SLOW_TURNS)
-  return ({ id, isSlow, isOwn }) => {
-    if (isOwn) return true
-    const places = selves.map((self) => ({ rank: rankOf({ taskId: id, self, producers }), count: producers.length }))
-    return places.some((place) => place.rank < place.count && untilTurn(isSlow ? { ...place, turnBlocks } : place, headBlock) === 0)
+  return (task) => {
+    if (task.isOwn) return true
+    const places = ports.selves.map((self) => ({ rank: rankOf({ taskId: task.id, self, producers }), count: producers.length }))
+    return places.some(
+      (place) => place.rank < place.count && untilTurn({ ...place, turnBlocks: turnBlocksOf(task, ports) }, headBlock) === 0,
+    )
   }
 }
+
+const turnBlocksOf = ({ isSlow }: Task, { beacon }: UpkeepPorts): number =>
+  isSlow ? Math.max(TURN_BLOCKS, beacon.spec.slotsPerEpoch / SLOW_TURNS) : TURN_BLOCKS
 
 async function send(ports: UpkeepPorts, call: Call, signal: AbortSignal): Promise<TransactionOutcome> {
   const { contracts, log, onSent } = ports

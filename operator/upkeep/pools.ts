@@ -1,6 +1,7 @@
 import type { PoolId, ValidatorIndex } from '../core/ids.ts'
 import { FIRST_DEPOSIT, type Pool } from '../core/network.ts'
 import type { ValidatorInfo } from '../core/ports/beacon.ts'
+import { type Call, HAS_DEADLINE } from '../core/ports/chain.ts'
 import type { ProvenPool } from '../core/ports/proofs.ts'
 import { type Moment, read, sendProven, type Task, validatorsOf, type Work } from './task.ts'
 
@@ -73,13 +74,19 @@ export async function lookAtValidators(work: Work, pools: readonly LivePool[]): 
   const byIndex = (found: readonly ValidatorInfo[]) => new Map(found.map((one) => [one.index, one]))
   const validators = byIndex(await validatorsOf(work, indices))
   const before = byIndex(await work.beacon.validators(indices, 'finalized', work.signal))
-  for (const pool of pools) {
+  const known = pools.flatMap((pool) => {
     const validator = validators.get(pool.validatorIndex)
-    if (validator === undefined) continue
-    const about = provenPool(pool)
-    if (isNews(pool, validator)) await sendProven(work, `report/${pool.id}/${validator.slashed}`, { kind: 'report', pool: about })
+    return validator === undefined ? [] : [{ pool, validator, about: provenPool(pool) }]
+  })
+  // Counts and withdrawals depend on these calls. So they come first, and have a deadline.
+  const urgent = { ...work, send: (call: Call) => work.send({ ...call, urgency: HAS_DEADLINE }) }
+  for (const { pool, validator, about } of known) {
+    if (isNews(pool, validator)) await sendProven(urgent, `report/${pool.id}/${validator.slashed}`, { kind: 'report', pool: about })
     const isEmpty = pool.isFilled && validator.withdrawableEpoch <= work.epoch && validator.balance < FIRST_DEPOSIT
-    if (isEmpty) await sendProven(work, `close/${pool.id}`, { kind: 'close', pool: about })
+    if (isEmpty) await sendProven(urgent, `close/${pool.id}`, { kind: 'close', pool: about })
+  }
+  for (const { pool, validator, about } of known) {
+    if (work.hasSent?.()) return
     if (isFalling(validator, before.get(pool.validatorIndex)) && !pool.isEnding) await showLoss(work, about, validator.balance)
   }
 }

@@ -22,6 +22,11 @@ export class Rests {
     this.#rests.set(id, { until: epoch + length, length: Math.min(length, LONGEST / 2) })
   }
 
+  /** Takes the last `begin` back. Earlier tries still count for the length of the next rest. */
+  undo(id: string): void {
+    this.#rests.set(id, { until: 0, length: (this.#rests.get(id)?.length ?? 1) / 2 })
+  }
+
   end(id: string): void {
     this.#rests.delete(id)
   }

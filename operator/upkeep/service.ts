@@ -1,8 +1,12 @@
+import { BoundedMap } from '../core/bounded-map.ts'
 import { reasonOf } from '../core/errors.ts'
-import type { ChainView } from '../core/ports/chain.ts'
+import { type ChainView, isHeldBack } from '../core/ports/chain.ts'
 import { performUpkeep } from './pipeline.ts'
 import { Rests } from './rests.ts'
 import type { Task, UpkeepPorts, Work } from './task.ts'
+
+/** Tasks whose last transaction is remembered. Only the present turn matters. */
+const TASKS_KEPT = 1_000
 
 /**
  * Does what anybody may do for the network, in turns with all other operators. After each new head
@@ -11,6 +15,7 @@ import type { Task, UpkeepPorts, Work } from './task.ts'
  */
 export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
   const rests = new Rests()
+  const sentIn = new BoundedMap<string, number>(TASKS_KEPT)
   const running = new Set<string>()
   /** Why a task failed the last time. Each reason is logged once. */
   const failures = new Map<string, string>()
@@ -30,13 +35,13 @@ export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
 
   function fail(task: string, error: unknown): void {
     const reason = reasonOf(error)
-    if (signal.aborted || failures.get(task) === reason) return
+    if (signal.aborted || isHeldBack(error) || failures.get(task) === reason) return
     failures.set(task, reason)
     ports.log.warn('upkeep failed', { task, reason })
   }
 
   const onHead = (view: ChainView): void => {
-    performUpkeep(ports, { view, rests, run }, signal).then(
+    performUpkeep(ports, { view, rests, sentIn, run }, signal).then(
       () => failures.delete('look'),
       (error: unknown) => fail('look', error),
     )

@@ -36,6 +36,8 @@ export type Work = Moment &
     readonly signal: AbortSignal
     /** Simulates and sends a call, and waits for its inclusion. */
     readonly send: (call: Call) => Promise<TransactionOutcome>
+    /** Returns whether the task has sent the one transaction of its turn. A person has no turns. */
+    readonly hasSent?: () => boolean
   }
 
 /** Something that anybody may do for the network. All operators know it by the same id. */
@@ -45,6 +47,8 @@ export type Task = {
   readonly isSlow?: boolean
   /** The task is this operator's own: there are no turns. */
   readonly isOwn?: boolean
+  /** The `urgency` of its calls, if they have a deadline. */
+  readonly urgency?: number
   readonly run: (work: Work) => Promise<unknown>
 }
 
@@ -78,12 +82,12 @@ export const isEnded = (work: Pick<Work, 'contracts'>): Promise<boolean> => read
  * @param id Names what the call is about.
  */
 export async function sendProven(
-  { proofs, rests, epoch, send, signal }: Work,
+  { proofs, rests, epoch, send, hasSent, signal }: Work,
   id: string,
   call: ProofCall,
   value = 0n,
 ): Promise<TransactionOutcome | undefined> {
-  if (rests.isResting(id, epoch)) return undefined
+  if (hasSent?.() || rests.isResting(id, epoch)) return undefined
   // Whatever fails does so only once in this epoch.
   rests.begin(id, epoch)
   const proven = await proofs.prove(call, signal)

@@ -1,6 +1,7 @@
 import { WEI_PER_GWEI } from '../core/amounts.ts'
 import { toEpoch, toPoolId } from '../core/parse.ts'
 import type { ValidatorInfo } from '../core/ports/beacon.ts'
+import { HAS_DEADLINE } from '../core/ports/chain.ts'
 import { type LivePool, livePools, provenPool } from './pools.ts'
 import { isEnded, read, sendProven, type Task, validatorsOf, type Work } from './task.ts'
 
@@ -11,11 +12,11 @@ const MOST_ASKED = 64
 /** Times `countInterval` until an exited validator has been paid, as in the contract. */
 const SWEEP_INTERVALS = 14
 
-/** What people who want their ETH back wait for. */
+/** What people who want their ETH back wait for. It must not wait until gas is cheap again. */
 export const withdrawalTasks: readonly Task[] = [
-  { id: 'withdraw', isSlow: true, run: withdraw },
-  { id: 'show', isSlow: true, run: show },
-  { id: 'finalize', run: finalize },
+  { id: 'withdraw', isSlow: true, urgency: HAS_DEADLINE, run: withdraw },
+  { id: 'show', isSlow: true, urgency: HAS_DEADLINE, run: show },
+  { id: 'finalize', urgency: HAS_DEADLINE, run: finalize },
 ]
 
 /** Returns whether the beacon chain would take a request to this validator on. */
@@ -50,7 +51,7 @@ type Asked = { readonly amount: bigint; readonly epoch: bigint; readonly until: 
 async function show(work: Work): Promise<void> {
   let coming = await read<bigint>(work, 'poolWithdrawals', 'coming')
   for (const pool of livePools(work)) {
-    if (coming <= 0n) return
+    if (coming <= 0n || work.hasSent?.()) return
     if (!pool.isFilled) continue
     const asked = await read<Asked>(work, 'poolWithdrawals', 'asked', pool.id)
     if (isOwed(asked, work)) coming -= asked.amount * WEI_PER_GWEI

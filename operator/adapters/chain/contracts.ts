@@ -53,12 +53,13 @@ export function createContracts({
 }
 
 /** Encodes a call as a transaction. */
-export function requestOf({ addresses }: Source['deployment'], { contract, method, args, value = 0n }: Call): TransactionRequest {
+export function requestOf({ addresses }: Source['deployment'], { contract, method, args, value = 0n, urgency }: Call): TransactionRequest {
   return {
     to: addresses[contract],
     data: INTERFACES[contract].encodeFunctionData(method, args) as Hex,
     value,
     label: `${contract}.${method}`,
+    ...(urgency !== undefined && { urgency }),
   }
 }
 

@@ -37,6 +37,33 @@ export function bumpFees(before: Fees, suggested: Fees): Fees | undefined {
   return { maxFeePerGas: larger(bumped(before.maxFeePerGas), suggested.maxFeePerGas), maxPriorityFeePerGas }
 }
 
+/** Returns fees that stay within a ceiling (wei per gas). The tip takes a quarter of it at most. */
+export function capFees({ maxFeePerGas, maxPriorityFeePerGas }: Fees, ceiling: bigint): Fees {
+  return { maxFeePerGas: smaller(maxFeePerGas, ceiling), maxPriorityFeePerGas: smaller(maxPriorityFeePerGas, ceiling / 4n) }
+}
+
+/**
+ * Returns the least `maxFeePerGas` with which the next block can take a transaction. The base fee
+ * rises by an eighth at most (EIP-1559).
+ */
+export const leastFee = (head: BlockRef, { maxPriorityFeePerGas }: Fees): bigint => (head.baseFeePerGas * 9n) / 8n + maxPriorityFeePerGas
+
+/**
+ * Returns the next fees to try against a transaction whose fees are unknown. Undefined if they
+ * would be no higher than before.
+ */
+export function outbiddingFees(before: Fees, ceiling: bigint): Fees | undefined {
+  const tip = smaller(2n * before.maxPriorityFeePerGas + DEFAULT_TIP, MAX_BUMPED_TIP)
+  const fees = capFees({ maxFeePerGas: ceiling, maxPriorityFeePerGas: tip }, ceiling)
+  return fees.maxFeePerGas > before.maxFeePerGas || fees.maxPriorityFeePerGas > before.maxPriorityFeePerGas ? fees : undefined
+}
+
+/** Returns whether a client refuses a transaction because another one of its nonce pays more. */
+export const isOutbid = (message: string): boolean =>
+  /replace.*(underpriced|not allowed|too low)|ReplacementNotAllowed|could not replace|replacement fee/i.test(message)
+
+const smaller = (a: bigint, b: bigint): bigint => (a < b ? a : b)
+
 async function suggestedTip(rpc: Rpc, signal?: AbortSignal): Promise<bigint> {
   try {
     const tip = toAmount('eth_maxPriorityFeePerGas', await rpc.request('eth_maxPriorityFeePerGas', [], signal))

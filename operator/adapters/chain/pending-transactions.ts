@@ -2,8 +2,14 @@ import type { Address, Hex, Root } from '../../core/ids.ts'
 import type { Store } from '../../core/ports/store.ts'
 import type { Fees } from './fees.ts'
 
-/** A transaction to send. `label` names it in logs. */
-export type TransactionRequest = { readonly to: Address; readonly data: Hex; readonly value: bigint; readonly label: string }
+/** A transaction to send. `label` names it in logs. `urgency` is as in `Call`. */
+export type TransactionRequest = {
+  readonly to: Address
+  readonly data: Hex
+  readonly value: bigint
+  readonly label: string
+  readonly urgency?: number
+}
 
 /**
  * A transaction that was sent, and is not on chain yet. `hashes` has all its versions, the newest
@@ -15,6 +21,10 @@ export type PendingTransaction = TransactionRequest &
     readonly gasLimit: bigint
     readonly raw: Hex
     readonly hashes: readonly Root[]
+    /** The place in `hashes` from which on the versions are empty transfers that cancel it. */
+    readonly cancelledFrom?: number
+    /** The client has refused this version, because it has an unknown one that pays more. */
+    readonly isOutbid?: boolean
     readonly sentAt: number
     readonly sentAtBlock: number
   }

@@ -3,13 +3,14 @@ import { Transaction } from 'ethers'
 import { reasonOf } from '../../core/errors.ts'
 import type { Hex } from '../../core/ids.ts'
 import { toAddress, toRoot } from '../../core/parse.ts'
-import { ChainError, type TransactionOutcome } from '../../core/ports/chain.ts'
+import { ChainError, isHeldBack, type TransactionOutcome } from '../../core/ports/chain.ts'
 import type { Log } from '../../core/ports/log.ts'
 import type { TransactionSigner } from '../../core/ports/signer.ts'
 import type { Store } from '../../core/ports/store.ts'
 import { orAbort } from '../../core/time.ts'
 import type { BlockRef } from './blocks.ts'
-import { bumpFees, type Fees, suggestFees } from './fees.ts'
+import { bumpFees, capFees, type Fees, isOutbid, leastFee, outbiddingFees, suggestFees } from './fees.ts'
+import type { GasBudget } from './gas-budget.ts'
 import { gasLimitOf } from './gas-limit.ts'
 import { type PendingTransaction, PendingTransactions, type TransactionRequest } from './pending-transactions.ts'
 import { toAmount, toCount } from './quantity.ts'
@@ -26,10 +27,14 @@ const RECEIPT_LOOKS = 10
 
 type Refusal = Extract<TransactionOutcome, { status: 'refused' }>
 
+/** What a new version of a transaction has to pay, and how urgent it is. */
+type Market = { readonly head: BlockRef; readonly suggested: Fees; readonly urgency: number }
+
 export type SenderOptions = {
   readonly rpc: Rpc
   readonly signer: TransactionSigner
   readonly store: Store
+  readonly budget: GasBudget
   readonly log: Log
   /** Milliseconds between two looks at a transaction. */
   readonly pollMs: number
@@ -82,8 +87,9 @@ export class TransactionSender {
 
   /**
    * Simulates and sends a transaction, and waits until a block includes it. Throws `ChainError` if
-   * it could not be sent. Waits through outages afterwards. If the signal aborts, the transaction
-   * stays on its way. Producers that send the same call at the same time share one transaction.
+   * it could not be sent, or costs too much (HELD_BACK). Waits through outages afterwards. If the
+   * signal aborts, the transaction stays on its way. Producers that send the same call at the same
+   * time share one transaction.
    */
   async send(request: TransactionRequest, signal?: AbortSignal): Promise<TransactionOutcome> {
     const call = `${request.to}${request.data}${request.value}`
@@ -117,7 +123,7 @@ export class TransactionSender {
   }
 
   async #dispatch(request: TransactionRequest, signal?: AbortSignal): Promise<PendingTransaction> {
-    const { rpc } = this.#options
+    const { rpc, budget } = this.#options
     const head = await this.#head(signal)
     const [estimated, used, fees] = await Promise.all([
       rpc.request('eth_estimateGas', [this.#callOf(request)], signal),
@@ -127,17 +133,21 @@ export class TransactionSender {
     const estimate = toAmount('eth_estimateGas', estimated)
     const gasLimit = gasLimitOf({ estimate, blockGasLimit: head.gasLimit })
     const nonce = this.#freeNonce(used)
-    const transaction = this.#sign({ ...request, nonce, gasLimit, hashes: [], sentAtBlock: head.number }, fees)
-    this.#pending.put(transaction)
+    const expense = { ...request, id: this.#idOf(nonce), gasLimit }
+    const ceiling = budget.ceilingFor(expense, (most) => leastFee(head, capFees(fees, most)))
+    const transaction = this.#sign({ ...request, nonce, gasLimit, hashes: [], sentAtBlock: head.number }, capFees(fees, ceiling))
+    this.#record(transaction)
     try {
       await this.#broadcast(transaction, signal)
     } catch (error) {
       // After a refusal nothing is on its way. After any other error the transaction may be, so its
       // nonce stays taken.
-      if (error instanceof ChainError && error.code === 'REFUSED') {
+      if (isRefused(error)) {
         this.#pending.delete(nonce)
+        budget.settle(expense.id, 0n)
         throw error
       }
+      if (isOutbid(reasonOf(error))) return { ...transaction, isOutbid: true }
       this.#options.log.warn('transaction may not have been sent, will be repeated', { label: request.label, reason: reasonOf(error) })
     }
     this.#options.log.debug('transaction sent', { label: request.label, nonce, hash: transaction.hashes.at(-1) })
@@ -160,9 +170,28 @@ export class TransactionSender {
     const used = await this.#usedNonces()
     const waiting = this.#pending.all().map(({ nonce }) => nonce)
     if (waiting.includes(used) || !waiting.some((nonce) => nonce > used)) return
-    const to = toAddress(this.#options.signer.address)
     this.#options.log.warn('a nonce was freed by a reorganization and is used up', { nonce: used })
-    this.#lookAfter(await this.#dispatch({ to, data: '0x', value: 0n, label: 'freed nonce' }))
+    this.#lookAfter(await this.#dispatch({ ...this.#empty(), label: 'freed nonce', urgency: this.#urgencyFrom(used) }))
+  }
+
+  #empty(): Omit<TransactionRequest, 'label'> {
+    return { to: toAddress(this.#options.signer.address), data: '0x', value: 0n }
+  }
+
+  /** Returns the highest urgency among the transactions that wait at a nonce or behind it. */
+  #urgencyFrom(first: number): number {
+    return Math.max(1, ...this.#pending.all().map(({ nonce, urgency = 1 }) => (nonce >= first ? urgency : 1)))
+  }
+
+  #idOf(nonce: number): string {
+    return `${this.#options.signer.address.toLowerCase()}/${nonce}`
+  }
+
+  /** Puts a transaction on disk before it leaves, with the most that it can cost. */
+  #record(transaction: PendingTransaction): void {
+    const { nonce, label, gasLimit, maxFeePerGas } = transaction
+    this.#options.budget.reserve({ id: this.#idOf(nonce), label }, gasLimit * maxFeePerGas)
+    this.#pending.put(transaction)
   }
 
   #lookAfter(transaction: PendingTransaction): void {
@@ -191,7 +220,7 @@ export class TransactionSender {
 
   /**
    * Follows a transaction until its nonce is used, and raises its fee if needed. `replaced`:
-   * another program has used the nonce.
+   * another program has used the nonce, or the transaction was cancelled.
    */
   async #settle(first: PendingTransaction): Promise<TransactionOutcome | 'replaced'> {
     let transaction = first
@@ -224,20 +253,54 @@ export class TransactionSender {
   }
 
   async #bump(transaction: PendingTransaction, head: BlockRef): Promise<PendingTransaction> {
-    const fees = bumpFees(transaction, await suggestFees(this.#options.rpc, head))
-    if (fees === undefined) return this.#sendAgain(transaction, head)
-    const bumped = this.#sign({ ...transaction, sentAtBlock: head.number }, fees)
-    this.#pending.put(bumped)
-    this.#options.log.info('transaction is stuck, raising its fee', { label: bumped.label, nonce: bumped.nonce, ...fees })
+    const { rpc, log } = this.#options
+    const { nonce, urgency = 1 } = transaction
+    const suggested = await suggestFees(rpc, head)
+    const isDue = transaction.cancelledFrom === undefined && (await this.simulate(transaction)) === undefined
+    const mustGo = !isDue || this.#urgencyFrom(nonce) > urgency
+    // What would only revert, or is too dear and holds up a call with a deadline, is cancelled.
+    const bumped =
+      (isDue ? this.#raised(transaction, { head, suggested, urgency }) : undefined) ??
+      (mustGo ? this.#raised(await this.#cancelled(transaction), { head, suggested, urgency: this.#urgencyFrom(nonce) }) : undefined)
+    if (bumped === undefined) return this.#sendAgain(transaction, head)
+    const { label, maxFeePerGas, maxPriorityFeePerGas, cancelledFrom } = bumped
+    const deed = cancelledFrom === undefined ? 'raising its fee' : 'cancelling it'
+    log.info(`transaction is stuck, ${deed}`, { label, nonce, maxFeePerGas, maxPriorityFeePerGas })
     try {
       await this.#broadcast(bumped)
       return bumped
     } catch (error) {
-      if (!(error instanceof ChainError) || error.code !== 'REFUSED') return bumped
+      if (!isRefused(error)) return { ...bumped, isOutbid: isOutbid(reasonOf(error)) }
       // There is no ETH for a higher fee. So the same transaction is sent again, in case the client
       // has forgotten it.
       return this.#sendAgain(transaction, head)
     }
+  }
+
+  /** Signs and records the next version. Undefined if the limits for gas allow none. */
+  #raised(transaction: PendingTransaction, { head, suggested, urgency }: Market): PendingTransaction | undefined {
+    const feesAt = (ceiling: bigint): Fees | undefined =>
+ transaction.isOutbid ? outbiddingFees(transaction, ceiling) : bumpFees(transaction, capFees(suggested, ceiling))
+    const needs = (ceiling: bigint): bigint => {
+      const fees = feesAt(ceiling) ?? transaction
+      return fees.maxFeePerGas > leastFee(head, fees) ? fees.maxFeePerGas : leastFee(head, fees)
+    }
+    try {
+      const fees = feesAt(this.#options.budget.ceilingFor({ ...transaction, id: this.#idOf(transaction.nonce), urgency }, needs))
+      const raised = fees && this.#sign({ ...transaction, isOutbid: false, sentAtBlock: head.number }, fees)
+      if (raised !== undefined) this.#record(raised)
+      return raised
+    } catch (error) {
+      if (isHeldBack(error)) return undefined
+      throw error
+    }
+  }
+
+  /** Returns the empty transfer that takes the place of a transaction, still to be signed. */
+  async #cancelled(transaction: PendingTransaction): Promise<PendingTransaction> {
+    if (transaction.cancelledFrom !== undefined) return transaction
+    const empty = { ...transaction, ...this.#empty(), label: `cancelling ${transaction.label}`, cancelledFrom: transaction.hashes.length }
+    return { ...empty, gasLimit: toAmount('eth_estimateGas', await this.#options.rpc.request('eth_estimateGas', [this.#callOf(empty)])) }
   }
 
   async #sendAgain(transaction: PendingTransaction, head: BlockRef): Promise<PendingTransaction> {
@@ -245,17 +308,20 @@ export class TransactionSender {
     return { ...transaction, sentAt: Date.now(), sentAtBlock: head.number }
   }
 
-  async #receiptOf(transaction: PendingTransaction): Promise<TransactionOutcome | undefined> {
-    for (const hash of transaction.hashes.toReversed()) {
+  async #receiptOf(transaction: PendingTransaction): Promise<TransactionOutcome | 'replaced' | undefined> {
+    const { nonce, hashes, maxFeePerGas, cancelledFrom = hashes.length } = transaction
+    for (const hash of hashes.toReversed()) {
       const receipt = (await this.#options.rpc.request('eth_getTransactionReceipt', [hash])) as Readonly<Record<string, unknown>> | null
       if (receipt === null) continue
       const blockNumber = toCount('block number', receipt.blockNumber)
-      if (toCount('status', receipt.status) === 1) {
-        return { status: 'included', hash, blockNumber, gasUsed: toAmount('gas used', receipt.gasUsed) }
-      }
+      const gasUsed = toAmount('gas used', receipt.gasUsed)
+      const price = receipt.effectiveGasPrice == null ? maxFeePerGas : toAmount('gas price', receipt.effectiveGasPrice)
+      this.#options.budget.settle(this.#idOf(nonce), gasUsed * price)
+      if (hashes.indexOf(hash) >= cancelledFrom) return 'replaced'
+      if (toCount('status', receipt.status) === 1) return { status: 'included', hash, blockNumber, gasUsed }
       // The transaction failed on chain. The same call in that block's state gives the reason.
       const refusal = await this.simulate(transaction, toQuantity(blockNumber)).catch(() => undefined)
-      return refusal ?? { status: 'refused', error: 'Reverted', args: { hash } }
+      return { ...(refusal ?? { status: 'refused', error: 'Reverted', args: { hash } }), hash }
     }
     return undefined
   }
@@ -282,6 +348,12 @@ export class TransactionSender {
     return { from: toAddress(this.#options.signer.address), to, data, value: toQuantity(value) }
   }
 }
+
+/**
+ * Returns whether a client has refused a transaction for good. If an older one of the nonce pays
+ * more, such as one from before a restore, the fee rises until this one takes its place.
+ */
+const isRefused = (error: unknown): boolean => error instanceof ChainError && error.code === 'REFUSED' && !isOutbid(error.message)
 
 /** Returns the refusal in a JSON-RPC error. Undefined if the call was not judged. */
 function refusalOf(error: unknown): Refusal | undefined {

@@ -1,6 +1,7 @@
 import { addressToRegister } from '../../adapters/p2p/identity.ts'
 import type { Epoch, ProducerId } from '../../core/ids.ts'
 import type { Call, ChainFollower, TransactionOutcome } from '../../core/ports/chain.ts'
+import { HAS_DEADLINE } from '../../core/ports/chain.ts'
 import type { Log } from '../../core/ports/log.ts'
 import { announcing, movedTo } from '../../protocol/state/protocols.ts'
 import { AppError } from '../errors.ts'
@@ -40,7 +41,12 @@ export async function keepAddresses<P extends { readonly self: ProducerId }>(
     const { operator, peerAddress } = registered
     const wanted = announcing(movedTo(await addressToRegister({ address: place, seed, operator }), peerAddress), epoch)
     if (peerAddress === wanted) continue
-    const outcome = await sendAs(producer, { contract: 'producers', method: 'setPeerAddress', args: [self, wanted] }, signal)
+    // A member that nobody reaches misses duties.
+    const outcome = await sendAs(
+      producer,
+      { contract: 'producers', method: 'setPeerAddress', args: [self, wanted], urgency: HAS_DEADLINE },
+      signal,
+    )
     if (outcome.status === 'refused') throw new AppError('REFUSED', `the contract refused the new address: ${outcome.error}`)
     log.info('address registered', { producer: self, address: wanted })
   }

@@ -1,6 +1,7 @@
 import { isIPv4, isIPv6 } from 'node:net'
 import { InvalidArgumentError, Option } from 'commander'
 import { getAddress } from 'ethers/address'
+import { WEI_PER_GWEI } from '../../core/amounts.ts'
 import type { Address, PoolId, ProducerId } from '../../core/ids.ts'
 import { toAddress, toPoolId, toProducerId } from '../../core/parse.ts'
 import { dialersOf } from '../account/dialers.ts'
@@ -147,6 +148,15 @@ function parseEth(allowZero: boolean): (text: string) => bigint {
 }
 export const parseAmount = parseEth(false)
 export const parseAmountOrZero = parseEth(true)
+
+/** Reads a price of gas in gwei. Returns wei. */
+export const parseGwei = parsed((text) => {
+  const wei = /^\d{1,6}(\.\d{1,9})?$/.test(text) ? parseAmountOrZero(text) / WEI_PER_GWEI : 0n
+  return wei > 0n ? wei : undefined
+}, 'a price in gwei above 0, such as 30 or 0.5')
+
+/** Reads how many times a limit may be taken. */
+export const parseFactor = parsed((text) => (/^[1-9]\d{0,3}$/.test(text) ? Number(text) : undefined), 'a whole number from 1 to 9999')
 
 const parseId = <T>(convert: (id: number) => T, of: string): ((text: string) => T) =>
   parsed((text) => {

@@ -1,9 +1,11 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { createContracts } from '../../adapters/chain/contracts.ts'
 import type { Deployment } from '../../adapters/chain/deployment.ts'
 import { suggestFees } from '../../adapters/chain/fees.ts'
+import { GasBudget } from '../../adapters/chain/gas-budget.ts'
 import type { Rpc } from '../../adapters/chain/rpc.ts'
 import { TransactionSender } from '../../adapters/chain/transactions.ts'
-import { type Call, ChainError, type TransactionOutcome } from '../../core/ports/chain.ts'
+import { type Call, ChainError, type GasLimits, isHeldBack, type TransactionOutcome } from '../../core/ports/chain.ts'
 import type { Log } from '../../core/ports/log.ts'
 import type { Store } from '../../core/ports/store.ts'
 import type { OwnKeys } from './producers.ts'
@@ -17,12 +19,16 @@ const BUMP_AFTER_BLOCKS = 8
 /** Gas of a call that only a producer's own operator can send, with a margin. */
 const OWN_CALL_GAS = 600_000n
 
+/** Slots until such a call is tried again, if gas was too dear. */
+const RETRY_SLOTS = 8
+
 type Parts = {
   readonly rpc: Rpc
   readonly deployment: Deployment
   readonly store: Store
   readonly log: Log
   readonly slotMs: number
+  readonly limits: GasLimits
   /** The keys whose account pays the gas. */
   readonly keys: OwnKeys
 }
@@ -30,10 +36,11 @@ type Parts = {
 export type Payer = ReturnType<typeof createPayer>
 
 /** Opens the account that pays the gas of all producers of this node. It ends with the signal. */
-export function createPayer({ rpc, deployment, store, log, slotMs, keys }: Parts, signal: AbortSignal) {
+export function createPayer({ rpc, deployment, store, log, slotMs, limits, keys }: Parts, signal: AbortSignal) {
   const pace = { pollMs: slotMs / 2, bumpAfterMs: Math.max(BUMP_AFTER_MS, 3 * slotMs), bumpAfterBlocks: BUMP_AFTER_BLOCKS }
+  const budget = new GasBudget({ limits, store, log })
   const senderOf = ({ signer }: OwnKeys): TransactionSender =>
-    new TransactionSender({ rpc, signer: signer.transactionSigner, store, log, ...pace }, signal)
+    new TransactionSender({ rpc, signer: signer.transactionSigner, store, budget, log, ...pace }, signal)
   const sender = senderOf(keys)
   const contracts = createContracts({ rpc, deployment, sender })
   const head = async () => {
@@ -41,22 +48,37 @@ export function createPayer({ rpc, deployment, store, log, slotMs, keys }: Parts
     if (block === undefined) throw new ChainError('BEHIND', 'expected the execution client to have a head, it has none')
     return block
   }
+  const tryAs = async (producer: OwnKeys, call: Call, until?: AbortSignal): Promise<TransactionOutcome> => {
+    if (producer.operator === keys.operator) return contracts.send(call, until)
+    const { maxFeePerGas } = await suggestFees(rpc, await head(), until)
+    const missing = OWN_CALL_GAS * maxFeePerGas - (await contracts.balance(producer.operator))
+    if (missing > 0n)
+      await sender.send(
+        { to: producer.operator, data: '0x', value: missing, label: 'gas for another producer', urgency: call.urgency ?? 1 },
+        until,
+      )
+    return createContracts({ rpc, deployment, sender: senderOf(producer) }).send(call, until)
+  }
   return {
     address: keys.operator,
     /** The contracts, to which this account sends. */
     contracts,
+    budget,
     /** Returns what a unit of gas costs now, in wei. */
     gasPrice: async (): Promise<bigint> => (await head()).baseFeePerGas,
     /**
      * Sends a call that a contract takes from the producer's own operator alone. That account gets
-     * the gas from the payer. Throws `ChainError`.
+     * the gas from the payer. Waits while gas is too dear. Throws `ChainError`.
      */
     async sendAs(producer: OwnKeys, call: Call, until?: AbortSignal): Promise<TransactionOutcome> {
-      if (producer.operator === keys.operator) return contracts.send(call, until)
-      const { maxFeePerGas } = await suggestFees(rpc, await head(), until)
-      const missing = OWN_CALL_GAS * maxFeePerGas - (await contracts.balance(producer.operator))
-      if (missing > 0n) await sender.send({ to: producer.operator, data: '0x', value: missing, label: 'gas for another producer' }, until)
-      return createContracts({ rpc, deployment, sender: senderOf(producer) }).send(call, until)
+      for (;;) {
+        try {
+          return await tryAs(producer, call, until)
+        } catch (error) {
+          if (!isHeldBack(error)) throw error
+        }
+        await sleep(RETRY_SLOTS * slotMs, undefined, { signal: until ?? signal })
+      }
     },
   }
 }

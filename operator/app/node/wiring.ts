@@ -156,9 +156,9 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   watchTwins(watched, heard, signal).catch(logged(log, 'looking for twins', signal))
 
   // Starts the work.
-  const payer = createPayer({ rpc, deployment, store, log, slotMs: spec.slotDurationMs, keys: first }, signal)
+  const payer = createPayer({ rpc, deployment, store, log, slotMs: spec.slotDurationMs, limits: config, keys: first }, signal)
   const ground = { clock, beacon, chain, network, queue, log, config, payer, statistics, metrics, lifecycle }
-  board.add({ producers: startWork(ground, producers) })
+  board.add({ gas: () => payer.budget.status(), producers: startWork(ground, producers) })
   const time = new SlotClock(clock, spec)
   // What is stored may be old.
   const stop = chain.onChange(() => {

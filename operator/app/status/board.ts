@@ -2,7 +2,7 @@ import type { UnknownFork } from '../../core/forks.ts'
 import type { Address, Epoch, Milliseconds, ProducerId } from '../../core/ids.ts'
 import { type Pool, poolsOf } from '../../core/network.ts'
 import type { ChainSpec } from '../../core/ports/beacon.ts'
-import type { ChainView } from '../../core/ports/chain.ts'
+import type { ChainView, GasStatus } from '../../core/ports/chain.ts'
 import type { ShareSigner } from '../../core/ports/signer.ts'
 import type { DutyRecord } from '../../duties/tracker.ts'
 import type { Bond } from '../account/bond.ts'
@@ -37,6 +37,7 @@ export type StatusSources = ReadinessSources & {
   readonly unknownFork?: () => UnknownFork | undefined
   /** Returns the wei of the account that pays for gas. */
   readonly balance?: () => bigint | undefined
+  readonly gas?: () => GasStatus
 }
 
 export type StatusBoard = Pick<Readiness, 'enter'> & {
@@ -85,6 +86,7 @@ function statusOf(sources: StatusSources, readiness: Readiness): OperatorStatus 
     unknownFork: sources.unknownFork?.() ?? null,
     diskFree: freeBytes(dataDir),
     balance: sources.balance?.()?.toString() ?? null,
+    gas: sources.gas?.() ?? null,
     peersConnected: peers.filter(({ connected }) => connected).length,
     peersKnown: peers.length,
     reached: network?.reached() ?? null,

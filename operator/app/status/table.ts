@@ -1,5 +1,5 @@
 import { shownUrl, targetOf } from '../../adapters/endpoint-url.ts'
-import { ethText, exactEth } from '../../core/amounts.ts'
+import { ethText, exactEth, gweiText } from '../../core/amounts.ts'
 import { fetchReasonOf } from '../../core/errors.ts'
 import type { Reached } from '../../core/ports/network.ts'
 import { REASONS } from '../../duties/reasons.ts'
@@ -50,6 +50,16 @@ export const LOW_BALANCE = 5n * 10n ** 16n
 function balanceText({ balance, operator }: Pick<OperatorStatus, 'balance' | 'operator'>): string {
   if (balance === null) return '–'
   return `${ethText(BigInt(balance))}${BigInt(balance) < LOW_BALANCE ? `: low, send some to ${operator}` : ''}`
+}
+
+/** Says what gas has cost, and which calls wait for cheaper gas. */
+function gasLines(gas: OperatorStatus['gas'], now: number): readonly (readonly [string, string])[] {
+  if (!gas) return []
+  const [spent, budget] = [ethText(BigInt(gas.spent)), ethText(BigInt(gas.dailyGasBudget))]
+  return [
+    ['gas spent', `${spent} of ${budget} in 24 hours, at up to ${gweiText(BigInt(gas.maxGasPrice))}`],
+    ...gas.heldBack.map(({ label, at, reason }) => ['held back', `${label}, ${spanText(now - at)} ago: ${reason}`] as const),
+  ]
 }
 
 /** Says whether others reach this operator's port, and what to do if most do not. */
@@ -105,6 +115,7 @@ export function statusTable(status: OperatorStatus, now = Date.now()): readonly 
     ...status.notReady.flatMap(({ code, reason }) => (code === 'STARTING' ? [] : [['', reason] as const])),
     ...updateNote(status.unknownFork),
     ['for gas', balanceText(status)],
+    ...gasLines(status.gas, now),
     ['peers', `${status.peersConnected} of ${status.peersKnown} connected`],
     ['port', status.reached === null ? '–' : Object.values(portFinding(status.reached)).join(': ')],
     ...endpoints('beacon node', status.endpoints.beacon, obstacles.has('BEACON_NODE')),

@@ -1,5 +1,5 @@
 import { OpenPoolsError } from '../errors.ts'
-import type { Address, Hex, Root } from '../ids.ts'
+import type { Address, Hex, Milliseconds, Root } from '../ids.ts'
 import type { NetworkState } from '../network.ts'
 
 /**
@@ -11,10 +11,14 @@ import type { NetworkState } from '../network.ts'
  * - BEHIND: the client lacks a block that was final before
  * - MALFORMED: JSON-RPC does not allow this answer
  * - WRONG_ENDPOINT: the URL leads to a beacon node, or redirects
+ * - HELD_BACK: a transaction was not sent, as it would cost more than `GasLimits` allow
  */
 export class ChainError extends OpenPoolsError<
-  'UNREACHABLE' | 'TIMEOUT' | 'REFUSED' | 'OTHER_CHAIN' | 'BEHIND' | 'MALFORMED' | 'WRONG_ENDPOINT'
+  'UNREACHABLE' | 'TIMEOUT' | 'REFUSED' | 'OTHER_CHAIN' | 'BEHIND' | 'MALFORMED' | 'WRONG_ENDPOINT' | 'HELD_BACK'
 > {}
+
+/** Returns whether a call waits for cheaper gas. The log and the status have told of it. */
+export const isHeldBack = (error: unknown): boolean => error instanceof ChainError && error.code === 'HELD_BACK'
 
 /** The contracts of a deployment, named as in contracts/types/Parameters.sol. */
 export const CONTRACTS = [
@@ -120,13 +124,45 @@ export type ChainFollower = {
 
 /**
  * How a transaction ended. `refused` means that the simulation failed, so nothing was sent or paid.
- * `error` is the contract's error by its name.
+ * With a `hash` it failed in a block instead. `error` is the contract's error by its name.
  */
 export type TransactionOutcome =
   | { readonly status: 'included'; readonly hash: Root; readonly blockNumber: number; readonly gasUsed: bigint }
-  | { readonly status: 'refused'; readonly error: string; readonly args: Readonly<Record<string, unknown>> }
+  | { readonly status: 'refused'; readonly error: string; readonly args: Readonly<Record<string, unknown>>; readonly hash?: Root }
 
-export type Call = { readonly contract: ContractName; readonly method: string; readonly args: readonly unknown[]; readonly value?: bigint }
+export type Call = {
+  readonly contract: ContractName
+  readonly method: string
+  readonly args: readonly unknown[]
+  readonly value?: bigint
+  /** How many times the usual `GasLimits` the call may take. Only a call with a deadline has it. */
+  readonly urgency?: number
+}
+
+/** The `urgency` of a call that comes too late if it waits some hours for cheaper gas. */
+export const HAS_DEADLINE = 10
+/** The `urgency` of a count at the moment when the network would end without it. */
+export const MOST_URGENT = 256
+
+/** What a node pays for gas at most (docs/decisions/0040-gas-ceiling.md). */
+export type GasLimits = {
+  /** Wei for a unit of gas. */
+  readonly maxGasPrice: bigint
+  /** Wei in any 24 hours. */
+  readonly dailyGasBudget: bigint
+  /** The highest `urgency` that counts. With 1 the two limits hold for every call. */
+  readonly maxUrgency: number
+}
+
+/** What a node has paid for gas, and what it holds back. Amounts are wei, as decimal numbers. */
+export type GasStatus = {
+  readonly maxGasPrice: string
+  readonly dailyGasBudget: string
+  /** The gas of the last 24 hours, with the most that waiting transactions can cost. */
+  readonly spent: string
+  /** The calls that were due in the last 24 hours and not sent, each with its last try. */
+  readonly heldBack: readonly { readonly label: string; readonly at: Milliseconds; readonly reason: string }[]
+}
 
 /** The block at which to read: a number or a tag, or exactly one block by its hash. */
 export type BlockId = number | 'latest' | 'finalized' | { readonly number: number; readonly hash: Root }
@@ -147,7 +183,7 @@ export type Contracts = {
   simulate(call: Call): Promise<string | undefined>
   /**
    * Simulates and sends a call, and waits until a block includes it. Raises the fee if that takes
-   * long. Throws `ChainError`.
+   * long. Throws `ChainError`, with HELD_BACK if gas costs too much now.
    */
   send(call: Call, signal?: AbortSignal): Promise<TransactionOutcome>
 }

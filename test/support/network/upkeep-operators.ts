@@ -6,10 +6,12 @@ import { createProofs, proveInThread } from '../../../operator/adapters/beacon/p
 import { createContracts } from '../../../operator/adapters/chain/contracts.ts'
 import { readDeployment } from '../../../operator/adapters/chain/deployment.ts'
 import { startFollower } from '../../../operator/adapters/chain/follower.ts'
+import { GasBudget } from '../../../operator/adapters/chain/gas-budget.ts'
 import { toAmount, toBytes } from '../../../operator/adapters/chain/quantity.ts'
 import { ChainRpc } from '../../../operator/adapters/chain/rpc.ts'
 import { TransactionSender } from '../../../operator/adapters/chain/transactions.ts'
 import { openDerivedStore } from '../../../operator/adapters/store/sqlite.ts'
+import { DEFAULT_GAS_LIMITS } from '../../../operator/app/config.ts'
 import { createBeaconHub } from '../../../operator/app/node/beacon-hub.ts'
 import { createFinalPayload } from '../../../operator/app/node/final-payload.ts'
 import { hexToBytes, toAddress, toProducerId } from '../../../operator/core/parse.ts'
@@ -63,7 +65,19 @@ export async function startOperators(
   for (const [at, { id, operatorKey }] of members.entries()) {
     const store = own[at] ?? common
     const signer = createTransactionSigner(hexToBytes(operatorKey))
-    const sender = new TransactionSender({ rpc, signer, store, log, pollMs, bumpAfterMs: 10_000, bumpAfterBlocks: 8 }, signal)
+    const sender = new TransactionSender(
+      {
+        rpc,
+        signer,
+        store,
+        budget: new GasBudget({ limits: DEFAULT_GAS_LIMITS, store, log }),
+        log,
+        pollMs,
+        bumpAfterMs: 10_000,
+        bumpAfterBlocks: 8,
+      },
+      signal,
+    )
     const contracts = createContracts({ rpc, deployment, sender })
     const onSent = (label: string): void => void done.set(label, (done.get(label) ?? 0) + 1)
     const ports = {

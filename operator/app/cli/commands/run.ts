@@ -1,7 +1,8 @@
 import { setFlagsFromString } from 'node:v8'
 import { type Command, InvalidArgumentError } from 'commander'
-import { exactEth } from '../../../core/amounts.ts'
-import type { OperatorConfig, SignerPlace } from '../../config.ts'
+import { exactEth, gweiText } from '../../../core/amounts.ts'
+import { HAS_DEADLINE } from '../../../core/ports/chain.ts'
+import { DEFAULT_GAS_LIMITS, type OperatorConfig, type SignerPlace } from '../../config.ts'
 import { command } from '../command.ts'
 import {
   beaconUrls,
@@ -12,6 +13,8 @@ import {
   type NodeFlags,
   parseAmount,
   parseDialable,
+  parseFactor,
+  parseGwei,
   parseMultiaddr,
   parsePlace,
   parsePort,
@@ -86,6 +89,18 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
       )
         .argParser(parseAmount)
         .default(DEFAULT_MAX_EXIT_FEE, exactEth(DEFAULT_MAX_EXIT_FEE)),
+      flag('--max-gas-price <gwei>', 'most to pay for a unit of gas; above it the operator holds its transactions back')
+        .argParser(parseGwei)
+        .default(DEFAULT_GAS_LIMITS.maxGasPrice, gweiText(DEFAULT_GAS_LIMITS.maxGasPrice)),
+      flag('--daily-gas-budget <eth>', 'most ETH to pay for gas in any 24 hours')
+        .argParser(parseAmount)
+        .default(DEFAULT_GAS_LIMITS.dailyGasBudget, exactEth(DEFAULT_GAS_LIMITS.dailyGasBudget)),
+      flag(
+        '--max-urgency <factor>',
+        `a call with a deadline may take ${HAS_DEADLINE} times these two limits, an overdue count up to this factor; 1 allows no more`,
+      )
+        .argParser(parseFactor)
+        .default(DEFAULT_GAS_LIMITS.maxUrgency),
       logLevel(),
     ],
     example: [

@@ -50,8 +50,8 @@ describe('Upkeep', () => {
     world.due.set('clusters.requestPool', () => undefined)
     const turns = PRODUCERS * TURN_BLOCKS
     await world.blocks(turns)
-    assert.equal(world.sent.filter(({ by }) => by === 1).length, 3 * TURN_BLOCKS)
-    assert.equal(world.sent.length, turns)
+    assert.equal(world.sent.filter(({ by }) => by === 1).length, 3)
+    assert.equal(world.sent.length, PRODUCERS + 1, 'the first block ends a turn, and the last begins one')
   })
 
   it('goes on when clients fail, and logs each reason once', async () => {

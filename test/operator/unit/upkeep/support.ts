@@ -133,6 +133,11 @@ export class UpkeepWorld {
     }
   }
 
+  /** Makes the blocks of some turns of a task that needs a beacon state. */
+  turns(count: number): Promise<void> {
+    return this.blocks((count * SLOTS_PER_EPOCH) / 4)
+  }
+
   labels(): readonly string[] {
     return this.sent.map(({ label }) => label)
   }

@@ -127,7 +127,7 @@ describe('Tasks with proofs', () => {
       validatorOf(4, { ...exit, slashed: true }),
       validatorOf(5, { exitEpoch: 900, withdrawableEpoch: 1_000, balance: 5n as never }),
     ]
-    for (const label of ['pools.report', 'counts.close']) world.due.set(label, () => undefined)
+    for (const label of ['pools.report', 'counts.close']) world.due.set(label, (call) => void done(call))
     await world.blocks(1)
     const about = world.sent.map(({ label, call }) => [label, (call.args[0] as { pool: { id: number } }).pool.id])
     assert.deepEqual(about, [
@@ -146,7 +146,7 @@ describe('Tasks with proofs', () => {
     await world.blocks(1)
     assert.deepEqual(world.labels(), [])
     world.finalized = [validatorOf(1, { balance: (480n * GWEI + 1n) as never })]
-    await world.blocks(2)
+    await world.turns(1)
     assert.equal(world.labels().length, 1)
     assert.equal(world.sent[0]?.call.value, 7n)
     // Parts per million that were lost, count intervals since the last proof, and the proofs in all.
@@ -165,7 +165,7 @@ describe('Tasks with proofs', () => {
       const now = seen.balance - (seen.balance * lost) / 1_000_000n
       world.validators = [validatorOf(1, { balance: now as never })]
       world.finalized = [validatorOf(1, { balance: (now + 1n) as never })]
-      await world.blocks(2)
+      await world.turns(1)
       assert.equal(world.labels().length, proofs, `${lost} ppm after ${intervals} intervals`)
     }
   })
@@ -190,7 +190,7 @@ describe('Tasks with proofs', () => {
     // The fee for many pools together may be more than any operator has.
     world.wallet = 20n
     world.epoch = 1_002 as Epoch
-    await world.blocks(1)
+    await world.turns(1)
     assert.equal(world.sent[1]?.call.value, 10n)
   })
 
@@ -245,24 +245,24 @@ describe('Counts', () => {
   it('are due when their pay is worth the gas, or the last count is very old', async () => {
     begin()
     at(1_159)
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), [])
     at(1_160)
-    await world.blocks(3)
+    await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
     world.answers['payroll.priceAt'] = 12_000n * GWEI
     at(1_240)
-    await world.blocks(1)
+    await world.turns(2)
     assert.equal(world.labels().length, 2)
     at(1_241)
-    await world.blocks(3)
+    await world.turns(2)
     assert.equal(world.labels().length, 4)
   })
 
   it('tell what the contract knows of each pool', async () => {
     begin()
     at(1_160)
-    await world.blocks(1)
+    await world.turns(2)
     const { pools, first, size } = aboutOf(world.sent.at(-1)) as Record<'pools' | 'first' | 'size', unknown>
     assert.deepEqual([first, size], [1, 2])
     assert.deepEqual(pools, [
@@ -276,19 +276,19 @@ describe('Counts', () => {
     begin({ ...waiting, 'counts.lastPayableRequest': 2n })
     at(1_010)
     world.poolEther = 5n * ETHER - 1n
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), [])
     world.poolEther = 5n * ETHER
     at(1_009)
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), [])
     // Payments are held after a mass slashing.
     world.answers['counts.lastPayableRequest'] = 0n
     at(1_010)
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), [])
     world.answers['counts.lastPayableRequest'] = 2n
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
   })
 
@@ -298,10 +298,10 @@ describe('Counts', () => {
     at(1_010)
     world.poolEther = 5n * ETHER
     world.answers['stakingPool.freeEther'] = 5n * ETHER - least + 1n
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), [])
     world.answers['stakingPool.freeEther'] = 5n * ETHER - least
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
   })
 
@@ -315,7 +315,7 @@ describe('Counts', () => {
       snapshots.set(6n, { ...snapshot, nextPoolId: BigInt(first + size) })
       if (first + size > 500) world.answers['counts.lastCounted'] = 6n
     })
-    await world.blocks(1)
+    await world.turns(2)
     const pieces = world.sent.map((each) => aboutOf(each) as { readonly first: number; readonly size: number })
     assert.deepEqual(
       pieces.map(({ first, size }) => [first, size]),
@@ -331,7 +331,7 @@ describe('Counts', () => {
     at(1_160)
     const timestamp = BigInt(1_159 * SECONDS_PER_EPOCH)
     snapshots.set(6n, { timestamp, lastRequestId: 0n, lastPoolId: 2n, nextPoolId: 2n })
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.count'])
     assert.equal((aboutOf(world.sent[0]) as { readonly first: number }).first, 2)
   })
@@ -341,7 +341,7 @@ describe('Counts', () => {
     at(1_160)
     const timestamp = BigInt(1_079 * SECONDS_PER_EPOCH)
     snapshots.set(6n, { timestamp, lastRequestId: 0n, lastPoolId: 2n, nextPoolId: 1n })
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
   })
 
@@ -349,14 +349,14 @@ describe('Counts', () => {
     begin()
     at(1_160)
     world.isStateGone = true
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot'])
     // Each try costs the gas of a snapshot.
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot'])
     world.isStateGone = false
     at(1_161)
-    await world.blocks(1)
+    await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.snapshot', 'counts.count'])
   })
 })

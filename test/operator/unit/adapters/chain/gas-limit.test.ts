@@ -4,10 +4,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { type JsonRpcProvider, Transaction, Wallet } from 'ethers'
+import { GasBudget } from '../../../../../operator/adapters/chain/gas-budget.ts'
 import type { ChainRpc } from '../../../../../operator/adapters/chain/rpc.ts'
 import { transact } from '../../../../../operator/adapters/chain/transact.ts'
 import { TransactionSender } from '../../../../../operator/adapters/chain/transactions.ts'
 import { openStore } from '../../../../../operator/adapters/store/sqlite.ts'
+import { DEFAULT_GAS_LIMITS } from '../../../../../operator/app/config.ts'
 import { toAddress } from '../../../../../operator/core/parse.ts'
 import { accountOf } from '../support/execution.ts'
 import { recordingLog } from '../support/log.ts'
@@ -36,7 +38,12 @@ async function limitOfOperator(estimate: bigint): Promise<bigint> {
   } as unknown as ChainRpc
   const options = { rpc, signer: accountOf(0), store, log: recordingLog(), pollMs: 1, bumpAfterMs: 60_000, bumpAfterBlocks: 8 }
   try {
-    await new TransactionSender(options, stop.signal).send({ to, data: '0x', value: 0n, label: 'test.call' })
+    await new TransactionSender({ ...options, budget: new GasBudget({ ...options, limits: DEFAULT_GAS_LIMITS }) }, stop.signal).send({
+      to,
+      data: '0x',
+      value: 0n,
+      label: 'test.call',
+    })
   } finally {
     stop.abort()
     store.close()

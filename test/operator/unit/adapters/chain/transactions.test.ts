@@ -4,11 +4,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
+import { GasBudget } from '../../../../../operator/adapters/chain/gas-budget.ts'
 import { INTERFACES } from '../../../../../operator/adapters/chain/interfaces.ts'
 import type { TransactionRequest } from '../../../../../operator/adapters/chain/pending-transactions.ts'
 import { ChainRpc } from '../../../../../operator/adapters/chain/rpc.ts'
 import { TransactionSender } from '../../../../../operator/adapters/chain/transactions.ts'
 import { openStore, type SqliteStore } from '../../../../../operator/adapters/store/sqlite.ts'
+import { DEFAULT_GAS_LIMITS } from '../../../../../operator/app/config.ts'
 import type { Hex } from '../../../../../operator/core/ids.ts'
 import { toAddress } from '../../../../../operator/core/parse.ts'
 import { accountOf, deploy, EMITTER, ONCE, startTestExecution, type TestExecution } from '../support/execution.ts'
@@ -64,7 +66,19 @@ describe('TransactionSender on a real execution client', () => {
   const open = async (signer = account, options: { readonly bumpAfterMs?: number; readonly store?: SqliteStore } = {}) => {
     const rpc = await ChainRpc.connect({ url: execution.url })
     const { bumpAfterMs = 60_000, store: own = store } = options
-    return new TransactionSender({ rpc, signer, store: own, log, pollMs: 50, bumpAfterMs, bumpAfterBlocks: 0 }, stop.signal)
+    return new TransactionSender(
+      {
+        rpc,
+        signer,
+        store: own,
+        budget: new GasBudget({ limits: DEFAULT_GAS_LIMITS, store, log }),
+        log,
+        pollMs: 50,
+        bumpAfterMs,
+        bumpAfterBlocks: 0,
+      },
+      stop.signal,
+    )
   }
 
   it('sends several at once, one nonce each, the same call once, and says how each ended', async () => {

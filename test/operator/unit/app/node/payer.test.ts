@@ -7,6 +7,7 @@ import { Wallet } from 'ethers'
 import type { Deployment } from '../../../../../operator/adapters/chain/deployment.ts'
 import { ChainRpc } from '../../../../../operator/adapters/chain/rpc.ts'
 import { openStore } from '../../../../../operator/adapters/store/sqlite.ts'
+import { DEFAULT_GAS_LIMITS } from '../../../../../operator/app/config.ts'
 import { createPayer } from '../../../../../operator/app/node/payer.ts'
 import type { OwnKeys } from '../../../../../operator/app/node/producers.ts'
 import { hexToBytes, toAddress } from '../../../../../operator/core/parse.ts'
@@ -35,7 +36,10 @@ it('one account pays for all producers, also for what only another one’s opera
   const [first, second] = [keysOf(accountOf(0)), keysOf(createTransactionSigner(hexToBytes(Wallet.createRandom().privateKey)))]
   const rpc = await ChainRpc.connect({ url: execution.url })
   const deployment = { addresses: { producers } } as unknown as Deployment
-  const payer = createPayer({ rpc, deployment, store, log: recordingLog(), slotMs: 100, keys: first }, stop.signal)
+  const payer = createPayer(
+    { rpc, deployment, store, log: recordingLog(), slotMs: 100, limits: DEFAULT_GAS_LIMITS, keys: first },
+    stop.signal,
+  )
   assert.equal(payer.address, first.operator)
   assert.equal(await payer.contracts.balance(second.operator), 0n)
 

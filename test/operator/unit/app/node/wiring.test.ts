@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
+import { DEFAULT_GAS_LIMITS } from '../../../../../operator/app/config.ts'
 import { startOperator } from '../../../../../operator/app/node/wiring.ts'
 import type { Epoch, PoolId, Slot } from '../../../../../operator/core/ids.ts'
 import { toAddress } from '../../../../../operator/core/parse.ts'
@@ -36,6 +37,7 @@ it('does not go by the slots of a beacon node before it knows that this is the r
   const config = {
     ...{ dataDir, keys: { passwordFile }, directory: toAddress(`0x${'11'.repeat(20)}`), beaconUrls: [beaconUrl] },
     ...{ rpcUrls: ['http://127.0.0.1:9'], listen: '/ip4/127.0.0.1/tcp/0' },
+    ...DEFAULT_GAS_LIMITS,
     ...{ httpHost: '127.0.0.1', httpPort: 0, maxExitFee: 0n, logLevel: 'info' as const },
   }
   try {
