@@ -280,7 +280,7 @@ export class TransactionSender {
   /** Signs and records the next version. Undefined if the limits for gas allow none. */
   #raised(transaction: PendingTransaction, { head, suggested, urgency }: Market): PendingTransaction | undefined {
     const feesAt = (ceiling: bigint): Fees | undefined =>
- transaction.isOutbid ? outbiddingFees(transaction, ceiling) : bumpFees(transaction, capFees(suggested, ceiling))
+      transaction.isOutbid ? outbiddingFees(transaction, ceiling) : bumpFees(transaction, capFees(suggested, ceiling))
     const needs = (ceiling: bigint): bigint => {
       const fees = feesAt(ceiling) ?? transaction
       return fees.maxFeePerGas > leastFee(head, fees) ? fees.maxFeePerGas : leastFee(head, fees)

@@ -127,8 +127,13 @@ describe('Tasks with proofs', () => {
       validatorOf(4, { ...exit, slashed: true }),
       validatorOf(5, { exitEpoch: 900, withdrawableEpoch: 1_000, balance: 5n as never }),
     ]
-    for (const label of ['pools.report', 'counts.close']) world.due.set(label, (call) => void done(call))
-    await world.blocks(1)
+    const done = ({ args, method }: Call): void => {
+      const { id } = (args[0] as { readonly pool: Pool }).pool
+      const changed = poolOf(id, { isEnding: true, isSlashed: true, isClosed: method === 'close' })
+      world.network = { ...world.network, pools: new Map([...world.network.pools, [id, changed]]) }
+    }
+    for (const label of ['pools.report', 'counts.close']) world.due.set(label, done)
+    await world.turns(4)
     const about = world.sent.map(({ label, call }) => [label, (call.args[0] as { pool: { id: number } }).pool.id])
     assert.deepEqual(about, [
       ['pools.report', 2],
