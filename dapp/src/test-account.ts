@@ -17,9 +17,7 @@ export function announceTestAccount(rpc: string, chainId: number): void {
       if (method === 'eth_chainId') return toQuantity(chainId)
       if (method === 'eth_sendTransaction') {
         const { to, data, value = '0x0' } = params[0] as { readonly to: string; readonly data: string; readonly value?: string }
-        // Local clients estimate too little for calls that get gas back.
-        const gasLimit = 2n * (await wallet.estimateGas({ to, data, value }))
-        return (await wallet.sendTransaction({ to, data, value, gasLimit })).hash
+        return (await wallet.sendTransaction({ to, data, value })).hash
       }
       // EIP-1193 asks for this error.
       if (method.startsWith('wallet_')) throw Object.assign(new Error('The test account cannot do this.'), { code: 4200 })

@@ -21,12 +21,13 @@ export type ExecutionClient = {
 const PRELOADED = [
   './exit-with-parent.mjs',
   './open-connections.mjs',
-  './stored-receipts.mjs',
+  './rpc/like-geth.mjs',
   './quick-parameters.mjs',
   './known-state.mjs',
   './paid-payloads.mjs',
 ] as const
-const START_TIMEOUT_MS = 60_000
+/** It takes seconds, and minutes on a very busy machine. */
+const START_TIMEOUT_MS = 300_000
 const POLL_MS = 100
 /** Until it is up it may take a connection and never answer. */
 const ANSWER_TIMEOUT_MS = 10_000

@@ -76,9 +76,7 @@ export async function installWallet(page: Page, person: BaseWallet, chainId: str
       if (wallet.declines) throw Object.assign(new Error('User rejected the request.'), { code: 4001 })
       if (wallet.replaces) return `0x${'ab'.repeat(32)}`
       const { to, data, value = '0x0' } = params[0] as Transaction
-      // As wallets do: an estimate may be a little too low for the block that comes.
-      const gasLimit = 2n * (await person.estimateGas({ to, data, value }))
-      return (await person.sendTransaction({ to, data, value, gasLimit })).hash
+      return (await person.sendTransaction({ to, data, value })).hash
     }
     if (wallet.hasBatches) {
       if (method === 'wallet_getCapabilities') return { [wallet.chainId]: { atomic: { status: 'supported' } } }

@@ -1,0 +1,47 @@
+// Tells wallets what to pay. The client knows no tip, and no history with percentiles.
+import { blockOf, findBlock, least, quantity, RpcError, tipOf } from './client.mjs'
+import { resultsOf } from './receipts.mjs'
+
+/** Wei for a unit of gas. Blocks have room here, so the advice is always the same. */
+const TIP = 10n ** 9n
+const MOST_BLOCKS = 1_024n
+
+/** Returns the tips that were paid for some percentiles of a block's gas, the cheapest gas first. */
+async function tipsOf(service, block, percentiles) {
+  const { baseFeePerGas, gasUsed } = block.header
+  const paid = (await resultsOf(service, block)).map((result) => ({ tip: tipOf(result.tx, baseFeePerGas), gas: Number(result.gasUsed) }))
+  paid.sort((a, b) => Number(a.tip - b.tip))
+  return percentiles.map((percentile) => {
+    let left = Math.floor((Number(gasUsed) * percentile) / 100)
+    for (const { tip, gas } of paid) {
+      left -= gas
+      if (left <= 0) return quantity(tip)
+    }
+    return '0x0'
+  })
+}
+
+export const feeMethods = (service) => ({
+  eth_maxPriorityFeePerGas: () => quantity(TIP),
+  eth_gasPrice: async () => quantity((await blockOf(service)).header.baseFeePerGas + TIP),
+
+  async eth_feeHistory([count, newest, percentiles]) {
+    if (percentiles?.some((one, at) => !(one >= 0 && one <= 100) || one <= percentiles[at - 1]))
+      throw new RpcError('invalid reward percentile')
+    const last = (await findBlock(service, newest))?.header
+    if (last === undefined) throw new RpcError('request beyond head block')
+    const length = [BigInt(count), MOST_BLOCKS, last.number + 1n].reduce(least)
+    if (length === 0n) return { oldestBlock: '0x0', gasUsedRatio: null }
+    const oldest = last.number + 1n - length
+    const blocks = await Promise.all(Array.from({ length: Number(length) }, (_, at) => blockOf(service, quantity(oldest + BigInt(at)))))
+    const headers = blocks.map(({ header }) => header)
+    return {
+      oldestBlock: quantity(oldest),
+      baseFeePerGas: [...headers.map((header) => header.baseFeePerGas), last.calcNextBaseFee()].map(quantity),
+      gasUsedRatio: headers.map((header) => Number(header.gasUsed) / Number(header.gasLimit)),
+      baseFeePerBlobGas: [...headers.map((header) => header.getBlobGasPrice()), last.calcNextBlobGasPrice(last.common)].map(quantity),
+      blobGasUsedRatio: headers.map((header) => Number(header.blobGasUsed) / Number(header.common.param('maxBlobGasPerBlock'))),
+      reward: percentiles?.length > 0 ? await Promise.all(blocks.map((block) => tipsOf(service, block, percentiles))) : undefined,
+    }
+  },
+})

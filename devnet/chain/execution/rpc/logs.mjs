@@ -1,0 +1,103 @@
+// Finds logs, and keeps filters. The client compares only the first topic, and has no filters.
+import { randomBytes } from 'node:crypto'
+import { blockOf, findBlock, hex, hexOf, invalidParams, quantity, RpcError } from './client.mjs'
+import { resultsOf } from './receipts.mjs'
+
+/** A filter that nobody asks for this long is forgotten, as in geth. */
+const FILTER_MS = 5 * 60_000
+
+/** Returns a test for the logs that a query wants. Nothing, null and [] stand for any value. */
+function testOf({ address, topics }) {
+  const anyOf = (wanted, length) => {
+    const values = [wanted].flat().map((value) => (value === null || value === undefined ? undefined : hexOf(value, length)))
+    return (value) => values.length === 0 || values.includes(undefined) || values.includes(value)
+  }
+  if (topics?.length > 4) throw new RpcError('exceed max topics')
+  const [isAddress, areTopics] = [anyOf(address, 20), (topics ?? []).map((topic) => anyOf(topic, 32))]
+  return (log) => isAddress(log.address) && log.topics.length >= areTopics.length && areTopics.every((is, at) => is(log.topics[at]))
+}
+
+export function logMethods(service) {
+  /** The parent and the logs of each block that was read, by its hash. */
+  const known = new Map()
+  const filters = new Map()
+
+  /** Returns the hashes and logs of the blocks from a number up to a block, the oldest first. */
+  async function blocksUpTo(last, from) {
+    const found = []
+    for (let [hash, number] = [hex(last.hash()), last.header.number]; number >= from; number--) {
+      if (!known.has(hash)) {
+        const block = await blockOf(service, hash)
+        known.set(hash, { hash, parent: hex(block.header.parentHash), logs: (await resultsOf(service, block)).flatMap(({ logs }) => logs) })
+      }
+      found.push(known.get(hash))
+      hash = known.get(hash).parent
+    }
+    return found.reverse()
+  }
+
+  async function logsOf(query) {
+    const { blockHash, fromBlock, toBlock } = query
+    const isWanted = testOf(query)
+    if (blockHash && (fromBlock || toBlock))
+      throw invalidParams('invalid argument 0: cannot specify both BlockHash and FromBlock/ToBlock, choose one or the other')
+    if (fromBlock === 'pending' || toBlock === 'pending') throw new RpcError('pending logs are not supported')
+    const [first, last] = [await findBlock(service, blockHash ?? fromBlock), await findBlock(service, blockHash ?? toBlock)]
+    if (blockHash && !last) throw new RpcError('unknown block')
+    if (!last) throw invalidParams('block range extends beyond current head block')
+    if (!first || first.header.number > last.header.number) throw invalidParams('invalid block range params')
+    return (await blocksUpTo(last, first.header.number)).flatMap(({ logs }) => logs.filter(isWanted))
+  }
+
+  /** Keeps a filter. `changes` gets the blocks that have come since it was last called. */
+  async function install(changes, query) {
+    const id = quantity(BigInt(hex(randomBytes(16))))
+    const next = (await blockOf(service)).header.number + 1n
+    filters.set(id, { changes, query, next, timer: setTimeout(() => filters.delete(id), FILTER_MS) })
+    return id
+  }
+
+  function filterOf(id) {
+    const filter = filters.get(id)
+    if (filter === undefined) throw new RpcError('filter not found')
+    filter.timer.refresh()
+    return filter
+  }
+
+  return {
+    eth_getLogs: ([query]) => logsOf(query),
+    eth_newBlockFilter: () => install((blocks) => blocks.map(({ hash }) => hash)),
+    eth_uninstallFilter: ([id]) => filters.delete(id),
+
+    eth_newFilter([query]) {
+      const isWanted = testOf(query)
+      // A tag sets no bound: a comparison with NaN is false.
+      const isOutside = ({ blockNumber }) =>
+        Number(blockNumber) < Number(query.fromBlock) || Number(blockNumber) > Number(query.toBlock ?? 'latest')
+      return install((blocks) => blocks.flatMap(({ logs }) => logs.filter((log) => isWanted(log) && !isOutside(log))), query)
+    },
+
+    eth_newPendingTransactionFilter() {
+      const taken = () => [...service.txPool.handled].flatMap(([hash, { error }]) => (error === undefined ? [`0x${hash}`] : []))
+      let told = new Set(taken())
+      return install(() => {
+        const before = told
+        told = new Set(taken())
+        return [...told.difference(before)]
+      })
+    },
+
+    eth_getFilterLogs([id]) {
+      const { query } = filterOf(id)
+      if (query === undefined) throw new RpcError('filter not found')
+      return logsOf(query)
+    },
+
+    async eth_getFilterChanges([id]) {
+      const [filter, head] = [filterOf(id), await blockOf(service)]
+      const from = filter.next
+      filter.next = head.header.number + 1n
+      return filter.changes(await blocksUpTo(head, from))
+    },
+  }
+}

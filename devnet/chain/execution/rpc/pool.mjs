@@ -1,0 +1,109 @@
+// Gives the pool of transactions geth's rules and words. With the client's own, one underpriced
+// transaction stops all blocks, and one with a used nonce stops its sender.
+import { createBlob4844TxFromSerializedNetworkWrapper, createTxFromRLP } from '@ethereumjs/tx'
+import { Account, createAddressFromString, hexToBytes } from '@ethereumjs/util'
+import { addressOf, blockOf, costOf, feesOf, hex, hexOf, lackOfGas, load, machineAt, quantity, RpcError, tipOf } from './client.mjs'
+
+const { TxPool } = await load('service/txpool.js')
+
+const BLOB_TYPE = 3
+const MOST_BYTES = 128 * 1024
+/** The most that a transaction may pay for gas, wei: geth's `--rpc.txfeecap`. */
+const MOST_FEE = 10n ** 18n
+
+const accountOf = async (vm, sender) => (await vm.stateManager.getAccount(createAddressFromString(`0x${sender}`))) ?? new Account()
+const waitingOf = ({ pool }, sender) => (pool.get(sender) ?? []).map(({ tx }) => tx)
+
+/** Returns the transactions of an account that can follow each other from its nonce on. */
+function inLine(waiting, { nonce }, isAble = () => true) {
+  const byNonce = new Map(waiting.filter(isAble).map((tx) => [tx.nonce, tx]))
+  const line = []
+  for (let next = nonce; byNonce.has(next); next++) line.push(byNonce.get(next))
+  return line
+}
+
+/** Returns why the pool does not take a transaction beside those of its sender, or undefined. */
+function refusalOf(tx, { header, account: { nonce, balance }, waiting }) {
+  const { fee, tip } = feesOf(tx)
+  const same = waiting.find((other) => other.nonce === tx.nonce)
+  const queued = inLine(waiting, { nonce }).reduce((sum, other) => (other === same ? sum : sum + costOf(other)), 0n)
+  const isRaised = (now, before) => now > before && now >= (before * 110n) / 100n
+  const size = tx.serialize().length
+  if (same !== undefined && hex(same.hash()) === hex(tx.hash())) return 'already known'
+  if (fee * tx.gasLimit > MOST_FEE)
+    return `tx fee (${(Number(fee * tx.gasLimit) / 1e18).toFixed(2)} ether) exceeds the configured cap (1.00 ether)`
+  if (tx.type === 0 && tx.v < 35n) return 'only replay-protected (EIP-155) transactions allowed over RPC'
+  if (size > MOST_BYTES) return `oversized data: transaction size ${size}, limit ${MOST_BYTES}`
+  if (tx.gasLimit > header.gasLimit) return 'exceeds block gas limit'
+  if (lackOfGas(tx) !== undefined) return lackOfGas(tx)
+  if (tip === 0n) return 'transaction gas price below minimum: gas tip cap 0, minimum needed 1'
+  if (tx.nonce < nonce) return `nonce too low: next nonce ${nonce}, tx nonce ${tx.nonce}`
+  if (balance < queued + costOf(tx)) {
+    const costs = `${balance < costOf(tx) ? '' : `queued cost ${queued}, `}tx cost ${costOf(tx)}`
+    return `insufficient funds for gas * price + value: balance ${balance}, ${costs}`
+  }
+  const isCheap = same !== undefined && !(isRaised(fee, feesOf(same).fee) && isRaised(tip, feesOf(same).tip))
+  return isCheap ? 'replacement transaction underpriced' : undefined
+}
+
+TxPool.prototype.validate = async function validate(tx) {
+  const sender = tx.getSenderAddress().toString().slice(2)
+  const head = await blockOf(this.service)
+  const account = await accountOf(await machineAt(this.service, head), sender)
+  const refusal = refusalOf(tx, { header: head.header, account, waiting: waitingOf(this, sender) })
+  if (refusal !== undefined) throw new RpcError(refusal)
+}
+
+/** Returns the transactions for a block: the highest tips first, and each sender's in their order. */
+TxPool.prototype.txsByPriceAndNonce = async function txsByPriceAndNonce(vm, { baseFee, allowedBlobs }) {
+  let lines = []
+  for (const sender of [...this.pool.keys()])
+    lines.push(inLine(waitingOf(this, sender), await accountOf(vm, sender), (tx) => tipOf(tx, baseFee) >= 0n))
+  const chosen = []
+  for (let room = allowedBlobs; ; room -= chosen.at(-1).blobs?.length ?? 0) {
+    lines = lines.filter(([tx]) => tx !== undefined && (tx.blobs?.length ?? 0) <= room)
+    if (lines.length === 0) return chosen
+    chosen.push(lines.reduce((best, line) => (tipOf(line[0], baseFee) > tipOf(best[0], baseFee) ? line : best)).shift())
+  }
+}
+
+/** Drops the transactions whose nonce is used, and those that their sender cannot pay any more. */
+async function dropImpossible(txPool) {
+  const vm = await machineAt(txPool.service, await blockOf(txPool.service))
+  for (const [sender, entries] of [...txPool.pool]) {
+    const { nonce, balance } = await accountOf(vm, sender)
+    for (const { tx, hash } of entries) if (tx.nonce < nonce || costOf(tx) > balance) txPool.removeByHash(hash, tx)
+  }
+}
+
+TxPool.prototype.removeNewBlockTxs = function removeNewBlockTxs() {
+  // What stays is left out of blocks, and the next block drops it.
+  if (this.pool.size > 0) dropImpossible(this).catch(() => undefined)
+}
+
+function decode(bytes, common) {
+  try {
+    const tx = (bytes[0] === BLOB_TYPE ? createBlob4844TxFromSerializedNetworkWrapper : createTxFromRLP)(bytes, { common })
+    tx.getSenderAddress()
+    return tx
+  } catch ({ message }) {
+    if (/chain ?id/i.test(message)) throw new RpcError('invalid sender: invalid chain id for signer')
+    throw new RpcError(/maxPriorityFeePerGas/.test(message) ? 'max priority fee per gas higher than max fee per gas' : message)
+  }
+}
+
+export const poolMethods = (service) => ({
+  async eth_sendRawTransaction([raw]) {
+    const tx = decode(hexToBytes(hexOf(raw)), service.execution.vm.common.copy())
+    await service.txPool.add(tx, true)
+    return hex(tx.hash())
+  },
+
+  async eth_getTransactionCount([address, named]) {
+    const sender = addressOf(address).toString().slice(2)
+    // Read first: a block that comes meanwhile takes its transactions out of the pool.
+    const waiting = named === 'pending' ? waitingOf(service.txPool, sender) : []
+    const account = await accountOf(await machineAt(service, await blockOf(service, named)), sender)
+    return quantity(account.nonce + BigInt(inLine(waiting, account).length))
+  },
+})
