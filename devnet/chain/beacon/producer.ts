@@ -26,7 +26,7 @@ type PayloadRequest = { readonly slot: number; readonly parent: StoredBlock; rea
 
 /**
  * Builds blocks on the head. The payload of the next slot is begun as soon as there is a new head.
- * It is finished when its block is asked for, so that late transactions still get in.
+ * It is finished shortly before its slot, so that late transactions still get in.
  */
 export class BlockProducer {
   readonly #chain: BeaconChain
@@ -68,6 +68,22 @@ export class BlockProducer {
     }
     const state = this.#chain.states.advanced(parent, slot)
     await this.#begin(state, { slot, parent, feeRecipient: this.#feeRecipients.of(state.epochCtx.getBeaconProposer(slot)) })
+  }
+
+  /**
+   * Finishes the payload of the slot after the head, and has the execution client verify it. Real
+   * clients take a hundredth of a slot for both. This one would make the block late. Call it only
+   * within `chain.serial`.
+   */
+  async finish(): Promise<void> {
+    const parent = this.#chain.head
+    const slot = parent.slot + 1
+    if (slot !== this.#chain.clock.slot + 1) return
+    const state = this.#chain.states.advanced(parent, slot)
+    const feeRecipient = this.#feeRecipients.of(state.epochCtx.getBeaconProposer(slot))
+    const { payload, requests, commitments } = await this.#payload(state, { slot, parent, feeRecipient })
+    const body = { executionPayload: payload, executionRequests: requests, blobKzgCommitments: commitments }
+    await this.#chain.engine.newPayload({ ...body, parentRoot: parent.root })
   }
 
   /**

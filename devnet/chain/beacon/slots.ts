@@ -1,6 +1,7 @@
 import type { Log } from '../log.ts'
 import type { AttestationPool } from './attestation-pool.ts'
 import type { BeaconChain } from './chain.ts'
+import { hasSeparatePayloads } from './forks.ts'
 import type { LocalDuties } from './local-duties.ts'
 import type { PayloadVotes } from './payload-votes.ts'
 import type { BlockProducer } from './producer.ts'
@@ -14,12 +15,19 @@ const ATTEST_AT = 1 / 3
 const VOTE_ON_PAYLOAD_AT = 5 / 8
 
 /**
+ * When the next payload is finished. If a block comes after `ATTEST_AT`, members of the sync
+ * committee have signed its parent, and the next block cannot carry their messages.
+ */
+const FINISH_PAYLOAD_AT = 2 / 3
+
+/**
  * Runs the duties of the chain's own validators in each slot:
  * - at its start, the block, if the proposer is local; an external proposer has until the end of
  *   the slot
  * - when there is a block, or after a third of the slot, the attestations
  * - after each block and each separate payload, the preparation of the next block
  * - after the middle of the slot, the votes on a separate payload
+ * - after two thirds of the slot, the payload of the next block
  * A slot that could not begin in time stays empty.
  */
 export async function runSlots(options: {
@@ -68,6 +76,10 @@ export async function runSlots(options: {
     log.verbose('slot', block ? { slot, block: block.rootHex, took, finalized: chain.finalized.slot } : { slot, head: chain.head.slot })
     await chain.clock.until(slot, VOTE_ON_PAYLOAD_AT, signal)
     duties.attestPayload(slot)
+    // A separate payload does not hold up its block.
+    if (hasSeparatePayloads(chain.config, slot + 1)) return
+    await chain.clock.until(slot, FINISH_PAYLOAD_AT, signal)
+    await chain.serial.run(() => producer.finish())
   }
 
   await chain.serial.run(() => producer.prepare()).catch(report('The next block could not be prepared', 1))
