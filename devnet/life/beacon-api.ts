@@ -42,7 +42,6 @@ export type Block = {
 
 type Json = Readonly<Record<string, unknown>>
 const FAR_FUTURE = '18446744073709551615'
-const TIMEOUT_MS = 10_000
 
 export class BeaconApi {
   readonly #url: string
@@ -52,10 +51,8 @@ export class BeaconApi {
   }
 
   async #get(path: string): Promise<unknown> {
-    const response = await fetch(`${this.#url}${path}`, {
-      headers: { accept: 'application/json' },
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    })
+    // The stage has a time limit. A slow answer alone is no failure.
+    const response = await fetch(`${this.#url}${path}`, { headers: { accept: 'application/json' } })
     if (response.status === 404) return undefined
     if (!response.ok) throw new Error(`the beacon API answered ${response.status} to ${path}`)
     return ((await response.json()) as { readonly data: unknown }).data

@@ -4,6 +4,7 @@ import type { Contracts } from './contracts.ts'
 import { eventsSoFar } from './events.ts'
 
 const WEI_PER_GWEI = 10n ** 9n
+const FIRST_DEPOSIT = 10n ** 18n
 /** Slots for which the local beacon node keeps states, with some to spare. */
 const MOST_BEHIND = 24
 
@@ -12,6 +13,10 @@ type Reference = { readonly validators: bigint; readonly coming: bigint }
 
 /** A count as the contracts have booked it, and all that the network had by own account. Wei. */
 export type CheckedCount = { readonly snapshotId: number; readonly assets: bigint; readonly own: bigint }
+
+/** An event, with its place on the chain. */
+type Logged<Args> = { readonly blockNumber: number; readonly index: number; readonly args: Args }
+type Events<Args> = () => Promise<readonly Logged<Args>[]>
 
 type Sources = {
   readonly beacon: BeaconApi
@@ -28,8 +33,10 @@ type Sources = {
 export class CountWatch {
   readonly #sources: Sources
   readonly #references = new Map<number, Reference>()
-  readonly #snapshots: () => Promise<readonly { readonly args: { readonly snapshotId: bigint; readonly timestamp: bigint } }[]>
-  readonly #created: () => Promise<readonly { readonly args: { readonly publicKey: string } }[]>
+  readonly #snapshots: Events<{ readonly snapshotId: bigint; readonly timestamp: bigint }>
+  readonly #created: Events<{ readonly poolId: bigint; readonly publicKey: string }>
+  readonly #filled: Events<{ readonly amount: bigint }>
+  readonly #closed: Events<{ readonly poolId: bigint }>
 
   constructor(sources: Sources) {
     this.#sources = sources
@@ -37,24 +44,39 @@ export class CountWatch {
     const { counts, pools } = contracts
     this.#snapshots = eventsSoFar(provider, (from) => counts.queryFilter(counts.filters.SnapshotTaken(), from))
     this.#created = eventsSoFar(provider, (from) => pools.queryFilter(pools.filters.PoolCreated(), from))
+    this.#filled = eventsSoFar(provider, (from) => pools.queryFilter(pools.filters.PoolFilled(), from))
+    this.#closed = eventsSoFar(provider, (from) => pools.queryFilter(pools.filters.PoolClosed(), from))
   }
 
   /** Reads the states before new snapshots. */
   async catchUp(head: Header): Promise<void> {
     const { beacon, genesisTime, slotSeconds } = this.#sources
-    for (const { args } of await this.#snapshots()) {
+    for (const { args, blockNumber, index } of await this.#snapshots()) {
       const id = Number(args.snapshotId)
       const slot = (Number(args.timestamp) - genesisTime) / slotSeconds
       if (this.#references.has(id) || slot > head.slot || slot < head.slot - MOST_BEHIND) continue
       const block = await beacon.header(String(slot))
       const parent = block && (await beacon.header(block.parentRoot))
       if (parent === undefined) continue
-      const keys = new Set((await this.#created()).map(({ args: { publicKey } }) => publicKey))
+      const isJustBefore = (event: Logged<unknown>): boolean => event.blockNumber === blockNumber && event.index < index
+      const isBefore = (event: Logged<unknown>): boolean => event.blockNumber < blockNumber || isJustBefore(event)
+      const [created, filled, closed] = await Promise.all([this.#created(), this.#filled(), this.#closed()])
+      // A sync committee may still pay the validator of a closed pool. That counts when it arrives.
+      const gone = new Set(closed.filter(isBefore).map((event) => event.args.poolId))
+      const keys = new Set(created.flatMap((event) => (gone.has(event.args.poolId) ? [] : [event.args.publicKey])))
+      // These deposits have left the contracts, and the state before the block does not know them.
+      const sent = [
+        ...created.filter(isJustBefore).map(() => FIRST_DEPOSIT),
+        ...filled.filter(isJustBefore).map((event) => event.args.amount),
+      ]
       const validators = await beacon.validators(parent.stateRoot, [...keys])
       const pending = await beacon.pendingDeposits(parent.stateRoot)
       const coming = [...pending].reduce((sum, [key, amount]) => (keys.has(key) ? sum + amount : sum), 0n)
       const balances = validators.reduce((sum, { balance }) => sum + balance, 0n)
-      this.#references.set(id, { validators: balances * WEI_PER_GWEI, coming: coming * WEI_PER_GWEI })
+      this.#references.set(id, {
+        validators: balances * WEI_PER_GWEI,
+        coming: sent.reduce((sum, amount) => sum + amount, coming * WEI_PER_GWEI),
+      })
     }
   }
 

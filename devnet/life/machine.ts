@@ -9,58 +9,96 @@ const PAUSE_MS = 5_000
  */
 const BUSY = 3
 
-/** Ticks of all cores since the machine started, and how many of them its host gave to others. */
-export type Ticks = { readonly all: number; readonly taken: number }
+/** If other programs use this part of all cores, all waiting for a core is blamed on them. */
+const CROWDED = 1 / 3
+
+/** Ticks of all cores since the machine started: all, those that its host gave to others, and idle ones. */
+export type Ticks = { readonly all: number; readonly taken: number; readonly idle?: number }
+
+/** Ticks that a process has used since it started, and how long its main thread waited for a core. */
+export type Usage = { readonly ticks: number; readonly waitedMs: number }
+
+type Senses = {
+  /** Unix ms. */
+  readonly now: () => number
+  /** Processes that want to run, for each core. */
+  readonly load: () => number
+  readonly ticks: () => Ticks
+  /** The life's own processes, by their ids. */
+  readonly own?: () => ReadonlyMap<number, Usage>
+  /** Time between two beats, if it is fixed. */
+  readonly beatMs?: number
+}
 
 /**
- * Notices what slows a life down: a machine that stood still (a laptop that slept, a paused
- * container) or was too busy.
+ * Measures the time that a life loses: the machine stands still, its host runs others, or other
+ * programs hold the cores. Load that the life itself makes is no loss.
  */
 export class MachineWatch {
-  readonly #now: () => number
-  readonly #load: () => number
-  readonly #ticks: () => Ticks
+  readonly #senses: Senses
   /** At each beat, what was taken of the time so far; ms. */
   readonly #beats: { readonly at: number; readonly taken: number }[]
-  #lastTicks: Ticks
+  #last: { readonly ticks: Ticks; readonly own: ReadonlyMap<number, Usage> }
   #still = 0
   #mostLoad = 0
 
-  /** `now` in Unix ms; `load`: processes that want to run, for each core. */
-  constructor({ now, load, ticks }: { readonly now: () => number; readonly load: () => number; readonly ticks: () => Ticks }) {
-    this.#now = now
-    this.#load = load
-    this.#ticks = ticks
-    this.#beats = [{ at: now(), taken: 0 }]
-    this.#lastTicks = ticks()
+  constructor(senses: Senses) {
+    this.#senses = senses
+    this.#beats = [{ at: senses.now(), taken: 0 }]
+    this.#last = this.#read()
   }
 
   beat(): void {
-    this.#mostLoad = Math.max(this.#mostLoad, this.#load())
-    const [now, ticks, last] = [this.#now(), this.#ticks(), this.#beats.at(-1) ?? { at: this.#now(), taken: 0 }]
-    const elapsed = now - last.at
+    const { now, load, beatMs = Infinity } = this.#senses
+    this.#mostLoad = Math.max(this.#mostLoad, load())
+    const at = now()
+    const last = this.#beats.at(-1) ?? { at, taken: 0 }
+    const elapsed = at - last.at
+    if (elapsed <= 0) return
     const isPause = elapsed > PAUSE_MS
     if (isPause) this.#still += elapsed
-    const all = ticks.all - this.#lastTicks.all
-    const part = isPause ? 1 : all > 0 ? (ticks.taken - this.#lastTicks.taken) / all : 0
-    this.#beats.push({ at: now, taken: last.taken + elapsed * part })
-    this.#lastTicks = ticks
+    const part = Math.max(isPause ? 1 : 0, 1 - beatMs / elapsed, this.#partTaken(elapsed))
+    this.#beats.push({ at, taken: last.taken + elapsed * Math.min(1, part) })
   }
 
-  /**
-   * Returns the part of the time between two moments that the machine did not have: its host ran
-   * others, or it stood still.
-   */
+  #read() {
+    return { ticks: this.#senses.ticks(), own: this.#senses.own?.() ?? new Map<number, Usage>() }
+  }
+
+  /** Returns the part of the time since the last beat that the slowest process has lost to others. */
+  #partTaken(elapsedMs: number): number {
+    const [before, now] = [this.#last, this.#read()]
+    this.#last = now
+    const grown = (name: keyof Ticks): number => (now.ticks[name] ?? 0) - (before.ticks[name] ?? 0)
+    // Some systems tell only their load.
+    if (grown('all') <= 0) return 1 - 1 / Math.max(1, this.#senses.load())
+    const each = (name: keyof Usage): number[] => [...now.own].map(([pid, usage]) => usage[name] - (before.own.get(pid)?.[name] ?? 0))
+    const ofOthers = each('ticks').reduce((rest, ticks) => rest - ticks, grown('all') - grown('idle') - grown('taken'))
+    const blame = Math.min(1, Math.max(0, ofOthers / grown('all') / CROWDED))
+    return grown('taken') / grown('all') + (blame * Math.max(0, ...each('waitedMs'))) / elapsedMs
+  }
+
+  /** Returns the time that the life has had so far, without what was taken; ms. */
+  timeHad(): number {
+    const [first, last] = [this.#beats[0], this.#beats.at(-1)]
+    return first === undefined || last === undefined ? 0 : last.at - first.at - last.taken
+  }
+
+  /** Returns the part of the time between two moments that the life did not have. */
   takenBetween(from: number, to: number): number {
-    const before = (time: number) => this.#beats.findLast(({ at }) => at <= time) ?? { at: time, taken: 0 }
-    const [start, end] = [before(from), before(to)]
-    return end.at > start.at ? (end.taken - start.taken) / (end.at - start.at) : 0
+    const takenUntil = (time: number): number => {
+      const at = this.#beats.findLastIndex((beat) => beat.at <= time)
+      const [before, after] = [this.#beats[at], this.#beats[at + 1]]
+      if (before === undefined || after === undefined) return before?.taken ?? 0
+      return before.taken + ((after.taken - before.taken) * (time - before.at)) / (after.at - before.at)
+    }
+    return to > from ? (takenUntil(to) - takenUntil(from)) / (to - from) : 0
   }
 
   /** A sentence when it may have been the machine's fault that something was late. */
   excuse(): string | undefined {
     if (this.#still > 0) return `this machine, or this program on it, stood still for ${Math.round(this.#still / 1000)} s meanwhile`
-    const load = Math.max(this.#mostLoad, this.#load())
+    const load = Math.max(this.#mostLoad, this.#senses.load())
     return load > BUSY
       ? `this machine was busy: up to ${load.toFixed(1)} processes waited for each core; try again when it is not`
       : undefined
@@ -75,8 +113,24 @@ export function ticksOfAllCores(): Ticks {
   try {
     // user nice system idle iowait irq softirq steal; what follows is counted in these already.
     const ticks = readFileSync('/proc/stat', 'utf8').split('\n', 1)[0]?.trim().split(/\s+/).slice(1, 9).map(Number) ?? []
-    return { all: ticks.reduce((sum, one) => sum + one, 0), taken: ticks[7] ?? 0 }
+    return { all: ticks.reduce((sum, one) => sum + one, 0), taken: ticks[7] ?? 0, idle: (ticks[3] ?? 0) + (ticks[4] ?? 0) }
   } catch {
     return { all: 0, taken: 0 }
   }
+}
+
+/** Reads the kernel's counters of processes (proc(5)). Leaves out those that it does not tell of. */
+export function usageOf(pids: Iterable<number>): ReadonlyMap<number, Usage> {
+  const found = new Map<number, Usage>()
+  for (const pid of pids) {
+    try {
+      // The fields after the name: the 12th and 13th are the ticks in the program and in the kernel.
+      const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? []
+      const waitedNs = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')[1]
+      found.set(pid, { ticks: Number(fields[11]) + Number(fields[12]), waitedMs: Number(waitedNs) / 1e6 })
+    } catch {
+      // The process has ended, or this is not Linux.
+    }
+  }
+  return found
 }

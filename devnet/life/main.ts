@@ -8,9 +8,9 @@ import { parsePath, refuseKeptFlags } from '../../operator/app/cli/typed.ts'
 import { Deaths } from './deaths.ts'
 import { LifeError } from './failure.ts'
 import { hintsOf, type Standing } from './hints.ts'
-import { loadPerCore, MachineWatch, ticksOfAllCores } from './machine.ts'
+import { loadPerCore, MachineWatch, ticksOfAllCores, usageOf } from './machine.ts'
 import { MemoryWatch } from './memory.ts'
-import { LOCAL_EPOCH, measureVerification, paceOf, slotSecondsFor } from './pace.ts'
+import { LOCAL_EPOCH, measureSlowdown, measureVerification, paceOf, slotSecondsFor } from './pace.ts'
 import { Processes } from './processes.ts'
 import { pulseOf } from './pulse.ts'
 import { Screen } from './screen.ts'
@@ -50,7 +50,7 @@ const program = new Command('npm start --')
     ].join(' '),
   )
   .option('--once', 'end when the life is over, with one JSON object as the last line')
-  .option('--slot-seconds <seconds>', 'length of a slot (default: 1, or more where this machine is slow)', wholeSeconds)
+  .option('--slot-seconds <seconds>', 'length of a slot (default: 1, or more where this machine is slow or busy)', wholeSeconds)
   .option('--keep <folder>', 'keep all data and logs in this folder (default: a temporary one, deleted unless a stage fails)', parsePath)
 
   .option('--rpc-url <url>', 'JSON-RPC of the execution client of another Ethereum')
@@ -116,11 +116,16 @@ async function runStage<Found extends Ground, Added>(
   world: Found,
   shutdown: AbortSignal,
 ): Promise<Found & Added> {
-  const { screen, deaths } = world
+  const { screen, deaths, machine } = world
   screen.begin(stage.name)
   const failed = new AbortController()
   const seconds = stage.seconds * world.pace
-  const signal = AbortSignal.any([shutdown, failed.signal, AbortSignal.timeout(seconds * 1000)])
+  const signal = AbortSignal.any([shutdown, failed.signal])
+  // Only the time that the machine has given to the life counts.
+  const limit = machine.timeHad() + seconds * 1000
+  const timing = setInterval(() => {
+    if (machine.timeHad() > limit) failed.abort(new Error(`not done after ${seconds} s; ${screen.lastStatus || 'nothing has happened'}`))
+  }, SAMPLE_MS)
   const stopListening = deaths.onDeath((reason) => failed.abort(new Error(reason)))
   try {
     // Raced: what a stage waits for may never answer once its processes are gone.
@@ -129,14 +134,11 @@ async function runStage<Found extends Ground, Added>(
     return { ...world, ...added }
   } catch (error) {
     if (shutdown.aborted) throw error
-    const reason = failed.signal.aborted
-      ? String((failed.signal.reason as Error).message)
-      : signal.aborted
-        ? `not done after ${seconds} s`
-        : String((error as Error).message)
+    const reason = String(((failed.signal.aborted ? failed.signal.reason : error) as Error).message)
     screen.failed(reason)
     throw new LifeError(stage.name, reason, { cause: error })
   } finally {
+    clearInterval(timing)
     stopListening()
     failed.abort(new Error('the stage is over'))
   }
@@ -184,10 +186,16 @@ async function main(): Promise<void> {
   const shutdown = new AbortController()
   const processes = new Processes()
   const memory = new MemoryWatch()
-  const machine = new MachineWatch({ now: Date.now, load: () => loadPerCore(availableParallelism()), ticks: ticksOfAllCores })
+  const machine = new MachineWatch({
+    now: Date.now,
+    load: () => loadPerCore(availableParallelism()),
+    ticks: ticksOfAllCores,
+    own: () => usageOf(new Set([process.pid, ...processes.pids, ...memory.pids])),
+    beatMs: SAMPLE_MS,
+  })
   const closers: (() => unknown)[] = []
   const atEnd = (close: () => unknown): void => void closers.push(close)
-  const slotSeconds = Number(foreign?.chain.secondsPerSlot ?? flags.slotSeconds ?? slotSecondsFor(measureVerification()))
+  const slotSeconds = Number(foreign?.chain.secondsPerSlot ?? flags.slotSeconds ?? slotSecondsFor(measureVerification(), measureSlowdown()))
   const pace = paceOf({ slotSeconds, slotsPerEpoch: Number(foreign?.chain.slotsPerEpoch ?? LOCAL_EPOCH) })
   const ground: Ground = {
     startedAt: Date.now(),

@@ -39,6 +39,11 @@ export class MemoryWatch {
     this.#watched.push({ group, pid })
   }
 
+  /** The ids of all processes that it has watched. */
+  get pids(): readonly number[] {
+    return this.#watched.map(({ pid }) => pid)
+  }
+
   sample(): void {
     for (const { group, pid } of this.#watched) this.#peaks.set(group, Math.max(this.#peaks.get(group) ?? 0, peakMb(pid)))
   }

@@ -1,20 +1,12 @@
+import type { Count } from './duty-watch.ts'
 import { type ExplainedMiss, explainMissed, missedText } from './missed.ts'
 import { type OperatorStatus, statusOf } from './operators.ts'
 import { checkBooks } from './recompute.ts'
+import { fellBehind, verdictOn } from './verdict.ts'
+import { until } from './wait.ts'
 import type { AfterWithdrawals } from './world.ts'
 
-const LEAST_ATTESTATION_RATE = 0.95
-const LEAST_PROPOSAL_RATE = 0.8
-/** The next block alone can include them. Many blocks come late on a busy machine. */
-const LEAST_SYNC_RATE = 0.5
-/** Whatever the machine did: of fewer there is nothing to judge by. */
-const LEAST_ATTESTATIONS_AT_ALL = 0.5
 const LEAST_COUNTS = 3
-/**
- * The part of the time around a slot that the machine's host may take. Beyond it, a missed duty
- * says nothing about operators.
- */
-const MOST_TAKEN = 0.25
 
 export type Outcome = Readonly<Record<string, unknown>>
 
@@ -26,15 +18,14 @@ function merged(statuses: readonly (OperatorStatus | undefined)[], pick: (status
 }
 
 /**
- * Reads the outcome from the chain, the Beacon API and the operators' metrics. Throws if the life
- * was not good enough.
+ * Reads the outcome from the chain, the Beacon API and the operators' metrics. Goes on until there
+ * is enough to judge by. Throws if the life was not good enough.
  */
-export async function readOutcome(world: AfterWithdrawals): Promise<Outcome> {
+export async function readOutcome(world: AfterWithdrawals, signal: AbortSignal): Promise<Outcome> {
   const { contracts, pools, provider, memory } = world
-  const head = (await world.beacon.header('head'))?.slot ?? 0
-  await world.duties.catchUp(head)
-  const { attestations, proposals, syncMessages } = world.duties.counts(head)
-  const judged = world.duties.counts(head, await slotsWithoutTheMachine(world))
+  const { head, all, keptUp, broken } = await until(() => dutiesIfEnough(world), signal, world.slotSeconds * 1000)
+  const { attestations, proposals, syncMessages } = all
+  const missedIn = ({ due, included }: Count): number => due - included
   // Operators go on meanwhile, so everything is read at one block. The logs of the head may come
   // late.
   const block = (await provider.getBlockNumber()) - 1
@@ -53,11 +44,13 @@ export async function readOutcome(world: AfterWithdrawals): Promise<Outcome> {
     attestations,
     proposals,
     syncMessages,
-    missed: explainMissed(judged.missed, pools, statuses),
+    missed: explainMissed(keptUp.missed, pools, statuses),
     missedWithoutTheMachine: {
-      attestations: attestations.due - judged.attestations.due,
-      proposals: proposals.due - judged.proposals.due,
+      attestations: missedIn(attestations) - missedIn(keptUp.attestations),
+      proposals: missedIn(proposals) - missedIn(keptUp.proposals),
+      syncMessages: missedIn(syncMessages) - missedIn(keptUp.syncMessages),
     },
+    whileTheMachineKeptUp: { attestations: keptUp.attestations, proposals: keptUp.proposals, syncMessages: keptUp.syncMessages },
     roundChangesWhileKilled: world.roundChangesWhileKilled,
     operatorKilled: world.operatorKilled,
     operatorLeaving: world.leaver.name,
@@ -77,60 +70,39 @@ export async function readOutcome(world: AfterWithdrawals): Promise<Outcome> {
     operatorRssMb: memory.growth('operator', Math.floor(head / world.slotsPerEpoch)),
     block,
   }
-  if (attestations.included < attestations.due * LEAST_ATTESTATIONS_AT_ALL)
-    throw new Error(`expected at least half of the attestations included, got ${attestations.included} of ${attestations.due}`)
-  judge(outcome, judged)
+  judge(outcome, broken)
   return outcome
 }
 
-/**
- * Returns slots around which the host took much of the machine's time. Everything comes late then,
- * also the chain's own blocks.
- */
-async function slotsWithoutTheMachine({
-  beacon,
-  machine,
-  slotSeconds,
-  slotsPerEpoch,
-}: AfterWithdrawals): Promise<(slot: number) => boolean> {
-  const head = await beacon.block('head')
-  if (head === undefined) return () => false
-  const startOf = (slot: number): number => (head.timestamp + (slot - head.slot) * slotSeconds) * 1000
-  return (slot) => machine.takenBetween(startOf(slot - slotsPerEpoch), startOf(slot + slotsPerEpoch)) > MOST_TAKEN
+/** Returns the duties so far with their verdict. Undefined while a busy machine has left too few. */
+async function dutiesIfEnough({ beacon, duties, counts, machine, chain, slotSeconds, screen }: AfterWithdrawals) {
+  const head = (await beacon.header('head'))?.slot ?? 0
+  await duties.catchUp(head)
+  const startOf = (slot: number): number => (Number(chain.genesisTime) + slot * slotSeconds) * 1000
+  const all = duties.counts(head)
+  const keptUp = duties.counts(head, (slot) => fellBehind(machine, startOf, slot), { andDone: true })
+  const { broken, open } = verdictOn({ all, keptUp })
+  const checked = (await counts.check()).length
+  const lacking = [...open, ...(checked < LEAST_COUNTS ? [`counts ${checked} of ${LEAST_COUNTS}`] : [])]
+  if (broken.length > 0 || lacking.length === 0) return { head, all, keptUp, broken }
+  screen.status(`too few to judge from slots in which the machine kept up: ${lacking.join(', ')}`)
+  return undefined
 }
 
-type Ratio = { readonly due: number; readonly included: number }
 type Judged = {
   readonly roundChangesWhileKilled: number
-  readonly counts: number
   readonly growthPpm: number
   readonly paySheets: number
   readonly missed: readonly ExplainedMiss[]
 }
 
-type Duties = Readonly<Record<'attestations' | 'proposals' | 'syncMessages', Ratio>>
-
-function judge(outcome: Judged, { attestations, proposals, syncMessages }: Duties): void {
-  const { roundChangesWhileKilled, counts, growthPpm, paySheets, missed } = outcome
+function judge({ roundChangesWhileKilled, growthPpm, paySheets, missed }: Judged, ofDuties: readonly string[]): void {
   const rules: readonly (readonly [good: boolean, rule: string])[] = [
-    [
-      attestations.included >= attestations.due * LEAST_ATTESTATION_RATE,
-      `at least 95 % of the attestations included, got ${attestations.included} of ${attestations.due}`,
-    ],
-    [
-      proposals.included >= proposals.due * LEAST_PROPOSAL_RATE,
-      `at least 80 % of the proposals included, got ${proposals.included} of ${proposals.due}`,
-    ],
-    [
-      syncMessages.included >= syncMessages.due * LEAST_SYNC_RATE,
-      `at least half of the sync messages included, got ${syncMessages.included} of ${syncMessages.due}`,
-    ],
     [roundChangesWhileKilled >= 1, 'at least 1 duty decided by round change while a member was dead, got none'],
-    [counts >= LEAST_COUNTS, `at least ${LEAST_COUNTS} counts that could be checked, got ${counts}`],
     [growthPpm > 0, `bETH to grow, got ${growthPpm} ppm`],
     [paySheets >= 1, 'at least 1 pay sheet, got none'],
   ]
-  const broken = rules.filter(([good]) => !good).map(([, rule]) => rule)
+  const broken = [...ofDuties, ...rules.filter(([good]) => !good).map(([, rule]) => rule)]
   const notIncluded = missed.length === 0 ? '' : `; not included: ${missedText(missed)}`
   if (broken.length > 0) throw new Error(`expected ${broken.join('; ')}${notIncluded}`)
 }

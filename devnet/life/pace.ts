@@ -4,6 +4,9 @@ import { SecretKey, verify } from '@chainsafe/blst'
 const VERIFICATION_OF_A_SECOND_MS = 1.4
 const LONGEST_SLOT = 4
 const SAMPLES = 25
+/** No process of a life needs more than half a core. */
+const HARMLESS_SLOWDOWN = 2
+const SLOWDOWN_SAMPLE_MS = 500
 /** Slots in an epoch of the local chain. */
 export const LOCAL_EPOCH = 4
 
@@ -13,10 +16,20 @@ export const paceOf = ({ slotSeconds, slotsPerEpoch }: { readonly slotSeconds: n
 
 /**
  * Returns the length of a slot, s, that this machine can keep up with. It runs two chain clients
- * and seven operators; `verificationMs` is the time of one BLS verification.
+ * and seven operators; `verificationMs` is the time of one BLS verification. `slowdown` says how
+ * many times longer work takes because of other programs.
  */
-export function slotSecondsFor(verificationMs: number): number {
-  return Math.min(LONGEST_SLOT, Math.max(1, Math.ceil(verificationMs / VERIFICATION_OF_A_SECOND_MS)))
+export function slotSecondsFor(verificationMs: number, slowdown = 1): number {
+  const seconds = (verificationMs / VERIFICATION_OF_A_SECOND_MS) * Math.max(1, slowdown / HARMLESS_SLOWDOWN)
+  return Math.min(LONGEST_SLOT, Math.max(1, Math.ceil(seconds)))
+}
+
+/** Returns how many times longer work takes now than with a core of its own. */
+export function measureSlowdown(): number {
+  const [start, before] = [performance.now(), process.cpuUsage()]
+  while (performance.now() - start < SLOWDOWN_SAMPLE_MS);
+  const { user, system } = process.cpuUsage(before)
+  return (performance.now() - start) / Math.max(1, (user + system) / 1000)
 }
 
 /** Returns the median time of a BLS verification on this machine, ms. */

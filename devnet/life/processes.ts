@@ -33,6 +33,11 @@ const lastLineOf = (file: string): string => (readFileSync(file, 'utf8').trimEnd
 export class Processes {
   readonly #running = new Set<ChildProcess>()
 
+  /** The ids of those that run. */
+  get pids(): readonly number[] {
+    return [...this.#running].flatMap(({ pid }) => pid ?? [])
+  }
+
   /**
    * Runs a program of the project to its end, and returns its output. Throws its last lines if it
    * fails.

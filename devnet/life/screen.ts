@@ -45,6 +45,11 @@ export class Screen {
     this.#status = text
   }
 
+  /** What went on last in this stage. */
+  get lastStatus(): string {
+    return this.#status
+  }
+
   done(summary: string): void {
     this.#clear()
     process.stdout.write(`${this.#elapsed(this.#start)}  ✓ ${this.#stage.padEnd(40)} ${this.#elapsed(this.#stageStart)}  ${summary}\n`)

@@ -19,14 +19,14 @@ export function tableOf(outcome: Outcome): string {
     readonly proposals: { readonly due: number; readonly included: number }
     readonly syncMessages: { readonly due: number; readonly included: number }
     readonly missed: readonly ExplainedMiss[]
-    readonly missedWithoutTheMachine: { readonly attestations: number; readonly proposals: number }
+    readonly missedWithoutTheMachine: { readonly attestations: number; readonly proposals: number; readonly syncMessages: number }
     readonly consensusMs: { readonly p50: number; readonly p95: number }
     readonly peakRssMb: Readonly<Record<string, number>>
     readonly operatorRssMb: MemoryGrowth
   }
   const eth = (wei: unknown): string => `${formatEther(BigInt(String(wei)))} ETH`
-  const taken = `${excused.attestations} attestations, ${excused.proposals} proposals`
-  const notJudged = ['not judged', `${taken}, missed while the host took much of this machine`] as const
+  const taken = `${excused.attestations} attestations, ${excused.proposals} proposals, ${excused.syncMessages} sync messages`
+  const notJudged = ['not judged', `${taken}, missed while this machine was busy with other work`] as const
   // The clients of another Ethereum are not measured.
   const peaks = Object.entries(peakRssMb).flatMap(([name, mb]) => (mb > 0 ? [`${name} ${mb} MB`] : []))
   const rows: readonly (readonly [string, string])[] = [
@@ -39,7 +39,7 @@ export function tableOf(outcome: Outcome): string {
     ['proposals', `${proposals.included} of ${proposals.due}`],
     ['sync messages', `${syncMessages.included} of ${syncMessages.due}`],
     ...(missed.length > 0 ? [['missed', missedText(missed)] as const] : []),
-    ...(excused.attestations + excused.proposals > 0 ? [notJudged] : []),
+    ...(excused.attestations + excused.proposals + excused.syncMessages > 0 ? [notJudged] : []),
     ['killed', `${outcome.operatorKilled}; duties decided by round change meanwhile: ${outcome.roundChangesWhileKilled}`],
     [
       'leaving',

@@ -4,8 +4,9 @@ import type { AfterWithdrawals, Stage } from '../world.ts'
 /** Everything is read back, recomputed and judged, while the network goes on. */
 export const booksStage: Stage<AfterWithdrawals, { readonly outcome: Outcome }> = {
   name: 'the books are checked',
-  seconds: 120,
-  async run(world) {
-    return { added: { outcome: await readOutcome(world) }, summary: 'every count is what the beacon chain says' }
+  // After a busy time the life goes on here, until enough duties can be judged.
+  seconds: 600,
+  async run(world, signal) {
+    return { added: { outcome: await readOutcome(world, signal) }, summary: 'every count is what the beacon chain says' }
   },
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
 import { it } from 'node:test'
-import { MachineWatch, ticksOfAllCores } from '../../../devnet/life/machine.ts'
+import { MachineWatch, ticksOfAllCores, usageOf } from '../../../devnet/life/machine.ts'
 
 it('tells when the machine stood still or was busy, and says nothing of one that did its part', () => {
   let [now, load] = [0, 1]
@@ -47,4 +48,32 @@ it('reads the ticks of all cores where the system tells them', () => {
   const { all, taken } = ticksOfAllCores()
   assert.ok(all >= taken && taken >= 0)
   assert.equal(all > 0, process.platform === 'linux')
+})
+
+it('blames other programs for the time that the life waits for a core, but never its own load', () => {
+  let now = 0
+  const ticks = { all: 0, taken: 0, idle: 0 }
+  const usage = { ticks: 0, waitedMs: 0 }
+  const own = () => new Map([[1, { ...usage }]])
+  const watch = new MachineWatch({ now: () => now, load: () => 1, ticks: () => ({ ...ticks }), own, beatMs: 1_000 })
+  const pass = ({ ours = 0, others = 0, waitedMs = 0, ms = 1_000 }): number => {
+    now += ms
+    ticks.all += 200
+    ticks.idle += 200 - ours - others
+    usage.ticks += ours
+    usage.waitedMs += waitedMs
+    watch.beat()
+    return watch.takenBetween(now - ms, now)
+  }
+  assert.equal(pass({ ours: 200, waitedMs: 750 }), 0)
+  assert.equal(pass({ ours: 20, others: 100 }), 0, 'there were cores for all')
+  assert.equal(pass({ ours: 50, others: 150, waitedMs: 750 }), 0.75)
+  assert.equal(pass({ ms: 4_000 }), 0.75, 'a container was paused')
+  assert.equal(watch.timeHad(), 3_250)
+})
+
+it('reads what a process has used where the system tells it', () => {
+  const usage = usageOf([process.pid, 2 ** 30])
+  assert.deepEqual([...usage.keys()], existsSync('/proc/self/schedstat') ? [process.pid] : [])
+  for (const { ticks, waitedMs } of usage.values()) assert.ok(ticks > 0 && waitedMs >= 0)
 })

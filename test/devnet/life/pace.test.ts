@@ -14,4 +14,8 @@ it('gives slower machines longer slots, of a whole number of seconds', () => {
   ] as const)
     assert.equal(slotSecondsFor(verificationMs), seconds, `${verificationMs} ms`)
   assert.ok(measureVerification() > 0)
+  assert.deepEqual(
+    [0.9, 2, 4, 30].map((slowdown) => slotSecondsFor(1, slowdown)),
+    [1, 1, 2, 4],
+  )
 })

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { fellBehind, verdictOn } from '../../../devnet/life/verdict.ts'
+
+type Ratio = readonly [included: number, due: number]
+const GOOD = { included: 50, due: 50 }
+
+function verdict(duty: 'attestations' | 'proposals' | 'syncMessages', all: Ratio, keptUp: Ratio): string {
+  const duties = ([included, due]: Ratio) => ({ attestations: GOOD, proposals: GOOD, syncMessages: GOOD, [duty]: { included, due } })
+  const { broken, open } = verdictOn({ all: duties(all), keptUp: duties(keptUp) })
+  return broken.length > 0 ? 'red' : open.length > 0 ? 'goes on' : 'green'
+}
+
+it('a busy machine makes the life longer, not red', () => {
+  assert.equal(verdict('attestations', [91, 114], [0, 0]), 'goes on')
+  assert.equal(verdict('attestations', [91, 114], [12, 12]), 'goes on')
+  assert.equal(verdict('attestations', [91, 114], [37, 40]), 'goes on')
+  assert.equal(verdict('attestations', [119, 142], [40, 40]), 'green')
+  assert.equal(verdict('attestations', [113, 114], [0, 0]), 'green', 'who needs no excuse need not wait')
+  assert.equal(verdict('proposals', [9, 20], [2, 3]), 'goes on')
+  assert.equal(verdict('proposals', [11, 22], [4, 5]), 'green')
+})
+
+it('real misses fail the life, however many others are excused', () => {
+  assert.equal(verdict('attestations', [91, 114], [91, 114]), 'red')
+  assert.equal(verdict('attestations', [20, 30], [20, 30]), 'red')
+  assert.equal(verdict('attestations', [900, 1_000], [72, 80]), 'red')
+  assert.equal(verdict('proposals', [12, 40], [3, 10]), 'red')
+  assert.equal(verdict('syncMessages', [0, 150], [0, 40]), 'red')
+})
+
+it('leaves out the slots around a busy one', () => {
+  const machine = { takenBetween: (from: number) => (from === 10_000 ? 0.9 : 0.2) }
+  const slots = Array.from({ length: 20 }, (_, slot) => slot)
+  assert.deepEqual(
+    slots.filter((slot) => fellBehind(machine, (one) => one * 1_000, slot)),
+    [9, 10, 11, 12],
+  )
+})
