@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { loadavg } from 'node:os'
 
 /** A beat that comes later than this was not just late. */
@@ -11,11 +11,15 @@ const BUSY = 3
 
 /** If other programs use this part of all cores, all waiting for a core is blamed on them. */
 const CROWDED = 1 / 3
+const NS_PER_TICK = 1e7
 
-/** Ticks of all cores since the machine started: all, those that its host gave to others, and idle ones. */
+/**
+ * Ticks of all cores since the machine started: all, those that its host gave to others, and idle
+ * ones.
+ */
 export type Ticks = { readonly all: number; readonly taken: number; readonly idle?: number }
 
-/** Ticks that a process has used since it started, and how long its main thread waited for a core. */
+/** Ticks that a thread has used since it started, and how long it waited for a core. */
 export type Usage = { readonly ticks: number; readonly waitedMs: number }
 
 type Senses = {
@@ -24,7 +28,7 @@ type Senses = {
   /** Processes that want to run, for each core. */
   readonly load: () => number
   readonly ticks: () => Ticks
-  /** The life's own processes, by their ids. */
+  /** The life's own threads, by their ids. */
   readonly own?: () => ReadonlyMap<number, Usage>
   /** Time between two beats, if it is fixed. */
   readonly beatMs?: number
@@ -65,14 +69,17 @@ export class MachineWatch {
     return { ticks: this.#senses.ticks(), own: this.#senses.own?.() ?? new Map<number, Usage>() }
   }
 
-  /** Returns the part of the time since the last beat that the slowest process has lost to others. */
+  /**
+   * Returns the part of the time since the last beat that the slowest thread has lost to others.
+   */
   #partTaken(elapsedMs: number): number {
     const [before, now] = [this.#last, this.#read()]
     this.#last = now
     const grown = (name: keyof Ticks): number => (now.ticks[name] ?? 0) - (before.ticks[name] ?? 0)
     // Some systems tell only their load.
     if (grown('all') <= 0) return 1 - 1 / Math.max(1, this.#senses.load())
-    const each = (name: keyof Usage): number[] => [...now.own].map(([pid, usage]) => usage[name] - (before.own.get(pid)?.[name] ?? 0))
+    // A process may have run long before it is watched.
+    const each = (name: keyof Usage): number[] => [...now.own].map(([id, usage]) => usage[name] - (before.own.get(id) ?? usage)[name])
     const ofOthers = each('ticks').reduce((rest, ticks) => rest - ticks, grown('all') - grown('idle') - grown('taken'))
     const blame = Math.min(1, Math.max(0, ofOthers / grown('all') / CROWDED))
     return grown('taken') / grown('all') + (blame * Math.max(0, ...each('waitedMs'))) / elapsedMs
@@ -119,15 +126,15 @@ export function ticksOfAllCores(): Ticks {
   }
 }
 
-/** Reads the kernel's counters of processes (proc(5)). Leaves out those that it does not tell of. */
+/** Reads the kernel's counters of the threads of some processes, by thread id (proc(5)). */
 export function usageOf(pids: Iterable<number>): ReadonlyMap<number, Usage> {
   const found = new Map<number, Usage>()
   for (const pid of pids) {
     try {
-      // The fields after the name: the 12th and 13th are the ticks in the program and in the kernel.
-      const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? []
-      const waitedNs = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')[1]
-      found.set(pid, { ticks: Number(fields[11]) + Number(fields[12]), waitedMs: Number(waitedNs) / 1e6 })
+      for (const thread of readdirSync(`/proc/${pid}/task`)) {
+        const [ranNs, waitedNs] = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(' ')
+        found.set(Number(thread), { ticks: Number(ranNs) / NS_PER_TICK, waitedMs: Number(waitedNs) / 1e6 })
+      }
     } catch {
       // The process has ended, or this is not Linux.
     }

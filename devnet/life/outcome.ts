@@ -74,7 +74,9 @@ export async function readOutcome(world: AfterWithdrawals, signal: AbortSignal):
   return outcome
 }
 
-/** Returns the duties so far with their verdict. Undefined while a busy machine has left too few. */
+/**
+ * Returns the duties so far with their verdict. Undefined while a busy machine has left too few.
+ */
 async function dutiesIfEnough({ beacon, duties, counts, machine, chain, slotSeconds, screen }: AfterWithdrawals) {
   const head = (await beacon.header('head'))?.slot ?? 0
   await duties.catchUp(head)

@@ -94,7 +94,10 @@ export type StageResult<Added> = { readonly added: Added; readonly summary: stri
 
 export type Stage<Found extends Ground, Added> = {
   readonly name: string
-  /** The longest time for this stage with epochs of 4 s. Longer epochs and a busy machine give it more. */
+  /**
+   * The longest time for this stage with epochs of 4 s. Longer epochs and a busy machine give it
+   * more.
+   */
   readonly seconds: number
   run(world: Found, signal: AbortSignal): Promise<StageResult<Added>>
 }

@@ -74,6 +74,6 @@ it('blames other programs for the time that the life waits for a core, but never
 
 it('reads what a process has used where the system tells it', () => {
   const usage = usageOf([process.pid, 2 ** 30])
-  assert.deepEqual([...usage.keys()], existsSync('/proc/self/schedstat') ? [process.pid] : [])
-  for (const { ticks, waitedMs } of usage.values()) assert.ok(ticks > 0 && waitedMs >= 0)
+  assert.equal(usage.has(process.pid), existsSync('/proc/self/schedstat'))
+  for (const { ticks, waitedMs } of usage.values()) assert.ok(ticks >= 0 && waitedMs >= 0)
 })

@@ -1,4 +1,4 @@
-// What the methods of this folder share: the client's own modules, its blocks and states, and errors.
+// Holds what the methods of this folder share: the client's modules, blocks, states, and errors.
 import { createAddressFromString, hexToBytes } from '@ethereumjs/util'
 
 /** Imports a module that the client does not export. */
@@ -19,14 +19,18 @@ export const hex = (bytes) => `0x${Buffer.from(bytes).toString('hex')}`
 export const quantity = (number) => `0x${number.toString(16)}`
 export const least = (a, b) => (a < b ? a : b)
 
-/** Returns a parameter in lower case. Throws unless it is hex of `length` bytes, or of any length. */
+/**
+ * Returns a parameter in lower case. Throws unless it is hex of `length` bytes, or of any length.
+ */
 export function hexOf(value, length) {
   const isHex = typeof value === 'string' && /^0x[0-9a-f]*$/i.test(value) && value.length % 2 === 0
   if (isHex && (length === undefined || value.length === 2 + 2 * length)) return value.toLowerCase()
   throw invalidParams(`invalid argument: expected hex of ${length ?? 'whole'} bytes, got ${JSON.stringify(value)?.slice(0, 80)}`)
 }
 
-/** Returns a parameter as a number, or undefined if it is left out. Throws unless it is a quantity. */
+/**
+ * Returns a parameter as a number, or undefined if it is left out. Throws unless it is a quantity.
+ */
 export function numberOf(value) {
   if (value === undefined || value === null) return undefined
   if (typeof value === 'string' && /^0x(0|[1-9a-f][0-9a-f]{0,63})$/i.test(value)) return BigInt(value)
@@ -62,7 +66,10 @@ export async function machineAt({ execution }, block) {
   return vm
 }
 
-/** Returns the most that a transaction pays for a unit of gas, and the most of it that is a tip; wei. */
+/**
+ * Returns the most that a transaction pays for a unit of gas, and the most of it that is a tip;
+ * wei.
+ */
 export const feesOf = (tx) => ({ fee: tx.maxFeePerGas ?? tx.gasPrice, tip: tx.maxPriorityFeePerGas ?? tx.gasPrice })
 
 /** Returns the tip for a unit of gas at a base fee, wei. It is negative if the fee is too low. */

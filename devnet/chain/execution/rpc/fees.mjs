@@ -6,7 +6,9 @@ import { resultsOf } from './receipts.mjs'
 const TIP = 10n ** 9n
 const MOST_BLOCKS = 1_024n
 
-/** Returns the tips that were paid for some percentiles of a block's gas, the cheapest gas first. */
+/**
+ * Returns the tips that were paid for some percentiles of a block's gas, the cheapest gas first.
+ */
 async function tipsOf(service, block, percentiles) {
   const { baseFeePerGas, gasUsed } = block.header
   const paid = (await resultsOf(service, block)).map((result) => ({ tip: tipOf(result.tx, baseFeePerGas), gas: Number(result.gasUsed) }))

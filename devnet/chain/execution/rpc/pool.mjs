@@ -54,7 +54,9 @@ TxPool.prototype.validate = async function validate(tx) {
   if (refusal !== undefined) throw new RpcError(refusal)
 }
 
-/** Returns the transactions for a block: the highest tips first, and each sender's in their order. */
+/**
+ * Returns the transactions for a block: the highest tips first, and each sender's in their order.
+ */
 TxPool.prototype.txsByPriceAndNonce = async function txsByPriceAndNonce(vm, { baseFee, allowedBlobs }) {
   let lines = []
   for (const sender of [...this.pool.keys()])
