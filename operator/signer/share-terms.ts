@@ -45,6 +45,9 @@ export function createShareTerms(sources: {
   /** Returns whether this node may have signed a result before its records came back. */
   const mayHaveForgotten = ({ info }: Share): boolean => {
     if (restoredIn < 0) return false
+    // A member signs a result only after its draw is final. So every later head has that draw.
+    const lastDraw = known?.head.get(info.poolId)?.replacement.lastDraw
+    if ((known?.headSlot ?? -1) > restoredIn && lastDraw === info.round) return false
     if (known === undefined || known.finalizedEpoch * known.slotsPerEpoch <= restoredIn) return true
     const ceremony = known.finalized.get(info.poolId)?.ceremony
     return ceremony !== undefined && ceremony.since * known.slotsPerEpoch <= restoredIn
@@ -88,7 +91,8 @@ export function createShareTerms(sources: {
     if (info.round < last.round) return finalizedEpoch >= last.from
     if (info.round > last.round) return isSettled(info)
     // Another attempt gave the cluster its shares.
-    return known?.finalized.get(info.poolId)?.publicSharesHash !== publicSharesHash(info.publicShares)
+    const finalHash = known?.finalized.get(info.poolId)?.publicSharesHash
+    return finalHash !== undefined && finalHash !== publicSharesHash(info.publicShares)
   }
 
   const floored = new Set<Share>()

@@ -1,7 +1,7 @@
 import type { Root } from '../../core/ids.ts'
 import { ChainError } from '../../core/ports/chain.ts'
 import type { BlockRef } from './blocks.ts'
-import type { Rpc } from './rpc.ts'
+import { orPruned, type Rpc } from './rpc.ts'
 
 /**
  * Returns the last finalized execution block by the beacon chain. Undefined before the first.
@@ -20,12 +20,7 @@ export async function finalBlock(
 ): Promise<BlockRef | undefined> {
   const payload = await finalPayload(signal)
   if (payload === undefined) return undefined
-  const ask = (id: number | 'finalized'): Promise<BlockRef | undefined> =>
-    rpc.block(id, signal).catch((error: unknown) => {
-      // Clients call a block that they do not have "unknown".
-      if (error instanceof ChainError && error.code === 'REFUSED') return undefined
-      throw error
-    })
+  const ask = (id: number | 'finalized'): Promise<BlockRef | undefined> => rpc.block(id, signal).catch(orPruned)
   const [named, served] = [await ask('finalized'), await ask(payload.number)]
   const last = named !== undefined && named.number <= payload.number ? named : served
   // A client that has not got so far may name an older block. On another branch all that it says is

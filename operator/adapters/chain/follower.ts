@@ -79,6 +79,7 @@ export async function startFollower(options: FollowerOptions, signal: AbortSigna
 const viewOf = ({ head, final }: NetworkFeed): ChainView => ({
   head: head.state,
   headBlock: head.number,
+  headTimestamp: head.timestamp,
   finalized: final.state,
   finalizedBlock: final.block.number,
   finalizedTimestamp: final.block.timestamp,

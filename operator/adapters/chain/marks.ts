@@ -1,4 +1,4 @@
-import type { Address, PoolId, Root } from '../../core/ids.ts'
+import type { Address, Root } from '../../core/ids.ts'
 import { toPoolId, toProducerId } from '../../core/parse.ts'
 import type { ContractAddresses, ContractName } from '../../core/ports/chain.ts'
 import type { ServedLog } from './blocks.ts'
@@ -59,10 +59,12 @@ export class Marks {
     return isNew
   }
 
-  /** Marks a pool as if an event of this block had told of it. */
-  addPool(id: PoolId, block: number): void {
-    const { pools } = this.#blocks
-    pools.set(id, Math.max(block, pools.get(id) ?? 0))
+  /** Marks producers and pools as if an event of this block had told of them. */
+  addAll(ids: Ids, block: number): void {
+    for (const kind of ['producers', 'pools'] as const) {
+      const blocks = this.#blocks[kind]
+      for (const id of ids[kind]) blocks.set(id, Math.max(block, blocks.get(id) ?? 0))
+    }
   }
 
   get size(): number {

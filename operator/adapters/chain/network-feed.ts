@@ -1,9 +1,10 @@
 import type { PoolId } from '../../core/ids.ts'
 import type { NetworkState } from '../../core/network.ts'
 import { NO_NETWORK } from '../../core/network.ts'
-import { toPoolId, toProducerId } from '../../core/parse.ts'
+import { toEpoch, toPoolId, toProducerId } from '../../core/parse.ts'
 import { ChainError, type Contracts } from '../../core/ports/chain.ts'
 import type { Log } from '../../core/ports/log.ts'
+import { finalPartOf } from '../../protocol/state/final-part.ts'
 import type { BlockRef } from './blocks.ts'
 import type { Deployment } from './deployment.ts'
 import { type FinalPayload, finalBlock } from './finality.ts'
@@ -11,8 +12,8 @@ import { filterOf, LogRanges, logsOfBlock } from './logs.ts'
 import { Marks, wantedOf } from './marks.ts'
 import type { FinalBlock, FinalNetwork, NetworkStore } from './network-store.ts'
 import { isRevert } from './revert.ts'
-import type { Rpc } from './rpc.ts'
-import { readLastIds, readNetwork } from './views.ts'
+import { orPruned, type Rpc } from './rpc.ts'
+import { type Ids, readLastIds, readNetwork } from './views.ts'
 
 /** Blocks that are followed one by one. Events of earlier blocks are read in ranges. */
 const WALK_BLOCKS = 128
@@ -50,7 +51,7 @@ export class NetworkFeed {
   readonly #read = new Map<string, number>()
   #final: FinalNetwork = { block: { number: 0, hash: '0x' as FinalBlock['hash'], timestamp: 0 }, state: NO_NETWORK }
   /** The block of `#headState`. */
-  #head: Pick<BlockRef, 'number' | 'hash'> | undefined
+  #head: FinalBlock | undefined
   #headState: NetworkState = NO_NETWORK
   /** Whether something may have changed since `#headState`. */
   #isStale = true
@@ -64,8 +65,8 @@ export class NetworkFeed {
     this.#wanted = wantedOf(options.deployment.addresses)
   }
 
-  get head(): { readonly number: number; readonly state: NetworkState } {
-    return { number: this.#head?.number ?? 0, state: this.#headState }
+  get head(): { readonly number: number; readonly timestamp: number; readonly state: NetworkState } {
+    return { number: this.#head?.number ?? 0, timestamp: this.#head?.timestamp ?? 0, state: this.#headState }
   }
 
   get final(): FinalNetwork {
@@ -76,28 +77,51 @@ export class NetworkFeed {
   async begin(signal?: AbortSignal): Promise<void> {
     const block = await finalBlock(this.#options, signal)
     const saved = this.#options.store.read()
-    if (block === undefined && saved === undefined) {
-      const { number, hash, timestamp } = await this.#required(0, signal)
-      this.#final = { block: { number, hash, timestamp }, state: NO_NETWORK }
-    } else if (block === undefined || (saved !== undefined && saved.block.number >= block.number)) {
-      this.#final = saved as FinalNetwork
+    if (saved !== undefined && saved.block.number > 0) await this.#assertServed(saved.block, signal)
+    if (block === undefined || (saved !== undefined && saved.block.number >= block.number)) {
+      this.#final = saved ?? { ...this.#final, block: { ...this.#final.block, timestamp: this.#options.deployment.chain.genesisTime } }
+      this.#save(true)
     } else {
-      this.#final = await this.#readAll(block).catch((error: unknown) => {
-        if (!isStateGone(error)) throw error
-        if (saved !== undefined) return saved
-        const message = `expected the state of the final block ${block.number}, the execution client does not have it: wait until the chain finalizes, or give --rpc-url of a client that keeps old states`
-        throw new ChainError('BEHIND', message, { block: block.number }, { cause: error })
-      })
-    }
-    const served = await this.#options.rpc.block(this.#final.block.number, signal)
-    if (served?.hash !== this.#final.block.hash) {
-      const { number, hash } = this.#final.block
-      if (served === undefined)
-        throw new ChainError('BEHIND', `expected an execution client that has block ${number}, it has not yet`, { number })
-      throw new ChainError('OTHER_CHAIN', `expected block ${number} to be ${hash}, which was final, got ${served.hash}`, { number })
+      try {
+        this.#final = await this.#readAll(block)
+        this.#save(true)
+      } catch (error) {
+        if (!isGone(error)) throw error
+        await this.#beginAtHead(block, saved?.state ?? NO_NETWORK, signal)
+      }
     }
     this.#headState = this.#final.state
-    this.#save(true)
+  }
+
+  /** Throws `ChainError` if the client is on another chain than a final block, or not there yet. */
+  async #assertServed({ number, hash }: FinalBlock, signal?: AbortSignal): Promise<void> {
+    const served = await this.#options.rpc.block(number, signal).catch(orPruned)
+    if (served?.hash === hash) return
+    if (served !== undefined) {
+      throw new ChainError('OTHER_CHAIN', `expected block ${number} to be ${hash}, which was final, got ${served.hash}`, { number })
+    }
+    // A client that is further has pruned the block.
+    if ((await this.#required('latest', signal)).number > number) return
+    throw new ChainError('BEHIND', `expected an execution client that has block ${number}, it has not yet`, { number })
+  }
+
+  /**
+   * Begins with what the head shows of the final state. Clients keep some 128 states, so they lack
+   * the final one while the chain does not finalize. That is the time when votes are needed most.
+   */
+  async #beginAtHead({ number, hash, timestamp }: FinalBlock, earlier: NetworkState, signal?: AbortSignal): Promise<void> {
+    const { genesisTime, secondsPerSlot, slotsPerEpoch } = this.#options.deployment.chain
+    const epoch = toEpoch(Math.max(0, Math.floor((timestamp - genesisTime) / (secondsPerSlot * slotsPerEpoch))))
+    const { state } = await this.#readAll(await this.#required('latest', signal))
+    this.#final = { block: { number, hash, timestamp }, state: finalPartOf(state, epoch, earlier) }
+    // The head and the next final block are read as a whole.
+    await this.#markAll(number + 1)
+    this.#options.log.warn('the execution client has forgotten the state of the final block', { block: number })
+  }
+
+  async #markAll(block: number): Promise<void> {
+    this.#marks.addAll(idsUpTo(await readLastIds(this.#options.reader, 'latest')), block)
+    this.#isStale = true
   }
 
   /**
@@ -111,7 +135,7 @@ export class NetworkFeed {
     await this.#finalize(signal)
     if (this.#isStale) this.#headState = await this.#readMarked(head)
     this.#isStale = false
-    this.#head = { number: head.number, hash: head.hash }
+    this.#head = { number: head.number, hash: head.hash, timestamp: head.timestamp }
     return true
   }
 
@@ -126,7 +150,7 @@ export class NetworkFeed {
         throw new ChainError('BEHIND', message, { head: head.number })
       }
       fresh.push(at)
-      if (fresh.length === WALK_BLOCKS || isKnown(at.parentHash)) break
+      if (fresh.length === WALK_BLOCKS || isKnown(at.parentHash) || at.number <= this.#options.deployment.deploymentBlock) break
     }
     const first = fresh.at(-1)
     const parent = first?.parentHash ?? head.hash
@@ -152,13 +176,13 @@ export class NetworkFeed {
     const isChanged = this.#marks.size > 0
     // Clients have lost events for good. A share must not sign on when another cluster has taken
     // over the pool.
-    for (const id of this.#options.held?.() ?? []) this.#marks.addPool(id, block.number)
+    this.#marks.addAll({ producers: [], pools: this.#options.held?.() ?? [] }, block.number)
     this.#isStale ||= this.#marks.size > 0
     try {
       const { number, hash, timestamp } = block
       this.#final = { block: { number, hash, timestamp }, state: await this.#readMarked(block) }
     } catch (error) {
-      if (!isStateGone(error)) throw error
+      if (!isGone(error)) throw error
       // The chain finalizes again after a long time. The next final block is younger.
       this.#forgotten = block.number
       this.#options.log.warn('the execution client has forgotten the state of the final block', { block: block.number })
@@ -172,18 +196,20 @@ export class NetworkFeed {
   async #readRange(from: number, to: number, signal?: AbortSignal): Promise<void> {
     const since = Math.max(from, this.#options.deployment.deploymentBlock)
     if (since > to) return
-    const logs = await this.#ranges.read({ ...filterOf(this.#wanted), from: since, to }, signal)
-    if (this.#marks.add(logs)) this.#isStale = true
+    try {
+      if (this.#marks.add(await this.#ranges.read({ ...filterOf(this.#wanted), from: since, to }, signal))) this.#isStale = true
+    } catch (error) {
+      if (!isGone(error)) throw error
+      // The client has pruned these events, or has no index of them. So anything may have changed.
+      await this.#markAll(to)
+    }
   }
 
   async #readAll({ number, hash, timestamp }: FinalBlock): Promise<FinalNetwork> {
     const { reader, deployment } = this.#options
     const block = { number, hash, timestamp }
     if (number < deployment.deploymentBlock) return { block, state: NO_NETWORK }
-    const last = await readLastIds(reader, block)
-    const upTo = (id: number): readonly number[] => Array.from({ length: id }, (_, at) => at + 1)
-    const ids = { producers: upTo(last.producerId).map(toProducerId), pools: upTo(last.poolId).map(toPoolId) }
-    return { block, state: await readNetwork(reader, ids, block) }
+    return { block, state: await readNetwork(reader, idsUpTo(await readLastIds(reader, block)), block) }
   }
 
   /**
@@ -223,10 +249,15 @@ export class NetworkFeed {
   }
 }
 
+function idsUpTo(last: { readonly producerId: number; readonly poolId: number }): Ids {
+  const upTo = (id: number): readonly number[] => Array.from({ length: id }, (_, at) => at + 1)
+  return { producers: upTo(last.producerId).map(toProducerId), pools: upTo(last.poolId).map(toPoolId) }
+}
+
 /**
- * Returns whether a client refuses to answer because it no longer has the state. Each client has
- * its own words for it.
+ * Returns whether a client refuses to answer because it no longer has a state or old events.
+ * Each client has its own words for it.
  */
-function isStateGone(error: unknown): boolean {
+function isGone(error: unknown): boolean {
   return error instanceof ChainError && error.code === 'REFUSED' && !isRevert(error)
 }

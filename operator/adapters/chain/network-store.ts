@@ -2,7 +2,7 @@ import type { Address, Root } from '../../core/ids.ts'
 import type { NetworkState, Pool, Producer } from '../../core/network.ts'
 import { ChainError } from '../../core/ports/chain.ts'
 import type { Store } from '../../core/ports/store.ts'
-import type { ChainIdentity } from './rpc.ts'
+import { type ChainIdentity, isOtherGenesis } from './rpc.ts'
 
 const SPACE = 'network'
 
@@ -12,7 +12,7 @@ export type FinalBlock = { readonly number: number; readonly hash: Root; readonl
 export type FinalNetwork = { readonly block: FinalBlock; readonly state: NetworkState }
 
 /** The network that a data folder belongs to. */
-export type FolderOwner = { readonly chainId: string; readonly genesis: string; readonly directory: string }
+export type FolderOwner = { readonly chainId: string; readonly genesis?: string | undefined; readonly directory: string }
 type Stored = { readonly block: FinalBlock; readonly producers: readonly Producer[]; readonly pools: readonly Pool[] }
 
 /** Returns the chain of a data folder. Undefined if it was never used. */
@@ -38,7 +38,7 @@ export function assertOwner(store: Pick<Store, 'get'>, owner: FolderOwner): void
   if (text === undefined) return
   const known = JSON.parse(text) as FolderOwner
   for (const field of ['chainId', 'genesis', 'directory'] as const) {
-    if (known[field] === owner[field]) continue
+    if (field === 'genesis' ? !isOtherGenesis(known.genesis, owner.genesis) : known[field] === owner[field]) continue
     const message = `expected the ${field} ${known[field]} that this data folder was used with, got ${owner[field]}: for another network, make new keys in another folder with "openpools keys"`
     throw new ChainError('OTHER_CHAIN', message, { field })
   }
@@ -47,7 +47,8 @@ export function assertOwner(store: Pick<Store, 'get'>, owner: FolderOwner): void
 /** Notes the network that a data folder belongs to. Throws like `assertOwner`. */
 export function bindTo(store: Pick<Store, 'get' | 'put'>, owner: FolderOwner): void {
   assertOwner(store, owner)
-  if (store.get(SPACE, 'owner') === undefined) store.put(SPACE, 'owner', JSON.stringify(owner))
+  const known = store.get(SPACE, 'owner')
+  if (known === undefined || (JSON.parse(known) as FolderOwner).genesis === undefined) store.put(SPACE, 'owner', JSON.stringify(owner))
 }
 
 /**

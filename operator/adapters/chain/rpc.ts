@@ -17,8 +17,8 @@ const DOWN: ReadonlySet<string> = new Set(['UNREACHABLE', 'TIMEOUT', 'WRONG_ENDP
 
 const NOT_ASKED = 'it has not answered since this operator started'
 
-/** What distinguishes one chain from another. */
-export type ChainIdentity = { readonly chainId: bigint; readonly genesis: string }
+/** What distinguishes one chain from another. `genesis` is unknown if block 0 was pruned. */
+export type ChainIdentity = { readonly chainId: bigint; readonly genesis?: string | undefined }
 
 /** Sends requests to an execution client. Every failure is a `ChainError`. */
 export type Rpc = {
@@ -53,7 +53,7 @@ export class ChainRpc implements Rpc {
 
   /** Connects, and reads which chain is served. Throws `ChainError`. */
   static async connect({ url, chainId }: { readonly url: string; readonly chainId?: bigint }, signal?: AbortSignal): Promise<ChainRpc> {
-    const identity = await orWrongEndpoint(url, new ChainRpc(url, { chainId: 0n, genesis: '' }, 'unknown').#readIdentity(signal))
+    const identity = await orWrongEndpoint(url, new ChainRpc(url, { chainId: 0n }, 'unknown').#readIdentity(signal))
     if (chainId !== undefined && identity.chainId !== chainId) {
       throw new ChainError('OTHER_CHAIN', `expected an execution client of chain ${chainId}, got one of chain ${identity.chainId}`)
     }
@@ -94,8 +94,8 @@ export class ChainRpc implements Rpc {
       this.health.set('down', reasonOf(error))
       throw error
     })
-    if (chainId !== this.identity.chainId || genesis !== this.identity.genesis) {
-      const reason = `expected chain ${this.identity.chainId} with genesis ${this.identity.genesis}, got ${chainId} with ${genesis}`
+    if (chainId !== this.identity.chainId || isOtherGenesis(genesis, this.identity.genesis)) {
+      const reason = `expected chain ${this.identity.chainId} with genesis ${this.identity.genesis ?? 'unknown'}, got ${chainId} with ${genesis ?? 'unknown'}`
       this.health.set('otherChain', reason)
       throw new ChainError('OTHER_CHAIN', reason)
     }
@@ -105,10 +105,23 @@ export class ChainRpc implements Rpc {
   async #readIdentity(signal?: AbortSignal): Promise<ChainIdentity> {
     const [chainId, genesis] = await Promise.all([
       this.#client.request('eth_chainId', [], signal),
-      this.#client.request('eth_getBlockByNumber', ['0x0', false], signal),
+      this.#client.request('eth_getBlockByNumber', ['0x0', false], signal).catch(orPruned),
     ])
-    return { chainId: toAmount('eth_chainId', chainId), genesis: parseBlock(genesis).hash }
+    return { chainId: toAmount('eth_chainId', chainId), genesis: genesis == null ? undefined : parseBlock(genesis).hash }
   }
+}
+
+/** Returns whether two hashes of block 0 are both known, and differ. */
+export const isOtherGenesis = (one: string | undefined, other: string | undefined): boolean =>
+  one !== undefined && other !== undefined && one !== other
+
+/**
+ * Takes a refusal for a missing block, and throws other errors. Clients say by code 4444, in words
+ * or by null that they have pruned a block (EIP-4444).
+ */
+export function orPruned(error: unknown): undefined {
+  if (error instanceof ChainError && error.code === 'REFUSED') return undefined
+  throw error
 }
 
 /** Asks for a block. Undefined if the client has none. Throws `ChainError`. */

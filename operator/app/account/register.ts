@@ -165,10 +165,11 @@ export function assertReachable(address: string, chainId: bigint): void {
 async function assertOwnFolder({ dataDir, directory }: Place, { provider, chainId }: Omit<Chain, 'deployment'>): Promise<void> {
   const path = join(dataDir, STATE_FILE)
   if (!existsSync(path)) return
-  const genesis = await provider.getBlock(0)
+  // A client may have pruned this block.
+  const genesis = await provider.getBlock(0).catch(() => null)
   const store = openDerivedStore({ path, log: silentLog })
   try {
-    assertOwner(store, { chainId: chainId.toString(), genesis: genesis?.hash ?? '', directory })
+    assertOwner(store, { chainId: chainId.toString(), genesis: genesis?.hash ?? undefined, directory })
   } finally {
     store.close()
   }

@@ -31,7 +31,7 @@ const SPACE = 'deployment'
  */
 export async function connectExecution({ urls, directory, spec, store, log }: Connection, signal: AbortSignal): Promise<Execution> {
   const rpc = await ExecutionClients.connect({ urls, known: identityIn(store, directory), log }, signal)
-  const keyOf = (data: Hex): string => `${rpc.identity.genesis}/${directory}/${data}`
+  const keyOf = (data: Hex): string => `${spec.genesisTimeMs}/${directory}/${data}`
   const answers = new Map<string, Hex>()
   const ask = callTo(rpc, signal)
   const call: EthCall = async (to, data) => {

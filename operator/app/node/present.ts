@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import { reasonOf } from '../../core/errors.ts'
 import type { Epoch, Slot } from '../../core/ids.ts'
 import type { BeaconNode } from '../../core/ports/beacon.ts'
@@ -11,10 +12,17 @@ import { AppError } from '../errors.ts'
 export type Present = { readonly slot: Slot; readonly sourceEpoch: Epoch; readonly targetEpoch: Epoch }
 
 /**
- * Epochs. If the clock is further ahead of the beacon node's head, it is wrong, or the node is not
- * synced.
+ * Epochs. If the clock is further ahead of the beacon node's head, it is wrong, the node is not
+ * synced, or the chain has halted. Only in a halt does the head stand still.
  */
 const EPOCHS_AHEAD = 8
+/** Slots for which an old head has to stand still. */
+const STILL_SLOTS = 3
+/**
+ * Milliseconds: two weeks, about the weak subjectivity period. A wrong clock beside a node without
+ * peers looks like a halt, and must not silence the operator for longer.
+ */
+const LONGEST_HALT_MS = 14 * 86_400_000
 /**
  * Epochs. If the beacon node's head is further ahead of the clock, the clock is wrong, or the node
  * lies. Everything up to the present may count as signed for good, so neither is believed.
@@ -28,13 +36,19 @@ type Chain = Pick<BeaconNode, 'spec' | 'header' | 'finality'>
 
 /**
  * Returns the present by the clock, or by the beacon node's head if that is later. Throws
- * `BeaconError`, or `AppError` SYNCING if the two are far apart.
+ * `BeaconError`, or `AppError` SYNCING if the two are far apart and the chain has not halted. It
+ * takes some slots to tell that.
  */
 export async function presentOf(beacon: Chain, now: number, signal?: AbortSignal): Promise<Present> {
   const { genesisTimeMs, slotDurationMs, slotsPerEpoch } = beacon.spec
   const head = (await beacon.header('head', signal))?.slot ?? 0
   const byClock = Math.floor((now - genesisTimeMs) / slotDurationMs)
-  if (byClock > head + EPOCHS_AHEAD * slotsPerEpoch) {
+  const hasHalted = async (): Promise<boolean> => {
+    if ((byClock - head) * slotDurationMs > LONGEST_HALT_MS) return false
+    await delay(STILL_SLOTS * slotDurationMs, undefined, signal && { signal })
+    return ((await beacon.header('head', signal))?.slot ?? 0) === head
+  }
+  if (byClock > head + EPOCHS_AHEAD * slotsPerEpoch && !(await hasHalted())) {
     const message = `the beacon node's head is ${byClock - head} slots old: wait until the node is synced, or set this clock if it is ahead`
     throw new AppError('SYNCING', message, { head, byClock })
   }

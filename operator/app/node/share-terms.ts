@@ -21,11 +21,12 @@ export function termsIn(
     const formerly = held.flatMap((id) => state.pools.get(id) ?? [])
     return new Map([...formerly, ...poolsOf(state, self)].map((pool) => [pool.id, pool]))
   }
-  const slot = Math.floor((view.finalizedTimestamp * 1000 - spec.genesisTimeMs) / spec.slotDurationMs)
+  const slotAt = (timestamp: number): number => Math.floor((timestamp * 1000 - spec.genesisTimeMs) / spec.slotDurationMs)
   return {
     head: own(view.head),
+    ...(view.headTimestamp !== undefined && { headSlot: slotAt(view.headTimestamp) }),
     finalized: own(view.finalized),
-    finalizedEpoch: Math.floor(slot / spec.slotsPerEpoch) as Epoch,
+    finalizedEpoch: Math.floor(slotAt(view.finalizedTimestamp) / spec.slotsPerEpoch) as Epoch,
     slotsPerEpoch: spec.slotsPerEpoch,
   }
 }

@@ -114,7 +114,8 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
     log.warn('some producers in the data folder are not registered: they are left out until the next start', { registered: selves })
   }
   const owner = { chainId: String(rpc.identity.chainId), genesis: rpc.identity.genesis, directory }
-  const networkName = `${owner.chainId}/${owner.genesis}/${directory}`
+  // Peers must find the same name, also those whose client has pruned block 0.
+  const networkName = `${owner.chainId}/${spec.genesisValidatorsRoot}/${spec.genesisTimeMs}/${directory}`
   const redisUrl = 'redisUrl' in config.keys ? config.keys.redisUrl : undefined
   const queue =
     redisUrl === undefined

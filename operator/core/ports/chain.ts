@@ -110,6 +110,8 @@ export type ChainView = {
   readonly finalized: NetworkState
   /** The number of the block that `head` describes. */
   readonly headBlock: number
+  /** Its timestamp, in seconds since 1970. Undefined while the view is of an earlier run. */
+  readonly headTimestamp?: number
   /** The number of the block that `finalized` describes. 0 before the first one. */
   readonly finalizedBlock: number
   /** The timestamp of that block, in seconds since 1970. */

@@ -119,6 +119,8 @@ type KnownPools = ReadonlyMap<PoolId, KnownPool>
 /** What the chain says about terms. It decides which shares sign, and when a share is erased. */
 export type KnownTerms = {
   readonly head: KnownPools
+  /** The slot of that head, if it is known. */
+  readonly headSlot?: number
   readonly finalized: KnownPools
   /** All blocks of earlier epochs are final. */
   readonly finalizedEpoch: Epoch

@@ -95,6 +95,25 @@ describe('announced votes', () => {
     sign(81, 9, 10)
   })
 
+  it('need no finality after a restore if a later head shows that no rotation has begun', async (test) => {
+    const { dataDir, signer: first } = await newSigner(test)
+    first.restore(upTo)
+    first.close()
+    await withShare(dataDir)
+    const { shares, close } = await openSigner({ dataDir, password })
+    test.after(close)
+    const poolId = 1 as PoolId
+    const signAt = (headSlot: number, lastDraw: number) => {
+      const known = { ceremony: undefined, publicSharesHash: undefined, isEnding: false, isClosed: false, replacement: { lastDraw } }
+      const pools = new Map([[poolId, { ...known, terms: [{ round: 0, from: 0 as Epoch }] }]])
+      shares.learn({ head: pools, headSlot, finalized: pools, finalizedEpoch: 1 as Epoch, slotsPerEpoch: 8 })
+      return shares.signAttestation({ poolId, round: 0, slot: 49 as Slot, ...vote(4, 6), signingRoot: rootOf(49) })
+    }
+    assert.throws(() => signAt(40, 0), withCode('FINALITY_BEHIND'), 'a client that still syncs')
+    assert.throws(() => signAt(41, 1), withCode('FINALITY_BEHIND'))
+    signAt(41, 0)
+  })
+
   it('are all up to the present where the last record is old, also without a word about a backup', async (test) => {
     const { dataDir, signer: first } = await newSigner(test)
     first.close()

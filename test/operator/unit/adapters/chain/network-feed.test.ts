@@ -180,7 +180,7 @@ test('a client that tells of more producers than there is memory for is refused'
   }
 })
 
-test('while the client lacks the final block’s state, what was saved serves; without that the operator waits', async (t) => {
+test('while the client lacks the final block’s state, what was saved serves, or what the head shows', async (t) => {
   const { world, chain, store, helpers } = await begin(t)
   await world.register()
   chain.final = await helpers.time.latestBlock()
@@ -198,14 +198,59 @@ test('while the client lacks the final block’s state, what was saved serves; w
   await helpers.mine()
   await restarted.poll()
   assert.equal(chain.log.lines.length, 1, 'it says once that the state is forgotten')
-  await assert.rejects(chain.follow(newStore(t)), { code: 'BEHIND', message: /expected the state of the final block \d+, .* wait until/ })
+  const restored = await chain.follow(newStore(t))
+  assert.deepEqual(idsOf(restored.head.state), [1, 2])
 
   chain.answer = () => undefined
   chain.final = await helpers.time.latestBlock()
   await helpers.mine()
   await restarted.poll()
   assert.deepEqual(idsOf(restarted.final.state), [1, 2])
+  await restored.poll()
+  assert.deepEqual(restored.final.state, await chain.all(chain.final))
 })
+
+test('on a new disk, a pool has its duties although the client lacks the final state', async (t) => {
+  const connection = await network.create()
+  t.after(() => connection.close())
+  const life = await startPool(connection)
+  const chain = new SimulatedChain(connection, life.addresses.directory)
+  chain.final = await connection.networkHelpers.time.latestBlock()
+  await connection.networkHelpers.mine(2)
+  const head = await chain.rpc.block('latest')
+  chain.answer = (method, [, at]) => {
+    const isKept = at === 'latest' || (at as { readonly blockHash?: string } | undefined)?.blockHash === head?.hash
+    if (method === 'eth_call' && !isKept) throw new ChainError('REFUSED', 'historical state is not available', { rpcCode: -32_000 })
+  }
+  const feed = await chain.follow(newStore(t))
+  const pool = feed.final.state.pools.get(toPoolId(1))
+  assert.deepEqual([pool?.validatorIndex, pool?.terms, feed.final.block.number], [0, [{ round: 1, from: 0 }], chain.final])
+  assert.deepEqual(feed.head.state, await chain.all('latest'))
+})
+
+for (const how of ['code 4444', 'null'] as const) {
+  test(`a client that has pruned blocks and events (${how}) serves a first start, and a start after a long pause`, async (t) => {
+    const { world, chain, store, helpers } = await begin(t)
+    let oldest = 1
+    chain.answer = (method, [asked]) => {
+      const number =
+        method === 'eth_getLogs' ? (asked as { readonly fromBlock?: string }).fromBlock : method === 'eth_getBlockByNumber' && asked
+      if (!number || !(Number(number) < oldest)) return undefined
+      if (how === 'null' && method !== 'eth_getLogs') return null
+      throw new ChainError('REFUSED', 'pruned history unavailable', { rpcCode: 4444 })
+    }
+    await world.register()
+    assert.deepEqual(idsOf((await chain.follow(store)).head.state), [1], 'before anything is final')
+    chain.final = await helpers.time.latestBlock()
+    await chain.follow(store)
+    await world.register()
+    for (let i = 0; i < 140; i++) await helpers.mine()
+    oldest = chain.final + 5
+    // The beacon node has synced from a checkpoint, and tells no finality yet.
+    chain.final = undefined
+    assert.deepEqual(idsOf((await chain.follow(store)).head.state), [1, 2])
+  })
+}
 
 test('a data folder serves one deployment on one chain', async (t) => {
   const { chain, store } = await begin(t)

@@ -63,6 +63,21 @@ describe('JSON-RPC to an execution client', () => {
     assert.deepEqual(states, ['down', 'otherChain', 'up'])
   })
 
+  it('needs no block 0, however a client says that it has pruned it', async (t) => {
+    for (const pruned of [{ error: { code: 4444, message: 'pruned history unavailable' } }, { result: null }]) {
+      const client = new TestServer((_, response, body) => {
+        const { id, method } = JSON.parse(body)
+        sendJson(response, { jsonrpc: '2.0', id, ...(method === 'eth_chainId' ? { result: '0x7e7e' } : pruned) })
+      })
+      await client.start()
+      t.after(() => client.stop())
+      const { identity } = await ChainRpc.connect({ url: client.url })
+      await ChainRpc.of({ url: client.url, identity: rpc.identity }).checkChain()
+      await ChainRpc.of({ url: server.url, identity }).checkChain()
+      await assert.rejects(ChainRpc.of({ url: client.url, identity: { chainId: 1n } }).checkChain(), isCode('OTHER_CHAIN'))
+    }
+  })
+
   it('refuses a URL that redirects, with the new address', async () => {
     const moved = new TestServer((_, response) => void response.writeHead(301, { location: 'https://rpc.example/secret' }).end())
     await moved.start()

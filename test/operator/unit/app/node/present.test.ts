@@ -30,7 +30,15 @@ describe('the present', () => {
 
   it('is not known by a clock that is far ahead: it would silence the operator for as long', async () => {
     assert.equal((await presentOf(beaconAt(1_000), 1_256 * SLOT_MS)).slot, 1_256)
-    await assert.rejects(presentOf(beaconAt(1_000), 1_257 * SLOT_MS), { code: 'SYNCING' })
+    await assert.rejects(presentOf(beaconAt(1_000), 1_000_000 * SLOT_MS), { code: 'SYNCING' })
+  })
+
+  it('is that of the clock while the chain has halted, but not while an old head moves', async () => {
+    const halted = { ...beaconAt(1_000), spec: { ...beaconAt(0).spec, slotDurationMs: 1 } }
+    assert.deepEqual(await presentOf(halted, 3_200), { slot: 3_200, sourceEpoch: 30, targetEpoch: 100 })
+    let head = 1_000
+    const moving = { ...halted, header: () => beaconAt(head++).header('head') }
+    await assert.rejects(presentOf(moving, 1_257), { code: 'SYNCING' })
   })
 
   it('is not before the slot in which peers have heard this node, and the records must reach that slot', async () => {
@@ -74,15 +82,15 @@ describe('the present', () => {
     await clock.advanceTo(clock.now() + 2_000)
     isSilent = false
     isOver = true
-    await clock.jumpTo(2_000 * SLOT_MS)
+    await clock.jumpTo(200_000 * SLOT_MS)
     await clock.advanceTo(clock.now() + 1_000)
     assert.equal(told.length, 1, 'the head is still that of before')
-    records.beacon.header = async () => ({ slot: slot(2_000) }) as Awaited<ReturnType<BeaconNode['header']>>
+    records.beacon.header = async () => ({ slot: slot(200_000) }) as Awaited<ReturnType<BeaconNode['header']>>
     await clock.advanceTo(clock.now() + 2_000)
     await settle()
     assert.deepEqual(
       told.map(({ slot: at }) => at),
-      [1_000, 2_000],
+      [1_000, 200_000],
     )
     abort.abort(new Error('stop'))
     await assert.rejects(watching, /stop/)

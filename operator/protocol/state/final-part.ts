@@ -1,0 +1,40 @@
+import type { Epoch } from '../../core/ids.ts'
+import { type NetworkState, type Pool, TAKEOVER_DELAY } from '../../core/network.ts'
+
+/**
+ * Returns the part of the head's state that is certainly final, for a node that cannot read the
+ * final state itself. All blocks before `finalizedEpoch` are final, and the head descends from them.
+ * `earlier` is a state that was final before. What is left out only makes the node wait: it joins no
+ * ceremony for it, and erases no secret (docs/decisions/0041-no-old-data.md).
+ */
+export function finalPartOf(head: NetworkState, finalizedEpoch: Epoch, earlier: NetworkState): NetworkState {
+  const producers = [...head.producers].filter(([, { registered }]) => registered < finalizedEpoch)
+  // The beacon chain makes a validator only of a final deposit. So the key of its pool is final.
+  const pools = [...head.pools.values()]
+    .filter(({ validatorIndex }) => validatorIndex !== undefined)
+    .map((pool) => finalPoolOf(pool, finalizedEpoch))
+    .filter((pool) => isFurther(pool, earlier.pools.get(pool.id)))
+  return {
+    producers: new Map([...earlier.producers, ...producers]),
+    pools: new Map([...earlier.pools, ...pools.map((pool) => [pool.id, pool] as const)]),
+  }
+}
+
+function finalPoolOf(pool: Pool, finalizedEpoch: Epoch): Pool {
+  const terms = pool.terms.filter(({ from }) => from === 0 || from - TAKEOVER_DELAY < finalizedEpoch)
+  return {
+    ...pool,
+    terms,
+    publicSharesHash: terms.length === pool.terms.length ? pool.publicSharesHash : undefined,
+    ceremony: pool.ceremony !== undefined && pool.ceremony.since < finalizedEpoch ? pool.ceremony : undefined,
+    // No attempt counts as open or as over, unless it has made one of these terms.
+    replacement: { ...pool.replacement, lastDraw: 0 },
+    isEnding: false,
+    isClosed: false,
+  }
+}
+
+const lastRound = ({ terms }: Pool): number => terms.at(-1)?.round ?? 0
+
+const isFurther = (pool: Pool, earlier: Pool | undefined): boolean =>
+  earlier?.validatorIndex === undefined || lastRound(pool) > lastRound(earlier)

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { findCreations } from '../../deploy/verify/creations.ts'
+import { connectProvider } from '../../operator/adapters/chain/wallet.ts'
+import { sendJson, TestServer } from '../operator/unit/adapters/support/http.ts'
+
+it('a node that has pruned the blocks of a deployment does not make it look forged', async (t) => {
+  for (const pruned of [{ error: { code: 4444, message: 'pruned history unavailable' } }, { result: null }]) {
+    const client = new TestServer((_, response, body) => {
+      const { id, method } = JSON.parse(body)
+      sendJson(response, { jsonrpc: '2.0', id, ...(method === 'eth_getBlockByNumber' ? pruned : { result: '0x99' }) })
+    })
+    await client.start()
+    const provider = await connectProvider(client.url)
+    t.after(() => {
+      provider.destroy()
+      return client.stop()
+    })
+    await assert.rejects(findCreations(provider, { addresses: [`0x${'11'.repeat(20)}`], fromBlock: 7 }), { code: 'HISTORY_PRUNED' })
+  }
+})
