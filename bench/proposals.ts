@@ -103,6 +103,7 @@ export async function publishing({ size, absent, isKnown, slots }: Setting): Pro
       syncPeriod: async (epoch) => ({ from: epoch, until: epoch, duties: [] }),
       prepareProposers: async () => {},
       registerWithBuilders: async () => {},
+      gasLimit: async () => 60_000_000n,
       subscribeToCommittees: async () => {},
       expectBlock: () => {},
       produceBlock(slot) {

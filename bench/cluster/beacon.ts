@@ -48,6 +48,7 @@ export function benchBeacon(spec: ChainSpec) {
       BeaconNode['aggregates']
     > as BeaconNode['aggregates'],
     prepareProposers: async () => {},
+    gasLimit: async () => 60_000_000n,
     subscribeToCommittees: async () => {},
     // Each block follows the last slot's and includes its attestation.
     header: async (id) => {

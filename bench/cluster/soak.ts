@@ -64,6 +64,7 @@ function beaconOf(scheduler: Scheduler): BeaconNode {
     > as BeaconNode['aggregates'],
     prepareProposers: async () => {},
     registerWithBuilders: async () => {},
+    gasLimit: async () => 60_000_000n,
     subscribeToCommittees: async () => {},
     attestationData: async (slot) => {
       const epoch = Math.floor(slot / POOLS) as Epoch

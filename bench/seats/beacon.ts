@@ -168,7 +168,7 @@ export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[],
         return isActive ? indices(asked).map((index) => ({ pubkey: keyOf(index), ...dutyOf(index, Number(asked.id)) })) : []
       },
     ],
-    ['/eth/v1/validator/duties/proposer/*', () => []],
+    ['/eth/v2/validator/duties/proposer/*', () => []],
     // One pool is in the sync committee: 200 pools with 480 ETH each have 1.4 of its 512 places.
     [
       '/eth/v1/validator/duties/sync/*',
@@ -236,8 +236,7 @@ export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[],
     }
     const [path, answer] = found
     const id = parts[path.split('/').indexOf('*')] ?? ''
-    // Before Gloas the last block before an epoch decides its proposers.
-    const decided = path.includes('/duties/') && { dependent_root: chain.dependentRoot(Number(id) + (path.includes('proposer') ? 1 : 0)) }
+    const decided = path.includes('/duties/') && { dependent_root: chain.dependentRoot(Number(id)) }
     const meta = { version: 'fulu', execution_optimistic: false, finalized: false, ...decided }
     response.setHeader('eth-consensus-version', 'fulu')
     sendJson(response, { ...meta, data: answer({ id, query, body }) })

@@ -124,6 +124,7 @@ function sharedBeacon(client: BeaconNode, { chain, scheduler, all }: Sharing): B
   return {
     ...client,
     follow: ({ onHead }) => chain.follow(onHead),
+    gasLimit: (block) => once(`gas limit/${block}`, () => client.gasLimit(block)),
     aggregates: unpublished(client.aggregates),
     contributions: unpublished(client.contributions),
     async attesterDuties(epoch, indices) {

@@ -17,7 +17,7 @@ export type Turns<Server, Answer> = {
 /** Codes of errors after which nobody knows what the server would have said. */
 const SILENT: ReadonlySet<string> = new Set(['UNREACHABLE', 'TIMEOUT'])
 /** The HTTP status of a server that starts or syncs. */
-const NOT_READY = 503
+export const NOT_READY = 503
 
 export const isSilent = (error: unknown): boolean =>
   error instanceof OpenPoolsError && (SILENT.has(error.code) || error.data.status === NOT_READY)

@@ -1,5 +1,5 @@
-import type { Milliseconds } from './ids.ts'
-import type { ChainSpec } from './ports/beacon.ts'
+import type { Epoch, Milliseconds, Slot } from './ids.ts'
+import type { BeaconNode, ChainSpec } from './ports/beacon.ts'
 
 /** The forks whose duties this release can do. */
 const KNOWN: ReadonlySet<string> = new Set(['ALTAIR', 'BELLATRIX', 'CAPELLA', 'DENEB', 'ELECTRA', 'FULU', 'GLOAS'])
@@ -21,4 +21,13 @@ export function unknownFork({ values, genesisTimeMs, slotsPerEpoch, slotDuration
     return [{ name: name.toLowerCase(), at: (genesisTimeMs + Number(epoch) * slotsPerEpoch * slotDurationMs) as Milliseconds }]
   })
   return forks.toSorted((one, other) => one.at - other.at)[0]
+}
+
+/**
+ * Returns whether the proposers of an epoch are fixed an epoch ahead, as its attesters are. That
+ * holds after the first epoch of Fulu (EIP-7917).
+ */
+export function hasProposerLookahead(beacon: Pick<BeaconNode, 'spec' | 'hasSeparatePayloads'>, epoch: Epoch): boolean {
+  const { values, slotsPerEpoch } = beacon.spec
+  return epoch > Number(values.FULU_FORK_EPOCH) || beacon.hasSeparatePayloads((epoch * slotsPerEpoch) as Slot)
 }

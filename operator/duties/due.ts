@@ -8,15 +8,26 @@ type Due = {
   readonly vote: number
   /** When aggregators sum up the signatures. */
   readonly sumUp: number
+  /** When to look whether the payload came: after it is due, and before the vote on it is. */
+  readonly payload: number
 }
 
-/** Payloads come later in the slot, so votes for the block come sooner (gloas/validator.md). */
-const WITH_SEPARATE_PAYLOADS: Due = { vote: 1 / 4, sumUp: 1 / 2 }
-const BEFORE: Due = { vote: 1 / 3, sumUp: 2 / 3 }
+const BASIS_POINTS = 10_000
 
-/** Returns when duties of a slot are due, as parts of the slot. */
-export const dueIn = (beacon: Pick<BeaconNode, 'hasSeparatePayloads'>, slot: Slot): Due =>
-  beacon.hasSeparatePayloads(slot) ? WITH_SEPARATE_PAYLOADS : BEFORE
+/**
+ * Returns when duties of a slot are due, as parts of the slot. Takes the times from the chain's
+ * configuration. Older nodes do not name them, and have those of the consensus specification.
+ */
+export function dueIn(beacon: Pick<BeaconNode, 'spec' | 'hasSeparatePayloads'>, slot: Slot): Due {
+  const part = (name: string, otherwise: number): number => {
+    const named = Number(beacon.spec.values[name]) / BASIS_POINTS
+    return named > 0 && named < 1 ? named : otherwise
+  }
+  const payload = (part('PAYLOAD_DUE_BPS', 1 / 2) + part('PAYLOAD_ATTESTATION_DUE_BPS', 3 / 4)) / 2
+  return beacon.hasSeparatePayloads(slot)
+    ? { vote: part('ATTESTATION_DUE_BPS_GLOAS', 1 / 4), sumUp: part('AGGREGATE_DUE_BPS_GLOAS', 1 / 2), payload }
+    : { vote: part('ATTESTATION_DUE_BPS', 1 / 3), sumUp: part('AGGREGATE_DUE_BPS', 2 / 3), payload }
+}
 
 /** Slots before an attestation in which its aggregators are selected: their nodes need peers. */
 export const SELECTED_AHEAD = 3

@@ -1,4 +1,5 @@
 import { reasonOf } from '../core/errors.ts'
+import { hasProposerLookahead } from '../core/forks.ts'
 import type { Epoch, Root, Slot } from '../core/ids.ts'
 import type { AttesterDuty, BeaconNode, HeadEvent, SlotDuty } from '../core/ports/beacon.ts'
 import { BeaconError } from '../core/ports/beacon.ts'
@@ -105,9 +106,9 @@ export class DutyTable {
       this.#dropIfMoved(
         'proposer',
         epoch,
-        this.hasSeparatePayloads(epoch) ? event.previousDutyDependentRoot : event.currentDutyDependentRoot,
+        hasProposerLookahead(this.#beacon, epoch) ? event.previousDutyDependentRoot : event.currentDutyDependentRoot,
       ),
-      this.hasSeparatePayloads(next) ? this.#dropIfMoved('proposer', next, event.currentDutyDependentRoot) : undefined,
+      hasProposerLookahead(this.#beacon, next) ? this.#dropIfMoved('proposer', next, event.currentDutyDependentRoot) : undefined,
       this.#dropIfMoved('payload committee', epoch, event.previousDutyDependentRoot),
     ].filter((one) => one !== undefined)
     return moved.length === 0 ? undefined : Promise.all(moved.map((one) => this.#fetch(one.kind, one.epoch, signal, one.root)))
@@ -151,9 +152,9 @@ export class DutyTable {
         this.#known['payload committee'].set(epoch, { duties, validators, root: movedTo ?? dependentRoot })
       } else {
         const { duties, dependentRoot } = await this.#beacon.proposerDuties(epoch, signal)
-        // Before Gloas nodes name the last block before an epoch. Until the epoch begins that is
+        // Before Fulu nodes name the last block before an epoch. Until the epoch begins that is
         // the head, whatever root they name.
-        const isHead = headEpoch < epoch && !this.hasSeparatePayloads(epoch)
+        const isHead = headEpoch < epoch && !hasProposerLookahead(this.#beacon, epoch)
         this.#known.proposer.set(epoch, { duties, validators, root: movedTo ?? (isHead ? head.root : dependentRoot) })
       }
     } catch (failure) {

@@ -13,6 +13,7 @@ import { Random } from '../operator/simulation/random.ts'
 import { recordingLog } from '../operator/unit/adapters/support/log.ts'
 import { until } from '../operator/unit/adapters/support/wait.ts'
 import { type ChainCluster, FEE_RECIPIENT, patiently, startChainCluster } from '../support/chain-cluster.ts'
+import { type MinimalNode, startMinimalNode } from '../support/minimal-node.ts'
 
 /** The cluster's validator is active a few epochs before. */
 const GLOAS_EPOCH = 10
@@ -24,10 +25,19 @@ const BEACON_ROOTS = '0x000F3df6D732807Ef1319fB7B8bB8522d0Beac02'
 
 describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
   let cluster: ChainCluster
+  let minimal: MinimalNode
   before(async () => {
-    cluster = await startChainCluster({ gloasEpoch: GLOAS_EPOCH, slotSeconds: 2 })
+    // The members' node has nothing that is deprecated, and sends no headers.
+    const between = async (url: string): Promise<string> => {
+      minimal = await startMinimalNode(url, 'new')
+      return minimal.url
+    }
+    cluster = await startChainCluster({ gloasEpoch: GLOAS_EPOCH, slotSeconds: 2 }, { between })
   })
-  after(() => cluster?.stop())
+  after(async () => {
+    await cluster?.stop()
+    minimal?.stop()
+  })
 
   it('attests before and after it, and then proposes blocks with separate payloads, and votes on payloads', async () => {
     const { node, validatorIndex, chain } = cluster

@@ -14,6 +14,7 @@ import { IndexedApiError, statusOf } from './errors.ts'
 import { eventMethods } from './events.ts'
 import { nodeMethods } from './node.ts'
 import { poolMethods } from './pool.ts'
+import { produceByPost } from './produce-by-post.ts'
 import { stateMethods } from './states.ts'
 import { validatorMethods } from './validator.ts'
 
@@ -92,6 +93,7 @@ export async function startApi(options: {
   server.setNotFoundHandler((request, reply) => {
     void reply.code(404).send({ code: 404, message: `There is no route ${request.method} ${request.url}` })
   })
+  server.addHook('onRoute', produceByPost)
   registerRoutes(server, options.context.chain.config, methodsOf(options.context), NAMESPACES)
   registerBuilderRoutes(server, options.context.chain.config, builderMethods(options.context.builder))
   await server.listen({ host: options.host, port: options.port })

@@ -70,6 +70,7 @@ export function validatorMethods(context: ApiContext): Methods {
     ...dutyMethods(context),
 
     async produceBlockV3(wanted) {
+      if (hasSeparatePayloads(chain.config, wanted.slot)) throw new ApiError(400, `Slot ${wanted.slot} is of Gloas; use version 4`)
       const { block, payload, consensusReward } = await produce(wanted)
       const version = versionAt(chain, wanted.slot)
       const consensusBlockValue = BigInt(consensusReward) * WEI_PER_GWEI
@@ -96,6 +97,7 @@ export function validatorMethods(context: ApiContext): Methods {
     async produceBlockV4(wanted) {
       const { block, payload, envelope, consensusReward } = await produce(wanted)
       if (envelope === undefined) throw new ApiError(400, `The payload of slot ${wanted.slot} is in its block; use version 3`)
+      if (!wanted.includePayload) throw new ApiError(501, 'This node does not keep payloads; set include_payload')
       const whole = { block: block as unknown as gloas.BeaconBlock, executionPayloadEnvelope: envelope }
       return {
         data: { ...whole, kzgProofs: payload.proofs, blobs: payload.blobs },
@@ -169,6 +171,7 @@ export function validatorMethods(context: ApiContext): Methods {
     },
 
     async registerValidator({ registrations }) {
+      if (hasSeparatePayloads(chain.config, chain.clock.slot)) throw new ApiError(404, 'Since Gloas builders get signed preferences')
       if (relay !== undefined) (await relay.registerValidator({ registrations })).assertOk()
     },
 

@@ -4,6 +4,7 @@ import { computeEpochAtSlot } from '@lodestar/state-transition'
 import { toRootHex } from '@lodestar/utils'
 import type { ChainView } from './chain-view.ts'
 import { attesterDependentRoot } from './dependent-roots.ts'
+import { hasSeparatePayloads } from './forks.ts'
 import type { StoredBlock } from './store.ts'
 
 const { EventType } = routes.events
@@ -13,18 +14,15 @@ export function headEvents(chain: ChainView, block: StoredBlock, finalizedBefore
   const state = chain.headState
   const epoch = computeEpochAtSlot(block.slot)
   const common = { slot: block.slot, block: block.rootHex, executionOptimistic: false }
+  const head = { ...common, state: block.stateRootHex, epochTransition: block.slot % SLOTS_PER_EPOCH === 0 }
+  const now = toRootHex(attesterDependentRoot(chain, state, epoch))
+  const next = toRootHex(attesterDependentRoot(chain, state, epoch + 1))
+  const payloadStatus = hasSeparatePayloads(state.config, block.slot) ? 'empty' : 'full'
+  const data = { ...head, payloadStatus, currentEpochDependentRoot: now, nextEpochDependentRoot: next } as const
   const events: routes.events.BeaconEvent[] = [
     { type: EventType.block, message: common },
-    {
-      type: EventType.head,
-      message: {
-        ...common,
-        state: block.stateRootHex,
-        epochTransition: block.slot % SLOTS_PER_EPOCH === 0,
-        previousDutyDependentRoot: toRootHex(attesterDependentRoot(chain, state, epoch)),
-        currentDutyDependentRoot: toRootHex(attesterDependentRoot(chain, state, epoch + 1)),
-      },
-    },
+    { type: EventType.head, message: { ...head, previousDutyDependentRoot: now, currentDutyDependentRoot: next } },
+    { type: EventType.headV2, message: { version: state.config.getForkName(block.slot), data } },
   ]
   const { finalized } = chain
   if (finalized !== finalizedBefore) {

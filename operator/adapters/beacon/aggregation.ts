@@ -50,6 +50,7 @@ export function syncContributions(session: BeaconSession): BeaconNode['contribut
         name: 'sync contribution',
         request: (client, init) => client.validator.produceSyncCommitteeContribution(asked, { ...init, responseWireFormat: 'json' }),
         read: (answer) => SyncCommitteeContribution.serialize(answer.value()),
+        mayRefuse: true,
         signal,
       })
     },
@@ -93,6 +94,7 @@ export function attestationAggregates(session: BeaconSession): BeaconNode['aggre
         name: 'aggregate',
         request: (client, init) => client.validator.getAggregatedAttestationV2(asked, { ...init, responseWireFormat: 'json' }),
         read: (answer) => Attestation.serialize(answer.value() as electra.Attestation),
+        mayRefuse: true,
         signal,
       })
     },

@@ -59,7 +59,8 @@ export class BlockReader {
     })
     // A block that was requested by its slot is remembered by its root too.
     if (header !== undefined) this.#headers.set(header.root, header)
-    return header
+    // For an empty slot some nodes give the block before it.
+    return /^\d+$/.test(blockId) && header?.slot !== Number(blockId) ? undefined : header
   }
 
   /** Returns the body of a block. Undefined if the node has none. Throws `BeaconError`. */

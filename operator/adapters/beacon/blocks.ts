@@ -5,11 +5,14 @@ import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '../../
 import { BeaconError, type ChainSpec, type ProducedBlock } from '../../core/ports/beacon.ts'
 import { ssz } from '../../protocol/ssz.ts'
 import { attachBid, blockBehind, findBid, readBid } from './bids.ts'
-import { assertPaidFor, parse } from './block-bytes.ts'
+import { assertBounded, parse } from './block-bytes.ts'
 import { attachBlobs } from './contents.ts'
 import type { EncodedBlock } from './read-block.ts'
 import type { Relay } from './relay.ts'
 import { decodeSeparate, isSeparate } from './separate-payloads.ts'
+
+/** Each costs some 30 hashes, however short it is. No block before Gloas has a tenth of them. */
+const MOST_TRANSACTIONS = 50_000
 
 // Fulu has changed the limits of the proofs beside a block, and not the block.
 function typesOf(fork: string): typeof ssz.electra | typeof ssz.fulu {
@@ -26,7 +29,7 @@ function readContents({ fork, ssz: bytes }: EncodedBlock): electra.BlockContents
     [BeaconBlockBody, 'executionPayload'],
   ] as const
   return parse(() => {
-    assertPaidFor(bytes, { path, payload: ExecutionPayload })
+    assertBounded(bytes, { path, payload: ExecutionPayload, most: MOST_TRANSACTIONS })
     return BlockContents.deserialize(bytes)
   })
 }

@@ -7,6 +7,34 @@ export type ServerEvent = { readonly type: string; readonly data: string }
 // The longest event in characters. A longer one is an error.
 const MAX_BUFFER = 1 << 20
 
+type Handlers = { readonly onOpen: () => void; readonly onEvent: (event: ServerEvent) => void }
+
+/** Returns whether an event tells of a new head. The topic `head` is deprecated. */
+export const isHead = (type: string): boolean => type === 'head_v2' || type === 'head'
+
+/**
+ * Returns a function that reads a node's events of heads and finality, like `readEvents`. A node
+ * that lacks a topic refuses it, or is silent. So a connection without a head changes the topic.
+ */
+export function createHeadStream(url: string) {
+  let topic = 'head_v2'
+  async function read(idleMs: number, { onOpen, onEvent }: Handlers, signal: AbortSignal): Promise<void> {
+    const topics = [topic, 'finalized_checkpoint']
+    const asked = topic
+    topic = asked === 'head' ? 'head_v2' : 'head'
+    const keepTopic = (event: ServerEvent): void => {
+      if (isHead(event.type)) topic = asked
+      onEvent(event)
+    }
+    await readEvents({ url, topics, idleMs }, { onOpen, onEvent: keepTopic }, signal)
+  }
+  return (...args: Parameters<typeof read>): Promise<void> =>
+    read(...args).catch((error: unknown) => {
+      if (error instanceof BeaconError && error.data.status !== undefined) return read(...args)
+      throw error
+    })
+}
+
 /**
  * Reads server-sent events (WHATWG HTML §9.2) until the connection ends, no event comes for
  * `idleMs`, or the signal aborts. `onOpen` is called when the server accepts. Throws the error of
@@ -14,7 +42,7 @@ const MAX_BUFFER = 1 << 20
  */
 export async function readEvents(
   stream: { readonly url: string; readonly topics: readonly string[]; readonly idleMs: number },
-  handlers: { readonly onOpen: () => void; readonly onEvent: (event: ServerEvent) => void },
+  handlers: Handlers,
   signal: AbortSignal,
 ): Promise<void> {
   const path = `/eth/v1/events?topics=${stream.topics.join(',')}`

@@ -5,11 +5,12 @@ import type { Root } from '../../core/ids.ts'
 import { toEpoch, toRoot, toSlot } from '../../core/parse.ts'
 import type { BeaconNode, ChainSpec, FinalizedEvent, HeadEvent } from '../../core/ports/beacon.ts'
 import type { Log } from '../../core/ports/log.ts'
-import { readEvents, type ServerEvent } from './event-stream.ts'
+import { createHeadStream, isHead, type ServerEvent } from './event-stream.ts'
 
 const LEAST_RETRY_MS = 250
 const MOST_RETRY_MS = 5_000
-const TOPICS = ['head', 'finalized_checkpoint']
+/** The part of a slot between two requests for the head that events cause. */
+const LEAST_POLL_PAUSE = 1 / 12
 
 export type FollowHandlers = Parameters<BeaconNode['follow']>[0]
 
@@ -29,7 +30,7 @@ type Source = {
  * each epoch, so a missed event still arrives. After an outage it tries again with growing pauses.
  */
 export async function follow(source: Source, handlers: FollowHandlers, signal: AbortSignal): Promise<void> {
-  const deliver = createDelivery(handlers, source)
+  const deliver = createDelivery(handlers, source, () => poll())
   const { slotDurationMs, slotsPerEpoch } = source.spec
   const poll = (): void => {
     catchUp(source, deliver, signal).catch(logged(source.log, 'reading head and finality', signal))
@@ -37,6 +38,7 @@ export async function follow(source: Source, handlers: FollowHandlers, signal: A
   const polling = setInterval(poll, slotDurationMs * slotsPerEpoch)
   signal.addEventListener('abort', () => clearInterval(polling), { once: true })
   let pause = LEAST_RETRY_MS
+  const readHeads = createHeadStream(source.url)
   while (!signal.aborted) {
     try {
       await source.checkChain(signal)
@@ -46,7 +48,7 @@ export async function follow(source: Source, handlers: FollowHandlers, signal: A
         pause = LEAST_RETRY_MS
         poll()
       }
-      await readEvents({ url: source.url, topics: TOPICS, idleMs }, { onOpen, onEvent: (event) => deliver.parse(event) }, signal)
+      await readHeads(idleMs, { onOpen, onEvent: (event) => deliver.parse(event) }, signal)
       source.log.debug('beacon events ended, connecting again')
     } catch (error) {
       if (!signal.aborted) source.log.debug('beacon events interrupted', { reason: reasonOf(error), retryInMs: pause })
@@ -82,11 +84,12 @@ type Delivery = {
  * Drops repeated events, and finality of an epoch that is not over: after that, all true events
  * would look old. A handler's error does not end the stream.
  */
-function createDelivery(handlers: FollowHandlers, { spec, log }: Pick<Source, 'spec' | 'log'>): Delivery {
+function createDelivery(handlers: FollowHandlers, { spec, log }: Pick<Source, 'spec' | 'log'>, poll: () => void): Delivery {
   const { genesisTimeMs, slotDurationMs, slotsPerEpoch } = spec
   const isOver = (epoch: number): boolean => genesisTimeMs + (epoch + 1) * slotsPerEpoch * slotDurationMs <= Date.now()
   let head: Root | undefined
   let finalized = -1
+  let polledAt = 0
   const delivery: Delivery = {
     newest: () => head,
     head(event) {
@@ -101,7 +104,14 @@ function createDelivery(handlers: FollowHandlers, { spec, log }: Pick<Source, 's
     },
     parse({ type, data }) {
       try {
-        if (type === 'head') delivery.head(parseHead(JSON.parse(data)))
+        if (isHead(type)) {
+          const event = parseHead(JSON.parse(data))
+          if (event !== undefined) delivery.head(event)
+          else if (Date.now() - polledAt >= slotDurationMs * LEAST_POLL_PAUSE) {
+            polledAt = Date.now()
+            poll()
+          }
+        }
         if (type === 'finalized_checkpoint') delivery.finalized(parseFinalized(JSON.parse(data)))
       } catch (error) {
         log.warn('beacon event not handled', { type, reason: reasonOf(error), event: data.slice(0, 200) })
@@ -111,14 +121,17 @@ function createDelivery(handlers: FollowHandlers, { spec, log }: Pick<Source, 's
   return delivery
 }
 
-/** Reads the `head` event of the Beacon API. Throws `ParseError`. */
-export function parseHead(json: Readonly<Record<string, unknown>>): HeadEvent {
-  return {
-    slot: toSlot(json.slot),
-    block: toRoot(json.block),
-    previousDutyDependentRoot: toRoot(json.previous_duty_dependent_root),
-    currentDutyDependentRoot: toRoot(json.current_duty_dependent_root),
-  }
+/**
+ * Reads the event `head_v2` or `head` of the Beacon API. Undefined if it names no dependent roots.
+ * Throws `ParseError`.
+ */
+export function parseHead(event: Readonly<Record<string, unknown>>): HeadEvent | undefined {
+  const json = (event.data ?? event) as typeof event
+  const head = { slot: toSlot(json.slot), block: toRoot(json.block) }
+  const previous = json.current_epoch_dependent_root ?? json.previous_duty_dependent_root
+  const current = json.next_epoch_dependent_root ?? json.current_duty_dependent_root
+  if (!previous || !current) return undefined
+  return { ...head, previousDutyDependentRoot: toRoot(previous), currentDutyDependentRoot: toRoot(current) }
 }
 
 /** Reads the `finalized_checkpoint` event of the Beacon API. Throws `ParseError`. */

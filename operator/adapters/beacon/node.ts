@@ -1,7 +1,8 @@
 import { ForkSeq } from '@lodestar/params'
 import type { electra, phase0 } from '@lodestar/types'
 import { logged } from '../../core/background.ts'
-import type { Gwei, Slot } from '../../core/ids.ts'
+import { hasProposerLookahead } from '../../core/forks.ts'
+import type { Gwei, Root, Slot } from '../../core/ids.ts'
 import { bytesToHex, hexToBytes, toEpoch, toPublicKey, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
 import {
   BeaconError,
@@ -14,10 +15,12 @@ import {
 } from '../../core/ports/beacon.ts'
 import type { EndpointHealth } from '../../core/ports/health.ts'
 import type { Log } from '../../core/ports/log.ts'
+import { isSilent } from '../in-turn.ts'
 import { attestationAggregates, syncContributions } from './aggregation.ts'
 import { attestationDataFromSsz, attestationDataToSsz } from './attestations.ts'
 import { BlockReader } from './block-reader.ts'
 import { signBlinded, signContents, withBid } from './blocks.ts'
+import { withFallback } from './client.ts'
 import { detachBlobs } from './contents.ts'
 import { follow } from './follow.ts'
 import { payloadCalls, produceSeparate } from './payload-calls.ts'
@@ -30,6 +33,8 @@ import { syncCommitteeCalls } from './sync-committee.ts'
 
 /** A state of a large network takes long to serve. */
 const STATE_TIMEOUT_MS = 120_000
+/** A validator that exists on every chain. */
+const FIRST_VALIDATOR = toValidatorIndex(0)
 
 /** The beacon node, with the state of its connection. */
 export type BeaconNodeClient = BeaconNode & {
@@ -90,28 +95,43 @@ export function createBeaconNode({ url, spec, log, reading = readBlocksInThread(
       })
     },
 
-    proposerDuties(epoch, signal) {
-      return session.call({
-        name: 'proposer duties',
-        // From Gloas on nodes need not serve the first version any more.
-        request: ({ validator }, init) =>
-          hasSeparatePayloads(toSlot(epoch * spec.slotsPerEpoch))
-            ? validator.getProposerDutiesV2({ epoch }, { ...init, ...JSON_ANSWER })
-            : validator.getProposerDuties({ epoch }, { ...init, ...JSON_ANSWER }),
-        read: (answer) =>
-          duties(answer.meta().dependentRoot, answer.value(), (duty) => ({
-            validatorIndex: toValidatorIndex(duty.validatorIndex),
-            slot: toSlot(duty.slot),
-          })),
-        signal,
+    async proposerDuties(epoch, signal) {
+      const ask = (
+        route: 'getProposerDuties' | 'getProposerDutiesV2',
+        { dependentRoot, mayRefuse = false }: { dependentRoot?: Root; mayRefuse?: boolean },
+      ) =>
+        session.call({
+          name: 'proposer duties',
+          request: (client, init) => client.validator[route]({ epoch }, { ...init, ...JSON_ANSWER }),
+          read: (answer) =>
+            duties(dependentRoot ?? answer.meta().dependentRoot, answer.value(), (duty) => ({
+              validatorIndex: toValidatorIndex(duty.validatorIndex),
+              slot: toSlot(duty.slot),
+            })),
+          mayRefuse,
+          signal,
+        })
+      // The second version names the right block only where proposers are fixed ahead.
+      const isAhead = hasProposerLookahead(node, epoch)
+      return ask(isAhead ? 'getProposerDutiesV2' : 'getProposerDuties', { mayRefuse: true }).catch(async (error: unknown) => {
+        if (!(error instanceof BeaconError) || isSilent(error) || error.data.status === undefined) throw error
+        if (!isAhead) return ask('getProposerDutiesV2', {})
+        // In the deprecated route nodes differ in the block that they name. Attesters depend on the
+        // right one.
+        return ask('getProposerDuties', await node.attesterDuties(epoch, [FIRST_VALIDATOR], signal).catch(() => ({})))
       })
     },
 
     attestationData(slot, signal) {
       return session.call({
         name: 'attestation data',
-        // Since Electra all committees of a slot have the same data, with index zero.
-        request: (client, init) => client.validator.produceAttestationData({ slot, committeeIndex: 0 }, { ...init, ...JSON_ANSWER }),
+        request({ validator }, init) {
+          const ask = (index: { readonly committeeIndex?: 0 }) => () =>
+            validator.produceAttestationData({ slot, ...index }, { ...init, ...JSON_ANSWER })
+          // Since Electra all committees of a slot have the same data. Gloas deprecates the index.
+          const [withIndex, without] = [ask({ committeeIndex: 0 }), ask({})]
+          return hasSeparatePayloads(slot) ? withFallback(without, withIndex) : withIndex()
+        },
         read: (answer) => attestationDataFromSsz(answer.value()),
         signal,
       })
@@ -276,19 +296,15 @@ function validatorInfo({ index, balance, status, validator }: ServedValidator): 
   }
 }
 
-/**
- * Returns the head as an event. Attester duties give its dependent roots, on every kind of node.
- * Validator 0 always exists.
- */
+/** Returns the head as an event. Attester duties give its dependent roots, on every kind of node. */
 async function headNow(node: BeaconNode, signal: AbortSignal): Promise<HeadEvent> {
   const header = await node.header('head', signal)
   if (header === undefined) throw new Error('the beacon node has no head yet')
   const { slotsPerEpoch } = node.spec
   const epoch = toEpoch(Math.floor(header.slot / slotsPerEpoch))
-  const first = [toValidatorIndex(0)]
   const [previous, current] = await Promise.all([
-    node.attesterDuties(epoch, first, signal),
-    node.attesterDuties(toEpoch(epoch + 1), first, signal),
+    node.attesterDuties(epoch, [FIRST_VALIDATOR], signal),
+    node.attesterDuties(toEpoch(epoch + 1), [FIRST_VALIDATOR], signal),
   ])
   return {
     slot: header.slot,

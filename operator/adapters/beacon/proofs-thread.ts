@@ -36,11 +36,19 @@ async function open({ stateRoot: root, slot }: Question): Promise<ProvableState 
   // Two states at a time would take twice the memory.
   last = undefined
   // Some nodes find a finalized state only by its slot (Teku issue 11050, Lodestar issue 7780).
-  const served = (await beacon.stateSsz(root)) ?? (await beacon.stateSsz(String(slot)))
-  const state = served && openState({ ...served, slotsPerEpoch: spec.slotsPerEpoch })
-  if (state?.root !== root) return undefined
-  last = { root, state }
+  // They have no common status for that.
+  const byRoot = stateWith(root, root)
+  // If the slot does not help, the first answer says why.
+  const state = (await byRoot.catch(() => undefined)) ?? (await stateWith(root, String(slot))) ?? (await byRoot)
+  last = state && { root, state }
   return state
+}
+
+/** Returns the state with an id. Undefined if no node has it, or if it has another root. */
+async function stateWith(root: Root, stateId: string): Promise<ProvableState | undefined> {
+  const served = await beacon.stateSsz(stateId)
+  const state = served && openState({ ...served, slotsPerEpoch: spec.slotsPerEpoch })
+  return state?.root === root ? state : undefined
 }
 
 async function answer(question: Question): Promise<ThreadAnswer> {

@@ -4,7 +4,7 @@ import type { BlsSignature } from '../../core/ids.ts'
 import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
 import type { ProducedBlock } from '../../core/ports/beacon.ts'
 import { ssz } from '../../protocol/ssz.ts'
-import { assertPaidFor, parse } from './block-bytes.ts'
+import { assertBounded, parse } from './block-bytes.ts'
 import { attachBlobs } from './contents.ts'
 
 // From Gloas on a block has a bid for its payload alone (EIP-7732). The payload is signed and
@@ -17,6 +17,8 @@ const PAYLOAD = {
     [ExecutionPayloadEnvelope, 'payload'],
   ],
   payload: ExecutionPayload,
+  // Gossip carries 10 MiB, and so fewer than 100,000 transactions with usual signatures.
+  most: 2 ** 17,
 } as const
 
 /** Returns whether blocks of a fork come without their payloads. */
@@ -24,7 +26,7 @@ export const isSeparate = (fork: string): boolean => fork === ForkName.gloas
 
 function readContents(bytes: Uint8Array): gloas.BlockContents {
   return parse(() => {
-    assertPaidFor(bytes, PAYLOAD)
+    assertBounded(bytes, PAYLOAD)
     return BlockContents.deserialize(bytes)
   })
 }

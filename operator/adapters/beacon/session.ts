@@ -1,4 +1,4 @@
-import { type ApiClient, getClient } from '@lodestar/api'
+import type { ApiClient } from '@lodestar/api'
 import type { BeaconConfig } from '@lodestar/config'
 import { isErrorAborted, isFetchError, TimeoutError } from '@lodestar/utils'
 import { reasonOf } from '../../core/errors.ts'
@@ -7,6 +7,7 @@ import type { Log } from '../../core/ports/log.ts'
 import { shownUrl } from '../endpoint-url.ts'
 import { HealthMonitor } from '../health.ts'
 import { beaconConfigOf } from './chain-config.ts'
+import { createClient, NO_CONTENT } from './client.ts'
 import { refusal, unreachable } from './rest.ts'
 import { loadForks, loadGenesis } from './spec.ts'
 
@@ -19,6 +20,13 @@ export type BeaconRequest<A extends Answer, T> = {
   readonly name: string
   readonly request: (client: ApiClient, init: Init) => Promise<A>
   readonly read: (answer: A) => T
+  /**
+   * A healthy node may refuse this request, with any status: it may lack the thing, or have the
+   * message from another member. So a refusal says nothing about the node.
+   */
+  readonly mayRefuse?: boolean
+  /** A good answer has no body. */
+  readonly isEmpty?: boolean
   readonly timeoutMs?: number
   readonly signal?: AbortSignal | undefined
 }
@@ -54,7 +62,7 @@ export class BeaconSession {
     // A duty cannot use an answer that takes longer than a slot. With very short slots a busy
     // machine still needs some time.
     this.#timeoutMs = Math.min(12_000, Math.max(4_000, spec.slotDurationMs))
-    this.#client = getClient({ baseUrl: url }, { config: this.#config })
+    this.#client = createClient(url, this.#config)
   }
 
   /** The chain's configuration, with the fork schedule that the node served last. */
@@ -64,46 +72,40 @@ export class BeaconSession {
 
   /** Sends a request. Throws `BeaconError`, or the signal's reason. */
   async call<A extends Answer, T>(call: BeaconRequest<A, T>): Promise<T> {
-    const found = await this.#ask(call)
-    if (!(found instanceof BeaconError)) return found
-    this.#fail(call.name, found)
-    throw found
-  }
-
-  /** Sends something that the node only has to take. Throws like `call`. */
-  send(name: string, request: BeaconRequest<Answer, void>['request'], signal?: AbortSignal): Promise<void> {
-    return this.call({ name, request, read: () => undefined, signal })
-  }
-
-  /**
-   * Sends a request. Undefined if the node does not have the answer, such as the block of an empty
-   * slot.
-   */
-  async find<A extends Answer, T>(call: BeaconRequest<A, T>): Promise<T | undefined> {
-    const found = await this.#ask(call)
-    return found instanceof BeaconError ? undefined : found
-  }
-
-  /** Returns the error if the node does not have the answer. Throws all other errors. */
-  async #ask<A extends Answer, T>(call: BeaconRequest<A, T>): Promise<T | BeaconError> {
     if (this.health.current.state !== 'up') await this.checkChain(call.signal)
     try {
       const answer = await this.#sendTwice(call)
       if (!answer.ok) throw refusal({ path: call.name, response: answer, detail: answer.error()?.message ?? '' })
+      if (answer.status === NO_CONTENT && !call.isEmpty) throw new BeaconError('NOT_FOUND', `${call.name}: the beacon node has none`)
       const value = read(call, answer)
       if (this.#bad.size >= BAD_KINDS) this.health.set('up', 'it gives good answers again')
       this.#bad.clear()
       return value
     } catch (error) {
-      if (!(error instanceof BeaconError)) throw error
-      if (error.code === 'NOT_FOUND') return error
-      this.#fail(call.name, error)
+      if (error instanceof BeaconError) this.#fail(call, error)
       throw error
     }
   }
 
-  #fail(name: string, { code, message }: BeaconError): void {
+  /** Sends something that the node only has to take. Throws like `call`. */
+  send(name: string, request: BeaconRequest<Answer, void>['request'], signal?: AbortSignal): Promise<void> {
+    return this.call({ name, request, read: () => undefined, isEmpty: true, mayRefuse: true, signal })
+  }
+
+  /**
+   * Sends a request. Undefined if the node does not have the answer, such as the block of an empty
+   * slot. Otherwise throws like `call`.
+   */
+  find<A extends Answer, T>(call: BeaconRequest<A, T>): Promise<T | undefined> {
+    return this.call({ ...call, mayRefuse: true }).catch((error: unknown) => {
+      if (error instanceof BeaconError && error.code === 'NOT_FOUND') return undefined
+      throw error
+    })
+  }
+
+  #fail({ name, mayRefuse = false }: Pick<BeaconRequest<Answer, void>, 'name' | 'mayRefuse'>, { code, message }: BeaconError): void {
     if (code === 'UNREACHABLE' || code === 'TIMEOUT') return
+    if (mayRefuse && (code === 'REFUSED' || code === 'NOT_FOUND')) return
     this.#bad.add(name.split(' ', 1).join())
     if (code === 'WRONG_ENDPOINT' || this.#bad.size >= BAD_KINDS) this.health.set('down', message)
   }
@@ -147,7 +149,7 @@ export class BeaconSession {
     try {
       const spec = { ...this.#spec, values: { ...this.#spec.values, ...forks } }
       this.#config = beaconConfigOf(spec)
-      this.#client = getClient({ baseUrl: this.url }, { config: this.#config })
+      this.#client = createClient(this.url, this.#config)
       this.#spec = spec
       this.#log.info('the beacon node has another fork schedule than before', Object.fromEntries(changed))
     } catch (error) {

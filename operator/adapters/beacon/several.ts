@@ -85,8 +85,9 @@ export function joinBeaconNodes({ nodes, spec, log }: SeveralOptions): BeaconNod
     if (way === 'all') return toAll(standings.order(), ask)
     if (way === 'best')
       return bestVote(args[0] as AttestationDataValue['slot'], ask as (node: BeaconNodeClient) => Promise<AttestationDataValue>)
-    // Another node may be on another branch, and would have another block in that slot.
-    const isByRoot = way === 'any' && String(args[0]).startsWith('0x')
+    // Another node may be on another branch, and would have another block in that slot. A state
+    // is checked against its root afterwards.
+    const isByRoot = way === 'any' && (name === 'stateSsz' || String(args[0]).startsWith('0x'))
     return inTurn({
       servers: standings.order(),
       ask,

@@ -2,6 +2,7 @@ import { reasonOf } from '../../core/errors.ts'
 import type { Root, Slot } from '../../core/ids.ts'
 import { bytesToHex, hexToBytes } from '../../core/parse.ts'
 import type { PayloadStatus } from '../../core/ports/beacon.ts'
+import { dueIn } from '../due.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import { pause } from '../time.ts'
@@ -9,11 +10,6 @@ import type { PayloadAttestationDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
 import { broadcasting, signRoot } from './ports.ts'
 
-/**
- * When members look for the payload, as a part of the slot. It counts if it came before the middle
- * of the slot, and votes are due after three quarters (gloas/validator.md).
- */
-const LOOK_AT = 5 / 8
 const DATA_BYTES = 42
 
 /** Returns PayloadAttestationData as SSZ. */
@@ -47,7 +43,7 @@ export function payloadAttestationStages(ports: StagePorts): DutyStages<PayloadA
   const { beacon, consensus, partials, time } = ports
   return {
     async wait({ slot }, signal) {
-      const left = time.startOf(slot + LOOK_AT) - time.clock.now()
+      const left = time.startOf(slot + dueIn(beacon, slot).payload) - time.clock.now()
       if (left > 0) await pause(time.clock, left, signal, () => new DutyError('LATE'))
     },
     async fetch({ slot }, signal) {

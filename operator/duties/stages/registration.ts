@@ -1,29 +1,31 @@
-import type { Root } from '../../core/ids.ts'
+import { reasonOf } from '../../core/errors.ts'
 import type { BuilderRegistration } from '../../core/ports/beacon.ts'
 import type { DutyStages } from '../pipeline.ts'
+import { DutyError } from '../reasons.ts'
 import type { RegistrationDuty } from '../types.ts'
-import { knownRootStages } from './known-root.ts'
 import type { StagePorts } from './ports.ts'
+import { signRoot } from './ports.ts'
+import { gasLimitAt } from './preferences.ts'
 
 /**
- * The gas limit that builders aim at. All members must name the same: it is the default of the
- * clients since Fulu.
+ * Returns the stages that sign whom builders have to pay for the blocks of a pool. The gas limit
+ * stays as it is. All members take it from the block that decided the epoch's attesters.
  */
-const GAS_LIMIT = 60_000_000
-
-/** Returns the stages that sign whom builders have to pay for the blocks of a pool. */
-export function registrationStages(ports: StagePorts): DutyStages<RegistrationDuty, Root> {
-  const { beacon, builders, time } = ports
-  const registrationOf = ({ pool, slot }: RegistrationDuty): BuilderRegistration => ({
-    publicKey: pool.groupKey,
-    feeRecipient: pool.feeRecipient,
-    gasLimit: GAS_LIMIT,
-    timestamp: Math.floor(time.startOf(slot) / 1000),
-  })
+export function registrationStages(ports: StagePorts): DutyStages<RegistrationDuty, BuilderRegistration> {
+  const { beacon, builders, partials, time } = ports
   return {
-    ...knownRootStages(ports, (duty: RegistrationDuty) => beacon.signingRoots.registration(registrationOf(duty))),
-    async broadcast(duty, _, signature) {
-      builders.keep(duty.pool.poolId, { ...registrationOf(duty), signature })
+    wait: async () => {},
+    async fetch({ pool, slot }, signal) {
+      const { dependentRoot } = await beacon.attesterDuties(time.epochOf(slot), [pool.validatorIndex], signal).catch((cause) => {
+        throw new DutyError('NO_BEACON_DATA', reasonOf(cause), { cause })
+      })
+      const gasLimit = Number(await gasLimitAt(beacon, dependentRoot, signal))
+      return { publicKey: pool.groupKey, feeRecipient: pool.feeRecipient, gasLimit, timestamp: Math.floor(time.startOf(slot) / 1000) }
     },
+    agree: async (_, fetch) => ({ value: await fetch(), round: 0 }),
+    sign: (duty, registration) => signRoot(ports, duty, beacon.signingRoots.registration(registration)),
+    share: (duty, signed, signal) => partials.share(duty, signed, signal),
+    aggregate: (duty, signal) => partials.aggregate(duty, signal),
+    broadcast: async ({ pool }, registration, signature) => builders.keep(pool.poolId, { ...registration, signature }),
   }
 }

@@ -13,6 +13,7 @@ async function setUp() {
   const node = { fails: false }
   let data = attestationData(100)
   const beacon = {
+    spec: { values: {} },
     hasSeparatePayloads: (of: Slot) => of >= 200,
     header: async (id: Root) => {
       asked.push(id)

@@ -16,7 +16,7 @@ function setUp() {
   const calls: string[] = []
   const answer = { slot: 100, root: root('first'), fails: undefined as Error | undefined, head: { root: root('head'), slot: slot(98) } }
   const beacon = {
-    spec: { slotsPerEpoch: 32 },
+    spec: { slotsPerEpoch: 32, values: { FULU_FORK_EPOCH: '5' } },
     hasSeparatePayloads: (of: Slot) => of >= 32 * 9,
     header: async (id: string) => {
       assert.equal(id, 'head')
@@ -82,6 +82,15 @@ describe('the duty table', () => {
     assert.deepEqual(calls, ['proposer 3', 'proposer 10'])
     await head('second', 'whatever', 9)
     assert.deepEqual(calls, ['proposer 3', 'proposer 10', 'proposer 10'])
+  })
+
+  it('takes the proposers’ dependent root from the epoch before, once Fulu has fixed them ahead', async () => {
+    const { table, calls, answer, head } = setUp()
+    answer.head = { root: root('head'), slot: slot(32 * 6) }
+    for (const of of [6, 7]) await table.ensure('proposer', epoch(of), signal)
+    await head('first', 'first', 6)
+    await head('second', 'first', 6)
+    assert.deepEqual(calls, ['proposer 6', 'proposer 7', 'proposer 7'])
   })
 
   it('knows nothing of duties that changed until the node has told the new ones', async () => {

@@ -26,7 +26,7 @@ const BLOCKS = { parent: 99, late: 100, sibling: 100 } as const
 type Block = keyof typeof BLOCKS
 const ALL = Object.keys(BLOCKS) as Block[]
 
-const spec = { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 }
+const spec = { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32, values: {} }
 const beacon = {
   spec,
   hasSeparatePayloads: () => false,

@@ -99,7 +99,7 @@ function setUp(
     },
   })
   const beacon = {
-    spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 },
+    spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32, values: {} },
     signingRoots: {
       attestation: () => root('attestation'),
       block: () => root('block'),
@@ -108,7 +108,8 @@ function setUp(
       payloadAttestation: (status: PayloadStatus) => root(JSON.stringify(status)),
       randao: (of: Epoch) => root(`randao ${of}`),
       syncMessage: (of: Slot, head: Root) => root(`sync ${of} ${head}`),
-      registration: ({ feeRecipient, timestamp }: BuilderRegistration) => root(`pay ${feeRecipient} from ${timestamp}`),
+      registration: ({ feeRecipient, timestamp, gasLimit }: BuilderRegistration) =>
+        root(`pay ${feeRecipient} from ${timestamp}, ${gasLimit}`),
     },
     hasSeparatePayloads: () => payloadVoteAt !== undefined,
     payloadCommitteeDuties: (epoch: Epoch) =>
@@ -119,7 +120,7 @@ function setUp(
       world.payloadVotes.push(status)
       return publish('payload attestation')
     },
-    gasLimit: async () => 60_000_000n,
+    gasLimit: async (block: Root) => (block === root('dependent') ? 85_000_000n : undefined),
     hasParentPayload: async () => true,
     publishPreferences: async (preferences: ProposerPreferences, signature: BlsSignature) => {
       assert.ok(crypto.scheme.verify(pool.groupKey, root(`preferences ${preferences.slot} 60000000`), signature))
@@ -172,8 +173,8 @@ function setUp(
     expectBlock: () => {},
     prepareProposers: async () => {},
     registerWithBuilders: async (registrations: readonly SignedRegistration[]) => {
-      for (const { signature, publicKey, feeRecipient, timestamp } of registrations) {
-        const signed = `pay ${feeRecipient} from ${timestamp}`
+      for (const { signature, publicKey, feeRecipient, timestamp, gasLimit } of registrations) {
+        const signed = `pay ${feeRecipient} from ${timestamp}, ${gasLimit}`
         assert.ok(publicKey === pool.groupKey && crypto.scheme.verify(pool.groupKey, root(signed), signature))
         world.registered.push(`${signed} at ${clock.now()}`)
       }
@@ -310,7 +311,7 @@ describe('the duty service', () => {
     const { clock, start, world, service } = setUp({ isRegistering: true })
     await start()
     await clock.advanceTo(at(160))
-    const signed = `pay ${FEE_RECIPIENT} from ${(96 * SLOT_MS) / 1000}`
+    const signed = `pay ${FEE_RECIPIENT} from ${(96 * SLOT_MS) / 1000}, 85000000`
     assert.deepEqual(world.registered, [`${signed} at ${at(127)}`, `${signed} at ${at(159)}`])
     assert.deepEqual(
       service.records().map(({ type, slot: of, state }) => [type, of, state]),
@@ -323,7 +324,7 @@ describe('the duty service', () => {
     await start()
     const { validatorIndex, feeRecipient } = pool
     assert.deepEqual(world.preferences, [
-      { slot: slot(99), validatorIndex, feeRecipient, dependentRoot: root('dependent'), gasLimit: 60_000_000n },
+      { slot: slot(99), validatorIndex, feeRecipient, dependentRoot: root('dependent'), gasLimit: 85_000_000n },
     ])
     await clock.advanceTo(at(99, 10))
     assert.deepEqual(published, [`block at ${at(99)}`, `payload at ${at(99)}`])

@@ -80,7 +80,7 @@ export function openDuties() {
   const scheme = { combine: combinePartials, combineAgreeing, verify: verifySignature }
   const witness = { signed: () => {} }
   const partials = new Partials({ clock, network, scheme, witness, log, resendMs: 1_000, longestPauseMs: 1_000, graceMs: 1_000 })
-  const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 }
+  const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} }
   const signingRoots = { syncMessage: (_: number, head: Root) => head }
   const beacon = { spec, signingRoots, hasSeparatePayloads: () => false } as unknown as BeaconNode
   const signer = { signRoot: ({ signingRoot }) => partialBy(SELF, signingRoot) } as Pick<ShareSigner, 'signRoot'> as ShareSigner

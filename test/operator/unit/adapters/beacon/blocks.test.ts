@@ -26,22 +26,22 @@ describe('blocks that a member proposes', () => {
     return { fork: 'fulu', blinded: false, ssz: ssz.fulu.BlockContents.serialize(contents) }
   }
 
-  it('are not decoded when their gas could not pay for so many transactions', (test) => {
-    const stuffed = [
-      block({ transactions: 2 ** 20, bytes: 1 }),
-      block({ transactions: 2_858 }),
-      // The gas limit is the proposer's word, too.
-      block({ transactions: 60_000, gasLimit: Number.MAX_SAFE_INTEGER }),
-    ]
+  it('are not decoded when they have too many transactions to hash in time', (test) => {
+    const stuffed = [block({ transactions: 2 ** 20, bytes: 1 }), block({ transactions: 50_001, bytes: 1 })]
     const decode = test.mock.method(ssz.fulu.BlockContents, 'deserialize')
     const hash = test.mock.method(ssz.fulu.BeaconBlock, 'hashTreeRoot')
-    for (const encoded of stuffed) assert.throws(() => decodeBlock(encoded, SPEC), { code: 'MALFORMED', message: /gas can pay for/ })
+    for (const encoded of stuffed)
+      assert.throws(() => decodeBlock(encoded, SPEC), { code: 'MALFORMED', message: /expected at most \d+ transactions/ })
     assert.deepEqual([decode.mock.callCount(), hash.mock.callCount()], [0, 0])
   })
 
-  it('are read when they are as full as a chain allows, today and with a higher gas limit', () => {
-    for (const gasLimit of [MAINNET_GAS, 5 * MAINNET_GAS]) {
-      assert.equal(decodeBlock(block({ transactions: Math.floor(gasLimit / 21_000), gasLimit }), SPEC).slot, 0)
+  it('are read when they are as full as a chain allows, whatever a transaction costs', () => {
+    for (const [gasLimit, gas] of [
+      [MAINNET_GAS, 12_000],
+      [MAINNET_GAS, 4_500],
+      [5 * MAINNET_GAS, 21_000],
+    ] as const) {
+      assert.equal(decodeBlock(block({ transactions: Math.floor(gasLimit / gas), gasLimit }), SPEC).slot, 0)
     }
     assert.equal(decodeBlock(block({ transactions: 0 }), SPEC).slot, 0)
   })

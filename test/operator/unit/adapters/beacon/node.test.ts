@@ -243,12 +243,12 @@ describe('BeaconNode over the standard REST API', () => {
   })
 
   it('names refusals and malformed answers', async () => {
-    routes.set('GET /eth/v1/validator/duties/proposer/7', (response) => sendJson(response, { code: 503, message: 'syncing' }, 503))
+    routes.set('GET /eth/v2/validator/duties/proposer/7', (response) => sendJson(response, { code: 503, message: 'syncing' }, 503))
     await assert.rejects(node.proposerDuties(toEpoch(7)), (error: unknown) => {
       return error instanceof BeaconError && error.code === 'REFUSED' && error.data.status === 503 && /syncing/.test(error.message)
     })
     for (const body of ['not json', '{"data":[{}]}', '[]', 'null']) {
-      routes.set('GET /eth/v1/validator/duties/proposer/7', (response) => {
+      routes.set('GET /eth/v2/validator/duties/proposer/7', (response) => {
         response.writeHead(200, { 'content-type': 'application/json' }).end(body)
       })
       await assert.rejects(

@@ -23,7 +23,7 @@ describe('BeaconNode while its node fails, goes and comes back', () => {
   after(() => server.stop())
 
   it('is down while it gives no good answer to anything, also if its chain can be read', async () => {
-    data('/eth/v1/validator/duties/proposer/7', [])
+    data('/eth/v2/validator/duties/proposer/7', [])
     const usual = new Map(routes)
     const broken = [
       (response: ServerResponse) => sendJson(response, { code: 500, message: 'database closed' }, 500),
@@ -91,7 +91,7 @@ describe('BeaconNode while its node fails, goes and comes back', () => {
   })
 
   it('gives up on a silent node, and at once when the caller aborts', async () => {
-    routes.set('GET /eth/v1/validator/duties/proposer/8', () => undefined)
+    routes.set('GET /eth/v2/validator/duties/proposer/8', () => undefined)
     const abort = new AbortController()
     const aborted = assert.rejects(node.proposerDuties(toEpoch(8), abort.signal), /stop now/)
     abort.abort(new Error('stop now'))

@@ -45,7 +45,7 @@ describe('payloads that come apart from blocks', () => {
   it('are built with their block, agreed on without blobs, and published after it with them', async () => {
     const contents = contentsOf()
     const meta = { version: 'gloas', execution_payload_value: '12', consensus_block_value: '34', execution_payload_included: true }
-    routes.set(`GET /eth/v4/validator/blocks/${SLOT}`, (response) =>
+    routes.set(`POST /eth/v4/validator/blocks/${SLOT}`, (response) =>
       sendJson(response, { ...meta, data: ssz.gloas.BlockContents.toJson(contents) }),
     )
     const block = await node.produceBlock(SLOT, SIGNATURE)
@@ -100,9 +100,16 @@ describe('payloads that come apart from blocks', () => {
       change(contents)
       await assert.rejects(read(contents), { code: 'MALFORMED', message: /the payload is of another block/ })
     }
-    const stuffed = contentsOf()
-    stuffed.executionPayloadEnvelope.payload.transactions = Array.from({ length: 2_858 }, () => new Uint8Array(1))
-    await assert.rejects(read(stuffed), { code: 'MALFORMED', message: /gas can pay for/ })
+  })
+
+  it('may have many cheap transactions, but not more than gossip carries', async () => {
+    const withTransactions = (length: number, bytes: number) => {
+      const contents = contentsOf()
+      contents.executionPayloadEnvelope.payload.transactions = Array.from({ length }, () => new Uint8Array(bytes))
+      return read(contents)
+    }
+    for (const length of [2_858, 5_000]) assert.equal((await withTransactions(length, 110)).slot, SLOT)
+    await assert.rejects(withTransactions(2 ** 17 + 1, 1), { code: 'MALFORMED', message: /expected at most \d+ transactions/ })
   })
 
   it('have a committee, which the node names, informs and hears', async () => {

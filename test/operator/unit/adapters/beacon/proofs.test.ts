@@ -25,9 +25,11 @@ describe('The thread of proofs', () => {
   const stop = new AbortController()
   const states = new Map<string, Uint8Array>()
   const served: string[] = []
+  const refusals = new Map<string, number>()
   const server = new TestServer((request, response) => {
     const id = request.url?.split('/').at(-1) ?? ''
     served.push(id)
+    if (refusals.has(id)) return sendJson(response, { message: 'cannot load it' }, refusals.get(id))
     const bytes = states.get(id)
     if (bytes === undefined) return sendJson(response, { code: 404, message: 'no such state' }, 404)
     response.writeHead(200, { 'content-type': 'application/octet-stream', 'eth-consensus-version': 'electra' }).end(bytes)
@@ -86,6 +88,14 @@ describe('The thread of proofs', () => {
     states.delete(there)
     assert.deepEqual(await ask(questionOf(root(3))), { isMissing: true })
     assert.ok('answer' in (await ask(questionOf())))
+    for (const status of [400, 500, 501, 503]) {
+      refusals.set(there, status)
+      // The thread keeps its last state until it is asked for another.
+      await ask(questionOf(root(3)))
+      assert.ok('answer' in (await ask(questionOf())), `by its root it gets ${status}`)
+    }
+    refusals.clear()
+    states.delete(String(slot))
     states.set(there, bytes)
   })
 

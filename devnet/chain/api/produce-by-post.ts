@@ -1,0 +1,29 @@
+import { ContainerType, ListCompositeType } from '@chainsafe/ssz'
+import { ApiError } from '@lodestar/api/server'
+import { ForkName } from '@lodestar/params'
+import { ssz } from '@lodestar/types'
+import type { FastifyRequest, RouteOptions } from 'fastify'
+
+/** This node reaches no builders, so it takes only an empty list of them. */
+const BuilderConfig = new ContainerType(
+  { minBid: ssz.UintBn64, builderBoostFactor: ssz.UintBn64, builders: new ListCompositeType(ssz.Root, 1) },
+  { jsonCase: 'eth2' },
+)
+
+async function checkBuilderConfig({ headers, body }: FastifyRequest): Promise<void> {
+  if (headers['eth-consensus-version'] !== ForkName.gloas) throw new ApiError(400, 'The header Eth-Consensus-Version has to be gloas')
+  try {
+    const { builders } = body instanceof Uint8Array ? BuilderConfig.deserialize(body) : BuilderConfig.fromJson(body)
+    if (builders.length > 0) throw new Error('it names builders')
+  } catch (error) {
+    throw new ApiError(400, `The body has to be a BuilderConfig without builders: ${String(error)}`)
+  }
+}
+
+/**
+ * Turns the route for blocks of Gloas into that of the Beacon API: POST with a `BuilderConfig`.
+ * Lodestar 1.46 has a draft with GET, which today's nodes do not serve.
+ */
+export function produceByPost(route: RouteOptions): void {
+  if (route.url === '/eth/v4/validator/blocks/:slot') Object.assign(route, { method: 'POST', preHandler: checkBuilderConfig })
+}
