@@ -87,7 +87,7 @@ describe('the duty table', () => {
   it('takes the proposers’ dependent root from the epoch before, once Fulu has fixed them ahead', async () => {
     const { table, calls, answer, head } = setUp()
     answer.head = { root: root('head'), slot: slot(32 * 6) }
-    for (const of of [6, 7]) await table.ensure('proposer', epoch(of), signal)
+    for (const one of [6, 7]) await table.ensure('proposer', epoch(one), signal)
     await head('first', 'first', 6)
     await head('second', 'first', 6)
     assert.deepEqual(calls, ['proposer 6', 'proposer 7', 'proposer 7'])

@@ -123,7 +123,7 @@ function setUp(
     gasLimit: async (block: Root) => (block === root('dependent') ? 85_000_000n : undefined),
     hasParentPayload: async () => true,
     publishPreferences: async (preferences: ProposerPreferences, signature: BlsSignature) => {
-      assert.ok(crypto.scheme.verify(pool.groupKey, root(`preferences ${preferences.slot} 60000000`), signature))
+      assert.ok(crypto.scheme.verify(pool.groupKey, root(`preferences ${preferences.slot} 85000000`), signature))
       world.preferences.push(preferences)
       // Another member was first.
       throw new BeaconError('REFUSED', 'known already')
