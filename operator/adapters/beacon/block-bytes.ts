@@ -18,8 +18,8 @@ type Bound = {
 type Range = readonly [start: number, end: number]
 
 /**
- * Throws if a payload has too many transactions to hash in time. Reads only offsets. The bound knows
- * no price of gas: forks change prices, and only the execution client can judge a gas limit.
+ * Throws if a payload has too many transactions to hash in time. Reads only offsets. The bound
+ * knows no price of gas: forks change prices, and only the execution client can judge a gas limit.
  */
 export function assertBounded(bytes: Uint8Array, { path, payload, most }: Bound): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)

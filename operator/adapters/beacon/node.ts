@@ -296,7 +296,7 @@ function validatorInfo({ index, balance, status, validator }: ServedValidator): 
   }
 }
 
-/** Returns the head as an event. Attester duties give its dependent roots, on every kind of node. */
+/** Returns the head as an event. Attester duties give its dependent roots on every node. */
 async function headNow(node: BeaconNode, signal: AbortSignal): Promise<HeadEvent> {
   const header = await node.header('head', signal)
   if (header === undefined) throw new Error('the beacon node has no head yet')

@@ -26,7 +26,7 @@ export function preferencesToSsz({ dependentRoot, slot, validatorIndex, feeRecip
 
 type Produce = Endpoints['validator']['produceBlockV4']
 
-/** The `BuilderConfig` of a proposer that names no builder, and prefers its own payload to any bid. */
+/** The `BuilderConfig` of a proposer that names no builder, and prefers its own payload. */
 const OWN_PAYLOAD = { min_bid: '0', builder_boost_factor: '0', builders: [] }
 
 /**
