@@ -75,7 +75,7 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
         assert.equal(`0x${Buffer.from(feeRecipient).toString('hex')}`, FEE_RECIPIENT)
         if (isBuiltOn) found.blocks.add(parent.slot)
       }
-      const state = await node.stateSsz(block.stateRoot)
+      const state = await node.stateSsz(String(block.slot))
       if (state === undefined) return
       // The window begins an epoch before the state's.
       const { ptcWindow } = ssz.gloas.BeaconState.deserialize(state.bytes)
