@@ -87,7 +87,7 @@ export function explain(thrown: unknown): string {
     return `No Open Pools network is published for chain ${String(thrown.data.chainId)}. To use another, give the address of its directory.`
   }
   if (isError(thrown, 'NETWORK_ERROR') || isError(thrown, 'SERVER_ERROR') || isError(thrown, 'TIMEOUT') || thrown instanceof ClientError) {
-    return 'Ethereum does not answer. Your ETH is safe; this page tries again.'
+    return 'Ethereum does not answer. That does not touch your ETH; this page tries again.'
   }
   return wordsOf(thrown)
 }

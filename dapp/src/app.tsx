@@ -69,6 +69,7 @@ export function App() {
         </Guarded>
       </main>
       <footer>
+        <p>Open Pools is not audited, and has known faults that lose money. Use test ETH only.</p>
         <nav aria-label="More">
           <Links names={settings.value?.isOperator === true ? ['operator', ...OTHERS] : OTHERS} />
         </nav>

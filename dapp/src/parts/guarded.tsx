@@ -7,7 +7,7 @@ export function Guarded({ children }: { readonly children: ComponentChildren }) 
   if (error === undefined) return children
   return (
     <section class="card empty">
-      <p>Ethereum’s answer makes no sense to this page. Your ETH is safe. Send nothing until this works again.</p>
+      <p>Ethereum’s answer makes no sense to this page. That does not touch your ETH. Send nothing until this works again.</p>
       <button type="button" class="main" onClick={tryAgain}>
         Try again
       </button>

@@ -164,7 +164,7 @@ export function NetworkScreen() {
               ))}
           </tbody>
         </table>
-        {history.value.length === 0 && <p class="note">None yet. The first comes within a day.</p>}
+        {history.value.length === 0 && <p class="note">None yet. Operators make one every day or two.</p>}
       </section>
       <Genuine />
     </>

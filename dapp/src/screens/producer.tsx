@@ -299,7 +299,7 @@ export function ProducerScreen() {
         {(isNone || mine === undefined) && known !== undefined && (
           <p>
             Bond {eth(known.bond)} ETH, keep a machine online, and earn a part of the rewards of every pool that you serve. No producer ever
-            holds a whole key.
+            holds a whole key. Others can have your bond charged, and it can be held for years.
           </p>
         )}
       </section>

@@ -97,7 +97,9 @@ export function Rewards() {
         <p>since {day(rows[0]?.time ?? 0)}, after all fees</p>
       </section>
       <section class="card">
-        {shown.length === 0 && <p class="note">Your first reward comes after the next count of all balances, within a day.</p>}
+        {shown.length === 0 && (
+          <p class="note">Your first reward comes after the next count of all balances, once validators are active.</p>
+        )}
         <Chart gains={rows} />
         <table hidden={shown.length === 0}>
           <caption>Every reward, in ETH</caption>

@@ -57,7 +57,7 @@ export function Stake() {
       ) : (
         <section class="hero">
           <h1>Stake any amount of ETH</h1>
-          <p>It earns Ethereum’s staking rewards with every block. You can always take it back.</p>
+          <p>It earns Ethereum’s staking rewards. Taking it back can take weeks, and you can lose some or all of it.</p>
         </section>
       )}
       {wrapped > 0n && (
