@@ -44,7 +44,5 @@ export type OperatorConfig = GasLimits & {
 /** What an operator pays for gas at most, unless it is told otherwise. */
 export const DEFAULT_GAS_LIMITS: GasLimits = { maxGasPrice: 30n * 10n ** 9n, dailyGasBudget: 5n * 10n ** 16n, maxUrgency: MOST_URGENT }
 
-/** The folder of jobs in the data folder. */
-export const JOBS_FOLDER = 'jobs'
-/** The file with data from the chain, in the data folder. */
+/** The file with jobs and with data from the chain, in the data folder. */
 export const STATE_FILE = 'state.sqlite'

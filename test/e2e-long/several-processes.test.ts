@@ -61,10 +61,6 @@ describe('an operator of several processes', { skip: WITHOUT_REDIS, timeout: 2_4
     const client = new Redis(redis.url)
     test.after(() => client.disconnect())
     assert.notDeepEqual(await client.keys('openpools:jobs:*:job-keygen/*'), [])
-    assert.deepEqual(
-      workers.filter(({ folder }) => existsSync(join(folder, 'jobs'))),
-      [],
-    )
   })
 
   it('goes on when the process that works is paused, and ends it when it wakes up', async () => {

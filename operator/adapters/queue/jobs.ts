@@ -7,18 +7,8 @@ import type { Job, JobHandler, JobOutcome } from '../../core/ports/queue.ts'
 const FIRST_RETRY_MS = 1_000
 const LAST_RETRY_MS = 60_000
 const LONGEST_SLEEP_MS = 2 ** 31 - 1
-/** How often a job may be interrupted: as often as the 32-bit column allows in practice. */
-export const MOST_INTERRUPTIONS = 1_000_000
-/** Jobs that are taken from the database at a time. */
-export const HELD = 10_000
 /** Finished jobs that are kept. An event that comes again then makes no second job. */
 export const KEPT_DONE = 20_000
-
-/** Returns what BullMQ needs to store a job. It refuses ids that are numbers or have colons. */
-export const jobOptions = (id: string) => ({
-  jobId: `job-${id.replaceAll('%', '%25').replaceAll(':', '%3A')}`,
-  removeOnComplete: { count: KEPT_DONE },
-})
 
 /** Tries a job until it is done. Returns false if the queue closes first. */
 export type Finish = (job: Job) => Promise<boolean>
@@ -43,6 +33,8 @@ export function finishing({ queue, concurrency, handler }: Work, log: Log, signa
     }
   }
   return async ({ id, data, attempt: first }) => {
+    // The handler's service may still be starting.
+    await undefined
     let failures = 0
     for (let attempt = first; !signal.aborted; attempt++) {
       const outcome = await places.add(() => tryOnce({ id, data, attempt }))

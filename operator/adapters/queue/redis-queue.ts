@@ -6,7 +6,7 @@ import { BoundedMap } from '../../core/bounded-map.ts'
 import { reasonOf } from '../../core/errors.ts'
 import type { Log } from '../../core/ports/log.ts'
 import type { Job, JobQueue } from '../../core/ports/queue.ts'
-import { type Finish, finishing, HELD, jobOptions, KEPT_DONE, MOST_INTERRUPTIONS } from './jobs.ts'
+import { type Finish, finishing, KEPT_DONE } from './jobs.ts'
 
 /** Milliseconds for which a job waits for Redis. Then it runs, and is stored later. */
 const ANSWER_MS = 1_000
@@ -14,6 +14,16 @@ const ANSWER_MS = 1_000
 const STORE_MS = 5_000
 /** Milliseconds for which the jobs of a dead process stay locked. That is less than its lease. */
 const LOCK_MS = 6_000
+/** How often a job may be interrupted: without a limit, in practice. */
+const MOST_INTERRUPTIONS = 1_000_000
+/** Jobs that are taken from Redis at a time. */
+const HELD = 10_000
+
+/** Returns what BullMQ needs to store a job. It refuses ids that are numbers or have colons. */
+const jobOptions = (id: string) => ({
+  jobId: `job-${id.replaceAll('%', '%25').replaceAll(':', '%3A')}`,
+  removeOnComplete: { count: KEPT_DONE },
+})
 
 /** A job as JSON, and its HMAC in hex. */
 type Stored = { readonly text: string; readonly mac: string }

@@ -1,11 +1,8 @@
-import { join } from 'node:path'
-import { prepareJobQueue } from '../../adapters/queue/job-queue.ts'
 import type { Address, PublicKey } from '../../core/ids.ts'
 import { SignerError } from '../../signer/errors.ts'
 import { createSigner, publicKeysOf } from '../../signer/open.ts'
 import { readOperatorPassword } from '../../signer/password.ts'
 import { createPeerIdentity, openPeerIdentity } from '../../signer/peer-identity.ts'
-import { JOBS_FOLDER } from '../config.ts'
 import { producerFolder, producerFolders } from '../folders.ts'
 
 export type KeysRequest = {
@@ -21,9 +18,9 @@ const LIGHT_COST = 2 ** 10
 export type OperatorKeys = { readonly operator: Address; readonly signingKey: PublicKey }
 
 /**
- * Makes the data folder of a new operator: the keys of its producers, and the empty database of
- * jobs. Adds producers to a folder that has fewer. Returns the new ones. Throws `SignerError`
- * KEYS_EXIST, BAD_PASSWORD or WRONG_PASSWORD, or `DatabaseError`.
+ * Makes the data folder of a new operator: the keys of its producers. Adds producers to a folder
+ * that has fewer. Returns the new ones. Throws `SignerError` KEYS_EXIST, BAD_PASSWORD or
+ * WRONG_PASSWORD.
  */
 export async function makeKeys({ dataDir, passwordFile, count, lightKdf }: KeysRequest): Promise<readonly OperatorKeys[]> {
   const password = readOperatorPassword(passwordFile)
@@ -42,7 +39,6 @@ export async function makeKeys({ dataDir, passwordFile, count, lightKdf }: KeysR
     const { operatorAddress, signingKey } = await createSigner({ dataDir: folder, password, ...kdf })
     made.push({ operator: operatorAddress, signingKey })
   }
-  if (folders.includes(dataDir)) await prepareJobQueue(join(dataDir, JOBS_FOLDER))
   return made
 }
 

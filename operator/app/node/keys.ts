@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { lockFolder } from '../../adapters/store/lock.ts'
 import { openDerivedStore } from '../../adapters/store/sqlite.ts'
 import { toAddress } from '../../core/parse.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
@@ -56,6 +57,8 @@ export async function openFolder({ dataDir, passwordFile }: Folder, onStop: Life
 export async function openKeys(shell: Shell): Promise<KeySource> {
   const { dataDir, keys } = shell.config
   if (!('passwordFile' in keys)) {
+    // This folder has no signing records that would lock it.
+    shell.lifecycle.onStop('lock', lockFolder(dataDir).release)
     const { producers, seed, takeOver } = await openSharedKeys(keys, shell)
     const folders = producers.map((_, at) => producerFolder(dataDir, at + 1))
     for (const folder of folders) makePrivateFolder(folder)

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FolderOwner } from '../../adapters/chain/network-store.ts'
-import { openLease } from '../../adapters/lease/redis-lease.ts'
 import { RemoteSignerError } from '../../adapters/remote-signer/calls.ts'
 import { connectSigner, type RemoteSigner } from '../../adapters/remote-signer/connect.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
@@ -84,6 +83,8 @@ export async function openSharedKeys(place: SignerPlace, shell: Shell): Promise<
     }
   }
   if (url === undefined) return { producers, seed, takeOver: takeOverIfFree }
+  // Only an operator with Redis loads its client.
+  const { openLease } = await import('../../adapters/lease/redis-lease.ts')
   const onLost = (): void => lifecycle.end('another process has taken over')
   const lease = openLease({ url, name: producers[0]?.operatorKey.address ?? '', onLost, log, ...(leaseMs !== undefined && { leaseMs }) })
   lifecycle.onStop('lease', () => lease.release())

@@ -1,4 +1,3 @@
-import { join } from 'node:path'
 import { answerPage } from '../../../dapp/server/answer.ts'
 import { pageOnDemand } from '../../../dapp/server/apart.ts'
 import { countCalls } from '../../../dapp/server/count-calls.ts'
@@ -10,15 +9,14 @@ import { systemClock as clock } from '../../adapters/clock.ts'
 import { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../adapters/p2p/identity.ts'
 import { startNetwork } from '../../adapters/p2p/network.ts'
-import { openJobQueue } from '../../adapters/queue/job-queue.ts'
-import { openRedisQueue } from '../../adapters/queue/redis-queue.ts'
+import { openStoreQueue } from '../../adapters/queue/store-queue.ts'
 import { logged } from '../../core/background.ts'
 import type { Slot } from '../../core/ids.ts'
 import type { NetworkState } from '../../core/network.ts'
 import { SlotClock } from '../../duties/time.ts'
 import { followed } from '../account/earnings.ts'
 import { keepAddresses } from '../account/registered-address.ts'
-import { JOBS_FOLDER, type OperatorConfig } from '../config.ts'
+import type { OperatorConfig } from '../config.ts'
 import { startHttp } from '../http.ts'
 import type { ProcessLog } from '../log.ts'
 import { createMetrics } from '../metrics.ts'
@@ -119,8 +117,8 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   const redisUrl = 'redisUrl' in config.keys ? config.keys.redisUrl : undefined
   const queue =
     redisUrl === undefined
-      ? await openJobQueue({ folder: join(config.dataDir, JOBS_FOLDER), log })
-      : openRedisQueue({ url: redisUrl, secret: seed, network: networkName, log })
+      ? openStoreQueue({ store, log })
+      : (await import('../../adapters/queue/redis-queue.ts')).openRedisQueue({ url: redisUrl, secret: seed, network: networkName, log })
   onStop('queue', () => queue.close())
 
   // Another process of this operator may do the work. Then this one is ready to take over.

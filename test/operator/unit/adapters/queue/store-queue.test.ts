@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { describe, it, type TestContext } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
+import { openStoreQueue } from '../../../../../operator/adapters/queue/store-queue.ts'
+import { openStore } from '../../../../../operator/adapters/store/sqlite.ts'
+import type { Job } from '../../../../../operator/core/ports/queue.ts'
+import { folderOf } from '../../signer/support.ts'
+import { recordingLog } from '../support/log.ts'
+import { until } from '../support/wait.ts'
+
+/** Returns what starts a process on one file, and the jobs that `record` has done. */
+function disk(test: TestContext) {
+  const path = join(folderOf(test), 'state.sqlite')
+  const ran: string[] = []
+  return {
+    ran,
+    async record({ id, data }: Job) {
+      ran.push(`${id} ${JSON.stringify(data)}`)
+      return { done: true } as const
+    },
+    start() {
+      const store = openStore(path)
+      return { store, queue: openStoreQueue({ store, log: recordingLog() }) }
+    },
+  }
+}
+
+describe('JobQueue in the store', () => {
+  it('runs a job once for its id, before and after it is done, and leaves nothing of it', async (test) => {
+    const { start, record, ran } = disk(test)
+    const { queue, store } = start()
+    await queue.add('draws', '7:1', { pool: 7 })
+    await queue.add('draws', '7:1', { pool: 8 })
+    await queue.add('others', '7:1', { pool: 1 })
+    queue.process('draws', 2, record)
+    await queue.add('draws', '7:1', { pool: 9 })
+    await until('job', () => store.list('jobs/draws').length === 0)
+    await queue.add('draws', '7:1', { pool: 10 })
+    await queue.add('draws', '12', { pool: 12 })
+    await until('second job', () => ran.length === 2)
+    await queue.close()
+    assert.deepEqual(ran, ['7:1 {"pool":7}', '12 {"pool":12}'])
+    assert.deepEqual(store.list('jobs/draws'), [])
+  })
+
+  it('runs a job again when it asks for it or throws', async (test) => {
+    const { start, record, ran } = disk(test)
+    const { queue } = start()
+    queue.process('q', 1, async (job) => {
+      if (job.attempt === 1) throw new Error('first time')
+      return job.attempt === 2 ? { done: false, retryInMs: 1, reason: 'not yet' } : record({ ...job, data: { attempt: job.attempt } })
+    })
+    await queue.add('q', 'x', {})
+    await until('third try', () => ran.length === 1)
+    assert.deepEqual(ran, ['x {"attempt":3}'])
+  })
+
+  for (const isKilled of [false, true]) {
+    it(`runs an open job again after ${isKilled ? 'a crash' : 'it was closed'}, once its service has started`, async (test) => {
+      const { start, record, ran } = disk(test)
+      const { queue } = start()
+      queue.process('q', 1, (job, signal) => delay(60_000, job, { signal, ref: false }).then(record))
+      await queue.add('q', 'evidence', { n: 1 })
+      if (!isKilled) await queue.close()
+      let isStarted = false
+      start().queue.process('q', 1, (job) => record({ ...job, id: `${job.id} ${isStarted}` }))
+      isStarted = true
+      await until('ran again', () => ran.length === 1)
+      assert.deepEqual(ran, ['evidence true {"n":1}'])
+    })
+  }
+
+  it('runs a job that cannot be stored', async (test) => {
+    const { start, record, ran } = disk(test)
+    const { queue, store } = start()
+    queue.process('q', 1, record)
+    store.close()
+    await queue.add('q', 'x', {})
+    await until('job', () => ran.length === 1)
+    await queue.close()
+  })
+})
