@@ -88,7 +88,7 @@ export async function createSigner(options: {
   try {
     const privateKey = randomOperatorKey()
     const operatorAddress = addressOf(privateKey)
-    await writeDurably(join(unfinished, FILES.operatorKey), sealWallet({ privateKey, address: operatorAddress, password, cost }))
+    await writeDurably(join(unfinished, FILES.operatorKey), sealWallet({ privateKey, password, cost }))
     privateKey.fill(0)
     const secret = blst.SecretKey.fromKeygen(randomBytes(32))
     const signingKey = createSigningKey(secret).publicKey

@@ -25,7 +25,7 @@ export async function createPeerIdentity({
 }): Promise<Uint8Array> {
   const seed = randomBytes(32)
   makePrivateFolder(dataDir)
-  await writeDurably(join(dataDir, PEER_IDENTITY), sealWallet({ privateKey: seed, address: '', password, cost: scryptCost }))
+  await writeDurably(join(dataDir, PEER_IDENTITY), sealWallet({ privateKey: seed, password, cost: scryptCost }))
   return seed
 }
 

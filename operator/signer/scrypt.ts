@@ -1,13 +1,24 @@
-import { scryptSync } from 'node:crypto'
+import { type ScryptOptions, scryptSync } from 'node:crypto'
 
-const BLOCK_SIZE = 8
-const LENGTH = 32
+// Limits, so that a manipulated key file cannot use up the machine's memory or time.
+/** N·r·p: four times geth's, which is 1 GiB and some seconds. */
+const MOST_SCRYPT_WORK = 2 ** 23
+const MOST_SCRYPT_BYTES = 129 * MOST_SCRYPT_WORK
+const MOST_ROUNDS = 10 ** 7
 
-/**
- * Returns 32 bytes made from a password by scrypt (RFC 7914), with r = 8 and p = 1. `cost` is a
- * power of two.
- */
-export function stretch(password: string, salt: Uint8Array, cost: number): Buffer {
-  // scrypt needs 128·N·r bytes and a little more.
-  return scryptSync(password.normalize('NFKD'), salt, LENGTH, { N: cost, r: BLOCK_SIZE, p: 1, maxmem: 129 * cost * BLOCK_SIZE + 1_000_000 })
+/** Returns Node's options for a cost of scrypt (RFC 7914). Throws `RangeError` above the limit. */
+export function boundedScrypt(N: number, r: number, p: number): ScryptOptions {
+  // Node takes 0 for its default.
+  if (Math.min(N, r, p) >= 1 && N * r * p <= MOST_SCRYPT_WORK) return { N, r, p, maxmem: MOST_SCRYPT_BYTES }
+  throw new RangeError(`expected a cost of scrypt from 1 to ${MOST_SCRYPT_WORK}, got n = ${N}, r = ${r}, p = ${p}`)
 }
+
+/** Returns the rounds of PBKDF2. Throws `RangeError` above the limit. */
+export function boundedRounds(rounds: number): number {
+  if (rounds <= MOST_ROUNDS) return rounds
+  throw new RangeError(`expected at most ${MOST_ROUNDS} rounds of PBKDF2, got ${rounds}`)
+}
+
+/** Returns 32 bytes made from a password by scrypt (r = 8, p = 1). `cost` is a power of two. */
+export const stretch = (password: string, salt: Uint8Array, cost: number): Buffer =>
+  scryptSync(password.normalize('NFKD'), salt, 32, boundedScrypt(cost, 8, 1))

@@ -69,7 +69,7 @@ const keystores: Target = {
 const wallets: Target = {
   name: 'files: wallets',
   async open() {
-    const file = JSON.parse(sealWallet({ privateKey: SECRET, address: '', password, cost: COST }))
+    const file = JSON.parse(sealWallet({ privateKey: SECRET, password, cost: COST }))
     return async (noise) => {
       const text = String(noise.json(file))
       try {

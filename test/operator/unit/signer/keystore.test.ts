@@ -2,10 +2,11 @@ import assert from 'node:assert/strict'
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { Keystore } from '@chainsafe/bls-keystore'
 import { decryptKeystoreJsonSync, encryptKeystoreJsonSync, Wallet } from 'ethers'
 import { bytesToHex } from '../../../../operator/core/parse.ts'
 import { blst } from '../../../../operator/protocol/bls/backend.ts'
-import { decryptKeystore, readKeystore, stretchPassword, writeKeystore } from '../../../../operator/signer/keystore.ts'
+import { readKeystore, stretchPassword, writeKeystore } from '../../../../operator/signer/keystore.ts'
 import { readOperatorPassword } from '../../../../operator/signer/password.ts'
 import { sealWallet, unsealWallet } from '../../../../operator/signer/wallet-file.ts'
 import { folderOf, password, scryptCost, withCode } from './support.ts'
@@ -43,10 +44,12 @@ const vectors = {
 
 describe('EIP-2335 keystores', () => {
   for (const [name, text] of Object.entries(vectors)) {
-    it(`open the official ${name} vector`, async () => {
-      const opened = await decryptKeystore({ text, password: vectorPassword, path: name })
+    it(`open the official ${name} vector`, async (test) => {
+      const path = join(folderOf(test), 'key.json')
+      writeFileSync(path, text)
+      const opened = await readKeystore(path, vectorPassword)
       assert.equal(bytesToHex(opened.toBytes()), vectorSecret)
-      await assert.rejects(decryptKeystore({ text, password: 'testpassword', path: name }), withCode('WRONG_PASSWORD'))
+      await assert.rejects(readKeystore(path, 'testpassword'), withCode('WRONG_PASSWORD'))
     })
   }
 
@@ -67,6 +70,7 @@ describe('EIP-2335 keystores', () => {
     for (const kdf of [{ kind: 'pbkdf2' }, { kind: 'scrypt', cost: scryptCost }] as const) {
       await writeKeystore({ path, secret, password: await stretchPassword(password, kdf), description: 'a key' })
       assert.equal((await readKeystore(path, password)).toHex(), secret.toHex())
+      assert.deepEqual([...(await Keystore.parse(readFileSync(path, 'utf8')).decrypt(password))], [...secret.toBytes()])
       assert.equal(statSync(path).mode & 0o777, 0o600)
       assert.ok(!readFileSync(path, 'utf8').includes(secret.toHex().slice(2)))
     }
@@ -87,7 +91,13 @@ describe('EIP-2335 keystores', () => {
     const path = join(folderOf(test), 'key.json')
     await writeKeystore({ path, secret, password: await stretchPassword(password, { kind: 'scrypt', cost: 16 }), description: '' })
     const text = readFileSync(path, 'utf8')
-    for (const bad of [text.replace('"n":16', '"n":17'), text.replace('"iv":"', '"iv":"00'), text.replace(/"pubkey":"\w+",/, '')]) {
+    const endless = [text.replace('"p":1', '"p":1000000'), vectors.pbkdf2.replace('262144', '2000000000')]
+    for (const bad of [
+      ...endless,
+      text.replace('"n":16', '"n":17'),
+      text.replace('"iv":"', '"iv":"00'),
+      text.replace(/"pubkey":"\w+",/, ''),
+    ]) {
       writeFileSync(path, bad)
       await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
     }
@@ -99,7 +109,7 @@ describe('wallet files', () => {
   const privateKey = Buffer.from('4c'.repeat(32), 'hex')
 
   it('open in ethers, and its open here', () => {
-    const text = sealWallet({ privateKey, address: wallet.address, password, cost: scryptCost })
+    const text = sealWallet({ privateKey, password, cost: scryptCost })
     assert.equal(decryptKeystoreJsonSync(text, password).privateKey, wallet.privateKey)
     const theirs = encryptKeystoreJsonSync({ address: wallet.address, privateKey: wallet.privateKey }, password, {
       scrypt: { N: scryptCost, r: 8, p: 1 },
@@ -131,10 +141,10 @@ describe('wallet files', () => {
   })
 
   it('refuse a wrong password and what is no wallet', () => {
-    const text = sealWallet({ privateKey, address: wallet.address, password, cost: scryptCost })
+    const text = sealWallet({ privateKey, password, cost: scryptCost })
     assert.throws(() => unsealWallet({ text, password: 'another one', path: 'x' }), withCode('WRONG_PASSWORD'))
     const costs = [2 ** 30, 1_000].map((cost) => text.replace(`"n":${scryptCost}`, `"n":${cost}`))
-    for (const bad of ['', '{}', ...costs, text.replace('"iv":"', '"iv":"00')]) {
+    for (const bad of ['', '{}', 'null', ...costs, text.replace('"p":1', '"P":1000000,"p":1'), text.replace('"iv":"', '"iv":"00')]) {
       assert.throws(() => unsealWallet({ text: bad, password, path: 'x' }), withCode('BAD_FILE'))
     }
   })

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { Keystore } from '@chainsafe/bls-keystore'
 import type { MemberIndex } from '../../../../operator/core/ids.ts'
 import { bytesToHex, toProducerId } from '../../../../operator/core/parse.ts'
 import { scalarFromBigInt, scalarToBytes } from '../../../../operator/protocol/bls/scalars.ts'
@@ -10,7 +11,6 @@ import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
 import { judgeComplaint } from '../../../../operator/protocol/dkg/complaint.ts'
 import { makeRotationDealing } from '../../../../operator/protocol/resharing/resharing.ts'
 import { rotationResult } from '../../../../operator/protocol/resharing/transcript.ts'
-import { decryptKeystore } from '../../../../operator/signer/keystore.ts'
 import { openSigner } from '../../../../operator/signer/open.ts'
 import { field } from '../protocol/bls/support.ts'
 import { rotationFrom } from '../protocol/resharing/support.ts'
@@ -289,7 +289,7 @@ describe('the terms of shares', () => {
     const stayer = old.nodes[2] ?? assert.fail()
     const newcomer = young.nodes[3] ?? assert.fail()
     const copy = readFileSync(join(leaver.dataDir, 'signer', 'shares', 'pool-3-round-0.keystore.json'), 'utf8')
-    const secret = (await decryptKeystore({ text: copy, password, path: 'copy' })).toBytes()
+    const secret = await Keystore.parse(copy).decrypt(password)
     const both = [termOf(old, 0), termOf(young, 20)]
     const learn = (known: ReturnType<typeof terms>) => [leaver, stayer, newcomer].forEach((node) => void node.signer.shares.learn(known))
     const held = () => [leaver, stayer, newcomer].map(({ signer }) => signer.shares.pools().map(({ round }) => round))
@@ -312,8 +312,8 @@ describe('the terms of shares', () => {
         const bytes = readFileSync(join(file.parentPath, file.name))
         assert.ok(!bytes.includes(Buffer.from(secret)) && !bytes.includes(Buffer.from(secret).toString('hex')), file.name)
         if (!file.name.endsWith('.keystore.json')) continue
-        const opened = await decryptKeystore({ text: bytes.toString('utf8'), password, path: file.name })
-        assert.notDeepEqual(opened.toBytes(), secret)
+        const opened = await Keystore.parse(bytes.toString('utf8')).decrypt(password)
+        assert.notDeepEqual(opened, secret)
       }
     }
     leaver.signer = await openSigner({ dataDir: leaver.dataDir, password })
