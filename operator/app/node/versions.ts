@@ -10,6 +10,9 @@ const LONGEST = 100
 /** The programs behind the URLs, in the same order. Null if a server has not told. */
 export type Versions = { readonly beacon: readonly (string | null)[]; readonly execution: readonly (string | null)[] }
 
+/** A beacon node's version, by the second version of the route or by the deprecated first. */
+type Told = { readonly beacon_node?: { readonly name?: unknown; readonly version?: unknown }; readonly version?: unknown }
+
 type Servers = { readonly beaconUrls: readonly string[]; readonly rpcUrls: readonly string[]; readonly log: Log }
 
 /** Returns the words of a server as one short line of plain text. Null if there are none. */
@@ -27,9 +30,12 @@ export function watchVersions({ beaconUrls, rpcUrls, log }: Servers, signal: Abo
   // The health of a server says why it does not answer.
   const each = (urls: readonly string[], ask: (url: string) => Promise<unknown>) =>
     Promise.all(urls.map((url) => ask(url).then(versionIn, () => null)))
-  const ofBeacon = async (url: string): Promise<unknown> =>
-    ((await getData({ url, path: '/eth/v1/node/version', timeoutMs: TIMEOUT_MS }, signal)) as { readonly version?: unknown } | null)
-      ?.version
+  const ofBeacon = async (url: string): Promise<unknown> => {
+    const ask = async (path: string) => (await getData({ url, path, timeoutMs: TIMEOUT_MS }, signal)) as Told | null
+    const node = (await ask('/eth/v2/node/version').catch(() => null))?.beacon_node
+    if (typeof node?.name === 'string' && typeof node.version === 'string') return `${node.name}/${node.version}`
+    return (await ask('/eth/v1/node/version'))?.version
+  }
   const read = async (): Promise<Versions> => {
     const [beacon, execution] = await Promise.all([
       each(beaconUrls, ofBeacon),

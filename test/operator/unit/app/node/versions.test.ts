@@ -29,6 +29,7 @@ test('each node tells its version, and odd answers hide no other', async (t) => 
     serving(t, '<html>', 502),
     'http://127.0.0.1:9',
     serving(t, '{"data":{"version":"Teku/v25.11.0"}}'),
+    serving(t, '{"data":{"beacon_node":{"code":"LS","name":"Lodestar","version":"v1.48.0"}}}'),
   ])
   const rpcUrls = await Promise.all([
     serving(t, '{"jsonrpc":"2.0","id":1,"result":["Geth"]}'),
@@ -38,7 +39,7 @@ test('each node tells its version, and odd answers hide no other', async (t) => 
   const versions = watchVersions({ beaconUrls, rpcUrls, log }, stop.signal)
   while (versions() === undefined) await sleep(5)
   assert.deepEqual(versions(), {
-    beacon: ['Lighthouse/v8.0.1', null, null, null, null, 'Teku/v25.11.0'],
+    beacon: ['Lighthouse/v8.0.1', null, null, null, null, 'Teku/v25.11.0', 'Lodestar/v1.48.0'],
     execution: [null, null, 'Geth/v1.16.7'],
   })
 })
