@@ -2,7 +2,6 @@ import { hash } from 'node:crypto'
 import { thresholdOf } from '../operator/core/cluster.ts'
 import type { Address, EcdsaSignature, MemberIndex, Root } from '../operator/core/ids.ts'
 import type { Clock } from '../operator/core/ports/clock.ts'
-import { LAST_PREPARE_MS } from '../operator/duties/consensus.ts'
 import { encodeQbftFrame, openDutyFrame, readQbftBody } from '../operator/protocol/messages/duty.ts'
 import { addressOf, type EcdsaVerifier, signEcdsa, verifyEcdsa } from '../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../operator/protocol/messages/eip712.ts'
@@ -59,7 +58,6 @@ function decide({ size, slot, crypto }: Decision): number {
       self,
       leaderOf: leaderOf(instance, size),
       firstRoundMs: 1_000,
-      lastPrepareMs: LAST_PREPARE_MS,
       isValid: () => true,
       identity: qbftIdentity({
         instance,

@@ -5,7 +5,6 @@ import type { Log } from '../../operator/core/ports/log.ts'
 import type { Network } from '../../operator/core/ports/network.ts'
 import { DutyService } from '../../operator/duties/service.ts'
 import type { DutyPool } from '../../operator/duties/types.ts'
-import { combineAgreeing } from '../../operator/protocol/bls/agreeing.ts'
 import { verifySignature } from '../../operator/protocol/bls/signatures.ts'
 import { combinePartials } from '../../operator/protocol/bls/threshold.ts'
 import { verifyEcdsa } from '../../operator/protocol/messages/ecdsa.ts'
@@ -62,7 +61,7 @@ export function startBenchDuties(options: {
     signer: signer.shares,
     operatorKey: signer.operatorKey,
     verifyEcdsa,
-    scheme: { combine: combinePartials, combineAgreeing, verify: verifySignature },
+    scheme: { combine: combinePartials, verify: verifySignature },
     pools: { at: () => dutyPools },
     witness: { signed: () => {}, included: () => {} },
     log,
@@ -72,6 +71,7 @@ export function startBenchDuties(options: {
       completed: () => {},
       included: () => {},
       notIncluded: () => {},
+      chainSplit: () => {},
       messageDropped: () => {},
       missed: (_, reason) => missed.push(reason),
       decided: (_, round) => {

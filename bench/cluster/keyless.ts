@@ -15,6 +15,7 @@ import type { BeaconNode } from '../../operator/core/ports/beacon.ts'
 import type { Clock } from '../../operator/core/ports/clock.ts'
 import type { Log } from '../../operator/core/ports/log.ts'
 import type { Network } from '../../operator/core/ports/network.ts'
+import type { DutyMetrics } from '../../operator/duties/metrics.ts'
 import { DutyService } from '../../operator/duties/service.ts'
 import type { DutyPool } from '../../operator/duties/types.ts'
 import { POOLS } from './spec.ts'
@@ -48,11 +49,12 @@ export type KeylessMember = {
   readonly network: Network
   readonly firstRoundMs: number
   readonly onDone?: () => void
+  readonly metrics?: Partial<DutyMetrics>
 }
 
 /** Starts the shipped duty service of a member in every pool. Its signatures are hashes. */
 export function startKeyless(
-  { self, size, quorum, clock, beacon, network, firstRoundMs, onDone }: KeylessMember,
+  { self, size, quorum, clock, beacon, network, firstRoundMs, onDone, metrics }: KeylessMember,
   signal: AbortSignal,
 ): void {
   const members = Array.from({ length: size }, (_, i) => (i + 1) as ProducerId)
@@ -90,7 +92,6 @@ export function startKeyless(
     verifyEcdsa: ({ address, digest, signature }) => said(address, digest) === signature,
     scheme: {
       combine: ([first]) => whole(first?.signature ?? ''),
-      combineAgreeing: ([first]) => first && whole(first.signature),
       verify: (key, root, signature) => signed(key, root) === signature,
     },
     witness: { signed: nothing, included: nothing },
@@ -98,7 +99,8 @@ export function startKeyless(
     log: silent,
     metrics: {
       ...{ due: nothing, stage: nothing, latency: nothing, decided: nothing, missed: nothing },
-      ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, completed: () => onDone?.() },
+      ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, chainSplit: nothing, completed: () => onDone?.() },
+      ...metrics,
     },
     settings: { domainSeparator: sha('domain') as Root, firstRoundMs },
   }).start(signal)

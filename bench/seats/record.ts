@@ -178,11 +178,11 @@ function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: S
       ...{ address: addressOf(key), together: (work) => work(), announce: nothing, settled: () => undefined, recall: () => [] },
       signOnce: (_, digest) => signEcdsa(digest, key),
     },
-    scheme: { combine, combineAgreeing: () => undefined, verify: () => true },
+    scheme: { combine, verify: () => true },
     witness: { signed: nothing, included: nothing },
     metrics: {
       ...{ due: nothing, stage: nothing, latency: nothing, decided: nothing, missed: nothing },
-      ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, completed: nothing },
+      ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, chainSplit: nothing, completed: nothing },
     },
     settings: { domainSeparator: domainSeparatorOf({ chainId: 1n, contract: ADDRESSES.keyGeneration }), firstRoundMs: 2_000 },
   }).start(signal)

@@ -78,6 +78,13 @@ groups:
         annotations:
           summary: The keys have no backup of the last two days. A lost disk would cost the newer shares.
           runbook: the-backup-is-old
+      - alert: OpenPoolsChainSplit
+        # Two epochs of three. A late block can divide the nodes in a single one.
+        expr: increase(openpools_chain_split_epochs_total[20m]) > 1.5
+        labels: { severity: critical }
+        annotations:
+          summary: Your beacon node is on another chain than many members of a cluster, or than your other beacon nodes.
+          runbook: the-chain-has-split
       - alert: OpenPoolsFewPeers
         expr: openpools_peers_connected < 0.67 * openpools_peers_known
         for: 15m

@@ -100,6 +100,7 @@ function dutyMetrics(registry: Registry): NodeMetrics['dutiesOf'] {
     round: ['first', 'later'],
   })
   const dropped = counter('duty_messages_dropped_total', 'Messages of peers about duties that were not taken up', { reason: DROP_REASONS })
+  const splits = counter('chain_split_epochs_total', 'Epochs in which this node has seen a chain split', { producer: [] })
   const stage = histogram('duty_stage_seconds', 'Time each stage of a duty took', { ...ofType, stage: STAGES }, SECONDS)
   const latency = histogram('duty_latency_seconds', 'From the own value at hand to the group signature', ofType, SECONDS)
   const distance = histogram('duty_inclusion_slots', 'Slots from a duty to the block that includes it', ofType, DISTANCES)
@@ -119,8 +120,10 @@ function dutyMetrics(registry: Registry): NodeMetrics['dutiesOf'] {
   return (producer) => {
     for (const series of seriesOf({ ...ofProducer, producer: [producer] })) for (const one of [due, completed]) one.inc(series, 0)
     for (const series of seriesOf({ ...ofReason, producer: [producer] })) missed.inc(series, 0)
+    splits.inc({ producer }, 0)
     return {
       ...ofAll,
+      chainSplit: () => splits.inc({ producer }),
       due: (type) => due.inc({ producer, type }),
       completed: (type) => completed.inc({ producer, type }),
       missed: (type, reason) => missed.inc({ producer, type, reason }),
@@ -190,6 +193,7 @@ export function allOf(observers: readonly DutyMetrics[]): DutyMetrics {
     missed: (...told) => observers.forEach((one) => void one.missed(...told)),
     included: (...told) => observers.forEach((one) => void one.included(...told)),
     notIncluded: (...told) => observers.forEach((one) => void one.notIncluded(...told)),
+    chainSplit: () => observers.forEach((one) => void one.chainSplit()),
     messageDropped: (...told) => observers.forEach((one) => void one.messageDropped(...told)),
   }
 }

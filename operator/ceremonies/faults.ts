@@ -1,4 +1,5 @@
 import type { MemberIndex } from '../core/ids.ts'
+import { type FaultKind, isDoubt } from '../protocol/qbft/types.ts'
 
 /**
  * The rules of a ceremony that a member can break.
@@ -54,3 +55,9 @@ export class FaultBook {
     return this.all().some(({ member: guilty, rule }) => guilty === member && COMES_TO_ALL.has(rule))
   }
 }
+
+/**
+ * Returns the level at which a fault in an agreement is logged. Ceremonies send their messages
+ * again, so an honest member's earlier round often comes after a later one.
+ */
+export const levelOf = (fault: FaultKind): 'debug' | 'warn' => (isDoubt(fault) ? 'debug' : 'warn')

@@ -1,6 +1,6 @@
 import { BoundedMap } from '../core/bounded-map.ts'
 import type { Epoch, Root, Slot } from '../core/ids.ts'
-import type { AttestationDataValue, BeaconNode, HeadEvent } from '../core/ports/beacon.ts'
+import type { AttestationDataValue, BeaconNode, Checkpoint, HeadEvent } from '../core/ports/beacon.ts'
 import { dueIn } from './due.ts'
 import { lateVote } from './late-vote.ts'
 import type { SlotClock } from './time.ts'
@@ -141,6 +141,11 @@ export class BeaconView {
         ((view.beaconBlockRoot === data.beaconBlockRoot && view.index === data.index) ||
           (this.knows(data.beaconBlockRoot) && this.#isVotable(data))),
     )
+  }
+
+  /** Returns whether the beacon node's latest vote for a slot has this target. */
+  hasTarget(slot: Slot, target: Checkpoint): boolean {
+    return this.#votes.get(slot)?.views.at(-1)?.target.root === target.root
   }
 
   /**

@@ -49,11 +49,6 @@ const EARLY_BYTES = 8 * EARLY_BYTES_PER_PRODUCER
 const EARLY_BYTES_OF_VOTES = 2 * EARLY_SLACK_BYTES
 
 /**
- * Milliseconds that a quorum of prepares waits for the others. If they come, no commits are needed.
- */
-export const LAST_PREPARE_MS = 5
-
-/**
  * Pauses before the beacon node is asked again for a value, in lengths of the first round. Each is
  * twice the one before.
  */
@@ -64,8 +59,11 @@ const RETRY = { first: 1 / 8, longest: 4 } as const
  * (docs/decisions/0031-blocks-in-time.md).
  */
 const BLOCK_ROUND_MS = 700
-/** Rounds of a block that last as long as the first. By then the third leader has a block. */
-const EVEN_BLOCK_ROUNDS = 2
+/**
+ * Rounds that last as long as the first. By then the third leader has a block. And a vote is decided
+ * before aggregators need it, though the second leader lacked a late block.
+ */
+const EVEN_ROUNDS: Partial<Record<ConsensusType, number>> = { proposal: 2, attestation: 3 }
 /**
  * Leaders of the first rounds, which all build a block at once: a block takes long to build, and
  * the first leader may be away. Leaders that have been away for long do not count.
@@ -99,6 +97,8 @@ export type AgreeQuestion = {
    */
   readonly input: () => Promise<Uint8Array>
   readonly always: boolean
+  /** Called with each message of a member, also after the decision. */
+  readonly onMessage?: (from: MemberIndex, message: QbftMessage) => void
   /** Called when this member proposes a value to the others. */
   readonly onProposed?: (value: Uint8Array) => void
   /**
@@ -220,7 +220,9 @@ export class Consensus {
     const stop = onChange(() => session.reconsider())
     instance.receive = (from, body) => {
       progress.heard.add(from)
-      session.receive(from, readQbftBody(body, limitsOf(duty)))
+      const message = readQbftBody(body, limitsOf(duty))
+      question.onMessage?.(from, message)
+      session.receive(from, message)
     }
     instance.close = () => session.close()
     session.start()
@@ -299,8 +301,7 @@ export class Consensus {
       leaderOf: leaderOf(instance, size),
       isAway: (member) => this.#isAway(pool.members[member - 1]),
       firstRoundMs: duty.type === 'proposal' ? Math.min(settings.firstRoundMs, BLOCK_ROUND_MS) : settings.firstRoundMs,
-      ...(duty.type === 'proposal' && { evenRounds: EVEN_BLOCK_ROUNDS }),
-      lastPrepareMs: LAST_PREPARE_MS,
+      evenRounds: EVEN_ROUNDS[duty.type] ?? 1,
       allPropose: duty.type === 'attestation' || duty.type === 'payload-attestation',
       isValid: callbacks.isValid,
       identity,

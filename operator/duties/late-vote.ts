@@ -12,7 +12,12 @@ const noVote = (slot: Slot, reason: string): BeaconError => new BeaconError('NOT
  * - source: the checkpoint that states of the next epoch call "previous justified". Blocks include
  *   no vote with another source
  */
-export async function lateVote(beacon: BeaconNode, slot: Slot, signal?: AbortSignal): Promise<AttestationDataValue> {
+export function lateVote(beacon: BeaconNode, slot: Slot, signal?: AbortSignal): Promise<AttestationDataValue> {
+  return beacon.byMajority?.(slot, (node) => lateVoteOf(node, slot, signal)) ?? lateVoteOf(beacon, slot, signal)
+}
+
+/** Puts the vote together from the answers of one beacon node. */
+async function lateVoteOf(beacon: BeaconNode, slot: Slot, signal?: AbortSignal): Promise<AttestationDataValue> {
   const { slotsPerEpoch } = beacon.spec
   const epoch = Math.floor(slot / slotsPerEpoch) as Epoch
   const head = await beacon.header('head', signal)

@@ -19,5 +19,7 @@ export type DutyMetrics = {
   /** The canonical chain has the duty, `distance` slots after the duty's own slot. */
   included(type: DutyType, distance: number): void
   notIncluded(type: DutyType): void
+  /** This node has seen a chain split. Told once in an epoch, at most. */
+  chainSplit(): void
   messageDropped(reason: DropReason): void
 }

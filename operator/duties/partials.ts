@@ -13,19 +13,6 @@ import { DUTY_CODES, dutyId, witnessed } from './types.ts'
 /** Answers that one member gets to requests for one partial signature. */
 const MAX_ANSWERS = 64
 
-/**
- * The largest cluster that compares partial signatures before it verifies. See
- * docs/decisions/0016-agreeing-signatures.md
- */
-const LARGEST_COMPARED = 10
-/**
- * Milliseconds that t partial signatures wait for the others. If they come and agree, no pairing is
- * needed.
- */
-const LAST_PARTIAL_MS = 5
-
-const NO_TIMERS = { cancelResend: () => {}, cancelWait: undefined, isPatient: true }
-
 export type PartialsPorts = {
   readonly clock: Clock
   readonly network: Network
@@ -65,10 +52,6 @@ type Collection = {
   /** No later partial signature counts. */
   isClosed: boolean
   cancelResend: () => void
-  /** Cancels the wait for the last partial signatures. */
-  cancelWait: (() => void) | undefined
-  /** Whether to wait for the last partial signatures. That happens once. */
-  isPatient: boolean
 }
 
 /** Exchanges partial signatures, and combines t of them into the signature of the pool's key. */
@@ -127,10 +110,9 @@ export class Partials {
 
   /** Forgets the signatures of earlier slots. */
   prune(before: (type: DutyType) => number): void {
-    for (const [id, { key, cancelResend, cancelWait }] of this.#collections) {
+    for (const [id, { key, cancelResend }] of this.#collections) {
       if (key.slot >= before(key.type)) continue
       cancelResend()
-      cancelWait?.()
       this.#collections.delete(id)
     }
   }
@@ -144,15 +126,11 @@ export class Partials {
         .filter(([, { root }]) => root === own.root)
         .map(([index, { partial }]) => ({ index, signature: partial }))
       if (usable.length < pool.quorum) return
-      const isWhole = usable.length === pool.members.length
-      if (!isWhole && this.#waitsForLast(collection)) return
-      const compared = this.#compare(key, usable)
-      const used = compared === undefined ? usable.slice(0, pool.quorum) : usable
-      const signature = compared ?? this.#combine(pool, own, used)
+      const used = usable.slice(0, pool.quorum)
+      const signature = this.#combine(pool, own, used)
       if (signature !== undefined) {
         collection.complete = true
         collection.cancelResend()
-        collection.cancelWait?.()
         collection.signature.resolve(signature)
         for (const { index } of used) collection.combined.add(index)
         this.#closeLater(collection, own)
@@ -186,25 +164,6 @@ export class Partials {
       const signers = duty.members.filter((_, at) => combined.has((at + 1) as MemberIndex))
       witness.signed(duty, signers)
     })
-  }
-
-  /**
-   * Returns whether the last partial signatures can still come within a moment. Then tries to
-   * combine again after it.
-   */
-  #waitsForLast(collection: Collection): boolean {
-    if (!collection.isPatient || collection.culprits.size > 0 || !isCompared(collection.key)) return false
-    const { clock } = this.#ports
-    collection.cancelWait ??= clock.at((clock.now() + LAST_PARTIAL_MS) as Milliseconds, () => {
-      collection.isPatient = false
-      this.#tryCombine(collection)
-    })
-    return true
-  }
-
-  #compare(key: DutyKey, partials: IndexedPartials): BlsSignature | undefined {
-    const { quorum, members } = key.pool
-    return isCompared(key) ? this.#ports.scheme.combineAgreeing(partials, { threshold: quorum, size: members.length }) : undefined
   }
 
   #combine(pool: DutyPool, { root }: Signed, chosen: IndexedPartials): BlsSignature | undefined {
@@ -272,7 +231,7 @@ export class Partials {
     if (collection === undefined) {
       const signature = Promise.withResolvers<BlsSignature>()
       const empty = { partials: new Map(), culprits: new Set<MemberIndex>(), combined: new Set<MemberIndex>(), answered: new Map() }
-      collection = { key, ...empty, own: undefined, signature, complete: false, isClosed: false, ...NO_TIMERS }
+      collection = { key, ...empty, own: undefined, signature, complete: false, isClosed: false, cancelResend: () => {} }
       this.#collections.set(id, collection)
     }
     return collection
@@ -283,5 +242,3 @@ function frameOf({ type, pool, slot }: DutyKey, { root, partial }: Signed, wante
   const place = { poolId: pool.poolId, height: slot, duty: DUTY_CODES[type], protocol: pool.protocol }
   return encodePartialFrame(place, { root, signature: partial, wanted })
 }
-
-const isCompared = ({ pool }: DutyKey): boolean => pool.members.length <= LARGEST_COMPARED

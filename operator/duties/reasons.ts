@@ -26,6 +26,10 @@ export const REASONS = {
     short: 'proposed values refused',
     long: 'Values were proposed that this member would not sign: wrong duty, other chain view or fee recipient, or slashable.',
   },
+  CHAIN_SPLIT: {
+    short: 'chain split',
+    long: 'The members’ beacon nodes, or your own, are on different chains. A vote for the wrong one could not be taken back without slashing, so the pool waits. See the runbook before you change anything.',
+  },
   SIGNER_REFUSED: {
     short: 'signer refused',
     long: 'Slashing protection or the share store refused to sign the decided value. The log names the rule.',

@@ -11,6 +11,7 @@ import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
 import { BeaconView } from './beacon-view.ts'
 import { Blobs } from './blobs.ts'
 import { Builders } from './builders.ts'
+import { ChainSplits } from './chain-split.ts'
 import { Consensus } from './consensus.ts'
 import { isCurrent, SELECTED_AHEAD } from './due.ts'
 import { DutyTable } from './duty-table.ts'
@@ -361,6 +362,7 @@ export class DutyService {
     const ports = {
       ...{ beacon, signer, view: this.#view, consensus: this.#consensus, time: this.#time },
       ...{ partials: this.#partials, heads: this.#heads, blobs: this.#blobs, builders: this.#builders },
+      splits: new ChainSplits({ ...this.#ports, view: this.#view, time: this.#time }),
     }
     const measured = <D extends Duty, V>(type: DutyType, stages: DutyStages<D, V>): Perform<D> => {
       const timed = observed(type, stages, this.#ports)

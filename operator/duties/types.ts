@@ -136,10 +136,5 @@ type Partials = readonly { readonly index: MemberIndex; readonly signature: Part
 /** Threshold signatures. For malformed input `verify` returns false, and `combine` throws. */
 export type ThresholdScheme = {
   combine(partials: Partials, threshold: number): BlsSignature
-  /**
-   * Returns the group signature if the partial signatures of all members agree. Then it need not be
-   * verified.
-   */
-  combineAgreeing(partials: Partials, cluster: { readonly size: number; readonly threshold: number }): BlsSignature | undefined
   verify(publicKey: PublicKey, root: Root, signature: BlsSignature | PartialSignature): boolean
 }

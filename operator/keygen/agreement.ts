@@ -1,4 +1,5 @@
 import { Early } from '../ceremonies/early.ts'
+import { levelOf } from '../ceremonies/faults.ts'
 import type { MemberIndex } from '../core/ids.ts'
 import { agreedBytes, type Subject } from '../protocol/messages/ceremony-codec.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
@@ -69,7 +70,8 @@ export class Agreement {
       broadcast: (message) => room.sayQbft(about, message),
       send: (to, message) => room.sayQbft(about, message, to),
       onDecided: ({ proof, value }) => this.#decide({ kind: 'decided', proof, value }),
-      onFault: ({ member, fault }) => log.warn('fault in an agreement', { ...instance, producer: members[member - 1]?.id, fault }),
+      onFault: ({ member, fault }) =>
+        log[levelOf(fault)]('fault in an agreement', { ...instance, producer: members[member - 1]?.id, fault }),
       onRound: (round) => {
         if (round > 1) log.info('round change in an agreement', { ...instance, round })
         this.#propose()
@@ -145,7 +147,7 @@ export class Agreement {
     const { proof, value } = message
     const [first] = proof
     if (this.#decision !== undefined || this.#liars.has(from) || first === undefined || valueRoot(value) !== first.value) return
-    const question = { first, proof, quorum: this.#options.play.ceremony.context.threshold, byAll: undefined }
+    const question = { first, proof, quorum: this.#options.play.ceremony.context.threshold }
     if (justifyDecision(question, this.#identity.verify)) this.#decide(message)
     else this.#liars.add(from)
   }

@@ -1,3 +1,4 @@
+import { levelOf } from '../ceremonies/faults.ts'
 import { faultsOf } from '../core/cluster.ts'
 import type { MemberIndex } from '../core/ids.ts'
 import type { RotationContext } from '../core/ports/rotation.ts'
@@ -130,7 +131,7 @@ export function agreeOnDealings(
       }
     },
     onFault: ({ member, fault }) =>
-      ports.log.warn('fault in the agreement on dealings', { pool: poolId, round, producer: members[member - 1]?.id, fault }),
+      ports.log[levelOf(fault)]('fault in the agreement on dealings', { pool: poolId, round, producer: members[member - 1]?.id, fault }),
     onRound: (entered) => {
       isInsisting = entered <= insistingRounds
       if (entered > 1) {

@@ -150,7 +150,7 @@ export async function startChainCluster(
       log: logOf(self),
       metrics: {
         ...{ due: nothing, stage: nothing, latency: nothing, decided: nothing, missed: nothing },
-        ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, completed: nothing },
+        ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, chainSplit: nothing, completed: nothing },
       },
       settings: {
         domainSeparator: sha('domain') as Root,

@@ -1,3 +1,4 @@
+import type { Slot } from '../../core/ids.ts'
 import type { Aggregation, AttestationDataValue, BeaconNode, ChainSpec } from '../../core/ports/beacon.ts'
 import type { EndpointHealth } from '../../core/ports/health.ts'
 import type { Log } from '../../core/ports/log.ts'
@@ -11,14 +12,14 @@ import { Standings } from './standings.ts'
  * - `first`: the first healthy node, and the next when that fails or is late
  * - `any`: the same, and the next also when the node does not have what was asked for by its root
  * - `all`: all nodes at once. One that takes it is enough
- * - `best`: all nodes at once. The best vote counts
+ * - `best`: all nodes at once. The best vote of the majority counts
  */
 type Way = 'first' | 'any' | 'all' | 'best'
 
 /** The methods that ask a node. All nodes read blocks in the same way. */
 type Asking = Exclude<
   { [Name in keyof BeaconNode]: BeaconNode[Name] extends (...args: never) => Promise<unknown> ? Name : never }[keyof BeaconNode],
-  'readBlock'
+  'readBlock' | undefined
 >
 
 const WAYS: Readonly<Record<Asking, Way>> = {
@@ -76,20 +77,20 @@ export function joinBeaconNodes({ nodes, spec, log }: SeveralOptions): BeaconNod
   if (nodes.length === 1) return { ...first, health: () => [first.health()] }
 
   const standings = new Standings({ nodes, spec, log })
-  const bestVote = createBestVote(standings, spec)
+  const bestVote = createBestVote(standings, spec, standings.disputes)
+  const byMajority: NonNullable<BeaconNode['byMajority']> = (slot, ask) => bestVote(slot, ask).finally(() => standings.compare())
   const patienceMs = Math.max(LEAST_PATIENCE_MS, spec.slotDurationMs * PATIENCE)
 
   const request = (name: Asking, args: readonly unknown[]): Promise<unknown> => {
     const ask = (node: BeaconNodeClient): Promise<unknown> => (node[name] as (...args: readonly unknown[]) => Promise<unknown>)(...args)
     const way = WAYS[name]
     if (way === 'all') return toAll(standings.order(), ask)
-    if (way === 'best')
-      return bestVote(args[0] as AttestationDataValue['slot'], ask as (node: BeaconNodeClient) => Promise<AttestationDataValue>)
+    if (way === 'best') return byMajority(args[0] as Slot, ask as (node: BeaconNode) => Promise<AttestationDataValue>)
     // Another node may be on another branch, and would have another block in that slot. A state
     // is checked against its root afterwards.
     const isByRoot = way === 'any' && (name === 'stateSsz' || String(args[0]).startsWith('0x'))
     return inTurn({
-      servers: standings.order(),
+      servers: standings.believed(),
       ask,
       patienceMs: name === 'stateSsz' ? STATE_PATIENCE_MS : patienceMs,
       isEnough: (answer) => !isByRoot || !isNothing(answer),
@@ -101,7 +102,7 @@ export function joinBeaconNodes({ nodes, spec, log }: SeveralOptions): BeaconNod
     ...of(first),
     collect: (...args) => {
       const ask = (node: BeaconNodeClient) => of(node).collect(...args)
-      return inTurn({ servers: standings.order(), ask, patienceMs, onLate: (node) => standings.late(node) })
+      return inTurn({ servers: standings.believed(), ask, patienceMs, onLate: (node) => standings.late(node) })
     },
     publish: (...args) => toAll(standings.order(), (node) => of(node).publish(...args)),
   })
@@ -110,6 +111,7 @@ export function joinBeaconNodes({ nodes, spec, log }: SeveralOptions): BeaconNod
   return {
     ...(asking as Pick<BeaconNode, Asking>),
     spec,
+    byMajority,
     hasSeparatePayloads: (slot) => (standings.order()[0] ?? first).hasSeparatePayloads(slot),
     // The first healthy node has the fork schedule that counts.
     signingRoots: new Proxy(first.signingRoots, {

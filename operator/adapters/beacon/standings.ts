@@ -4,6 +4,7 @@ import type { BeaconNode, ChainSpec, FinalizedEvent, HeadEvent } from '../../cor
 import type { EndpointHealth } from '../../core/ports/health.ts'
 import type { Log } from '../../core/ports/log.ts'
 import { type Behind, behindFor, createHealthReport, withBehind } from '../health.ts'
+import type { Dispute } from './majority.ts'
 import type { BeaconNodeClient } from './node.ts'
 
 /** Heads of each node that are remembered, in case another node missed them. */
@@ -18,6 +19,11 @@ const SLOTS_BEHIND = 1
 const EPOCHS_BEHIND = 1
 /** Slots for which a node that was late is asked last. */
 const LATE_SLOTS = 4
+
+const DISPUTES: Readonly<Record<Dispute, string>> = {
+  outvoted: 'chain split: most of the other nodes are on another chain',
+  tied: 'chain split: the nodes are on different chains, and none has a majority',
+}
 
 type Handlers = Parameters<BeaconNode['follow']>[0]
 
@@ -35,6 +41,8 @@ type Told = { by: Standing | undefined; head: HeadEvent | undefined; finalized: 
 
 /** Keeps an order of several beacon nodes: healthy ones first, and then by preference. */
 export class Standings {
+  /** The nodes that were not with a majority when votes were last compared. */
+  readonly disputes = new Map<BeaconNodeClient, Dispute>()
   readonly #all: readonly Standing[]
   readonly #spec: ChainSpec
   readonly #report: ReturnType<typeof createHealthReport>
@@ -45,12 +53,18 @@ export class Standings {
     this.#spec = spec
     this.#report = createHealthReport('a beacon node', log)
     this.#all = nodes.map((node) => ({ node, heads: [], finalized: undefined, behind: undefined, lateUntil: 0 }))
-    for (const { node } of this.#all) node.onHealthChange(() => this.#compare())
+    for (const { node } of this.#all) node.onHealthChange(() => this.compare())
   }
 
   /** Returns all nodes, in the order in which to ask them. */
   order(): readonly BeaconNodeClient[] {
     return this.#ranked().map(({ node }) => node)
+  }
+
+  /** Returns the nodes that are believed, in the order in which to ask them. */
+  believed(): readonly BeaconNodeClient[] {
+    const believed = this.order().filter((node) => !this.#isOutvoted(node))
+    return believed.length > 0 ? believed : this.order()
   }
 
   /** Returns the state of each node, in the order of preference. */
@@ -94,11 +108,12 @@ export class Standings {
         standing.heads.push(head)
         if (standing.heads.length > HEADS_KEPT) standing.heads.shift()
         this.learn(head.block, head.slot)
-        this.#compare()
+        this.#endDisputes(head.block)
+        this.compare()
       }
       const onFinalized = (event: FinalizedEvent): void => {
         standing.finalized = event
-        this.#compare()
+        this.compare()
       }
       standing.node.follow({ onHead, onFinalized }, signal)
     }
@@ -109,13 +124,28 @@ export class Standings {
     return 1 + Math.floor((Date.now() - this.#spec.genesisTimeMs) / this.#spec.slotDurationMs)
   }
 
+  /** Ends the disputes of all nodes that are up, if they have one head. Votes may be an epoch apart. */
+  #endDisputes(head: Root): void {
+    const up = this.#all.filter(({ node }) => node.health().state === 'up')
+    const isOneChain = up.every(({ heads }) => heads.at(-1)?.block === head)
+    if (isOneChain && (up.length === this.#all.length || up.some(({ node }) => !this.disputes.has(node)))) {
+      for (const { node } of up) this.disputes.delete(node)
+    }
+  }
+
+  #isOutvoted(node: BeaconNodeClient): boolean {
+    return this.disputes.get(node) === 'outvoted'
+  }
+
+  /** Leaves out a node on another chain. Its newer blocks would make all others look old. */
   #healthy(): readonly Standing[] {
-    return this.#all.filter(({ node }) => node.health().state === 'up')
+    return this.#all.filter(({ node }) => node.health().state === 'up' && !this.#isOutvoted(node))
   }
 
   #ranked(): readonly Standing[] {
     const now = Date.now()
     const rank = ({ node, heads, behind, lateUntil }: Standing): number => {
+      if (this.#isOutvoted(node)) return 4
       if (node.health().state !== 'up') return 3
       if (behind !== undefined || lateUntil > now) return 2
       return heads.length === 0 ? 1 : 0
@@ -124,10 +154,13 @@ export class Standings {
   }
 
   /** Finds out which nodes are behind, and tells the followers what is new. */
-  #compare(): void {
+  compare(): void {
     const [slot, last] = [this.newestSlot(), this.#lastSlot()]
     const epoch = Math.max(-1, ...this.#healthy().map(({ finalized }) => finalized?.epoch ?? -1))
-    for (const standing of this.#all) standing.behind = behindFor(reasonBehind(standing, { slot, epoch, last }), standing.behind)
+    for (const standing of this.#all) {
+      const dispute = this.disputes.get(standing.node)
+      standing.behind = behindFor(dispute ? DISPUTES[dispute] : reasonBehind(standing, { slot, epoch, last }), standing.behind)
+    }
     this.#report(this.health())
     for (const tell of [...this.#followers]) tell()
   }

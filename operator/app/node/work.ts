@@ -10,7 +10,6 @@ import { DutyService } from '../../duties/service.ts'
 import { startKeygen } from '../../keygen/service.ts'
 import { Attendance } from '../../pay/attendance.ts'
 import { startPay } from '../../pay/service.ts'
-import { combineAgreeing } from '../../protocol/bls/agreeing.ts'
 import { aggregateSignatures, verifyEach, verifySignature } from '../../protocol/bls/signatures.ts'
 import { combinePartials } from '../../protocol/bls/threshold.ts'
 import { verifyEcdsa } from '../../protocol/messages/ecdsa.ts'
@@ -37,7 +36,6 @@ import { keepToTerms } from './share-terms.ts'
 /** The BLS functions that workflows need. */
 const bls = {
   combine: combinePartials,
-  combineAgreeing,
   verify: verifySignature,
   verifyEach,
   aggregate: aggregateSignatures,

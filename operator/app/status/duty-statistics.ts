@@ -84,6 +84,7 @@ export function createDutyStatistics(): DutyStatistics {
       decided(_type, round) {
         if (round > 1) roundChanges++
       },
+      chainSplit: () => {},
       messageDropped: () => {},
     },
     summary: () => ({ counts, missedBecause, consensusMs, dutyMs, roundChanges }),

@@ -9,10 +9,11 @@ import type { BlsSignature, Epoch, Gwei, Hex, PublicKey, Root, Slot, ValidatorIn
  * - REFUSED: the beacon node answered with an error; `data.status` is the HTTP status
  * - OTHER_CHAIN: the genesis is not the one that this node started with
  * - MALFORMED: the specification does not allow this answer, or this block of a peer
+ * - CHAIN_SPLIT: this node's beacon nodes are on different chains, and none has a majority
  * - WRONG_ENDPOINT: the URL is not the base URL of a beacon node; the message names the right one
  */
 export class BeaconError extends OpenPoolsError<
-  'UNREACHABLE' | 'TIMEOUT' | 'NOT_FOUND' | 'REFUSED' | 'OTHER_CHAIN' | 'MALFORMED' | 'WRONG_ENDPOINT'
+  'UNREACHABLE' | 'TIMEOUT' | 'NOT_FOUND' | 'REFUSED' | 'OTHER_CHAIN' | 'MALFORMED' | 'CHAIN_SPLIT' | 'WRONG_ENDPOINT'
 > {}
 
 /** A slot in which a validator proposes a block, or is in the payload committee. */
@@ -195,6 +196,11 @@ export type BeaconNode = {
   syncPeriod(epoch: Epoch, indices: readonly ValidatorIndex[], signal?: AbortSignal): Promise<SyncPeriod>
   /** Returns the data to attest to. Beacon nodes give it only during the slot itself. */
   attestationData(slot: Slot, signal?: AbortSignal): Promise<AttestationDataValue>
+  /**
+   * Has each of several beacon nodes put a vote together, and chooses as `attestationData` does.
+   * Undefined if there is one beacon node.
+   */
+  byMajority?(slot: Slot, voteOf: (node: BeaconNode) => Promise<AttestationDataValue>): Promise<AttestationDataValue>
   /** Returns the status of a slot's payload. Undefined if the slot has no block. */
   payloadStatus(slot: Slot, signal?: AbortSignal): Promise<PayloadStatus | undefined>
   publishPayloadAttestation(

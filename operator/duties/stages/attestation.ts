@@ -1,5 +1,4 @@
 import { BoundedMap } from '../../core/bounded-map.ts'
-import { reasonOf } from '../../core/errors.ts'
 import type { Epoch, Root, Slot } from '../../core/ids.ts'
 import { bytesToHex, hexToBytes } from '../../core/parse.ts'
 import type { AttestationDataValue } from '../../core/ports/beacon.ts'
@@ -9,7 +8,7 @@ import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { AttestationDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
-import { broadcasting, signing } from './ports.ts'
+import { broadcasting, noVote, signing } from './ports.ts'
 
 const DATA_BYTES = 128
 /**
@@ -49,7 +48,7 @@ export function decodeAttestationData(value: Uint8Array): AttestationDataValue |
 
 /** Returns the stages of an attestation: wait for the slot's block, agree on the vote, sign it. */
 export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty, AttestationDataValue> {
-  const { beacon, signer, view, consensus, partials, time } = ports
+  const { beacon, signer, view, consensus, partials, splits, time } = ports
 
   const asked = new WeakSet<AttestationDuty>()
 
@@ -88,8 +87,8 @@ export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty
   }
 
   /**
-   * Returns whether this member would sign a value. If a quorum has prepared it, it need not be
-   * this node's own view of the chain.
+   * Returns whether this member would sign a value. If a quorum has prepared it, t members'
+   * own nodes have its source and target. Then it need not be this node's view of the chain.
    */
   function isValid(duty: AttestationDuty, value: Uint8Array, vouched: boolean): boolean {
     const data = read(duty, value)
@@ -110,18 +109,23 @@ export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty
       try {
         return await orAbort(data, signal, unavailable)
       } catch (cause) {
-        throw new DutyError('NO_BEACON_DATA', reasonOf(cause), { cause })
+        throw noVote(ports, duty.slot, cause)
       }
     },
     async agree(duty, fetch, signal) {
+      const watch = splits.watch(duty, (value) => read(duty, value)?.target, signal)
       const question = {
         duty,
         isValid: (value: Uint8Array, vouched: boolean) => isValid(duty, value, vouched),
         input: async () => propose(duty, await fetch()),
         always: true,
+        onMessage: watch.hear,
         onChange: (listener: () => void) => view.onChange(listener),
       }
-      const { value, round } = await consensus.agree(question, signal)
+      const { value, round } = await consensus.agree(question, signal).catch((failure) => {
+        throw watch.end() ?? failure
+      })
+      watch.end()
       const data = read(duty, value)
       if (data === undefined) throw new DutyError('VALUE_REFUSED', 'a quorum decided on malformed data')
       return { value: data, round }

@@ -1,11 +1,12 @@
 import { reasonOf } from '../../core/errors.ts'
-import type { PartialSignature, Root } from '../../core/ids.ts'
+import type { PartialSignature, Root, Slot } from '../../core/ids.ts'
 import type { BeaconNode } from '../../core/ports/beacon.ts'
 import { BeaconError } from '../../core/ports/beacon.ts'
 import type { ShareSigner } from '../../core/ports/signer.ts'
 import type { BeaconView } from '../beacon-view.ts'
 import type { Blobs } from '../blobs.ts'
 import type { Builders } from '../builders.ts'
+import type { ChainSplits } from '../chain-split.ts'
 import type { Consensus } from '../consensus.ts'
 import type { Partials } from '../partials.ts'
 import { DutyError } from '../reasons.ts'
@@ -22,7 +23,14 @@ export type StagePorts = {
   readonly partials: Partials
   readonly blobs: Blobs
   readonly builders: Builders
+  readonly splits: ChainSplits
   readonly time: SlotClock
+}
+
+/** Returns why the beacon node gave no vote for a slot. */
+export function noVote({ splits }: Pick<StagePorts, 'splits'>, slot: Slot, cause: unknown): DutyError {
+  if (cause instanceof BeaconError && cause.code === 'CHAIN_SPLIT') return splits.report(slot, cause.message)
+  return new DutyError('NO_BEACON_DATA', reasonOf(cause), { cause })
 }
 
 /** Signs a duty. Throws `DutyError` if the signer refuses. */

@@ -1,4 +1,3 @@
-import { reasonOf } from '../../core/errors.ts'
 import type { Root } from '../../core/ids.ts'
 import { orAbort } from '../../core/time.ts'
 import type { HeadChoice } from '../head-choice.ts'
@@ -7,7 +6,7 @@ import { DutyError } from '../reasons.ts'
 import { pause } from '../time.ts'
 import type { SyncMessageDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
-import { broadcasting } from './ports.ts'
+import { broadcasting, noVote } from './ports.ts'
 
 /**
  * Returns the stages of a sync committee message: wait for the slot's block, sign it as the head.
@@ -24,7 +23,7 @@ export function syncMessageStages(ports: StagePorts & { readonly heads: HeadChoi
           const vote = await orAbort(view.attestationData(slot, false), signal, () => new DutyError('NO_BEACON_DATA'))
           return vote.beaconBlockRoot
         } catch (cause) {
-          await pause(time.clock, time.slotMs / 8, signal, () => new DutyError('NO_BEACON_DATA', reasonOf(cause), { cause }))
+          await pause(time.clock, time.slotMs / 8, signal, () => noVote(ports, slot, cause))
         }
       }
     },

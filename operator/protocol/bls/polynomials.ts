@@ -117,7 +117,7 @@ export function haveDegreeBelow(threshold: number, values: readonly G1[]): boole
 }
 
 /** Returns n over k. */
-export function binomial(n: number, k: number): bigint {
+function binomial(n: number, k: number): bigint {
   let value = 1n
   for (let i = 1n; i <= BigInt(k); i++) value = (value * (BigInt(n) - i + 1n)) / i
   return value

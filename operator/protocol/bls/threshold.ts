@@ -24,8 +24,8 @@ export function combinePartials(partials: readonly Partial[], threshold: number)
   return bytesToHex(denominator === 1n ? sum.toBytes() : divide(sum, denominator).serialize()) as BlsSignature
 }
 
-export type Point = ReturnType<typeof blst.Signature.fromBytes>
-export type Multiple = { readonly times: bigint; readonly point: Point }
+type Point = ReturnType<typeof blst.Signature.fromBytes>
+type Multiple = { readonly times: bigint; readonly point: Point }
 
 /** Where the two parts of y begin in an uncompressed point. Each has 48 bytes. */
 const Y_PARTS = [96, 144]
@@ -44,7 +44,7 @@ function multipleOf({ index, signature }: Partial, coefficient: bigint): Multipl
 }
 
 /** Returns −point: y becomes p − y, part by part. */
-export function negated(point: Point): Point {
+function negated(point: Point): Point {
   const bytes = Buffer.from(point.toBytes(false))
   for (const at of Y_PARTS) {
     const part = BigInt(`0x${bytes.toString('hex', at, at + FIELD_BYTES)}`)
@@ -54,7 +54,7 @@ export function negated(point: Point): Point {
 }
 
 /** Returns Σ times · point. All points are doubled together. */
-export function sumMultiples(multiples: readonly Multiple[]): Point {
+function sumMultiples(multiples: readonly Multiple[]): Point {
   const bits = Math.max(...multiples.map(({ times }) => times.toString(2).length))
   let sum: readonly Point[] = []
   for (let bit = 1n << BigInt(bits - 1); bit > 0n; bit >>= 1n) {

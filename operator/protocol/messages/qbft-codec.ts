@@ -9,7 +9,7 @@ export type QbftLimits = { readonly size: number; readonly maxValueBytes: number
 
 /** The first byte of a message tells its kind. */
 const { prepare: PREPARE, commit: COMMIT, 'round-change': ROUND_CHANGE } = STATEMENT_CODES
-const [PROPOSAL, DECIDED_BY_COMMITS, DECIDED_BY_PREPARES] = [1, 5, 6]
+const [PROPOSAL, DECIDED] = [1, 5]
 
 export function writeInstance(writer: ByteWriter, instance: QbftInstance): ByteWriter {
   return writer.u32(instance.poolId).u64(instance.height).u8(instance.duty)
@@ -26,7 +26,7 @@ export function readInstance(reader: ByteReader): QbftInstance {
 export function writeQbft(writer: ByteWriter, message: QbftMessage): ByteWriter {
   if (message.kind === 'decided') {
     const first = message.proof[0]
-    writer.u8(first?.type === 'prepare' ? DECIDED_BY_PREPARES : DECIDED_BY_COMMITS)
+    writer.u8(DECIDED)
     writer.u32(first?.round ?? 0).hex(first?.value ?? ZERO_ROOT)
     writeSigners(writer, message.proof)
     return writeValue(writer, message.value)
@@ -60,13 +60,13 @@ export function writeQbft(writer: ByteWriter, message: QbftMessage): ByteWriter 
 /** Reads what `writeQbft` has written. Throws `CodecError`. */
 export function readQbft(reader: ByteReader, limits: QbftLimits): QbftMessage {
   const code = reader.u8()
-  if (code === DECIDED_BY_COMMITS || code === DECIDED_BY_PREPARES) {
-    const base = statement(code === DECIDED_BY_COMMITS ? 'commit' : 'prepare', reader.u32(), reader.hex(32) as Root)
+  if (code === DECIDED) {
+    const base = statement('commit', reader.u32(), reader.hex(32) as Root)
     const proof = readSigners(reader, limits, base)
     if (proof.length === 0) throw new CodecError('MALFORMED', 'expected the signers of a decision, got none')
     return { kind: 'decided', proof, value: readValue(reader, limits) }
   }
-  if (code < PROPOSAL || code > ROUND_CHANGE) throw new CodecError('MALFORMED', `expected a QBFT message type from 1 to 6, got ${code}`)
+  if (code < PROPOSAL || code > ROUND_CHANGE) throw new CodecError('MALFORMED', `expected a QBFT message type from 1 to 5, got ${code}`)
   const sender = readSender(reader, limits)
   const round = reader.u32()
   const signature = readSignature(reader)
@@ -90,10 +90,7 @@ export function readQbft(reader: ByteReader, limits: QbftLimits): QbftMessage {
       const signed = { ...statement('round-change', round, ZERO_ROOT), sender, signature, preparedRound, preparedValue }
       if (preparedValue === ZERO_ROOT) return { kind: 'statement', signed, roundChanges: [], prepares: [], value: undefined }
       const prepares = readSigners(reader, limits, statement('prepare', preparedRound, signed.preparedValue))
-      const value = readValue(reader, limits)
-      // Only the leader gets the value of a member that has prepared it alone.
-      const isLeftOut = preparedRound === 0 && value.length === 0
-      return { kind: 'statement', signed, roundChanges: [], prepares, value: isLeftOut ? undefined : value }
+      return { kind: 'statement', signed, roundChanges: [], prepares, value: readValue(reader, limits) }
     }
   }
 }

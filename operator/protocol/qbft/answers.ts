@@ -1,5 +1,5 @@
 import type { MemberIndex } from '../../core/ids.ts'
-import type { Decision, StatementMessage } from './types.ts'
+import type { Decision, SignedStatement } from './types.ts'
 import { MAX_ROUND } from './types.ts'
 import type { Voice } from './voice.ts'
 
@@ -24,9 +24,8 @@ export class Answers {
   }
 
   /** Answers a round change with the decision. It shows that its sender has not decided. */
-  give({ signed, value }: StatementMessage, decision: Decision): undefined {
-    // The sender sends the same to all without the value. One answer is enough.
-    if (signed.type !== 'round-change' || (signed.preparedRound === 0 && value !== undefined)) return
+  give(signed: SignedStatement, decision: Decision): undefined {
+    if (signed.type !== 'round-change') return
     if (!this.#owes(signed.sender, { round: signed.round, value: decision.value })) return
     this.#voice.send(signed.sender, { kind: 'decided', proof: decision.proof, value: decision.value })
   }

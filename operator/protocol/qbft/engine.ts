@@ -2,7 +2,7 @@ import type { MemberIndex, Root } from '../../core/ids.ts'
 import { Answers } from './answers.ts'
 import { FirstRound } from './first-round.ts'
 import { Heard } from './heard.ts'
-import { binding, justifyDecision, justifyProposal } from './justify.ts'
+import { highestPrepared, justifyDecision, justifyProposal } from './justify.ts'
 import type {
   Breach,
   DecidedMessage,
@@ -45,8 +45,6 @@ export class QbftEngine {
   #isMet = false
   #prepared: PreparedCertificate | undefined
   #decision: Decision | undefined
-  /** Whether the signatures that prove the decision are verified. */
-  #isProven = false
 
   constructor(settings: QbftSettings) {
     this.#settings = settings
@@ -106,12 +104,6 @@ export class QbftEngine {
     return this.#advance()
   }
 
-  /** Ends the pause that the engine asked for. */
-  hurry(): readonly QbftEffect[] {
-    this.#first.hurry()
-    return this.#advance()
-  }
-
   /**
    * Returns whether no quorum has come to this round yet. Then this member waits for it, as in PBFT
    * (Castro and Liskov 1999, §4.4). Otherwise late members would never meet the others in one
@@ -124,7 +116,6 @@ export class QbftEngine {
   /** Takes a message. The connection proves its sender. Ignored before `start`. Never throws. */
   receive(from: MemberIndex, message: QbftMessage): readonly QbftEffect[] {
     if (this.#round === 0 || from === this.#settings.self || this.#heard.isDropped(from)) return []
-    if (message.kind === 'statement' && message.signed.type !== 'prepare') this.#prove(message.signed)
     const fault = message.kind === 'decided' ? this.#onDecided(message) : this.#onStatement(from, message)
     if (fault !== undefined) this.#heard.fault(from, fault)
     return this.#advance()
@@ -133,8 +124,7 @@ export class QbftEngine {
   #onStatement(from: MemberIndex, message: StatementMessage): Breach | undefined {
     const { signed } = message
     if (signed.sender !== from) return 'bad-signature'
-    if (this.#decision !== undefined)
-      return signed.type === 'commit' ? this.#commitToo(this.#decision) : this.#answers.give(message, this.#decision)
+    if (this.#decision !== undefined) return this.#answers.give(signed, this.#decision)
     if (signed.round < 1 || signed.round > MAX_ROUND) return undefined
     switch (signed.type) {
       case 'prepare':
@@ -158,7 +148,7 @@ export class QbftEngine {
       if (this.#heard.commits.quorumIn(signed.round, quorum)?.root === signed.value) this.#heard.offer(signed.value, value)
       return undefined
     }
-    const question = { round: signed.round, root: signed.value, roundChanges, prepares, quorum, faults: this.#first.faults }
+    const question = { round: signed.round, root: signed.value, roundChanges, prepares, quorum }
     const justified = justifyProposal(question, this.#heard.check)
     if (justified === undefined) return 'bad-justification'
     if (signed.round > this.#round) this.#enter(signed.round)
@@ -166,14 +156,13 @@ export class QbftEngine {
     if (fault !== undefined || this.#heard.isDropped(signed.sender)) return fault
     if (this.#first.isOpen(signed.round)) this.#heard.offer(signed.value, value)
     if (isOffer) return undefined
-    const vouched = justified === 'vouched' || (justified === 'bound' && this.#takesBound(signed.value))
+    const vouched = justified === 'vouched'
     this.#proposal = { signed, value, vouched, valid: isValid(value, vouched), prepared: false }
     return undefined
   }
 
   #onPrepare(signed: SignedStatement): Breach | undefined {
-    if (signed.round < this.#round || (signed.round === this.#round && this.#committed && !this.#first.countsAll(this.#round)))
-      return undefined
+    if (signed.round < this.#round || (signed.round === this.#round && this.#committed)) return undefined
     return this.#heard.prepare(signed)
   }
 
@@ -181,23 +170,10 @@ export class QbftEngine {
     const first = proof[0]
     if (this.#decision !== undefined || first === undefined) return undefined
     if (this.#settings.rootOf(value) !== first.value) return 'bad-value'
-    const { quorum, size } = this.#settings
-    const byAll = this.#first.faults === undefined ? undefined : size
-    if (!justifyDecision({ first, proof, quorum, byAll }, this.#heard.check)) return 'bad-justification'
+    if (!justifyDecision({ first, proof, quorum: this.#settings.quorum }, this.#heard.check)) return 'bad-justification'
     this.#heard.compareAll(proof)
     this.#decide({ round: first.round, root: first.value, value, proof })
     return undefined
-  }
-
-  /**
-   * Commits after a decision by the prepares of all. A member that commits has not heard them all,
-   * and may need this commit.
-   */
-  #commitToo({ root, value, proof }: Decision): undefined {
-    if (this.#committed || this.#round !== 1 || proof[0]?.type !== 'prepare') return
-    this.#committed = true
-    const signed = this.#voice.sign({ type: 'commit', round: 1, value: root }, { round: 1, root, value, prepares: proof })
-    if (signed !== undefined) this.#voice.broadcastBare(signed)
   }
 
   /** Applies the rules of the paper until none applies. Returns what they ask for. */
@@ -216,15 +192,7 @@ export class QbftEngine {
   }
 
   #tryRules(): boolean {
-    return (
-      this.#tryDecide() ||
-      this.#tryDecideByAll() ||
-      this.#tryJump() ||
-      this.#tryPropose() ||
-      this.#tryPrepare() ||
-      this.#tryCommit() ||
-      this.#tryPart()
-    )
+    return this.#tryDecide() || this.#tryJump() || this.#tryPropose() || this.#tryPrepare() || this.#tryCommit() || this.#tryPart()
   }
 
   #tryDecide(): boolean {
@@ -238,39 +206,6 @@ export class QbftEngine {
     return false
   }
 
-  /** Decides a value that all members have prepared in round 1: see `binding`. */
-  #tryDecideByAll(): boolean {
-    if (!this.#first.countsAll(this.#round) || this.#proposal === undefined) return false
-    const found = this.#heard.prepares.quorumIn(1, this.#settings.size)
-    if (found?.root !== this.#proposal.signed.value) return false
-    // A member that has committed has not heard all prepares, and may need this member's commit.
-    if (!this.#committed && this.#heard.commits.quorumIn(1, 1) !== undefined) {
-      this.#first.hurry()
-      return this.#tryCommit()
-    }
-    this.#decision = { round: 1, root: found.root, value: this.#proposal.value, proof: found.statements }
-    this.#voice.ask({ kind: 'decided', decision: this.#decision })
-    return true
-  }
-
-  /**
-   * Verifies the prepares of all that decided, because a member may have to see them. If one is
-   * bad, the decision is still right, but its proof is not. Then commits are taken as proof.
-   */
-  #prove({ type, round }: SignedStatement): void {
-    if (this.#isProven || this.#decision === undefined) return
-    if (this.#heard.dropUnsigned(this.#decision.proof) === 0) {
-      this.#settle()
-      return
-    }
-    this.#decision = undefined
-    this.#first.hurry()
-    while (this.#tryCommit());
-    // The sender of a round change has already waited for the whole round.
-    if (type === 'round-change' && round > this.#round) this.#changeRound(this.#round + 1)
-    else this.#voice.askForTimer(this.#round)
-  }
-
   /** Goes to a later round if so many members have reached it that an honest one is among them. */
   #tryJump(): boolean {
     const target = this.#heard.roundChanges.reachedByMoreThan(this.#settings.size - this.#settings.quorum, this.#round)
@@ -279,31 +214,22 @@ export class QbftEngine {
     return true
   }
 
-  /**
-   * Returns whether this member accepts a value that perhaps only some members have prepared. If
-   * all had, this member would have too. If not, a liar and one honest member can bind a leader to
-   * it, so it is accepted only from round 3 on.
-   */
-  #takesBound(root: Root): boolean {
-    return this.#prepared?.root === root || this.#round > 2
-  }
-
   #tryPropose(): boolean {
     const { leaderOf, self, quorum, isValid } = this.#settings
     const isOpen = this.#first.isOpen(this.#round)
-    if (this.#proposed || (isOpen ? (this.#prepared?.round ?? 0) > 0 : leaderOf(this.#round) !== self)) return false
+    if (this.#proposed || (isOpen ? this.#prepared !== undefined : leaderOf(this.#round) !== self)) return false
     if (this.#proposal !== undefined && (!isOpen || this.#proposal.valid)) return false
     const changes = this.#heard.roundChanges.to(this.#round)
     if (this.#round > 1 && changes.length < quorum) return false
     const roundChanges = changes.map(({ signed }) => signed)
-    const cause = binding(roundChanges, this.#first.faults)
+    const cause = highestPrepared(roundChanges)
     // A member has a prepared value in round 1 only after a restart.
     const own = (this.#round === 1 ? this.#prepared?.value : undefined) ?? this.#input
     const value = cause === undefined ? own : this.#valueOf(cause.preparedValue)
-    const vouched = cause !== undefined && (cause.preparedRound > 0 || this.#takesBound(cause.preparedValue))
+    const vouched = cause !== undefined
     if (value === undefined || !isValid(value, vouched)) return false
     this.#proposed = true
-    const signed = this.#sayPrepare(this.#settings.rootOf(value), value)
+    const signed = this.#sayPrepare(this.#settings.rootOf(value))
     if (signed === undefined) return true
     this.#proposal = { signed, value, vouched, valid: true, prepared: true }
     const prepares = changes.find((change) => change.signed === cause)?.prepares ?? []
@@ -315,17 +241,14 @@ export class QbftEngine {
     const proposal = this.#proposal
     if (proposal === undefined || !proposal.valid || proposal.prepared) return false
     proposal.prepared = true
-    const signed = this.#sayPrepare(proposal.signed.value, proposal.value)
+    const signed = this.#sayPrepare(proposal.signed.value)
     if (signed !== undefined) this.#voice.broadcastBare(signed)
     return true
   }
 
-  #sayPrepare(root: Root, value: Uint8Array): SignedStatement | undefined {
-    const own = this.#first.countsAll(this.#round) ? { round: 0, root, value, prepares: [] } : undefined
-    const signed = this.#voice.sign({ type: 'prepare', round: this.#round, value: root }, own)
-    if (signed === undefined) return undefined
-    this.#prepared ??= own
-    this.#heard.prepares.add(signed)
+  #sayPrepare(root: Root): SignedStatement | undefined {
+    const signed = this.#voice.sign({ type: 'prepare', round: this.#round, value: root })
+    if (signed !== undefined) this.#heard.prepares.add(signed)
     return signed
   }
 
@@ -334,7 +257,7 @@ export class QbftEngine {
     const found = this.#heard.prepares.quorumIn(this.#round, this.#settings.quorum)
     if (found === undefined || (found.root !== this.#proposal?.signed.value && !this.#first.isOpen(this.#round))) return false
     const value = this.#valueOf(found.root)
-    if (value === undefined || this.#first.awaitsRest(this.#round)) return false
+    if (value === undefined) return false
     if (this.#heard.dropUnsigned(found.statements) > 0) return true
     this.#committed = true
     this.#first.settle(this.#round)
@@ -378,15 +301,10 @@ export class QbftEngine {
     else this.#voice.askForTimer(round)
   }
 
+  /** Decides, and forgets everything else. */
   #decide(decision: Decision): void {
     this.#decision = decision
     this.#voice.ask({ kind: 'decided', decision })
-    this.#settle()
-  }
-
-  /** Forgets everything but the decision, once it can be proven to others. */
-  #settle(): void {
-    this.#isProven = true
     this.#heard.clear()
     this.#proposal = undefined
   }

@@ -1,25 +1,17 @@
-import { faultsOf } from '../../core/cluster.ts'
 import type { Tally } from './tally.ts'
 import type { QbftSettings } from './types.ts'
 import type { Voice } from './voice.ts'
 
-type Settings = Pick<QbftSettings, 'self' | 'size' | 'quorum' | 'firstRoundMs' | 'lastPrepareMs' | 'allPropose'>
+type Settings = Pick<QbftSettings, 'self' | 'size' | 'quorum' | 'firstRoundMs' | 'allPropose'>
 
 /** The part of round 1 for which members wait for a silent one, if no value has a quorum. */
 const PARTING = 1 / 8
 
-/**
- * Keeps the rules of round 1. All may propose in it (docs/decisions/0019-no-leader-first.md). A
- * value that all have prepared is decided (docs/decisions/0018-decided-by-all.md).
- */
+/** Keeps the rules of a round 1 in which all propose (docs/decisions/0019-no-leader-first.md). */
 export class FirstRound {
   readonly #settings: Settings
   readonly #prepares: Tally
   readonly #voice: Voice
-  /** See `binding`. Undefined if the prepares of all decide nothing. */
-  readonly faults: number | undefined
-  /** Whether a quorum of prepares still waits for the others. It does so once. */
-  #patience: 'unasked' | 'asked' | 'over' = 'unasked'
   /** Whether the round ends early, because no value has a quorum. */
   #isParting = false
 
@@ -27,32 +19,11 @@ export class FirstRound {
     this.#settings = settings
     this.#prepares = heard.prepares
     this.#voice = heard.voice
-    this.faults = settings.lastPrepareMs === undefined ? undefined : faultsOf(settings.size)
   }
 
   /** Returns whether all members propose in this round. */
   isOpen(round: number): boolean {
     return round === 1 && this.#settings.allPropose === true
-  }
-
-  /** Returns whether the prepares of all decide in this round. */
-  countsAll(round: number): boolean {
-    return round === 1 && this.faults !== undefined
-  }
-
-  /** Ends the wait for the last prepares. This member commits then. */
-  hurry(): void {
-    this.#patience = 'over'
-  }
-
-  /** Returns whether the last prepares may come within a moment. Then no commits are needed. */
-  awaitsRest(round: number): boolean {
-    const { lastPrepareMs, size } = this.#settings
-    if (!this.countsAll(round) || lastPrepareMs === undefined || this.#patience === 'over') return false
-    if (this.#prepares.countIn(1) === size) return false
-    if (this.#patience === 'unasked') this.#voice.ask({ kind: 'pause', afterMs: lastPrepareMs })
-    this.#patience = 'asked'
-    return true
   }
 
   /**

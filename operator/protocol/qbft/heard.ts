@@ -58,20 +58,15 @@ export class Heard {
 
   /** Takes a round change. Many members send the same value, so one copy of it is kept. */
   roundChange({ signed, prepares, value }: StatementMessage, find: FindValue): Breach | undefined {
-    const { leaderOf, self, quorum, rootOf } = this.#settings
-    // Only a leader may need this value. All others get the message without it.
-    const isWanted = signed.preparedRound > 0 || leaderOf(signed.round) === self
-    const known = this.roundChanges.of(signed.sender)
-    const standing = known?.signed
-    const isNews = isWanted && value !== undefined && known?.value === undefined
-    if (standing?.round === signed.round && !(isNews && isSameWord(standing, signed))) return this.compare(standing, signed)
+    const { quorum, rootOf } = this.#settings
+    const standing = this.roundChanges.of(signed.sender)?.signed
+    if (standing?.round === signed.round) return this.compare(standing, signed)
     if (standing !== undefined && standing.round > signed.round) return this.doubt(signed.sender, 'stale-round')
     if (!this.check(signed)) return 'bad-signature'
     if (!justifyRoundChange({ statement: signed, prepares, quorum }, this.check)) return 'bad-justification'
     const named = value === undefined ? ZERO_ROOT : rootOf(value)
-    const isWord = signed.preparedRound === 0 && value === undefined
-    if (named !== signed.preparedValue && !isWord) return 'bad-value'
-    this.roundChanges.set({ signed, prepares, value: isWanted && value ? (find(named) ?? value) : undefined })
+    if (named !== signed.preparedValue) return 'bad-value'
+    this.roundChanges.set({ signed, prepares, value: value && (find(named) ?? value) })
     return undefined
   }
 
@@ -92,8 +87,7 @@ export class Heard {
    */
   compareAll(proof: readonly SignedStatement[]): void {
     for (const signed of proof) {
-      const tally = signed.type === 'prepare' ? this.prepares : this.commits
-      const standing = tally.get(signed.round, signed.sender)
+      const standing = this.commits.get(signed.round, signed.sender)
       if (standing !== undefined) this.compare(standing, signed)
     }
   }

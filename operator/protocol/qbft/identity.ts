@@ -89,7 +89,7 @@ export function qbftIdentity(options: QbftIdentityOptions): QbftIdentity {
       for (const said of key.recall({ domain: DOMAIN, instance: name, ...ofSlot })) {
         round = Math.max(round, said.round)
         const certificate = said.body.length > 0 ? decodeCertificate(said.body, limits) : undefined
-        if (certificate !== undefined && certificate.round >= (prepared?.round ?? 0)) prepared = certificate
+        if (certificate !== undefined && certificate.round > (prepared?.round ?? 0)) prepared = certificate
       }
       return { round, prepared }
     },

@@ -28,30 +28,20 @@ export function isQuorum({ statements, quorum, type, round, value }: QuorumQuest
   return senders.size === statements.length && statements.every(verify)
 }
 
-/**
- * Returns whether a round change names what a quorum has prepared in an earlier round. Round 0
- * stands for what its sender alone has prepared, if anything.
- */
-export function isWellFormedRoundChange(statement: SignedStatement): boolean {
-  if (statement.type !== 'round-change' || statement.round < 2 || statement.value !== ZERO_ROOT) return false
-  return statement.preparedRound < statement.round
+/** Returns whether a round change names a value of an earlier round, or neither value nor round. */
+export function isWellFormedRoundChange({ type, round, value, preparedRound, preparedValue }: SignedStatement): boolean {
+  if (type !== 'round-change' || round < 2 || value !== ZERO_ROOT) return false
+  return preparedRound < round && (preparedRound === 0) === (preparedValue === ZERO_ROOT)
 }
 
 /**
- * Returns the round change whose value the next leader must propose. Undefined if the leader is
- * free. It is the one with the highest prepared round. If no quorum had prepared anything, it is a
- * value that all but `faults` members have prepared in round 1. All honest members may have, and
- * that decides it.
+ * Returns the round change whose value the next leader must propose (Moniz, HighestPrepared).
+ * Undefined if the leader is free.
  */
-export function binding<T extends SignedStatement>(roundChanges: readonly T[], faults: number | undefined): T | undefined {
-  let highest: T | undefined
-  const byValue = new Map<Root, T[]>()
-  for (const change of roundChanges) {
-    if (change.preparedRound > (highest?.preparedRound ?? 0)) highest = change
-    if (change.preparedValue !== ZERO_ROOT) byValue.set(change.preparedValue, [...(byValue.get(change.preparedValue) ?? []), change])
-  }
-  if (highest !== undefined || faults === undefined) return highest
-  return [...byValue.values()].find((same) => same.length >= roundChanges.length - faults)?.[0]
+export function highestPrepared(roundChanges: readonly SignedStatement[]): SignedStatement | undefined {
+  let highest: SignedStatement | undefined
+  for (const change of roundChanges) if (change.preparedRound > (highest?.preparedRound ?? 0)) highest = change
+  return highest
 }
 
 export type ProposalQuestion = {
@@ -60,25 +50,22 @@ export type ProposalQuestion = {
   readonly roundChanges: readonly SignedStatement[]
   readonly prepares: readonly SignedStatement[]
   readonly quorum: number
-  /** See `binding`. */
-  readonly faults: number | undefined
 }
 
 /**
  * Judges a proposal (Moniz, JustifyPrePrepare). In round 1 everything is allowed. Later a quorum of
- * round changes is needed, and `binding` names the value. Returns 'free' (the leader chose),
- * 'vouched' (a quorum has prepared it), 'bound' (perhaps all have prepared it) or undefined (not
- * justified).
+ * round changes is needed, and `highestPrepared` names the value. Returns 'free' (the leader
+ * chose), 'vouched' (a quorum has prepared it) or undefined (not justified).
  */
-export function justifyProposal(question: ProposalQuestion, verify: Verify): 'free' | 'vouched' | 'bound' | undefined {
-  const { round, root, roundChanges, prepares, quorum, faults } = question
+export function justifyProposal(question: ProposalQuestion, verify: Verify): 'free' | 'vouched' | undefined {
+  const { round, root, roundChanges, prepares, quorum } = question
   if (round === 1) return roundChanges.length === 0 && prepares.length === 0 ? 'free' : undefined
   if (!roundChanges.every(isWellFormedRoundChange)) return undefined
   if (!isQuorum({ statements: roundChanges, quorum, type: 'round-change', round, value: ZERO_ROOT }, verify)) return undefined
-  const cause = binding(roundChanges, faults)
+  const cause = highestPrepared(roundChanges)
   if (cause === undefined) return prepares.length === 0 ? 'free' : undefined
   if (cause.preparedValue !== root || !isPrepared({ claim: cause, prepares, quorum }, verify)) return undefined
-  return cause.preparedRound > 0 ? 'vouched' : 'bound'
+  return 'vouched'
 }
 
 /** Judges a round change (Moniz, JustifyRoundChange). Does not check its own signature. */
@@ -93,10 +80,7 @@ export function justifyRoundChange(
   return isWellFormedRoundChange(statement) && isPrepared({ claim: statement, prepares, quorum }, verify)
 }
 
-/**
- * Returns whether a quorum has prepared what a round change names. A member's own word needs no
- * quorum.
- */
+/** Returns whether a quorum has prepared what a round change names, if it names anything. */
 function isPrepared(
   {
     claim: { preparedRound: round, preparedValue: value },
@@ -108,23 +92,10 @@ function isPrepared(
   return round === 0 ? prepares.length === 0 : isQuorum({ statements: prepares, quorum, type: 'prepare', round, value }, verify)
 }
 
-/**
- * Judges the proof of a decision: a quorum of commits, or the prepares of all members in round 1.
- */
+/** Judges the proof of a decision: a quorum of commits like the first. */
 export function justifyDecision(
-  {
-    first: { type, round, value },
-    proof,
-    quorum,
-    byAll,
-  }: {
-    readonly first: SignedStatement
-    readonly proof: readonly SignedStatement[]
-    readonly quorum: number
-    readonly byAll: number | undefined
-  },
+  { first, proof, quorum }: { readonly first: SignedStatement; readonly proof: readonly SignedStatement[]; readonly quorum: number },
   verify: Verify,
 ): boolean {
-  if (type === 'commit') return isQuorum({ statements: proof, quorum, type, round, value }, verify)
-  return byAll !== undefined && round === 1 && isQuorum({ statements: proof, quorum: byAll, type: 'prepare', round, value }, verify)
+  return isQuorum({ statements: proof, quorum, type: 'commit', round: first.round, value: first.value }, verify)
 }

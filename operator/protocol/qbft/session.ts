@@ -7,7 +7,7 @@ import type { Decision, QbftEffect, QbftFault, QbftMessage, QbftSettings } from 
 
 export type QbftSessionOptions = Pick<
   QbftSettings,
-  'size' | 'quorum' | 'self' | 'leaderOf' | 'isAway' | 'firstRoundMs' | 'evenRounds' | 'lastPrepareMs' | 'allPropose' | 'isValid'
+  'size' | 'quorum' | 'self' | 'leaderOf' | 'isAway' | 'firstRoundMs' | 'evenRounds' | 'allPropose' | 'isValid'
 > & {
   readonly identity: QbftIdentity
   readonly clock: Clock
@@ -32,7 +32,6 @@ export class QbftSession {
   readonly #options: QbftSessionOptions
   readonly #engine: QbftEngine
   #cancelTimer: () => void = () => {}
-  #cancelPause: () => void = () => {}
   /** The round for which the own value was last requested. */
   #askedFor = 0
   #closed = false
@@ -69,12 +68,7 @@ export class QbftSession {
   /** Stops timers and answers. */
   close(): void {
     this.#closed = true
-    this.#cancelTimers()
-  }
-
-  #cancelTimers(): void {
     this.#cancelTimer()
-    this.#cancelPause()
   }
 
   /**
@@ -100,11 +94,8 @@ export class QbftSession {
         case 'timer':
           this.#setTimer(effect)
           break
-        case 'pause':
-          this.#cancelPause = this.#after(effect.afterMs, () => this.#engine.hurry())
-          break
         case 'decided':
-          this.#cancelTimers()
+          this.#cancelTimer()
           this.#options.onDecided(effect.decision)
           break
         case 'fault':

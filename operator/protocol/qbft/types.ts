@@ -48,8 +48,7 @@ export type SignedStatement = Statement & { readonly sender: MemberIndex; readon
  * A message between members. It carries more than the statement in these cases:
  * - A proposing prepare has the value. After round 1 it also has a quorum of round changes, and the
  *   prepares that one of them names.
- * - A round change has the value that a quorum has prepared, with the prepares. A value that only
- *   the sender has prepared goes to the leader alone.
+ * - A round change has the value that a quorum has prepared, with the prepares.
  */
 export type StatementMessage = {
   readonly kind: 'statement'
@@ -59,18 +58,12 @@ export type StatementMessage = {
   readonly value: Uint8Array | undefined
 }
 
-/**
- * A decision with its value and its proof: a quorum of commits, or the prepares of all members in
- * round 1. Anybody may pass it on.
- */
+/** A decision with its value and its proof: a quorum of commits. Anybody may pass it on. */
 export type DecidedMessage = { readonly kind: 'decided'; readonly proof: readonly SignedStatement[]; readonly value: Uint8Array }
 
 export type QbftMessage = StatementMessage | DecidedMessage
 
-/**
- * Proves that a quorum prepared a value in a round. Round 0 without prepares: only this member has
- * prepared it, in round 1.
- */
+/** Proves that a quorum prepared a value in a round. */
 export type PreparedCertificate = {
   readonly round: number
   readonly root: Root
@@ -82,7 +75,7 @@ export type Decision = {
   readonly round: number
   readonly root: Root
   readonly value: Uint8Array
-  /** See `DecidedMessage`. The signatures of prepares may not be verified yet. */
+  /** A quorum of commits. */
   readonly proof: readonly SignedStatement[]
 }
 
@@ -107,8 +100,6 @@ export type QbftEffect =
   | { readonly kind: 'send'; readonly to: MemberIndex; readonly message: QbftMessage }
   /** Call `timeout(round)` after `afterMs`. This replaces any earlier timer. */
   | { readonly kind: 'timer'; readonly round: number; readonly afterMs: number }
-  /** Call `hurry()` after `afterMs`, once. */
-  | { readonly kind: 'pause'; readonly afterMs: number }
   | { readonly kind: 'decided'; readonly decision: Decision }
   | ({ readonly kind: 'fault' } & QbftFault)
 
@@ -131,19 +122,13 @@ export type QbftSettings = {
   /** The number of rounds that last as long as the first. It is 1 if undefined. */
   readonly evenRounds?: number
   /**
-   * If set, a value that all members prepare in round 1 is decided
-   * (docs/decisions/0018-decided-by-all.md). A quorum of prepares waits this long for the others.
-   * All members need the same setting.
-   */
-  readonly lastPrepareMs?: number
-  /**
-   * If set, all members propose in round 1 (docs/decisions/0019-no-leader-first.md). Needs
-   * `lastPrepareMs`. All members need the same setting.
+   * If set, all members propose in round 1 (docs/decisions/0019-no-leader-first.md). All members
+   * need the same setting.
    */
   readonly allPropose?: boolean
   rootOf(value: Uint8Array): Root
   /**
-   * Returns whether this member would sign the value. `vouched`: others have prepared it, so it
+   * Returns whether this member would sign the value. `vouched`: a quorum has prepared it, so it
    * need not fit this member's own view of the chain.
    */
   isValid(value: Uint8Array, vouched: boolean): boolean

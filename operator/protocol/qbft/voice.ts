@@ -49,13 +49,8 @@ export class Voice {
     this.broadcast({ kind: 'statement', signed, roundChanges: [], prepares: [], value: undefined })
   }
 
-  /** Sends a round change. A value that no quorum has prepared goes to the leader alone. */
   broadcastChange(change: RoundChange): void {
-    const message = { kind: 'statement', ...change, roundChanges: [] } as const
-    const leader = this.#settings.leaderOf(change.signed.round)
-    const isWord = change.signed.preparedRound === 0 && change.value !== undefined
-    if (isWord && leader !== this.#settings.self) this.send(leader, message)
-    this.broadcast(isWord ? { ...message, value: undefined } : message)
+    this.broadcast({ kind: 'statement', ...change, roundChanges: [] })
   }
 
   send(to: MemberIndex, message: QbftMessage): void {

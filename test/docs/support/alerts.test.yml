@@ -3,6 +3,17 @@ rule_files:
   - ../../../docs/monitoring/alerts.yml
 evaluation_interval: 5m
 tests:
+  - name: producer 1 sees a chain split in each epoch, 2 in a single one
+    interval: 1m
+    input_series:
+      - { series: 'openpools_ready{instance="a"}', values: 1x40 }
+      - { series: 'openpools_chain_split_epochs_total{instance="a",producer="1"}', values: 0x20 1x5 2x5 3x7 }
+      - { series: 'openpools_chain_split_epochs_total{instance="a",producer="2"}', values: 0x20 1x19 }
+    promql_expr_test:
+      - expr: count by (alertname, producer) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="OpenPoolsChainSplit",producer="1"}', value: 1 }
   - name: producer 1 misses everything while the others carry the pool, 2 is well, 3 begins nothing, 4 lacks a share
     interval: 5m
     input_series:

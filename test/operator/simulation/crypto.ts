@@ -71,7 +71,6 @@ export function hashCrypto(): SimCrypto {
   }
   return {
     scheme: {
-      combineAgreeing: (partials, { size }) => combined(partials, size),
       combine: (partials, threshold) =>
         combined(partials, threshold) ?? (twice(sha('nonsense', ...partials.map((one) => one.signature)), 96) as BlsSignature),
       verify: (publicKey, root, signature) => [partialOf(publicKey, root), groupsOf(publicKey, root)].includes(signature),
@@ -104,7 +103,6 @@ export function hashCrypto(): SimCrypto {
 /** BLS12-381 and secp256k1 as shipped, with keys from a trusted dealer (the DKG has its own tests). */
 export async function realCrypto(): Promise<SimCrypto> {
   const { default: blst } = await import('@chainsafe/blst')
-  const { combineAgreeing } = await import('../../../operator/protocol/bls/agreeing.ts')
   const { combinePartials } = await import('../../../operator/protocol/bls/threshold.ts')
   const { verifySignature } = await import('../../../operator/protocol/bls/signatures.ts')
   const { GROUP_ORDER } = await import('../../../operator/protocol/bls/backend.ts')
@@ -123,7 +121,6 @@ export async function realCrypto(): Promise<SimCrypto> {
   return {
     scheme: {
       combine: combinePartials,
-      combineAgreeing,
       verify: (publicKey, root, signature) => once(`${publicKey}${root}${signature}`, () => verifySignature(publicKey, root, signature)),
     },
     verifyEcdsa: (claim) => once(`${claim.address}${claim.digest}${claim.signature}`, () => reallyVerifyEcdsa(claim)),

@@ -62,6 +62,7 @@ const SILENT_METRICS = {
   missed() {},
   included() {},
   notIncluded() {},
+  chainSplit() {},
   messageDropped() {},
 }
 

@@ -4,7 +4,7 @@ import type { ProducerId, Slot } from '../../../../operator/core/ids.ts'
 import type { Network } from '../../../../operator/core/ports/network.ts'
 import type { OperatorKey } from '../../../../operator/core/ports/signer.ts'
 import type { AgreeQuestion } from '../../../../operator/duties/consensus.ts'
-import { Consensus, LAST_PREPARE_MS, MAX_VALUE_BYTES } from '../../../../operator/duties/consensus.ts'
+import { Consensus, MAX_VALUE_BYTES } from '../../../../operator/duties/consensus.ts'
 import { DutyError } from '../../../../operator/duties/reasons.ts'
 import type { DutyPool } from '../../../../operator/duties/types.ts'
 import { ByteReader } from '../../../../operator/protocol/messages/bytes.ts'
@@ -66,16 +66,10 @@ function setUp(dutyOf: (pool: DutyPool) => AgreeQuestion['duty'] = attestationDu
       await settle()
     }
   }
-  /** As `deliver`; a member that hears a quorum of prepares commits once the others have had time to come. */
-  const deliverAll = async (passes?: (frame: Frame) => boolean): Promise<void> => {
-    await deliver(passes)
-    await clock.advanceTo(clock.now() + LAST_PREPARE_MS)
-    await deliver(passes)
-  }
   const restart = (self: number): void => {
     members[self - 1] = consensusOf(self)
   }
-  return { clock, frames, lines, agree, deliver, deliverAll, at, duty, restart }
+  return { clock, frames, lines, agree, deliver, at, duty, restart }
 }
 
 const aborted = (): AbortController => {
@@ -97,15 +91,15 @@ describe('consensus of duties', () => {
   })
 
   it('keeps what comes before the own duty has begun', async () => {
-    const { agree, deliverAll } = setUp()
+    const { agree, deliver } = setUp()
     const early = [1, 2, 3].map((self) => agree(self))
-    await deliverAll()
+    await deliver()
     const [first] = await Promise.all(early)
     assert.deepEqual((await agree(4)).value, first?.value)
   })
 
   it('asks again for a value that the beacon node did not give, as long as the round lasts', async () => {
-    const { clock, agree, deliverAll } = setUp()
+    const { clock, agree, deliver } = setUp()
     let asked = 0
     const input = async (): Promise<Uint8Array> => {
       asked += 1
@@ -113,7 +107,7 @@ describe('consensus of duties', () => {
       return value('the head')
     }
     for (const self of [1, 2, 3, 4]) void agree(self, { input: self === 1 ? input : () => new Promise(() => {}) })
-    await deliverAll()
+    await deliver()
     assert.equal(asked, 1)
     await clock.advanceTo(clock.now() + 400)
     assert.equal(asked, 3)
@@ -122,7 +116,7 @@ describe('consensus of duties', () => {
   })
 
   it('has blocks of the next leaders ready when the first is away, each built once', async () => {
-    const { clock, agree, deliverAll, duty } = setUp(proposalDuty)
+    const { clock, agree, deliver, duty } = setUp(proposalDuty)
     const lead = leaderOf({ poolId: duty(1).pool.poolId, height: duty(1).slot, duty: INSTANCE_CODES.proposal }, 4)
     const away = lead(1)
     const built: number[] = []
@@ -133,11 +127,11 @@ describe('consensus of duties', () => {
     const others = [1, 2, 3, 4].filter((self) => self !== away)
     const decisions = others.map((self) => agree(self, { always: false, input: blockOf(self) }))
     const passes = ({ to }: Frame): boolean => to !== away
-    await deliverAll(passes)
+    await deliver(passes)
     assert.deepEqual(built.sort(), [lead(2), lead(3)].sort())
     // Less than an attestation's first round here, which lasts a second.
     await clock.advanceTo(clock.now() + 700)
-    await deliverAll(passes)
+    await deliver(passes)
     for (const decision of await Promise.all(decisions)) {
       assert.deepEqual([new TextDecoder().decode(decision.value), decision.round], [`block of ${lead(2)}`, 2])
     }
@@ -145,7 +139,7 @@ describe('consensus of duties', () => {
   })
 
   it('waits for no leader that was not heard for long, and has blocks of those after it ready', async () => {
-    const { clock, agree, deliverAll, duty } = setUp(proposalDuty)
+    const { clock, agree, deliver, duty } = setUp(proposalDuty)
     const lead = leaderOf({ poolId: duty(1).pool.poolId, height: duty(1).slot, duty: INSTANCE_CODES.proposal }, 4)
     const away = lead(1)
     const others = [1, 2, 3, 4].filter((self) => self !== away)
@@ -154,19 +148,19 @@ describe('consensus of duties', () => {
     const proposeIn = (at: Slot) =>
       others.map((self) => agree(self, { duty: { ...duty(self), slot: at }, always: false, input: async () => value(`block of ${self}`) }))
     const first = proposeIn(duty(1).slot)
-    await deliverAll(passes)
+    await deliver(passes)
     await clock.advanceTo(clock.now() + 700)
-    await deliverAll(passes)
+    await deliver(passes)
     await Promise.all(first)
     await clock.advanceTo(clock.now() + AWAY_MS)
     // The same member would lead, four slots later. The others have spoken since.
     const since = proposeIn((duty(1).slot + 1) as Slot)
-    await deliverAll(passes)
+    await deliver(passes)
     await Promise.all(since)
     const began = clock.now()
     const decisions = proposeIn(later.slot)
     await clock.advanceTo(began + 1)
-    await deliverAll(passes)
+    await deliver(passes)
     for (const decision of await Promise.all(decisions)) assert.equal(new TextDecoder().decode(decision.value), `block of ${lead(2)}`)
     assert.ok(clock.now() - began < 100)
   })
@@ -272,12 +266,12 @@ describe('consensus of duties', () => {
   })
 
   it('resumes where a restarted member was', async () => {
-    const { agree, deliver, deliverAll, clock, restart, frames } = setUp()
+    const { agree, deliver, clock, restart, frames } = setUp()
     const others = [1, 2, 3].map((self) => agree(self))
     const lost = agree(4, {}, new AbortController())
     lost.catch(() => undefined)
     // Everybody prepares, nobody hears member 1 do so, or any commit.
-    await deliverAll(({ from, bytes }) => bytes[14] !== 3 && !(from === 1 && bytes[14] === 1))
+    await deliver(({ from, bytes }) => bytes[14] !== 3 && !(from === 1 && bytes[14] === 1))
     restart(4)
     const again = agree(4)
     await settle()
@@ -358,11 +352,11 @@ describe('consensus of duties', () => {
   })
 
   it('forgets instances of past slots', async () => {
-    const { agree, deliver, deliverAll, at, frames, clock } = setUp()
+    const { agree, deliver, at, frames, clock } = setUp()
     const late = agree(4)
     late.catch(() => undefined)
     const decisions = [1, 2, 3].map((self) => agree(self))
-    await deliverAll(({ to }) => to !== 4)
+    await deliver(({ to }) => to !== 4)
     await Promise.all(decisions)
     for (const self of [1, 2, 3])
       assert.deepEqual(

@@ -9,16 +9,12 @@ import { attestationDuty, crypto, member, recordingLog, recordingNetwork, root, 
 function setUp(size = 4) {
   const { pool, keys } = testPool(1, size)
   const [clock, { network, sent }, { log, lines }] = [new TestClock(), recordingNetwork(), recordingLog()]
-  let [combinations, comparisons] = [0, 0]
+  let combinations = 0
   const scheme: typeof crypto.scheme = {
     ...crypto.scheme,
     combine(partials, threshold) {
       combinations += 1
       return crypto.scheme.combine(partials, threshold)
-    },
-    combineAgreeing(partials, cluster) {
-      comparisons += partials.length === cluster.size ? 1 : 0
-      return crypto.scheme.combineAgreeing(partials, cluster)
     },
   }
   const signers: (readonly number[])[] = []
@@ -44,62 +40,27 @@ function setUp(size = 4) {
     from,
     share,
     combinations: () => combinations,
-    comparisons: () => comparisons,
   }
 }
 
 describe('partial signatures', () => {
   it('make the group signature at the threshold, without waiting for the last member', async () => {
-    const { partials, duty, pool, controller, clock, from, share, combinations, comparisons } = setUp()
+    const { partials, duty, pool, controller, from, share, combinations } = setUp()
     const signature = partials.aggregate(duty, controller.signal)
     share()
     from(2)
     from(4)
-    await clock.advanceTo(5)
     assert.ok(crypto.scheme.verify(pool.groupKey, root('root'), await signature))
-    assert.deepEqual([combinations(), comparisons()], [1, 0])
-  })
-
-  it('of all members are compared, which takes no verifying', async () => {
-    const { partials, duty, pool, controller, clock, from, share, combinations } = setUp()
-    const signature = partials.aggregate(duty, controller.signal)
-    share()
-    for (const index of [2, 4]) from(index)
-    await clock.advanceTo(4)
-    from(3)
-    assert.ok(crypto.scheme.verify(pool.groupKey, root('root'), await signature))
-    await clock.advanceTo(100)
-    assert.equal(combinations(), 0)
+    assert.equal(combinations(), 1)
   })
 
   it('that come before the own one are kept', async () => {
-    const { partials, duty, controller, from, share, combinations, comparisons } = setUp()
+    const { partials, duty, controller, from, share, combinations } = setUp()
     for (const index of [2, 3, 4]) from(index)
-    assert.equal(comparisons(), 0)
+    assert.equal(combinations(), 0)
     share()
     await partials.aggregate(duty, controller.signal)
-    assert.deepEqual([combinations(), comparisons()], [0, 1])
-  })
-
-  it('are combined though one of the first was taken back while they waited for the last', async () => {
-    const { partials, duty, controller, clock, from, share } = setUp()
-    const signature = partials.aggregate(duty, controller.signal)
-    share()
-    from(2)
-    from(4)
-    await clock.advanceTo(1)
-    from(4, 'other')
-    await clock.advanceTo(20)
-    from(3)
-    await signature
-  })
-
-  it('of a large cluster are combined as soon as there are enough', async () => {
-    const { partials, duty, controller, from, share, combinations, comparisons } = setUp(13)
-    share()
-    for (let index = 2; index <= 9; index++) from(index)
-    await partials.aggregate(duty, controller.signal)
-    assert.deepEqual([combinations(), comparisons()], [1, 0])
+    assert.equal(combinations(), 1)
   })
 
   it('over another root are not counted', async () => {
@@ -162,10 +123,10 @@ describe('partial signatures', () => {
     for (const index of [2, 3, 4, 5]) from(index)
     await clock.advanceTo(5) // complete with five of seven
     from(6, 'root', `0x${'13'.repeat(192)}` as PartialSignature)
-    await clock.advanceTo(1_004)
+    await clock.advanceTo(999)
     from(7)
     assert.deepEqual(signers, [])
-    await clock.advanceTo(1_005)
+    await clock.advanceTo(1_000)
     assert.deepEqual(signers, [[11, 12, 13, 14, 15, 17]])
     assert.deepEqual(
       lines.map(({ data }) => data.producer),
@@ -180,7 +141,7 @@ describe('partial signatures', () => {
     const { clock, from, share, signers } = setUp()
     share()
     for (const index of [2, 3]) from(index)
-    await clock.advanceTo(1_005)
+    await clock.advanceTo(1_000)
     from(4)
     await clock.advanceTo(10_000)
     assert.deepEqual(signers, [[11, 12, 13]])

@@ -129,7 +129,18 @@ export function recordingMetrics(): { readonly metrics: DutyMetrics; readonly to
     (...values: readonly (string | number)[]): void => {
       told.push([name, ...values].join(' '))
     }
-  const names = ['due', 'stage', 'latency', 'decided', 'completed', 'missed', 'included', 'notIncluded', 'messageDropped'] as const
+  const names = [
+    'due',
+    'stage',
+    'latency',
+    'decided',
+    'completed',
+    'missed',
+    'included',
+    'notIncluded',
+    'chainSplit',
+    'messageDropped',
+  ] as const
   const metrics = Object.fromEntries(names.map((name) => [name, tell(name)])) as unknown as DutyMetrics
   return { metrics, told }
 }

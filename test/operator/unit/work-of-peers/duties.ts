@@ -13,7 +13,6 @@ import { SlotClock } from '../../../../operator/duties/time.ts'
 import type { AttestationDuty, DutyPool, ProposalDuty, SyncMessageDuty } from '../../../../operator/duties/types.ts'
 import { DUTY_CODES } from '../../../../operator/duties/types.ts'
 import { UnusedMessages } from '../../../../operator/duties/unused.ts'
-import { combineAgreeing } from '../../../../operator/protocol/bls/agreeing.ts'
 import { blst } from '../../../../operator/protocol/bls/backend.ts'
 import { G } from '../../../../operator/protocol/bls/generators.ts'
 import { g1ToCompressed, multiply } from '../../../../operator/protocol/bls/points.ts'
@@ -77,7 +76,7 @@ export function openDuties() {
   const { signal } = new AbortController()
   const settings = { domainSeparator: DOMAIN, firstRoundMs: 1_000 }
   const consensus = new Consensus({ clock, network, operatorKey: operatorKey(SELF), verifyEcdsa, log, settings, awayAfterMs: 60_000 })
-  const scheme = { combine: combinePartials, combineAgreeing, verify: verifySignature }
+  const scheme = { combine: combinePartials, verify: verifySignature }
   const witness = { signed: () => {} }
   const partials = new Partials({ clock, network, scheme, witness, log, resendMs: 1_000, longestPauseMs: 1_000, graceMs: 1_000 })
   const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} }

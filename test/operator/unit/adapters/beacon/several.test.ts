@@ -1,81 +1,25 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { BeaconNodeClient } from '../../../../../operator/adapters/beacon/node.ts'
 import { joinBeaconNodes } from '../../../../../operator/adapters/beacon/several.ts'
 import type { BlsSignature, Root, Slot } from '../../../../../operator/core/ids.ts'
-import { toEpoch, toRoot, toSlot } from '../../../../../operator/core/parse.ts'
+import { toEpoch, toSlot } from '../../../../../operator/core/parse.ts'
 import {
   type AttestationDataValue,
   BeaconError,
-  type BeaconNode,
   type ChainSpec,
   type FinalizedEvent,
   type HeadEvent,
   type ProducedBlock,
 } from '../../../../../operator/core/ports/beacon.ts'
-import type { EndpointHealth, EndpointState } from '../../../../../operator/core/ports/health.ts'
+import type { EndpointState } from '../../../../../operator/core/ports/health.ts'
+import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '../support/fake-node.ts'
 import { recordingLog } from '../support/log.ts'
 
-const SLOT_MS = 3_000
-const SLOTS_PER_EPOCH = 8
-/** The present slot, the third of epoch 12. */
-const NOW = toSlot(12 * SLOTS_PER_EPOCH + 2)
 const never = (): Promise<never> => new Promise(() => {})
-
-/** The block of a slot, on the branch that all share or on another. */
-const blockAt = (slot: number, branch = 0): Root => toRoot(`0x${(slot * 16 + branch).toString(16).padStart(64, '0')}`)
-const headAt = (slot: number, branch = 0): HeadEvent => ({ slot, block: blockAt(slot, branch) }) as HeadEvent
 
 function voteFor(block: Root, { slot = NOW, source = 11, target = 12 } = {}): AttestationDataValue {
   const checkpoint = (epoch: number) => ({ epoch: toEpoch(epoch), root: blockAt(epoch * SLOTS_PER_EPOCH) })
   return { slot, index: 0, beaconBlockRoot: block, source: checkpoint(source), target: checkpoint(target) }
-}
-
-type Answers = { [Name in keyof BeaconNode]?: unknown }
-
-/** A beacon node that the test speaks for. It does not have what it was not told. */
-class FakeNode {
-  readonly name: string
-  readonly asked: string[] = []
-  answers: Answers = {}
-  #state: EndpointState = 'up'
-  readonly #listeners: (() => void)[] = []
-  readonly #streams: Parameters<BeaconNode['follow']>[0][] = []
-
-  constructor(name: string) {
-    this.name = name
-  }
-
-  get client(): BeaconNodeClient {
-    const answer = (method: keyof BeaconNode) => async (): Promise<unknown> => {
-      this.asked.push(method)
-      if (this.#state !== 'up') throw new BeaconError('UNREACHABLE', `${this.name} does not answer`)
-      const given = this.answers[method]
-      return typeof given === 'function' ? given() : given
-    }
-    const own: Partial<BeaconNodeClient> = {
-      health: () => ({ name: this.name, state: this.#state, reason: 'told by the test', since: 0 as EndpointHealth['since'] }),
-      onHealthChange: (listener) => {
-        this.#listeners.push(listener as () => void)
-        return () => undefined
-      },
-      follow: (handlers) => void this.#streams.push(handlers),
-    }
-    return new Proxy(own, { get: (_, name) => own[name as keyof typeof own] ?? answer(name as keyof BeaconNode) }) as BeaconNodeClient
-  }
-
-  become(state: EndpointState): void {
-    this.#state = state
-    for (const listener of this.#listeners) listener()
-  }
-
-  head(slot: number, branch = 0): void {
-    for (const { onHead } of this.#streams) onHead(headAt(slot, branch))
-  }
-
-  finalize(epoch: number): void {
-    for (const { onFinalized } of this.#streams) onFinalized({ epoch, block: blockAt(epoch * SLOTS_PER_EPOCH) } as FinalizedEvent)
-  }
 }
 
 /** Two nodes as one, with what a follower of it sees. */
@@ -185,16 +129,6 @@ describe('several beacon nodes as one: the vote of a slot', () => {
     nodes.heads(NOW - 1)
     nodes.first.answers.attestationData = voteFor(blockAt(NOW, 9))
     nodes.second.answers = { attestationData: voteFor(blockAt(NOW)), header: { root: blockAt(NOW), slot: NOW } }
-    assert.equal((await ask(nodes)).beaconBlockRoot, blockAt(NOW))
-  })
-
-  it('is not that of a node on a branch that nobody justifies', async () => {
-    const nodes = pair()
-    nodes.first.head(NOW, 1)
-    nodes.second.head(NOW)
-    nodes.first.answers.attestationData = voteFor(blockAt(NOW, 1), { source: 9 })
-    nodes.second.answers.attestationData = voteFor(blockAt(NOW))
-    await ask(nodes)
     assert.equal((await ask(nodes)).beaconBlockRoot, blockAt(NOW))
   })
 

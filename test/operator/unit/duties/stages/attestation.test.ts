@@ -24,6 +24,7 @@ async function questionOf({
     view: { supports: (data: AttestationDataValue) => JSON.stringify(data) === JSON.stringify(own), onChange: () => () => {} },
     signer: { checkAttestation: () => (slashable ? 'double vote' : undefined) },
     beacon: { signingRoots: { attestation: () => root('signing root') } },
+    splits: { watch: () => ({ hear: () => {}, end: () => undefined }) },
     consensus: {
       agree: async (question: AgreeQuestion) => {
         asked = question

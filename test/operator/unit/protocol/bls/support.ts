@@ -41,20 +41,4 @@ export function outsideSubgroup(): { readonly x: bigint; readonly y: bigint; rea
 /** A compressed G2 point on the curve that is not in the subgroup: the one with x = 2. */
 export const signatureOutsideSubgroup = (): BlsSignature => toBlsSignature(`0x80${'00'.repeat(94)}02`)
 
-/** A point of order 13 on G2’s curve, uncompressed: no point outside the subgroup has a lower order. */
-export function pointOfOrder13(): Uint8Array {
-  const { Fp2 } = bls12_381.fields
-  const { b, h, n } = NobleG2.CURVE()
-  const x = Fp2.fromBigTuple([2n, 0n])
-  const some = NobleG2.fromAffine({ x, y: Fp2.sqrt(Fp2.add(Fp2.pow(x, 3n), b)) })
-  // The library takes no scalar above the group's order. There is no point of order 169.
-  const point = [...((n * h) / 169n).toString(2)].reduce((sum, bit) => (bit === '1' ? sum.double().add(some) : sum.double()), NobleG2.ZERO)
-  if (point.is0() || !point.multiplyUnsafe(13n).is0()) throw new Error('expected a point of order 13')
-  const affine = point.toAffine()
-  return Buffer.from(
-    [affine.x.c1, affine.x.c0, affine.y.c1, affine.y.c0].map((part) => part.toString(16).padStart(96, '0')).join(''),
-    'hex',
-  )
-}
-
 export const messageOf = (byte: number): Root => toRoot(`0x${byte.toString(16).padStart(2, '0').repeat(32)}`)

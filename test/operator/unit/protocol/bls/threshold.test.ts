@@ -5,7 +5,6 @@ import fc from 'fast-check'
 import { thresholdOf } from '../../../../../operator/core/cluster.ts'
 import type { PartialSignature } from '../../../../../operator/core/ids.ts'
 import { bytesToHex, hexToBytes, toBlsSignature } from '../../../../../operator/core/parse.ts'
-import { combineAgreeing } from '../../../../../operator/protocol/bls/agreeing.ts'
 import { blst } from '../../../../../operator/protocol/bls/backend.ts'
 import { BlsError } from '../../../../../operator/protocol/bls/errors.ts'
 import { wholeLagrangeCoefficients } from '../../../../../operator/protocol/bls/polynomials.ts'
@@ -15,9 +14,7 @@ import {
   evaluateBigInt,
   field,
   messageOf,
-  NobleG2,
   outsideSubgroup,
-  pointOfOrder13,
   publicKeyOf,
   roots,
   scalars,
@@ -63,80 +60,6 @@ describe('threshold signatures', () => {
       )
     })
   }
-
-  for (const [size, numRuns] of [
-    [4, 20],
-    [7, 10],
-    [10, 5],
-  ] as const) {
-    const all = Array.from({ length: size }, (_, i) => i + 1)
-    const threshold = thresholdOf(size)
-    it(`all ${size} partials give it without a pairing, and nothing when up to ${size - threshold} lie`, () => {
-      const liars = fc.subarray(all, { maxLength: size - threshold })
-      fc.assert(
-        fc.property(
-          clusters(size),
-          liars,
-          fc.array(scalars, { minLength: size, maxLength: size }),
-          ({ coefficients, message }, lying, lies) => {
-            const partials = all.map((index, i) => {
-              const share = evaluateBigInt(coefficients, BigInt(index))
-              return { index, signature: partlySign(lying.includes(index) ? field.create(share + (lies[i] ?? 1n)) : share, message) }
-            })
-            assert.equal(
-              combineAgreeing(partials.toReversed(), { size, threshold }),
-              lying.length > 0 ? undefined : sign(coefficients[0] ?? 0n, message),
-            )
-          },
-        ),
-        { numRuns },
-      )
-    })
-  }
-
-  it('agree on nothing either when as many are right but for points outside the subgroup', () => {
-    const { h } = NobleG2.CURVE()
-    for (const prime of [2n, 3n, 5n, 7n, 11n]) assert.notEqual(h % prime, 0n)
-    const small = blst.Signature.fromBytes(pointOfOrder13())
-    const shifted = (signature: PartialSignature, by: number): PartialSignature => {
-      const shifts = Array.from({ length: by }, () => small)
-      return bytesToHex(
-        blst.aggregateSignatures([blst.Signature.fromBytes(hexToBytes(signature)), ...shifts]).toBytes(false),
-      ) as PartialSignature
-    }
-    fc.assert(
-      fc.property(
-        fc.constantFrom(4, 7, 10).chain((size) =>
-          fc.record({
-            cluster: clusters(size),
-            bent: fc.uniqueArray(fc.integer({ min: 1, max: size }), { minLength: 1, maxLength: size - thresholdOf(size) }),
-            shifts: fc.array(fc.integer({ min: 1, max: 12 }), { minLength: size, maxLength: size }),
-          }),
-        ),
-        ({ cluster: { size, coefficients, message }, bent, shifts }) => {
-          const threshold = thresholdOf(size)
-          const partials = Array.from({ length: size }, (_, at) => {
-            const signature = partlySign(evaluateBigInt(coefficients, BigInt(at + 1)), message)
-            return { index: at + 1, signature: shifted(signature, bent.includes(at + 1) ? (shifts[at] ?? 1) : 0) }
-          })
-          assert.equal(combineAgreeing(partials, { size, threshold }), undefined)
-        },
-      ),
-      { numRuns: 60 },
-    )
-  })
-
-  it('agree on nothing when one is missing, outside the subgroup, infinity or no point', () => {
-    const message = messageOf(1)
-    const partials = [1, 2, 3, 4].map((index) => ({ index, signature: sign(BigInt(index + 1), message) }))
-    assert.equal(combineAgreeing(partials, { size: 4, threshold: 3 }), combinePartials(partials, 3))
-    const with1 = (signature: Partial['signature']) =>
-      combineAgreeing([{ index: 1, signature }, ...partials.slice(1)], { size: 4, threshold: 3 })
-    assert.equal(combineAgreeing(partials.slice(1), { size: 4, threshold: 3 }), undefined)
-    assert.equal(with1(signatureOutsideSubgroup()), undefined)
-    assert.equal(with1(toBlsSignature(`0xc0${'00'.repeat(95)}`)), undefined)
-    assert.equal(with1(toBlsSignature(`0x${'11'.repeat(96)}`)), undefined)
-  })
 
   it('refuses too few, doubled, zero-index and malformed partials, naming the member', () => {
     const message = messageOf(1)

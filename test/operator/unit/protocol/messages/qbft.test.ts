@@ -57,19 +57,6 @@ function examples(): QbftMessage[] {
       proof: [1, 4, 6].map((sender) => by(sender, statement({ type: 'commit', value, round: 2 }))),
       value: randomBytes(9),
     },
-    {
-      kind: 'statement',
-      signed: by(3, statement({ ...change, preparedValue: prepared })),
-      roundChanges: [],
-      prepares: [],
-      value: randomBytes(40),
-    },
-    { kind: 'statement', signed: by(3, statement({ ...change, preparedValue: prepared })), ...bare },
-    {
-      kind: 'decided',
-      proof: [1, 4, 6].map((sender) => by(sender, statement({ type: 'prepare', value }))),
-      value: randomBytes(9),
-    },
   ]
 }
 

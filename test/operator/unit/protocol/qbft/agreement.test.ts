@@ -10,8 +10,7 @@ import { bytes, member, settings, signed, text } from './support.ts'
 /** How a value is decided, and what the members' settings say of it. */
 const MODES = {
   'by commits': {},
-  'where all prepares decide': { lastPrepareMs: 5 },
-  'where all propose first': { lastPrepareMs: 5, allPropose: true },
+  'where all propose first': { allPropose: true },
 }
 type Mode = keyof typeof MODES
 
@@ -25,8 +24,6 @@ class Seat {
   readonly self: number
   readonly honest: boolean
   engine: QbftEngine
-  /** Its engine has asked for a pause. */
-  pauses = false
   decided: string | undefined
   #round = 1
   #prepared: PreparedCertificate | undefined
@@ -62,14 +59,8 @@ class Seat {
   /** Dies and comes back: an honest member knows what it had said and prepared, a faulty one nothing. */
   restart(): void {
     this.engine = this.#newEngine()
-    this.pauses = false
     if (!this.honest) [this.#round, this.#prepared] = [1, undefined]
     this.start()
-  }
-
-  hurry(): void {
-    this.pauses = false
-    this.perform(this.engine.hurry())
   }
 
   perform(effects: readonly QbftEffect[]): void {
@@ -79,7 +70,6 @@ class Seat {
       } else if (effect.kind === 'decided') this.decided = text(effect.decision.value)
       else if (effect.kind === 'broadcast') this.#emit(this, undefined, effect.message)
       else if (effect.kind === 'send') this.#emit(this, effect.to, effect.message)
-      else if (effect.kind === 'pause') this.pauses = true
     }
   }
 
@@ -152,8 +142,7 @@ function run({ seed, size, quorum, mode }: Schedule): ReadonlySet<string> {
   for (const seat of seats) seat.start()
   for (let step = 0; step < STEPS; step++) {
     const seat = random.pick(seats)
-    if (seat.pauses && random.chance(0.3)) seat.hurry()
-    else if (random.chance(0.04) || inFlight.length === 0) seat.perform(seat.engine.timeout(seat.engine.round))
+    if (random.chance(0.04) || inFlight.length === 0) seat.perform(seat.engine.timeout(seat.engine.round))
     else if (random.chance(seat.honest ? 0.003 : kind === 'amnesiac' ? 0.1 : 0)) seat.restart()
     else {
       const [link] = inFlight.splice(random.chance(0.7) ? 0 : random.int(0, inFlight.length - 1), 1)

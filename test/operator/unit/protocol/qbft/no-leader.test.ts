@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { QbftEngine } from '../../../../../operator/protocol/qbft/engine.ts'
 import { valueRoot } from '../../../../../operator/protocol/qbft/session.ts'
-import type { QbftMessage, QbftSettings } from '../../../../../operator/protocol/qbft/types.ts'
+import { type QbftMessage, type QbftSettings, ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'
 import { bare, bytes, Cluster, member, settings, signed, text } from './support.ts'
 
-const OPEN = { lastPrepareMs: 5, allPropose: true }
+const OPEN = { allPropose: true }
 const clusterOf = (change: (self: number) => Partial<QbftSettings> = () => ({})) => new Cluster(4, (self) => ({ ...OPEN, ...change(self) }))
 const offer = (from: number, value: string): QbftMessage => ({
   kind: 'statement',
@@ -18,25 +18,24 @@ const typesOf = (effects: ReturnType<QbftEngine['start']>): readonly string[] =>
   effects.flatMap((effect) => (effect.kind === 'broadcast' && effect.message.kind === 'statement' ? [effect.message.signed.type] : []))
 
 describe('QBFT where all propose in round 1', () => {
-  it('decides after one message of each, when all have the same value', () => {
+  it('decides after a prepare and a commit of each, when all have the same value', () => {
     const cluster = clusterOf()
     let sent = 0
     cluster.passes = () => ++sent > 0
     cluster.startAll(() => 'the head')
     assert.deepEqual(cluster.decided(), Array(4).fill('the head'))
-    assert.equal(sent, 12)
+    assert.equal(sent, 24)
   })
 
   it('waits for no leader', () => {
     const cluster = clusterOf()
     cluster.passes = ({ from, to }) => from !== 1 && to !== 1
     cluster.startAll(() => 'the head')
-    cluster.hurryAll()
     assert.deepEqual(cluster.decided().slice(1), Array(3).fill('the head'))
     assert.equal(cluster.decisions.get(2)?.round, 1)
   })
 
-  it('commits to what a quorum has, even after another value or none, without a pause when all have spoken', () => {
+  it('commits to what a quorum has, even after another value or none', () => {
     const cluster = clusterOf()
     cluster.startAll((self) => (self === 2 ? 'late' : 'the head'))
     assert.deepEqual(cluster.decided(), Array(4).fill('the head'))
@@ -44,19 +43,17 @@ describe('QBFT where all propose in round 1', () => {
     const silent = new QbftEngine(settings(4, 4, OPEN))
     silent.start()
     for (const from of [2, 3]) silent.receive(member(from), offer(from, 'x'))
-    silent.receive(member(1), offer(1, 'bad'))
-    assert.deepEqual(typesOf(silent.hurry()), [])
+    assert.deepEqual(typesOf(silent.receive(member(1), offer(1, 'bad'))), [])
     const other = new QbftEngine(settings(4, 4, { ...OPEN, isValid: (value) => text(value) === 'own' }))
     other.start()
-    for (const from of [1, 2, 3]) other.receive(member(from), offer(from, 'x'))
-    assert.deepEqual(typesOf(other.hurry()), ['commit'])
+    for (const from of [1, 2]) other.receive(member(from), offer(from, 'x'))
+    assert.deepEqual(typesOf(other.receive(member(3), offer(3, 'x'))), ['commit'])
     assert.deepEqual(typesOf(other.propose(bytes('own'))), [])
   })
 
   it('changes the round at once when all have spoken and no value has a quorum', () => {
     const cluster = clusterOf()
     cluster.startAll((self) => (self <= 2 ? 'one' : 'two'))
-    cluster.hurryAll()
     const [first] = cluster.decided()
     assert.ok(first === 'one' || first === 'two')
     assert.deepEqual(cluster.decided(), Array(4).fill(first))
@@ -105,6 +102,39 @@ describe('QBFT where all propose in round 1', () => {
       const [fault] = engine.receive(member(3), second)
       assert.equal(fault?.kind === 'fault' && fault.fault, 'equivocation')
     }
+  })
+
+  it('decides no value that fewer than a quorum would sign, in any round', () => {
+    for (const ofOne of [6, 8, 10]) {
+      const own = (self: number): string => (self <= ofOne ? 'one' : 'two')
+      const cluster = new Cluster(16, (self) => ({ ...OPEN, isValid: (value, vouched) => vouched || text(value) === own(self) }))
+      cluster.startAll(own)
+      for (let round = 0; round < 18; round++) cluster.timeoutAll()
+      assert.ok(cluster.engine(1).round > 17)
+      assert.equal(cluster.decisions.size, 0)
+    }
+  })
+
+  it('takes no prepares as the proof of a decision, and no member’s word as a prepared value', () => {
+    const value = bytes('x')
+    const proof = [1, 2, 3, 4].map((from) => signed(from, { type: 'prepare', round: 1, value: valueRoot(value) }))
+    const word = signed(3, { type: 'round-change', round: 2, value: ZERO_ROOT, preparedValue: valueRoot(value) })
+    for (const message of [
+      { kind: 'decided', proof, value },
+      { ...bare(word), value },
+    ] as const) {
+      const engine = new QbftEngine(settings(2, 4, OPEN))
+      engine.start()
+      assert.deepEqual(engine.receive(member(3), message), [{ kind: 'fault', member: 3, fault: 'bad-justification' }])
+    }
+  })
+
+  it('finds a member that prepared two values, by what was not verified before', () => {
+    const engine = new QbftEngine(settings(2, 4))
+    engine.start()
+    const prepare = (value: string) => bare(signed(3, { type: 'prepare', round: 1, value: valueRoot(bytes(value)) }))
+    engine.receive(member(3), prepare('one'))
+    assert.deepEqual(engine.receive(member(3), prepare('two')), [{ kind: 'fault', member: 3, fault: 'equivocation' }])
   })
 
   it('leaves later rounds to their leaders', () => {

@@ -53,8 +53,6 @@ export function settings(self: number, size = 4, change: Partial<QbftSettings> =
 export class Cluster {
   readonly engines = new Map<number, QbftEngine>()
   readonly decisions = new Map<number, Decision>()
-  /** Members whose machines asked for a pause. */
-  readonly pauses = new Set<number>()
   readonly timers = new Map<number, { readonly round: number; readonly afterMs: number }>()
   readonly faults: QbftFault[] = []
   readonly sent: { readonly from: number; readonly to: number; readonly message: QbftMessage }[] = []
@@ -94,8 +92,7 @@ export class Cluster {
       if (effect.kind === 'timer') {
         this.timers.set(self, effect)
         this.perform(self, this.engine(self).propose(bytes(this.#input(self))))
-      } else if (effect.kind === 'pause') this.pauses.add(self)
-      else if (effect.kind === 'decided') this.decisions.set(self, effect.decision)
+      } else if (effect.kind === 'decided') this.decisions.set(self, effect.decision)
       else if (effect.kind === 'fault') this.faults.push(effect)
       else if (effect.kind === 'send') this.sent.push({ from: self, to: effect.to, message: effect.message })
       else for (const to of this.engines.keys()) if (to !== self) this.sent.push({ from: self, to, message: effect.message })
@@ -106,13 +103,6 @@ export class Cluster {
     for (let next = this.sent.shift(); next !== undefined; next = this.sent.shift()) {
       if (this.passes(next)) this.perform(next.to, this.engine(next.to).receive(member(next.from), this.changes(next)))
     }
-  }
-
-  /** The pauses asked for are over. */
-  hurryAll(): void {
-    for (const self of this.pauses) this.perform(self, this.engine(self).hurry())
-    this.pauses.clear()
-    this.deliver()
   }
 
   decided(): (string | undefined)[] {

@@ -1,0 +1,108 @@
+import { logged } from '../core/background.ts'
+import { isCanonical } from '../core/canonical.ts'
+import type { MemberIndex, Root, Slot } from '../core/ids.ts'
+import type { BeaconNode, Checkpoint } from '../core/ports/beacon.ts'
+import type { Log } from '../core/ports/log.ts'
+import { valueRoot } from '../protocol/qbft/session.ts'
+import type { QbftMessage } from '../protocol/qbft/types.ts'
+import type { BeaconView } from './beacon-view.ts'
+import type { DutyMetrics } from './metrics.ts'
+import { DutyError } from './reasons.ts'
+import { pause, type SlotClock } from './time.ts'
+import type { AttestationDuty } from './types.ts'
+
+/** Slots after which the members' votes are compared. By then a late block is everywhere, or lost. */
+const SETTLED_SLOTS = 2
+
+type Ports = {
+  readonly beacon: Pick<BeaconNode, 'header'>
+  readonly view: Pick<BeaconView, 'hasTarget'>
+  readonly time: SlotClock
+  readonly metrics: Pick<DutyMetrics, 'chainSplit'>
+  readonly log: Log
+}
+
+/** Watches the votes of one attestation. */
+export type SplitWatch = {
+  readonly hear: (from: MemberIndex, message: QbftMessage) => void
+  /** Ends the watch, after one last look. Returns the split that it has found. */
+  readonly end: () => DutyError | undefined
+}
+
+/**
+ * Notices chain splits, and tells the operator. It only tells: the agreement is what keeps a vote
+ * off the wrong chain (docs/decisions/0042-chain-splits.md).
+ */
+export class ChainSplits {
+  readonly #ports: Ports
+  #toldEpoch = -1
+
+  constructor(ports: Ports) {
+    this.#ports = ports
+  }
+
+  /** Counts and logs a split, once in an epoch. Returns it as the reason of a missed duty. */
+  report(slot: Slot, detail: string): DutyError {
+    const { time, metrics, log } = this.#ports
+    if (time.epochOf(slot) > this.#toldEpoch) {
+      this.#toldEpoch = time.epochOf(slot)
+      log.warn('chain split', { slot, detail, help: 'Do not switch clients in a hurry. See "The chain has split" in docs/runbooks.md.' })
+      metrics.chainSplit()
+    }
+    return new DutyError('CHAIN_SPLIT', detail)
+  }
+
+  /**
+   * Looks whether so many members vote on other chains that this node's chain can have no quorum.
+   * Liars alone are too few for that. `targetOf` reads a value.
+   */
+  watch({ pool, slot }: AttestationDuty, targetOf: (value: Uint8Array) => Checkpoint | undefined, signal: AbortSignal): SplitWatch {
+    const { time, log, view } = this.#ports
+    /** What each member has last prepared, and last proposed. */
+    const prepared = new Map<MemberIndex, Root>()
+    const proposed = new Map<MemberIndex, Uint8Array>()
+    const spare = pool.members.length - pool.quorum
+    let [isOver, found] = [false, undefined as DutyError | undefined]
+
+    const look = async (): Promise<void> => {
+      const others = [...proposed.values()].flatMap((value) => {
+        const target = targetOf(value)
+        return target === undefined || view.hasTarget(slot, target) ? [] : [[valueRoot(value), target.root] as const]
+      })
+      const targets = new Map(others)
+      const votes = [...prepared.values()].flatMap((root) => targets.get(root) ?? [])
+      const count = votes.length > spare ? await this.#countElsewhere(slot, votes, signal) : 0
+      if (count > spare) found = this.report(slot, `${count} of ${pool.members.length} members are on another chain than this node`)
+    }
+    const keepLooking = async (): Promise<void> => {
+      do {
+        await pause(time.clock, SETTLED_SLOTS * time.slotMs, signal, () => new DutyError('LATE'))
+        // A beacon node that does not answer has its own alert.
+        await look().catch(() => undefined)
+      } while (!isOver && found === undefined)
+    }
+    keepLooking().catch(logged(log, 'looking for a chain split', signal))
+    return {
+      hear(from, message) {
+        if (message.kind !== 'statement' || message.signed.type !== 'prepare') return
+        prepared.set(from, message.signed.value)
+        if (message.value !== undefined) proposed.set(from, message.value)
+      },
+      end() {
+        isOver = true
+        return found
+      },
+    }
+  }
+
+  /** Returns how many of these targets are not on the beacon node's chain. */
+  async #countElsewhere(slot: Slot, targets: readonly Root[], signal: AbortSignal): Promise<number> {
+    const { beacon, time } = this.#ports
+    const head = await beacon.header('head', signal)
+    // Without a block of this epoch, the beacon node may only be behind.
+    if (head === undefined || time.epochOf(head.slot) < time.epochOf(slot)) return 0
+    const elsewhere = new Set<Root>()
+    for (const target of new Set(targets)) if (!(await isCanonical(beacon, target, signal))) elsewhere.add(target)
+    return targets.filter((target) => elsewhere.has(target)).length
+  }
+}
