@@ -1,6 +1,5 @@
 import { once, setMaxListeners } from 'node:events'
 import { tcp } from '@libp2p/tcp'
-import { yamux } from '@libp2p/yamux'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import type { ProducerId } from '../../core/ids.ts'
@@ -9,6 +8,7 @@ import { AddressBook, ownPlacesOf, type RegisteredPeer } from './address-book.ts
 import { frugalNoise } from './encryption.ts'
 import type { Heard, Heartbeats } from './heartbeats.ts'
 import type { PeerAddress } from './identity.ts'
+import { boundedYamux } from './muxer.ts'
 import { Dialable } from './reach.ts'
 
 /** Peers that are asked before a start. Those that got heartbeats come first, if they are up. */
@@ -33,7 +33,7 @@ export async function isAnswering({ peerId, address }: PeerAddress, timeoutMs: n
   const stranger = await createLibp2p({
     transports: [tcp()],
     connectionEncrypters: [frugalNoise()],
-    streamMuxers: [yamux()],
+    streamMuxers: [boundedYamux()],
     connectionGater: {
       denyOutboundEncryptedConnection: (id) => {
         isThere = id.toString() === peerId
@@ -62,7 +62,12 @@ export type Question = {
  */
 export async function askPeers({ heartbeats, selves, peers, listen }: Question, timeoutMs: number): Promise<Heard> {
   const privateKey = heartbeats.owner.key
-  const asking = await createLibp2p({ privateKey, transports: [tcp()], connectionEncrypters: [frugalNoise()], streamMuxers: [yamux()] })
+  const asking = await createLibp2p({
+    privateKey,
+    transports: [tcp()],
+    connectionEncrypters: [frugalNoise()],
+    streamMuxers: [boundedYamux()],
+  })
   const own = [multiaddr(listen), ...ownPlacesOf(selves, peers).map(({ address }) => address)]
   // The network tells of unusable addresses later.
   const nodes = new AddressBook({ selves, peerId: asking.peerId.toString(), log: silentLog }).update(peers)

@@ -1,31 +1,84 @@
 import { noise } from '@libp2p/noise'
+import { FloodError } from './inbox.ts'
 import { readLengths } from './noise-lengths.ts'
+import { PeerBudget } from './peer-budget.ts'
 import { holdWindowUpdates } from './window-updates.ts'
 
 type MakeNoise = ReturnType<typeof noise>
 export type Encrypter = ReturnType<MakeNoise>
 export type MessageStream = Parameters<Encrypter['secureOutbound']>[0]
 
+/** Bytes in which a new connection must name its encryption, and then finish the handshake. */
+const GREETING_BYTES = 256
+const HANDSHAKE_BYTES = 2_048
+/** Bytes below which a packet counts as small. Large messages fill their packets. */
+const SMALL_PACKET = 512
+
+const budgets = new WeakMap<object, PeerBudget>()
+
+/** Returns the budget of the peer behind a decrypted connection. */
+export const budgetOf = (connection: object): PeerBudget => budgets.get(connection) ?? new PeerBudget()
+
 /**
  * Returns libp2p's Noise with fewer packets. A message leaves in one write instead of two, and
- * updates of the window are sent when they matter.
+ * updates of the window are sent when they matter. Each connection is charged to a budget. `find`
+ * returns that of a known peer.
  */
-export function frugalNoise(): (components: Parameters<MakeNoise>[0]) => Encrypter {
+export function frugalNoise(find?: (peerId: string) => PeerBudget | undefined): (components: Parameters<MakeNoise>[0]) => Encrypter {
   const make = noise()
   return (components) => {
     const inner = make(components)
-    const frugal = async (secured: ReturnType<Encrypter['secureOutbound']>) => {
-      const result = await secured
-      holdWindowUpdates(result.connection)
-      readLengths(result.connection)
-      return result
-    }
+    const frugal =
+      (secure: Encrypter['secureInbound']): Encrypter['secureInbound'] =>
+      async (socket, options) => {
+        limitBytes(socket, HANDSHAKE_BYTES)
+        const result = await secure(joinWrites(socket), options)
+        // Otherwise multistream-select would follow, without any limit.
+        if (result.streamMuxer === undefined) throw new Error('expected the name of a stream multiplexer in the handshake')
+        const budget = find?.(result.remotePeer.toString()) ?? new PeerBudget()
+        budgets.set(result.connection, budget)
+        meter(socket, budget, (bytes) => {
+          budget.spend('bytes', bytes)
+          if (bytes < SMALL_PACKET) budget.spend('packets')
+        })
+        holdWindowUpdates(result.connection)
+        readLengths(result.connection, () => {
+          budget.guard(socket, () => budget.spend('records'))
+          if (socket.status !== 'open') throw new Error('the connection has ended')
+        })
+        return result
+      }
     return {
       protocol: inner.protocol,
-      secureOutbound: (connection, options) => frugal(inner.secureOutbound(joinWrites(connection), options)),
-      secureInbound: (connection, options) => frugal(inner.secureInbound(joinWrites(connection), options)),
+      secureOutbound: frugal(inner.secureOutbound.bind(inner)),
+      secureInbound: frugal(inner.secureInbound.bind(inner)),
     }
   }
+}
+
+/**
+ * Ends a connection of which nobody knows yet whose it is, when it has sent more than `most` bytes.
+ * The handshake replaces this limit.
+ */
+export function limitBytes(socket: MessageStream, most = GREETING_BYTES): void {
+  let left = most
+  meter(socket, new PeerBudget(), (bytes) => {
+    left -= bytes
+    if (left < 0) throw new FloodError('TOO_MANY_BYTES', `expected at most ${most} bytes before the handshake has ended`)
+  })
+}
+
+type Receiving = { onData(data: Uint8Array): void }
+
+/** Has `charge` see the size of each packet before the library does. It replaces an earlier one. */
+function meter(socket: MessageStream, budget: PeerBudget, charge: (bytes: number) => void): void {
+  const library = Object.getPrototypeOf(socket) as Receiving
+  const onData = (data: Uint8Array): void =>
+    budget.guard(socket, () => {
+      charge(data.byteLength)
+      library.onData.call(socket, data)
+    })
+  Object.assign(socket, { onData })
 }
 
 /** Joins writes that happen at the same time. */

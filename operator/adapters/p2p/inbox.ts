@@ -10,13 +10,17 @@ import type { Stream } from './types.ts'
 const FRAME_MS = 30_000
 
 /**
- * Says how a peer sent more than a channel allows. The peer is refused for a while.
+ * Says how a peer sent more than a channel or a connection allows. The peer is refused for a while.
  * - TOO_MANY_BYTES: more bytes a second than the limit
  * - TOO_MANY_FRAMES: more messages a second than the limit
- * - TOO_MANY_STREAMS: more streams than the limit
+ * - TOO_MANY_STREAMS: more connections, streams and pings than the limit
  * - FRAME_TOO_SLOW: a message was not complete in time
+ * - BAD_FRAME: a frame of the connection is too large, or of no known type
+ * - NOT_READING: the peer goes on sending, and does not read
  */
-export class FloodError extends OpenPoolsError<'TOO_MANY_BYTES' | 'TOO_MANY_FRAMES' | 'TOO_MANY_STREAMS' | 'FRAME_TOO_SLOW'> {}
+export class FloodError extends OpenPoolsError<
+  'TOO_MANY_BYTES' | 'TOO_MANY_FRAMES' | 'TOO_MANY_STREAMS' | 'FRAME_TOO_SLOW' | 'BAD_FRAME' | 'NOT_READING'
+> {}
 
 type Receiver = {
   /** Throws `OpenPoolsError` if the frame itself is an offence. */

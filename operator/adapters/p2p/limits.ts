@@ -51,3 +51,19 @@ export const CHANNEL_LIMITS: Readonly<Record<Channel, ChannelLimits>> = {
     burstFrames: 500,
   },
 }
+
+/**
+ * The limits of each peer below the channels, for all its connections together. They are above what
+ * the channels let through. Each kind of piece costs time, however few bytes it has.
+ * - packets: small reads from the socket
+ * - records: messages of Noise
+ * - frames: frames of yamux, of any type
+ * - requests: what this node has to answer. An honest peer keeps one stream for each channel open
+ */
+export const CONNECTION_LIMITS = {
+  bytes: { code: 'TOO_MANY_BYTES', name: 'bytes', burst: 96 * MIB, perSecond: 12 * MIB },
+  packets: { code: 'TOO_MANY_FRAMES', name: 'small packets', burst: 12_000, perSecond: 2_000 },
+  records: { code: 'TOO_MANY_FRAMES', name: 'encrypted messages', burst: 12_000, perSecond: 2_000 },
+  frames: { code: 'TOO_MANY_FRAMES', name: 'yamux frames', burst: 12_000, perSecond: 2_000 },
+  requests: { code: 'TOO_MANY_STREAMS', name: 'connections, streams and pings', burst: 128, perSecond: 2 },
+} as const

@@ -1,6 +1,5 @@
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { tcp } from '@libp2p/tcp'
-import { yamux } from '@libp2p/yamux'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2p } from 'libp2p'
 import { OpenPoolsError, reasonOf } from '../../core/errors.ts'
@@ -11,11 +10,12 @@ import { CHANNELS, type Channel, type MessageHandler, type Network, type Reached
 import { AddressBook, ownPlacesOf, type PeerNode, type RegisteredPeer } from './address-book.ts'
 import { Arrivals, HANDSHAKE_MS } from './arrivals.ts'
 import { DIAL_BACK, DialBack } from './dial-back.ts'
-import { frugalNoise } from './encryption.ts'
+import { frugalNoise, limitBytes } from './encryption.ts'
 import { FrameMemory } from './frame-memory.ts'
 import { answerHeartbeat, CHALLENGE, HEARTBEAT, type Heard, type Heartbeats } from './heartbeats.ts'
 import { privateKeyFromSeed } from './identity.ts'
 import { type Letter, protocolOf } from './letters.ts'
+import { boundedYamux } from './muxer.ts'
 import { Peer, type PeerStatus } from './peer.ts'
 import { servePortChecks } from './port-check.ts'
 import { Dialable } from './reach.ts'
@@ -71,12 +71,15 @@ export async function startNetwork({ selves, seed, listen, heartbeats, log }: Ne
     privateKey,
     addresses: { listen: [...listen] },
     transports: [tcp()],
-    connectionEncrypters: [frugalNoise(), servePortChecks(own)],
-    streamMuxers: [yamux({ maxInboundStreams: 32, maxOutboundStreams: 32 })],
+    connectionEncrypters: [frugalNoise((id) => peers.get(id)?.budget), servePortChecks(own)],
+    streamMuxers: [boundedYamux()],
     connectionGater: {
       denyDialPeer: stranger,
       denyOutboundEncryptedConnection: stranger,
-      denyInboundConnection: (arrival) => !arrivals.admits(arrival, Date.now()),
+      denyInboundConnection: (arrival) => {
+        limitBytes(arrival)
+        return !arrivals.admits(arrival, Date.now())
+      },
       denyInboundEncryptedConnection: (id, arrival) => {
         arrivals.identified(arrival)
         return stranger(id)

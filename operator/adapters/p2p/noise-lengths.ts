@@ -10,11 +10,15 @@ const NOT_ALL_HERE = 0
 /**
  * Replaces the library's reader of Noise messages. That one throws an exception for each packet,
  * which costs more than a small message. A changed version of the library is left alone.
+ * `onMessage` is called before each message is decrypted, also for an empty one.
  */
-export function readLengths(connection: object): void {
+export function readLengths(connection: object, onMessage?: () => void): void {
   if (!hasLengths(connection)) return
   connection.decoder.lengthDecoder = (bytes) => {
-    return bytes.byteLength < LENGTH_BYTES ? NOT_ALL_HERE : bytes.getUint16(0)
+    if (bytes.byteLength < LENGTH_BYTES) return NOT_ALL_HERE
+    const length = bytes.getUint16(0)
+    if (bytes.byteLength >= LENGTH_BYTES + length) onMessage?.()
+    return length
   }
 }
 

@@ -1,12 +1,12 @@
 import type { ProducerId } from '../../core/ids.ts'
 import { CHANNELS, type Channel } from '../../core/ports/network.ts'
-import { TokenBucket } from '../../core/token-bucket.ts'
 import type { PeerNode } from './address-book.ts'
 import type { FrameMemory } from './frame-memory.ts'
-import { FloodError, Inbox } from './inbox.ts'
+import { Inbox } from './inbox.ts'
 import { type Letter, protocolOf, readLetter } from './letters.ts'
 import { CHANNEL_LIMITS } from './limits.ts'
 import { Outbox } from './outbox.ts'
+import { PeerBudget } from './peer-budget.ts'
 import type { Connection, Stream } from './types.ts'
 
 const FIRST_REDIAL_MS = 250
@@ -19,8 +19,6 @@ const STREAM_TIMEOUT_MS = 10_000
 /** No node serves this protocol. A refusal shows that the connection works. */
 const PROBE = '/open-pools/probe'
 const PROBE_MS = 5_000
-/** Streams that a peer may open. One for each channel stays open as long as the connection. */
-const STREAMS = { burst: 64, perSecond: 1 }
 
 export type PeerStatus = {
   readonly producers: readonly ProducerId[]
@@ -49,7 +47,7 @@ export class Peer {
   readonly #outboxes: ReadonlyMap<Channel, Outbox>
   readonly #inboxes: ReadonlyMap<Channel, Inbox>
   readonly #connections = new Set<Connection>()
-  readonly #streams = new TokenBucket(STREAMS, Date.now())
+  readonly budget = new PeerBudget((reason) => this.#refuse(reason))
   #redialMs = FIRST_REDIAL_MS
   #refusalMs = FIRST_REFUSAL_MS
   #refusedUntil = 0
@@ -123,7 +121,8 @@ export class Peer {
    * process, and the earlier one may be paused. So messages go to the newest connection.
    */
   opened(connection: Connection): void {
-    if (this.#closed || this.refused || this.#connections.size >= MAX_CONNECTIONS) {
+    if (connection.direction === 'inbound') this.budget.guard(connection, () => this.budget.spend('requests'))
+    if (this.#closed || this.refused || connection.status !== 'open' || this.#connections.size >= MAX_CONNECTIONS) {
       connection.abort(new Error('no more connections of this peer'))
       return
     }
@@ -142,9 +141,6 @@ export class Peer {
 
   /** Returns whether the peer may use a new stream. Aborts it otherwise. */
   admits(stream: Stream): boolean {
-    if (!this.#closed && !this.#streams.take(1, Date.now())) {
-      this.#refuse(new FloodError('TOO_MANY_STREAMS', `expected at most ${STREAMS.burst} streams at once, ${STREAMS.perSecond} a second`))
-    }
     if (!this.#closed && !this.refused) return true
     stream.abort(new Error('peer refused'))
     return false

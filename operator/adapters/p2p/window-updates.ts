@@ -20,12 +20,14 @@ export function holdWindowUpdates<D extends Bytes>(stream: { send(data: D | Uint
     const update = readUpdate(data)
     if (update === undefined) return send(data)
     const bytes = (held.get(update.stream) ?? 0) + update.bytes
-    if (bytes < HOLD_BYTES && (held.size < MAX_HELD || held.has(update.stream))) {
-      held.set(update.stream, bytes)
-      return true
-    }
     held.delete(update.stream)
-    return send(writeUpdate(update.stream, bytes))
+    if (bytes >= HOLD_BYTES) return send(writeUpdate(update.stream, bytes))
+    held.set(update.stream, bytes)
+    // Streams that have ended must not keep the places. Otherwise each frame would get an answer.
+    const [oldest] = held
+    if (oldest === undefined || held.size <= MAX_HELD) return true
+    held.delete(oldest[0])
+    return send(writeUpdate(...oldest))
   }
 }
 

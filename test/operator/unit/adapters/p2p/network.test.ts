@@ -311,7 +311,8 @@ describe('Network over libp2p', () => {
     let opened = 0
     while (connection.status === 'open' && opened < 1000) {
       const stream = await connection.newStream('/open-pools/duty/2').catch(() => undefined)
-      stream?.abort(new Error('and another'))
+      if (stream === undefined) break
+      stream.abort(new Error('and another'))
       opened += 1
     }
     assert.ok(opened > 60 && opened < 200, `${opened} streams`)

@@ -61,5 +61,8 @@ describe('window updates', () => {
     const { sent, stream } = connection()
     for (let id = 1; id <= 1000; id++) stream.send(update(id, 10))
     assert.equal(sent.length, 1000 - 64)
+    // Streams that have ended keep no place from one that goes on.
+    for (let message = 0; message < 100; message++) stream.send(update(1001, 10))
+    assert.equal(sent.length, 1001 - 64)
   })
 })

@@ -1,0 +1,122 @@
+import { yamux } from '@libp2p/yamux'
+import { budgetOf } from './encryption.ts'
+import { FloodError } from './inbox.ts'
+import type { PeerBudget } from './peer-budget.ts'
+
+// Bytes of a yamux header: version (0), type, flags (2), stream (4), length (4), big-endian.
+const HEADER_BYTES = 12
+const [DATA, GO_AWAY] = [0, 3]
+const [SYN, ACK] = [1, 2]
+
+/** Streams of a connection at a time, in each direction. */
+const MAX_STREAMS = 32
+/** Bytes of the largest window that the library grants. No frame can be larger. */
+const MAX_WINDOW = 16 << 20
+/**
+ * Bytes that a peer may send on a stream before it has a protocol, and on a stream that this node
+ * has opened. The library would keep megabytes there, or answer each line of multistream-select.
+ */
+const ANSWER_BYTES = 512
+/** Bytes that may wait for a peer that does not read: more than the largest frames of all channels. */
+const UNREAD_BYTES = 24 << 20
+
+type Factory = ReturnType<ReturnType<typeof yamux>>
+type Decrypted = Parameters<Factory['createStreamMuxer']>[0]
+type Muxer = ReturnType<Factory['createStreamMuxer']> & { onData(bytes: { subarray(): Uint8Array }): void }
+
+/** Returns libp2p's yamux, which reads only what the peer's budget allows. Needs `frugalNoise`. */
+export function boundedYamux(): () => Factory {
+  return () => {
+    const inner = yamux({
+      maxInboundStreams: MAX_STREAMS,
+      maxOutboundStreams: MAX_STREAMS,
+      streamOptions: { maxStreamWindowSize: MAX_WINDOW },
+    })()
+    return {
+      protocol: inner.protocol,
+      createStreamMuxer(connection) {
+        const muxer = inner.createStreamMuxer(connection) as Muxer
+        const budget = budgetOf(connection)
+        const frames = new YamuxFrames({ connection, muxer, budget })
+        muxer.onData = (bytes) => budget.guard(connection, () => frames.read(bytes.subarray()))
+        return muxer
+      },
+    }
+  }
+}
+
+/**
+ * Checks each frame before the library sees it. Data is passed on as it comes, in frames of its own.
+ * So no unfinished frame takes memory: the library would keep up to 4 GiB of one.
+ */
+class YamuxFrames {
+  readonly #connection: Decrypted
+  readonly #muxer: Muxer
+  readonly #budget: PeerBudget
+  readonly #pass: Muxer['onData']
+  readonly #answered = new WeakMap<object, number>()
+  readonly #header = Buffer.alloc(HEADER_BYTES)
+  #filled = 0
+  /** Bytes of the present frame's data that have not come yet. */
+  #left = 0
+
+  constructor({ connection, muxer, budget }: { readonly connection: Decrypted; readonly muxer: Muxer; readonly budget: PeerBudget }) {
+    this.#connection = connection
+    this.#muxer = muxer
+    this.#budget = budget
+    this.#pass = muxer.onData.bind(muxer)
+  }
+
+  /** Throws `FloodError`. */
+  read(chunk: Uint8Array): void {
+    if (this.#connection.writeBufferLength > UNREAD_BYTES) {
+      throw new FloodError('NOT_READING', `expected at most ${UNREAD_BYTES} bytes that the peer has not read`)
+    }
+    for (let at = 0; at < chunk.byteLength && this.#connection.status === 'open'; ) {
+      const isHeader = this.#filled < HEADER_BYTES
+      const piece = chunk.subarray(at, at + (isHeader ? HEADER_BYTES - this.#filled : this.#left))
+      at += piece.byteLength
+      if (isHeader) this.#onHeader(piece)
+      else this.#onData(piece)
+    }
+  }
+
+  #onHeader(piece: Uint8Array): void {
+    const header = this.#header
+    header.set(piece, this.#filled)
+    this.#filled += piece.byteLength
+    if (this.#filled < HEADER_BYTES) return
+    const [version, type, flags, length] = [header.readUInt8(0), header.readUInt8(1), header.readUInt16BE(2), header.readUInt32BE(8)]
+    if (version !== 0 || type > GO_AWAY || (type === DATA && length > MAX_WINDOW)) {
+      throw new FloodError('BAD_FRAME', `expected a yamux frame of at most ${MAX_WINDOW} bytes, got the header ${header.toString('hex')}`)
+    }
+    this.#budget.spend('frames')
+    // This flag opens a stream, or makes a ping.
+    if ((flags & SYN) !== 0) this.#budget.spend('requests')
+    this.#left = type === DATA ? length : 0
+    if (this.#left > 0) return
+    this.#filled = 0
+    this.#pass(Buffer.from(header))
+  }
+
+  #onData(piece: Uint8Array): void {
+    this.#left -= piece.byteLength
+    const header = Buffer.from(this.#header)
+    const flags = header.readUInt16BE(2)
+    // The first piece opens a stream, and the last one closes it.
+    header.writeUInt16BE(this.#left > 0 ? flags & (SYN | ACK) : flags, 2)
+    header.writeUInt32BE(piece.byteLength, 8)
+    this.#header.writeUInt16BE(flags & ~(SYN | ACK), 2)
+    if (this.#left === 0) this.#filled = 0
+    this.#pass(header)
+    this.#pass(piece)
+
+    const id = String(header.readUInt32BE(4))
+    const stream = this.#muxer.streams.find((one) => one.id === id)
+    if (stream === undefined || (stream.direction === 'inbound' && stream.protocol !== '')) return
+    const bytes = (this.#answered.get(stream) ?? 0) + piece.byteLength
+    if (bytes > ANSWER_BYTES)
+      throw new FloodError('TOO_MANY_BYTES', `expected at most ${ANSWER_BYTES} bytes on a stream that is no channel`)
+    this.#answered.set(stream, bytes)
+  }
+}

@@ -1,0 +1,225 @@
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { connect } from 'node:net'
+import { describe, it, type TestContext } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { noise } from '@libp2p/noise'
+import { tcp } from '@libp2p/tcp'
+import { yamux } from '@libp2p/yamux'
+import { multiaddr } from '@multiformats/multiaddr'
+import { createLibp2p } from 'libp2p'
+import { frugalNoise, type MessageStream } from '../../../../../operator/adapters/p2p/encryption.ts'
+import { frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
+import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
+import { envelopeOf, protocolOf } from '../../../../../operator/adapters/p2p/letters.ts'
+import { CHANNEL_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
+import { boundedYamux } from '../../../../../operator/adapters/p2p/muxer.ts'
+import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
+import { PeerBudget } from '../../../../../operator/adapters/p2p/peer-budget.ts'
+import { toProducerId } from '../../../../../operator/core/parse.ts'
+import { recordingLog } from '../../duties/support.ts'
+import { registeredAt, seedOf } from '../support/peers.ts'
+import { until } from '../support/wait.ts'
+
+const [DATA, WINDOW_UPDATE, PING] = [0, 1, 2]
+const [SYN, FIN, RST] = [1, 4, 8]
+const [ONE, TWO] = [toProducerId(1), toProducerId(2)]
+
+function header(type: number, flags: number, stream: number, length: number): Buffer {
+  const bytes = Buffer.alloc(12)
+  bytes.writeUInt8(type, 1)
+  bytes.writeUInt16BE(flags, 2)
+  bytes.writeUInt32BE(stream, 4)
+  bytes.writeUInt32BE(length, 8)
+  return bytes
+}
+const times = (count: number, bytesOf: (at: number) => Uint8Array): Buffer =>
+  Buffer.concat(Array.from({ length: count }, (_, at) => bytesOf(at)))
+/** A line of multistream-select. */
+const line = (text: string): Buffer => Buffer.from(`${String.fromCharCode(text.length + 1)}${text}\n`)
+
+/** No budget grows any more. So the speed of the machine does not matter. */
+function stopClock(test: TestContext): void {
+  const { now } = Date
+  const time = now()
+  Date.now = () => time
+  test.after(() => {
+    Date.now = now
+  })
+}
+
+async function startNode(test: TestContext, self: number) {
+  const { log, lines } = recordingLog()
+  const node = await startNetwork({ selves: [toProducerId(self)], seed: seedOf(self), listen: ['/ip4/127.0.0.1/tcp/0'], log })
+  test.after(() => node.close())
+  const refusals = (): readonly string[] =>
+    lines.filter(({ message }) => message === 'peer refused for a while').map(({ data }) => String(data.reason))
+  return { node, refusals, address: multiaddr(node.addresses()[0]) }
+}
+
+/** A node, and a registered producer that writes what it likes below libp2p's streams. */
+async function setUp(test: TestContext, { namesMuxer = true } = {}) {
+  const victim = await startNode(test, 1)
+  victim.node.setPeers([await registeredAt(2)])
+  const layers = {} as { socket: MessageStream; decrypted: MessageStream }
+  const tapped: ReturnType<typeof noise> = (components) => {
+    const inner = noise()(components)
+    const secureOutbound: typeof inner.secureOutbound = async (socket, options) => {
+      const result = await inner.secureOutbound(socket, { ...options, skipStreamMuxerNegotiation: !namesMuxer })
+      Object.assign(layers, { socket, decrypted: result.connection })
+      return result
+    }
+    return { protocol: inner.protocol, secureOutbound, secureInbound: secureOutbound }
+  }
+  const rogue = await createLibp2p({
+    ...{ privateKey: await privateKeyFromSeed(seedOf(2)), transports: [tcp()], connectionEncrypters: [tapped] },
+    streamMuxers: [yamux({ enableKeepAlive: false })],
+  })
+  test.after(() => rogue.stop())
+  async function dial(address = victim.address) {
+    const connection = await rogue.dial(address, { force: true })
+    // The answer to this shows that the other side has ended its handshake too.
+    await connection.newStream('/unknown').catch(() => undefined)
+    return { connection, ...layers }
+  }
+  return { ...victim, rogue, dial }
+}
+
+type Link = Awaited<ReturnType<Awaited<ReturnType<typeof setUp>>['dial']>>
+
+const FLOODS: readonly (readonly [string, RegExp, (link: Link) => unknown])[] = [
+  ['pings', /streams and pings/, ({ decrypted }) => decrypted.send(times(5_000, () => header(PING, SYN, 0, 7)))],
+  ['a frame of 4 GiB', /a yamux frame of at most/, ({ decrypted }) => decrypted.send(header(DATA, 0, 1, 2 ** 32 - 1))],
+  ['a frame of no type', /a yamux frame/, ({ decrypted }) => decrypted.send(header(9, 0, 1, 0))],
+  ['window updates', /yamux frames/, ({ decrypted }) => decrypted.send(times(5_000, () => header(WINDOW_UPDATE, 0, 99, 1)))],
+  ['empty data frames', /yamux frames/, ({ decrypted }) => decrypted.send(times(5_000, () => header(DATA, 0, 99, 0)))],
+  [
+    'streams that it resets at once',
+    /streams and pings/,
+    ({ decrypted }) => decrypted.send(times(500, (at) => header(WINDOW_UPDATE, SYN | RST, 2 * at + 1, 0))),
+  ],
+  [
+    'data for no stream',
+    /\d bytes at once/,
+    ({ decrypted }) => decrypted.send(Buffer.concat([header(DATA, 0, 99, 4 << 20), Buffer.alloc(4 << 20)])),
+  ],
+  [
+    'lines of multistream-select',
+    /no channel/,
+    ({ decrypted }) => decrypted.send(Buffer.concat([header(DATA, SYN, 1, 40_000), times(10_000, () => line('ls'))])),
+  ],
+  ['empty messages of Noise', /encrypted messages/, ({ socket }) => socket.send(Buffer.alloc(60_000))],
+]
+
+describe('the limits below the channels', () => {
+  for (const [name, reason, flood] of FLOODS) {
+    it(`refuse a registered peer that sends ${name}, with one line in the log`, async (test) => {
+      const { dial, refusals, node } = await setUp(test)
+      const link = await dial()
+      stopClock(test)
+      for (let sent = 0; sent < 40 && link.connection.status === 'open'; sent++) {
+        flood(link)
+        do await nextTurn()
+        while (link.decrypted.writableNeedsDrain && link.connection.status === 'open')
+      }
+      await until('refused', () => refusals().length > 0 && link.connection.status !== 'open')
+      assert.equal(refusals().length, 1)
+      assert.match(refusals()[0] ?? '', reason)
+      assert.equal(node.status()[0]?.connected, false)
+    })
+  }
+
+  it('refuse a peer that sends on a stream that this node has opened, where nobody reads', async (test) => {
+    const { dial, refusals, node, rogue } = await setUp(test)
+    await rogue.handle(protocolOf('duty'), (stream) => void stream.send(Buffer.alloc(100_000)))
+    await dial()
+    await until('connected', () => node.status()[0]?.connected === true)
+    node.of(ONE).send(TWO, 'duty', Uint8Array.of(1))
+    await until('refused', () => refusals().some((reason) => /no channel/.test(reason)))
+  })
+
+  it('end a connection whose peer goes on sending, and reads nothing', async (test) => {
+    const offences: string[] = []
+    const budget = new PeerBudget(({ message }) => offences.push(message))
+    const host = await createLibp2p({
+      ...{ addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] }, transports: [tcp()] },
+      ...{ connectionEncrypters: [frugalNoise(() => budget)], streamMuxers: [boundedYamux()] },
+    })
+    test.after(() => host.stop())
+    const { socket, decrypted } = await (await setUp(test)).dial(host.getMultiaddrs()[0])
+    socket.pause()
+    const { muxer } = host.getConnections()[0] as unknown as { readonly muxer: { send(bytes: Uint8Array): boolean } }
+    while (muxer.send(Buffer.alloc(1 << 20)));
+    muxer.send(Buffer.alloc(48 << 20))
+    decrypted.send(header(PING, SYN, 0, 7))
+    await until('the offence', () => offences.some((reason) => /has not read/.test(reason)))
+    socket.abort(new Error('over'))
+  })
+
+  it('are not reset by a new connection', async (test) => {
+    const { dial, refusals } = await setUp(test)
+    stopClock(test)
+    for (let dials = 0; dials < 3 && refusals().length === 0; dials++) {
+      const { connection, decrypted } = await dial()
+      decrypted.send(times(60, () => header(PING, SYN, 0, 7)))
+      // The answer to this shows that the pings were read.
+      await connection.newStream('/unknown').catch(() => undefined)
+      connection.abort(new Error('and again'))
+    }
+    assert.match(refusals().join(), /streams and pings/)
+  })
+
+  it('let nobody negotiate without end, before the handshake or after it', async (test) => {
+    const { address, dial } = await setUp(test, { namesMuxer: false })
+    await assert.rejects(dial())
+    const socket = connect(Number(address.getComponents()[1]?.value), '127.0.0.1').on('error', () => undefined)
+    let answered = 0
+    socket.on('data', (bytes) => {
+      answered += bytes.length
+    })
+    socket.write(times(10_000, () => line('ls')))
+    await new Promise((resolve) => socket.on('close', resolve))
+    assert.ok(answered < 5_000, `${answered} bytes`)
+  })
+
+  it('keep no unfinished frame, and close a stream only after the last piece of its frame', async (test) => {
+    const { dial, node, refusals } = await setUp(test)
+    const got: number[] = []
+    node.of(ONE).onMessage('duty', (_, bytes) => got.push(...bytes))
+    const { connection, decrypted } = await dial()
+    const stream = await connection.newStream(protocolOf('duty'))
+    const letter = (byte: number) =>
+      Buffer.concat([frameHeader(9), envelopeOf({ from: TWO, to: ONE, bytes: new Uint8Array() }), Uint8Array.of(byte)])
+    for (const byte of Buffer.concat([header(DATA, FIN, Number(stream.id), 26), letter(1)])) decrypted.send(Uint8Array.of(byte))
+    await until('the first message', () => got.length === 1)
+    decrypted.send(letter(2))
+    await until('the second message', () => got.length === 2)
+    assert.deepEqual([got, refusals()], [[1, 2], []])
+  })
+
+  it('pass all that the channels allow at once, in both directions: the largest blocks, and the votes of 200 seats', async (test) => {
+    const [one, two] = [await startNode(test, 1), await startNode(test, 2)]
+    const registered = await Promise.all(
+      [one, two].map(({ address }, at) => registeredAt(at + 1, String(address).replace(/\/p2p\/.*/, ''))),
+    )
+    const block = randomBytes(CHANNEL_LIMITS.duty.frame)
+    const got = { blocks: 0, votes: 0 }
+    const ends = [one.node.of(ONE), two.node.of(TWO)]
+    for (const { node } of [one, two]) node.setPeers(registered)
+    for (const end of ends) end.onMessage('duty', (_, bytes) => void (block.equals(bytes) ? got.blocks++ : got.votes++))
+    await until('connected', () => [one, two].every(({ node }) => node.status()[0]?.connected))
+    const send = (bytes: Uint8Array): void => ends.forEach((end) => void end.send(end.self === ONE ? TWO : ONE, 'duty', bytes))
+    stopClock(test)
+    // Twenty messages for each seat, and each in a packet of its own.
+    for (let vote = 0; vote < 4_000; vote++) {
+      send(Buffer.alloc(250))
+      await nextTurn()
+    }
+    await until('all votes', () => got.votes === 8_000, 60_000)
+    for (let blocks = 2; blocks <= 4; blocks += 2) {
+      send(block)
+      await until('the blocks', () => got.blocks === blocks, 60_000)
+    }
+    assert.deepEqual([one.refusals(), two.refusals()], [[], []])
+  })
+})
