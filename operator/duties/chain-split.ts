@@ -11,7 +11,7 @@ import { DutyError } from './reasons.ts'
 import { pause, type SlotClock } from './time.ts'
 import type { AttestationDuty } from './types.ts'
 
-/** Slots after which the members' votes are compared. By then a late block is everywhere, or lost. */
+/** Slots after which votes are compared. By then a late block is everywhere, or lost. */
 const SETTLED_SLOTS = 2
 
 type Ports = {

@@ -60,8 +60,8 @@ const RETRY = { first: 1 / 8, longest: 4 } as const
  */
 const BLOCK_ROUND_MS = 700
 /**
- * Rounds that last as long as the first. By then the third leader has a block. And a vote is decided
- * before aggregators need it, though the second leader lacked a late block.
+ * Rounds that last as long as the first. By then the third leader has a block. And a vote is
+ * decided before aggregators need it, though the second leader lacked a late block.
  */
 const EVEN_ROUNDS: Partial<Record<ConsensusType, number>> = { proposal: 2, attestation: 3 }
 /**

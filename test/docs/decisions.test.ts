@@ -9,9 +9,11 @@ test('the index of decisions is complete', () => {
 
 test('decisions are numbered in the order of their dates', () => {
   const decisions = readDecisions()
+  // The number of a deleted decision is not given again.
+  const numbers = decisions.map(({ number }) => number)
   assert.deepEqual(
-    decisions.map(({ number }) => number),
-    decisions.map((_, index) => index + 1),
+    numbers,
+    [...new Set(numbers)].sort((a, b) => a - b),
   )
   const dates = decisions.map(({ date }) => date)
   assert.deepEqual(dates, dates.toSorted())

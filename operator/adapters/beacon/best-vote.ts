@@ -36,8 +36,8 @@ export function createBestVote(
   const isNewest = ({ vote }: Answer): boolean => headSlotOf(vote) >= Math.min(vote.slot, standings.newestSlot())
 
   /**
-   * Returns the vote that wins, and notes the nodes that contradict it. A node in a dispute does not
-   * win because the others give no vote. Only a tie ends if they are gone.
+   * Returns the vote that wins, and notes the nodes that contradict it. A node in a dispute does
+   * not win because the others give no vote. Only a tie ends if they are gone.
    */
   async function judge(answers: readonly Answer[], areOthersGone: boolean): Promise<AttestationDataValue | undefined> {
     const isDoubted = ({ node }: Answer): boolean => disputes.get(node) === 'outvoted' || (disputes.has(node) && !areOthersGone)

@@ -4,7 +4,7 @@ import type { BeaconNodeClient } from './node.ts'
 
 export type Answer = { readonly node: BeaconNodeClient; readonly vote: AttestationDataValue }
 
-/** Says how a node stands in a chain split: most nodes are on another chain, or no chain has most. */
+/** Says how a node stands in a split: most nodes are on another chain, or no chain has most. */
 export type Dispute = 'outvoted' | 'tied'
 
 export type Majority = {

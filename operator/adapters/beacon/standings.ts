@@ -124,7 +124,7 @@ export class Standings {
     return 1 + Math.floor((Date.now() - this.#spec.genesisTimeMs) / this.#spec.slotDurationMs)
   }
 
-  /** Ends the disputes of all nodes that are up, if they have one head. Votes may be an epoch apart. */
+  /** Ends the disputes of nodes that are up and have one head. Votes may be an epoch apart. */
   #endDisputes(head: Root): void {
     const up = this.#all.filter(({ node }) => node.health().state === 'up')
     const isOneChain = up.every(({ heads }) => heads.at(-1)?.block === head)

@@ -17,7 +17,7 @@ const MAX_WINDOW = 16 << 20
  * has opened. The library would keep megabytes there, or answer each line of multistream-select.
  */
 const ANSWER_BYTES = 512
-/** Bytes that may wait for a peer that does not read: more than the largest frames of all channels. */
+/** Bytes that may wait for a peer that does not read: above the largest frames of all channels. */
 const UNREAD_BYTES = 24 << 20
 
 type Factory = ReturnType<ReturnType<typeof yamux>>
@@ -46,8 +46,8 @@ export function boundedYamux(): () => Factory {
 }
 
 /**
- * Checks each frame before the library sees it. Data is passed on as it comes, in frames of its own.
- * So no unfinished frame takes memory: the library would keep up to 4 GiB of one.
+ * Checks each frame before the library sees it. Data is passed on as it comes, in frames of its
+ * own. So no unfinished frame takes memory: the library would keep up to 4 GiB of one.
  */
 class YamuxFrames {
   readonly #connection: Decrypted
