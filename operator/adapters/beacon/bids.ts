@@ -4,7 +4,7 @@ import type { electra } from '@lodestar/types'
 import { bytesToHex, hexToBytes, toPublicKey } from '../../core/parse.ts'
 import type { Bid, ChainSpec } from '../../core/ports/beacon.ts'
 import { ssz } from '../../protocol/ssz.ts'
-import type { BidAnswer } from './relay.ts'
+import { isJson } from './rest.ts'
 import { builderDomain, signingRoot } from './signing-roots.ts'
 
 // A relay signs the header of a payload, its value, and the relay's own key. The header is in the
@@ -39,10 +39,10 @@ export function readBid(bytes: Uint8Array, { body }: electra.BlindedBeaconBlock,
 }
 
 /** Returns the bid for a payload among a relay's answers. Undefined if there is none. */
-export function findBid(answers: readonly BidAnswer[], blockHash: Uint8Array): electra.SignedBuilderBid | undefined {
-  for (const { isSsz, body } of answers) {
+export function findBid(answers: readonly Buffer[], blockHash: Uint8Array): electra.SignedBuilderBid | undefined {
+  for (const body of answers) {
     try {
-      const bid = isSsz ? SignedBuilderBid.deserialize(body) : SignedBuilderBid.fromJson(JSON.parse(body.toString()).data)
+      const bid = isJson(body) ? SignedBuilderBid.fromJson(JSON.parse(body.toString()).data) : SignedBuilderBid.deserialize(body)
       if (Buffer.compare(bid.message.header.blockHash, blockHash) === 0) return bid
     } catch {
       // It is an answer of another fork, or no bid. The beacon node has not used it.

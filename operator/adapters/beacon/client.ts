@@ -3,6 +3,7 @@ import type { BeaconConfig } from '@lodestar/config'
 import { ForkName } from '@lodestar/params'
 import { fetch } from '@lodestar/utils'
 import { NOT_READY } from '../in-turn.ts'
+import { isJson } from './rest.ts'
 
 export type Route<E extends Endpoint> = Parameters<typeof HttpClient.prototype.request<E>>[0]
 type Json = Readonly<Record<string, unknown>>
@@ -63,7 +64,7 @@ async function fetchWithType(url: string, request: Request): Promise<Response> {
   if (response.status !== 200 || !type.startsWith('text/plain')) return response
   const body = Buffer.from(await response.arrayBuffer())
   const headers = new Headers(response.headers)
-  headers.set('content-type', /^\s*\{\s*"/.test(body.toString('latin1', 0, 64)) ? JSON_TYPE : SSZ_TYPE)
+  headers.set('content-type', isJson(body) ? JSON_TYPE : SSZ_TYPE)
   return new Response(body, { headers })
 }
 

@@ -2,9 +2,6 @@ import { request as askHttp, type IncomingMessage, type ServerResponse } from 'n
 import { request as askHttps } from 'node:https'
 import { urlToHttpOptions } from 'node:url'
 
-/** An answer of the relay with a bid, as it came: JSON or SSZ. */
-export type BidAnswer = { readonly isSsz: boolean; readonly body: Buffer }
-
 export type Relay = ReturnType<typeof createRelay>
 
 const BID_PATH = '/eth/v1/builder/header/'
@@ -22,7 +19,7 @@ export function createRelay(url: string) {
   const { auth: _, path = '', ...server } = urlToHttpOptions(new URL(url))
   const base = (path ?? '').replace(/\/$/, '')
   const ask = server.protocol === 'https:' ? askHttps : askHttp
-  const kept: BidAnswer[] = []
+  const kept: Buffer[] = []
 
   function keep(answer: IncomingMessage): void {
     const parts: Buffer[] = []
@@ -33,14 +30,14 @@ export function createRelay(url: string) {
     })
     answer.on('end', () => {
       if (size > MOST_BYTES) return
-      kept.unshift({ isSsz: answer.headers['content-type'] === 'application/octet-stream', body: Buffer.concat(parts) })
+      kept.unshift(Buffer.concat(parts))
       kept.splice(BIDS_KEPT)
     })
   }
 
   return {
-    /** Returns the last bids, the newest first. */
-    bids: (): readonly BidAnswer[] => kept,
+    /** Returns the last bids as they came, as JSON or SSZ, the newest first. */
+    bids: (): readonly Buffer[] => kept,
     /** Passes a request of the beacon node on to the relay, and the answer back. */
     pass(request: IncomingMessage, response: ServerResponse): void {
       const asked = request.url ?? '/'

@@ -50,6 +50,9 @@ export async function getData({ url, path, timeoutMs }: RestRequest, signal?: Ab
   }
 }
 
+/** Tells JSON from SSZ by the first bytes, because content types are missing or spelled freely. */
+export const isJson = (body: Buffer): boolean => /^\s*\{\s*"/.test(body.toString('latin1', 0, 64))
+
 type Refused = { readonly path: string; readonly response: Pick<Response, 'status' | 'headers'>; readonly detail: string }
 
 /**

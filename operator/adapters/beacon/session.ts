@@ -12,7 +12,7 @@ import { refusal, unreachable } from './rest.ts'
 import { loadForks, loadGenesis } from './spec.ts'
 
 /** The part of Lodestar's ApiResponse that is needed here. */
-type Answer = Pick<Response, 'ok' | 'status' | 'headers'> & { error(): Error | null }
+type Answer = Pick<Response, 'ok' | 'status' | 'headers'> & { error(): Error | null; rawBody(): Promise<{ readonly value?: unknown }> }
 type Init = { readonly timeoutMs: number; readonly redirect: 'manual'; readonly signal?: AbortSignal }
 
 export type BeaconRequest<A extends Answer, T> = {
@@ -76,7 +76,7 @@ export class BeaconSession {
     try {
       const answer = await this.#sendTwice(call)
       if (!answer.ok) throw refusal({ path: call.name, response: answer, detail: answer.error()?.message ?? '' })
-      if (answer.status === NO_CONTENT && !call.isEmpty) throw new BeaconError('NOT_FOUND', `${call.name}: the beacon node has none`)
+      if (!call.isEmpty && (await isNone(answer))) throw new BeaconError('NOT_FOUND', `${call.name}: the beacon node has none`)
       const value = read(call, answer)
       if (this.#bad.size >= BAD_KINDS) this.health.set('up', 'it gives good answers again')
       this.#bad.clear()
@@ -186,6 +186,11 @@ export class BeaconSession {
       throw new BeaconError('MALFORMED', `${name}: cannot read the answer: ${reasonOf(error)}`, {}, { cause: error })
     }
   }
+}
+
+/** Returns whether a good answer says that the node has nothing. */
+async function isNone(answer: Answer): Promise<boolean> {
+  return answer.status === NO_CONTENT || ((await answer.rawBody()).value as { readonly data?: unknown } | null)?.data === null
 }
 
 function read<A extends Answer, T>({ name, read }: BeaconRequest<A, T>, answer: A): T {

@@ -25,7 +25,7 @@ describe('blocks of builders', () => {
   const relayServer = new TestServer((request, response, body) => {
     asked.push(`${request.method} ${request.url} ${body}`)
     if (request.method === 'POST') return sendJson(response, { code: 400, message: 'no payload' }, 400)
-    if (bid instanceof Uint8Array) response.writeHead(200, { 'content-type': 'application/octet-stream' }).end(bid)
+    if (bid instanceof Uint8Array) response.writeHead(200, { 'content-type': 'application/octet-stream; charset=binary' }).end(bid)
     else sendJson(response, { version: 'fulu', data: bid })
   })
   let relay: Relay

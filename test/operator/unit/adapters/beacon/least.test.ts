@@ -179,9 +179,9 @@ describe('a beacon node that gives the least', () => {
       'GET /eth/v2/debug/beacon/states/3': () => node.stateSsz('3'),
       'GET /eth/v1/validator/payload_attestation_data': () => node.payloadStatus(GLOAS),
     }
-    for (const status of [204, ...REFUSALS]) {
+    for (const status of [200, 204, ...REFUSALS]) {
       for (const [route, ask] of Object.entries(questions)) {
-        routes.set(route, refuse(status))
+        routes.set(route, (response) => sendJson(response, { data: null }, status))
         await ask().catch((error: { code: string }) => assert.match(error.code, /NOT_FOUND|REFUSED/))
         assert.equal(node.health().state, 'up', `${route} got ${status}`)
       }
