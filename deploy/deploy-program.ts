@@ -1,4 +1,5 @@
 import { Command, type Option } from 'commander'
+import { untilNoneWaits } from '../operator/adapters/chain/stuck.ts'
 import { beaconUrl, flag, rpcUrl, walletKeyFile, walletPasswordFile } from '../operator/app/cli/flags.ts'
 import { parsePath } from '../operator/app/cli/typed.ts'
 import { speakAs } from '../operator/app/cli/voice.ts'
@@ -61,8 +62,10 @@ async function deploy(flags: Flags): Promise<void> {
   try {
     if (flags.network !== undefined) assertSuits(flags.network, chain)
     const { chainId } = await provider.getNetwork()
+    const signer = account.connect(provider)
+    await untilNoneWaits(signer)
     const { addresses, contracts } = await deployNetwork({
-      signer: account.connect(provider),
+      signer,
       chain,
       parameters,
       onSending: ({ directory }) => {

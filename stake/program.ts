@@ -1,5 +1,6 @@
 import { Command } from 'commander'
 import { speakAs } from '../operator/app/cli/voice.ts'
+import { addCancelCommand } from './cancel.ts'
 import { addCdtCommands } from './cdt.ts'
 import { addCountCommand } from './count.ts'
 import { addMoneyCommands } from './money.ts'
@@ -23,5 +24,6 @@ export function stakeProgram(): Command {
   addCdtCommands(program)
   addCountCommand(program)
   addRescueCommand(program)
+  addCancelCommand(program)
   return program
 }

@@ -10,7 +10,7 @@ const MOST_BLOCKS = 512
 /**
  * Returns the transactions that created contracts, by address in lower case. Leaves out contracts
  * whose transaction was not found.
- * @throws DeployError HISTORY_PRUNED if the client lacks a block: that says nothing of the contracts
+ * @throws DeployError HISTORY_PRUNED if the client lacks a block
  */
 export async function findCreations(
   provider: Pick<AbstractProvider, 'getBlock' | 'getBlockNumber'>,

@@ -1,7 +1,6 @@
 import { closeSync, existsSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { getData } from '../adapters/beacon/rest.ts'
 import { loadBeaconSpec } from '../adapters/beacon/spec.ts'
 import { createReader } from '../adapters/chain/contracts.ts'
 import { readDeployment } from '../adapters/chain/deployment.ts'
@@ -17,6 +16,7 @@ import type { Address } from '../core/ids.ts'
 import { toPublicKey, toRoot } from '../core/parse.ts'
 import type { ChainSpec } from '../core/ports/beacon.ts'
 import { FOLDER, publicKeysOf } from '../signer/open.ts'
+import { BEACON_CHECKS, type Check, EXECUTION_CHECKS, type Fault } from './checks.ts'
 import { checkPort, drawNodes } from './doctor-port.ts'
 import { callTo, readNetwork } from './node/execution.ts'
 import { relaysOf } from './relays.ts'
@@ -39,8 +39,6 @@ export type Checkup = {
 /** What was found, and what to do about it. Without advice it is well. */
 export type Finding = { readonly what: string; readonly found: string; readonly advice?: string }
 
-/** Slots that a node's head may be old: some have no block. */
-const SLOTS_BEHIND = 4
 const SLOW_SYNC_MS = 20
 const LEAST_DISK = 2 ** 30
 /** An operator, and the 0.7 GB that it takes when it proves balances. */
@@ -54,14 +52,20 @@ const GIB = 2 ** 30
  * cannot be checked is a finding.
  */
 export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
-  const { address, relayUrl } = checkup
+  const { address, relayUrl, directory } = checkup
   const { reached = null, notReady = [] } = (await statusOf(checkup)) ?? {}
   const signal = AbortSignal.timeout(60_000)
   const beacons = named('beacon node', checkup.beaconUrls, (url) => loadBeaconSpec(url, signal))
   const clients = named('execution client', checkup.rpcUrls, (url) => ChainRpc.connect({ url }, signal))
-  const checks: readonly (readonly [what: string, check: () => Finding | Promise<Finding>])[] = [
-    ...beacons.map(({ what, url, answer }) => [what, async () => beaconFinding({ what, url }, await answer)] as const),
-    ...clients.map(({ what, answer }) => [what, async () => executionFinding(what, await answer, checkup.directory)] as const),
+  const ofBeacon = async ({ what, url, answer }: Asked<ChainSpec>) =>
+    nodeFindings({ what, node: { url, spec: await answer }, well: 'synced, gives events and whole states' }, BEACON_CHECKS, signal)
+  const ofClient = async ({ what, answer }: Asked<ChainRpc>) => {
+    const rpc = await answer
+    return nodeFindings({ what, node: { rpc, directory }, well: `synced, of chain ${rpc.identity.chainId}` }, EXECUTION_CHECKS, signal)
+  }
+  const checks: readonly (readonly [what: string, check: () => Finding | Promise<Finding | readonly Finding[]>])[] = [
+    ...beacons.map((node) => [node.what, () => ofBeacon(node)] as const),
+    ...clients.map((node) => [node.what, () => ofClient(node)] as const),
     ['network', () => networkFinding(checkup.directory, { beacons, clients }, signal)],
     ...(relayUrl === undefined ? [] : [['relay', () => relayFinding(relayUrl, clients)] as const]),
     ['gas', async () => gasFinding(await firstOf(clients), checkup.dataDir)],
@@ -76,7 +80,7 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
   const failed =
     (what: string) =>
     (error: unknown): Finding => ({ what, found: 'cannot be checked', advice: reasonOf(error) })
-  return Promise.all(checks.map(([what, check]) => Promise.resolve().then(check).catch(failed(what))))
+  return (await Promise.all(checks.map(([what, check]) => Promise.resolve().then(check).catch(failed(what))))).flat()
 }
 
 /** A node of the operator, and its first answer. */
@@ -90,31 +94,16 @@ function named<T>(kind: string, urls: readonly string[], ask: (url: string) => P
 /** Returns the first node of a kind that answers. Throws the error of one if none does. */
 const firstOf = <T>(nodes: readonly Asked<T>[]): Promise<T> => inTurn({ servers: nodes, ask: ({ answer }) => answer, patienceMs: DIAL_MS })
 
-async function beaconFinding(
-  { what, url }: Omit<Asked<unknown>, 'answer'>,
-  { genesisTimeMs, slotDurationMs }: ChainSpec,
-): Promise<Finding> {
-  const answer = (await getData({ url, path: '/eth/v1/node/syncing', timeoutMs: DIAL_MS })) as Readonly<Record<string, unknown>>
-  const [head, behind] = [Number(answer.head_slot), Number(answer.sync_distance)]
-  const off = Math.floor((Date.now() - genesisTimeMs) / slotDurationMs) - head - behind
-  if (answer.el_offline === true) return { what, found: 'has no execution client', advice: 'start the execution client that it uses' }
-  if (behind > SLOTS_BEHIND) return { what, found: `is ${behind} slots behind`, advice: 'wait until it is synced' }
-  if (answer.is_optimistic === true) return { what, found: 'waits for its execution client', advice: 'wait until that is synced' }
-  if (Math.abs(off) > 1) {
-    const found = `has another time: this clock is ${Math.abs(off)} slots ${off > 0 ? 'ahead' : 'behind'}`
-    return { what, found, advice: 'set the clock of both machines, and keep them right with NTP' }
-  }
-  return { what, found: `synced, at slot ${head}` }
-}
-
-async function executionFinding(what: string, rpc: ChainRpc, address: Address): Promise<Finding> {
-  if ((await rpc.request('eth_syncing', [])) !== false) return { what, found: 'is syncing', advice: 'wait until it is synced' }
-  // An operator reads the events of new blocks only, so old receipts may be gone.
-  const trouble = await rpc
-    .request('eth_getLogs', [{ address, fromBlock: 'latest', toBlock: 'latest' }])
-    .then((logs) => (Array.isArray(logs) ? undefined : 'expected a list'), reasonOf)
-  if (trouble !== undefined) return { what, found: `gives no logs: ${trouble}`, advice: 'let it serve eth_getLogs, or use another client' }
-  return { what, found: `synced, of chain ${rpc.identity.chainId}` }
+/** Returns what each check of a node finds, or that all is `well`. */
+async function nodeFindings<Node>(
+  { what, node, well }: { readonly what: string; readonly node: Node; readonly well: string },
+  checks: readonly Check<Node>[],
+  signal: AbortSignal,
+): Promise<readonly Finding[]> {
+  const unchecked = (error: unknown): Fault => ({ found: 'cannot be checked', advice: reasonOf(error) })
+  const faults = await Promise.all(checks.map(({ run }) => run(node, signal).catch(unchecked)))
+  const findings = faults.flatMap((fault) => (fault === undefined ? [] : [{ what, ...fault }]))
+  return findings.length > 0 ? findings : [{ what, found: well }]
 }
 
 type Nodes = { readonly beacons: readonly Asked<ChainSpec>[]; readonly clients: readonly Asked<ChainRpc>[] }

@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BaseWallet, isError, type JsonRpcProvider, Transaction, type TransactionRequest } from 'ethers'
+import { isOutbid } from './fees.ts'
+import { stuckError } from './wallet.ts'
 
 /**
  * Errors of ethers which mean that the client has refused a transaction. After any other error the
@@ -17,10 +19,12 @@ export async function sign(wallet: BaseWallet, request: TransactionRequest): Pro
 
 /**
  * Sends a signed transaction, and returns its hash. Sends it again after an error, which does no
- * harm. Throws only if the client refuses it each time.
+ * harm. Throws only if the client refuses it each time, or `WalletError` STUCK if it keeps another
+ * transaction of the same nonce.
  */
 export async function broadcast(provider: JsonRpcProvider, signed: string): Promise<string> {
   const hash = String(Transaction.from(signed).hash)
+  const { from, nonce } = Transaction.from(signed)
   let isRefused = true
   for (let attempt = 1; ; attempt++) {
     try {
@@ -30,6 +34,7 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
       // A repeated transaction is refused as "already known", or for its nonce.
       if (await isKnown(provider, hash)) return hash
       isRefused &&= REFUSALS.some((code) => isError(error, code))
+      if (isRefused && isOutbid(String(error))) throw stuckError(String(from), nonce)
       if (attempt === ATTEMPTS && isRefused) throw error
       if (attempt === ATTEMPTS) return hash
     }

@@ -3,12 +3,13 @@ import { ethTexts } from '../../core/amounts.ts'
 import { broadcast, sign } from './broadcast.ts'
 import { gasLimitOf } from './gas-limit.ts'
 import { waitForReceipt } from './receipt.ts'
+import { untilNoneWaits } from './stuck.ts'
 import { WalletError } from './wallet.ts'
 
 /**
  * Sends a person's transaction, and waits until a block includes it. Simulates it first, so that a
  * refusal costs nothing and has a reason. Throws `ReceiptError` after it was sent. Before that it
- * throws `WalletError` TOO_LITTLE, or the client's error (see `explain`).
+ * throws `WalletError` TOO_LITTLE or STUCK, or the client's error (see `explain`).
  */
 export async function transact(wallet: BaseWallet, request: TransactionRequest): Promise<TransactionReceipt> {
   const provider = wallet.provider as JsonRpcProvider
@@ -18,6 +19,7 @@ export async function transact(wallet: BaseWallet, request: TransactionRequest):
 /** Simulates a person's transaction, and returns it signed. Throws like `transact`. */
 export async function prepare(wallet: BaseWallet, request: TransactionRequest): Promise<string> {
   const provider = wallet.provider as JsonRpcProvider
+  await untilNoneWaits(wallet)
   await assertHolds({ provider, address: wallet.address, value: BigInt(request.value ?? 0n) })
   await wallet.call(request)
   const [estimate, head] = await Promise.all([wallet.estimateGas(request), provider.getBlock('latest')])

@@ -22,6 +22,7 @@ import type { ProcessLog } from '../log.ts'
 import { createMetrics } from '../metrics.ts'
 import { createStatusBoard } from '../status/board.ts'
 import { createDutyStatistics } from '../status/duty-statistics.ts'
+import { watchNodes } from '../status/node-checks.ts'
 import { Readiness, RUNNING } from '../status/readiness.ts'
 import { versionText } from '../version.ts'
 import { createBeaconHub } from './beacon-hub.ts'
@@ -85,6 +86,7 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   const beacon = createBeaconHub({ node: await openBeaconNodes({ urls: beaconUrls, spec, log, relay }), log }, signal)
   const versions = watchVersions({ beaconUrls, rpcUrls, log }, signal)
   board.add({ beacon, versions, unknownFork: watchForks({ urls: beaconUrls, spec, log }, signal) })
+  board.add({ faults: watchNodes({ beaconUrls, rpcUrls, directory, spec, log }, signal) })
   // A process whose beacon node is not synced leaves the work to others.
   const present = { what: 'the present of the chain', board, log }
   await waitFor(present, () => presentOf(beacon, clock.now(), signal), signal)

@@ -9,6 +9,7 @@ import type { EndpointHealth } from '../../core/ports/health.ts'
 import type { Log } from '../../core/ports/log.ts'
 import type { BeaconHub } from '../node/beacon-hub.ts'
 import { watchDiskSpace } from './disk-space.ts'
+import type { NodeFaults } from './node-checks.ts'
 
 /** Why an operator is not ready. `code` is for programs, `reason` is a sentence for people. */
 export type Obstacle = { readonly code: ObstacleCode; readonly reason: string }
@@ -19,6 +20,7 @@ export type ObstacleCode =
   | 'NOT_SERVED'
   | 'BEACON_NODE'
   | 'EXECUTION_CLIENT'
+  | 'NODE_CHECK'
   | 'HEAD_OLD'
   | 'CLOCK'
   | 'NO_NEW_BLOCK'
@@ -36,6 +38,8 @@ export type ReadinessSources = {
   readonly lost?: readonly string[]
   readonly beacon?: BeaconHub
   readonly execution?: { health(): readonly EndpointHealth[] }
+  /** What the checks of `openpools doctor` find at the nodes. */
+  readonly faults?: NodeFaults
   readonly chain?: ChainFollower
   readonly network?: P2pNetwork
 }
@@ -124,7 +128,7 @@ export class Readiness {
   }
 
   #whileRunning(): readonly Obstacle[] {
-    const { selves, chain, network, beacon, lost = [] } = this.#sources
+    const { selves, chain, network, beacon, faults, lost = [] } = this.#sources
     const obstacles: Obstacle[] = lost.map((reason) => ({ code: 'RECORDS_LOST', reason }))
     if (network !== undefined && lost.length === 0) obstacles.push(...unserved(this.#sources, network.peerId))
     if (selves?.every((self) => chain?.view().head.producers.get(self)?.isGone)) {
@@ -135,6 +139,8 @@ export class Readiness {
     }
     obstacles.push(...endpointObstacles('BEACON_NODE', 'the beacon node', this.healthOf('beacon')))
     obstacles.push(...endpointObstacles('EXECUTION_CLIENT', 'the execution client', this.healthOf('execution')))
+    obstacles.push(...checkObstacles('the beacon node', this.healthOf('beacon'), faults?.beacon))
+    obstacles.push(...checkObstacles('the execution client', this.healthOf('execution'), faults?.execution))
     if (beacon !== undefined) obstacles.push(...this.#timeObstacles(beacon))
     if (this.#state === RUNNING && (network === undefined || network.addresses().length === 0)) {
       obstacles.push({ code: 'NOT_LISTENING', reason: 'the network is not listening' })
@@ -184,10 +190,24 @@ const slotsText = (count: number): string => (count === 1 ? '1 slot' : `${count}
 
 /** One good server of a kind is enough. */
 function endpointObstacles(code: ObstacleCode, kind: string, servers: readonly EndpointHealth[]): readonly Obstacle[] {
-  if (servers.some(({ state }) => state === 'up' || state === 'behind')) return []
+  if (servers.some(isAnswering)) return []
   return servers.map(({ state, name, reason }) => {
     const which = servers.length === 1 ? kind : `${kind} ${name}`
     return { code, reason: `${which} is ${state === 'otherChain' ? 'on another chain' : 'down'}: ${reason}` }
+  })
+}
+
+const isAnswering = ({ state }: EndpointHealth): boolean => state === 'up' || state === 'behind'
+
+/** Each check needs one server that answers and passes it. */
+function checkObstacles(kind: string, servers: readonly EndpointHealth[], checks: NodeFaults['beacon'] = []): readonly Obstacle[] {
+  return checks.flatMap((faults) => {
+    const failing = servers.flatMap((server, place): Obstacle[] => {
+      const fault = isAnswering(server) ? faults[place] : undefined
+      const which = servers.length === 1 ? kind : `${kind} ${server.name}`
+      return fault === undefined ? [] : [{ code: 'NODE_CHECK', reason: `${which} ${fault.found}: ${fault.advice}` }]
+    })
+    return failing.length === servers.filter(isAnswering).length ? failing : []
   })
 }
 

@@ -3,9 +3,9 @@ import { type NetworkState, type Pool, TAKEOVER_DELAY } from '../../core/network
 
 /**
  * Returns the part of the head's state that is certainly final, for a node that cannot read the
- * final state itself. All blocks before `finalizedEpoch` are final, and the head descends from them.
- * `earlier` is a state that was final before. What is left out only makes the node wait: it joins no
- * ceremony for it, and erases no secret (docs/decisions/0041-no-old-data.md).
+ * final state itself. The head descends from all blocks before `finalizedEpoch`, which are final.
+ * `earlier` is a state that was final before. What is left out only makes the node wait: it joins
+ * no ceremony for it, and erases no secret (docs/decisions/0041-no-old-data.md).
  */
 export function finalPartOf(head: NetworkState, finalizedEpoch: Epoch, earlier: NetworkState): NetworkState {
   const producers = [...head.producers].filter(([, { registered }]) => registered < finalizedEpoch)

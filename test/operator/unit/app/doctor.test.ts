@@ -20,9 +20,13 @@ async function findingsWith(t: TestContext, syncing: object, more: Partial<Check
   const answers: Readonly<Record<string, object>> = {
     '/eth/v1/config/spec': MAINNET_SPEC,
     '/eth/v1/beacon/genesis': MAINNET_GENESIS,
+    '/eth/v2/debug/beacon/states/head': {},
     '/eth/v1/node/syncing': { is_syncing: false, is_optimistic: false, el_offline: false, sync_distance: '0', ...syncing },
   }
-  const beacon = new TestServer(({ url = '' }, response) => sendJson(response, { data: answers[url] }, url in answers ? 200 : 404))
+  const beacon = new TestServer(({ url = '' }, response) => {
+    if (url.startsWith('/eth/v1/events')) response.write('event: head\ndata: {}\n\n')
+    else sendJson(response, { data: answers[url] }, url in answers ? 200 : 404)
+  })
   await beacon.start()
   t.after(() => beacon.stop())
   const dataDir = folderOf(t)
@@ -41,7 +45,7 @@ async function findingsWith(t: TestContext, syncing: object, more: Partial<Check
 describe('doctor', () => {
   it('tells what is wrong with the beacon node or the clock, and what to do', async (t) => {
     const cases: readonly (readonly [syncing: object, found: RegExp, advice: RegExp | undefined])[] = [
-      [{ head_slot: slotNow() }, /^synced, at slot/, undefined],
+      [{ head_slot: slotNow() }, /^synced, gives events/, undefined],
       [{ head_slot: slotNow() - 2, sync_distance: '2' }, /^synced/, undefined],
       [{ head_slot: slotNow() - 900, sync_distance: '900', is_syncing: true }, /^is 900 slots behind$/, /^wait until/],
       [{ head_slot: slotNow(), el_offline: true }, /^has no execution client$/, /^start the execution client/],

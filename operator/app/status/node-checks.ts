@@ -1,0 +1,45 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { JsonRpc } from '../../adapters/chain/json-rpc.ts'
+import { shownUrl } from '../../adapters/endpoint-url.ts'
+import type { Address } from '../../core/ids.ts'
+import type { Log } from '../../core/ports/log.ts'
+import { BEACON_CHECKS, type Check, type CheckedBeaconNode, EXECUTION_CHECKS, type Fault } from '../checks.ts'
+
+/** For each check, the fault of each node in the order of the URLs. Undefined: none is known. */
+export type NodeFaults = Readonly<Record<'beacon' | 'execution', readonly (readonly (Fault | undefined)[])[]>>
+
+type Nodes = {
+  readonly beaconUrls: readonly string[]
+  readonly rpcUrls: readonly string[]
+  readonly directory: Address
+  readonly spec: CheckedBeaconNode['spec']
+  readonly log: Log
+}
+
+/** The most slots until a node that has failed a check is checked again. */
+const RETRY_SLOTS = 8
+
+/** Checks all nodes until the signal aborts, and logs each change. The result is kept up to date. */
+export function watchNodes({ beaconUrls, rpcUrls, directory, spec, log }: Nodes, signal: AbortSignal): NodeFaults {
+  const watch = <Node>({ run, everySlots }: Check<Node>, urls: readonly string[], nodeAt: (url: string) => Node) => {
+    const faults: (Fault | undefined)[] = urls.map(() => undefined)
+    const repeat = async (url: string, place: number): Promise<void> => {
+      const node = nodeAt(url)
+      while (!signal.aborted) {
+        // A node that does not answer keeps its last result. Its health says that it is down.
+        const result = await run(node, signal).catch(() => null)
+        if (result && faults[place] === undefined) log.warn('a node fails a check', { node: shownUrl(url), ...result })
+        if (result === undefined && faults[place]) log.info('a node passes a check again', { node: shownUrl(url) })
+        if (result !== null) faults[place] = result
+        const slots = result === undefined ? everySlots : Math.min(everySlots, RETRY_SLOTS)
+        await sleep(slots * spec.slotDurationMs, undefined, { signal, ref: false }).catch(() => undefined)
+      }
+    }
+    for (const [place, url] of urls.entries()) void repeat(url, place)
+    return faults
+  }
+  return {
+    beacon: BEACON_CHECKS.map((check) => watch(check, beaconUrls, (url) => ({ url, spec }))),
+    execution: EXECUTION_CHECKS.map((check) => watch(check, rpcUrls, (url) => ({ rpc: new JsonRpc(url), directory }))),
+  }
+}

@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import { systemClock as clock } from '../../../../operator/adapters/clock.ts'
+import { examine } from '../../../../operator/app/doctor.ts'
+import { watchNodes } from '../../../../operator/app/status/node-checks.ts'
+import { Readiness, STANDING_BY } from '../../../../operator/app/status/readiness.ts'
+import { toAddress } from '../../../../operator/core/parse.ts'
+import { MAINNET_GENESIS, MAINNET_SPEC } from '../../../support/spec-server.ts'
+import { sendJson, TestServer } from '../adapters/support/http.ts'
+import { recordingLog } from '../adapters/support/log.ts'
+import { until } from '../adapters/support/wait.ts'
+import { folderOf } from '../signer/support.ts'
+
+const directory = toAddress(`0x${'11'.repeat(20)}`)
+const spec = { genesisTimeMs: Number(MAINNET_GENESIS.genesis_time) * 1_000, slotDurationMs: 1_000, slotsPerEpoch: 32 }
+const FAULTS = {
+  optimistic: /waits for its execution client/,
+  'events held back': /its events are held back/,
+  'headers held back': /its events are held back/,
+  'events refused': /gives no events: .*403/,
+  'states refused': /gives no whole states: .*403/,
+} as const
+
+/** A beacon node with slots of a second, behind a proxy. */
+async function startNode(t: TestContext, fault: string) {
+  const node = { fault, url: '' }
+  const server = new TestServer(({ url = '' }, response) => {
+    const isEvents = url.startsWith('/eth/v1/events')
+    if (node.fault === (isEvents ? 'events refused' : url.includes('/debug/') && 'states refused')) return sendJson(response, {}, 403)
+    if (isEvents && node.fault === 'headers held back') return
+    if (isEvents) return void response.write(node.fault === 'events held back' ? ': open\n\n' : 'event: head\ndata: {}\n\n')
+    const head_slot = Math.floor((Date.now() - spec.genesisTimeMs) / 1_000)
+    const syncing = { head_slot, sync_distance: '0', is_optimistic: node.fault === 'optimistic' }
+    const config = { ...MAINNET_SPEC, SECONDS_PER_SLOT: '1', SLOT_DURATION_MS: '1000' }
+    sendJson(response, { data: url.endsWith('/spec') ? config : url.endsWith('/genesis') ? MAINNET_GENESIS : syncing })
+  })
+  await server.start()
+  t.after(() => server.stop())
+  return Object.assign(node, { url: server.url })
+}
+
+/** Returns why an operator with these nodes is not ready, as far as the checks tell. */
+function operatorWith(t: TestContext, beaconUrls: readonly string[], states = beaconUrls.map(() => 'up')) {
+  const [stop, log] = [new AbortController(), recordingLog()]
+  t.after(() => stop.abort())
+  const readiness = new Readiness({ clock, dataDir: folderOf(t) }, stop.signal)
+  const beacon = { spec, follow() {}, latest: () => ({}), health: () => beaconUrls.map((name, at) => ({ name, state: states[at] })) }
+  readiness.add({ beacon: beacon as never, faults: watchNodes({ beaconUrls, rpcUrls: [], directory, spec, log }, stop.signal) })
+  readiness.enter(STANDING_BY)
+  return { log, reasons: () => readiness.obstacles().flatMap(({ code, reason }) => (code === 'NODE_CHECK' ? [reason] : [])) }
+}
+
+describe('doctor and a running operator', { concurrency: true }, () => {
+  for (const [fault, sentence] of Object.entries(FAULTS)) {
+    it(`both find a beacon node with this fault: ${fault}`, async (t) => {
+      const node = await startNode(t, fault)
+      const { reasons } = operatorWith(t, [node.url])
+      const nowhere = 'http://127.0.0.1:9'
+      const findings = await examine({ dataDir: folderOf(t), beaconUrls: [node.url], rpcUrls: [nowhere], url: nowhere, directory })
+      const [finding, ...more] = findings.filter(({ what }) => what === 'beacon node')
+      assert.match(finding?.found ?? '', sentence)
+      await until('it is not ready', () => reasons().length > 0, 60_000)
+      assert.deepEqual([reasons(), more], [[`the beacon node ${finding?.found}: ${finding?.advice}`], []])
+      if (fault !== 'optimistic') return
+      node.fault = 'none'
+      await until('it is ready again', () => reasons().length === 0, 60_000)
+    })
+  }
+
+  it('need one node that answers and passes, and the log names the other', async (t) => {
+    const states = ['up', 'up']
+    const { reasons, log } = operatorWith(t, [(await startNode(t, 'optimistic')).url, (await startNode(t, 'none')).url], states)
+    await until('the fault is found', () => log.lines.some((line) => line.startsWith('a node fails a check')), 60_000)
+    assert.deepEqual(reasons(), [])
+    states[1] = 'down'
+    assert.match(reasons().join(), FAULTS.optimistic)
+  })
+})
