@@ -1,8 +1,8 @@
-import type { BaseWallet, FeeData, JsonRpcProvider, TransactionReceipt } from 'ethers'
-import { dataLength } from 'ethers'
+import type { BaseWallet, JsonRpcProvider, TransactionReceipt } from 'ethers'
 import { broadcast, sign } from '../operator/adapters/chain/broadcast.ts'
+import { gasLimitOf } from '../operator/adapters/chain/gas-limit.ts'
 import { waitForReceipt } from '../operator/adapters/chain/receipt.ts'
-import { explain } from '../operator/adapters/chain/revert.ts'
+import { explain, isRevert } from '../operator/adapters/chain/revert.ts'
 import { ethTexts } from '../operator/core/amounts.ts'
 import { DeployError } from './errors.ts'
 import type { ContractName, Creation, NetworkAddresses } from './plan.ts'
@@ -29,17 +29,14 @@ export type CreationsRequest = {
   readonly onDeployed?: ((deployed: DeployedContract) => void) | undefined
 }
 
-/** Gas of a creation that does not depend on its length. */
-const CONSTRUCTOR_GAS = 1_500_000n
-/** Gas for each byte: calldata (16), init code (1) and the stored code (200). */
-const GAS_PER_BYTE = 217n
 /** Milliseconds. All creations need more gas than one block has, and fees may rise. */
 const PATIENCE_MS = 900_000
+const NOT_ESTIMATED = '. Nothing was sent. A creation has to fit into a block, and into the gas that the client allows for a call'
 
 /**
- * Creates contracts that know each other's addresses. Signs all transactions first, then sends them
- * in order.
- * @throws DeployError DEPLOYMENT_FAILED or WRONG_ADDRESS, which names the contract
+ * Creates contracts that know each other's addresses. The client estimates the gas of each. Signs
+ * all transactions first, then sends them in order.
+ * @throws DeployError TOO_POOR, or DEPLOYMENT_FAILED or WRONG_ADDRESS, which names the contract
  */
 export async function sendCreations(request: CreationsRequest): Promise<readonly DeployedContract[]> {
   const { signer, firstNonce, creations, addresses, onSending, onDeployed } = request
@@ -47,21 +44,22 @@ export async function sendCreations(request: CreationsRequest): Promise<readonly
   const deployer = signer.address
   const names = Object.keys(creations) as ContractName[]
   const { maxFeePerGas, maxPriorityFeePerGas } = await provider.getFeeData()
-  await assertAffordable({ provider, deployer, creations, maxFeePerGas })
-
+  const balance = await provider.getBalance(deployer)
+  const values = names.reduce((sum, name) => sum + creations[name].value, 0n)
+  // A client estimates nothing for an account that lacks the value.
+  assertAffordable({ deployer, balance, needed: values, what: 'takes more than' })
+  const blockGasLimit = (await provider.getBlock('latest'))?.gasLimit
+  let needed = values
   const signed: { readonly name: ContractName; readonly transaction: string }[] = []
   for (const [index, name] of names.entries()) {
-    const { data, value } = creations[name]
-    const transaction = {
-      data,
-      value,
-      gasLimit: gasLimitOf(creations[name]),
-      nonce: firstNonce + index,
-      maxFeePerGas,
-      maxPriorityFeePerGas,
-    }
+    // No constructor calls another contract, so each can be estimated before any other stands.
+    const estimate = await failingWith(name, provider.estimateGas({ ...creations[name], from: deployer }), NOT_ESTIMATED)
+    const gasLimit = gasLimitOf({ estimate, blockGasLimit })
+    needed += gasLimit * (maxFeePerGas ?? 0n)
+    const transaction = { ...creations[name], gasLimit, nonce: firstNonce + index, maxFeePerGas, maxPriorityFeePerGas }
     signed.push({ name, transaction: await sign(signer, transaction) })
   }
+  assertAffordable({ deployer, balance, needed, what: "costs, at today's fees, up to" })
   onSending?.()
   const sent: { readonly name: ContractName; readonly hash: string }[] = []
   for (const { name, transaction } of signed) sent.push({ name, hash: await failingWith(name, broadcast(provider, transaction)) })
@@ -76,27 +74,13 @@ export async function sendCreations(request: CreationsRequest): Promise<readonly
   return contracts
 }
 
-const gasLimitOf = ({ data }: Creation): bigint => CONSTRUCTOR_GAS + BigInt(dataLength(data)) * GAS_PER_BYTE
-
-type Funding = {
-  readonly provider: JsonRpcProvider
-  readonly deployer: string
-  readonly creations: Readonly<Record<ContractName, Creation>>
-  readonly maxFeePerGas: FeeData['maxFeePerGas']
-}
+type Funding = { readonly deployer: string; readonly balance: bigint; readonly needed: bigint; readonly what: string }
 
 /** Checks the balance before anything is sent: half a deployment is of no use to anybody. */
-async function assertAffordable({ provider, deployer, creations, maxFeePerGas }: Funding): Promise<void> {
-  const balance = await provider.getBalance(deployer)
-  const gasPrice = maxFeePerGas ?? 0n
-  const needed = Object.values(creations).reduce((sum, creation) => sum + gasLimitOf(creation) * gasPrice + creation.value, 0n)
+function assertAffordable({ deployer, balance, needed, what }: Funding): void {
   if (balance >= needed) return
   const [held, most] = ethTexts(balance, needed)
-  throw new DeployError('TOO_POOR', `${deployer} holds ${held}, a deployment costs up to ${most} at today's fees: fund it first`, {
-    deployer,
-    balance,
-    needed,
-  })
+  throw new DeployError('TOO_POOR', `${deployer} holds ${held}, a deployment ${what} ${most}: fund it first`, { deployer, balance, needed })
 }
 
 function assertStands(name: string, expected: string, receipt: TransactionReceipt): bigint {
@@ -107,10 +91,15 @@ function assertStands(name: string, expected: string, receipt: TransactionReceip
   return receipt.gasUsed
 }
 
-async function failingWith<T>(name: string, sending: Promise<T>): Promise<T> {
+async function failingWith<T>(name: string, sending: Promise<T>, advice = ''): Promise<T> {
   try {
     return await sending
   } catch (cause) {
-    throw new DeployError('DEPLOYMENT_FAILED', `deploying ${name} failed: ${explain(cause)}`, { name }, { cause })
+    throw new DeployError(
+      'DEPLOYMENT_FAILED',
+      `deploying ${name} failed: ${explain(cause)}${isRevert(cause) ? '' : advice}`,
+      { name },
+      { cause },
+    )
   }
 }

@@ -129,21 +129,22 @@ describe('a deployment on a real chain', { timeout: 120_000 }, () => {
     const facts = await readChainFacts(chain.beaconUrl)
     const signer = new Tampering(wallet(1).privateKey, provider)
     const [windDown, adapter] = [CONTRACT_NAMES.indexOf('windDown'), CONTRACT_NAMES.indexOf('rateAdapter')]
+    const views = CONTRACT_NAMES.indexOf('views')
     const created: string[] = []
     signer.tamper = (data, place) => {
       created.push(data)
-      // The first is this source with another parameter: the same code. The second is another contract.
+      // The first is this source with another parameter: the same code. The second is another, smaller contract.
       if (place === windDown) return `${data.slice(0, -1)}3`
-      return place === adapter ? (created[CONTRACT_NAMES.indexOf('cdt')] ?? '') : data
+      return place === views ? (created[adapter] ?? '') : data
     }
     const { addresses: tampered } = await deployNetwork({ signer, chain: facts, parameters: devnet })
     const { contracts } = await verifyDeployment(provider, tampered.directory)
     const faulty = Object.fromEntries(
       contracts.filter(({ faults }) => faults.length > 0).map(({ name, faults }) => [name, faults.join('; ')]),
     )
-    assert.deepEqual(Object.keys(faulty).sort(), ['rateAdapter', 'windDown'])
+    assert.deepEqual(Object.keys(faulty).sort(), ['views', 'windDown'])
     assert.match(faulty.windDown ?? '', /^it was not created by this source/)
-    assert.match(faulty.rateAdapter ?? '', /its code is not this source’s/)
+    assert.match(faulty.views ?? '', /its code is not this source’s/)
     const { code, stdout, stderr } = await run(['verify', ...clients, '--directory', tampered.directory])
     assert.equal(code, 1)
     assert.match(stdout, /^windDown .*it was not created by this source/m)

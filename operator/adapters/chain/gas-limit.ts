@@ -1,20 +1,23 @@
-/** The highest gas of a transaction since Osaka (EIP-7825). */
+/** The highest gas limit of a transaction from Osaka until Glamsterdam (EIP-7825). */
 const MOST_GAS = 16_777_216n
 
 /**
- * An inner call gets 63/64 of the gas (EIP-150). A call that sends ETH needs 9,000 more than it
- * uses.
+ * Pays for a storage slot that was in use at the estimate, and is new in the block. Since
+ * Glamsterdam that costs 110,000 (EIP-8037, EIP-8038).
  */
-const SPARE_GAS = 20_000n
+const SPARE_GAS = 120_000n
 
 type Wanted = { readonly estimate: bigint; readonly blockGasLimit: bigint | undefined }
 
 /**
  * Returns the gas limit for an estimate, with a margin. Some clients leave refunds out of the
  * estimate, a fifth at most (EIP-3529), but the gas is needed.
+ *
+ * Since Glamsterdam the cap holds for execution only, and state gas comes on top (EIP-8037). An
+ * estimate above the cap shows that the chain allows such a limit.
  */
 export function gasLimitOf({ estimate, blockGasLimit }: Wanted): bigint {
   const padded = (estimate * 5n) / 4n + SPARE_GAS
-  const cap = estimate > MOST_GAS ? estimate : MOST_GAS
+  const cap = estimate > MOST_GAS ? padded : MOST_GAS
   return [cap, blockGasLimit ?? cap].reduce((least, limit) => (limit < least ? limit : least), padded)
 }

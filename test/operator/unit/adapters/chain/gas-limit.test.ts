@@ -76,7 +76,8 @@ for (const [who, limitOf] of Object.entries({ operator: limitOfOperator, person:
   test(`a margin does not lift a transaction over what one may have, nor over a block: ${who}`, async () => {
     assert.ok((await limitOf(1_000_000n)) >= 1_250_000n)
     assert.equal(await limitOf(14_000_000n), 16_777_216n)
-    assert.equal(await limitOf(20_000_000n), 20_000_000n, 'on a chain without that cap')
+    assert.equal(await limitOf(20_000_000n), 25_120_000n, 'state gas is beside the cap since Glamsterdam')
+    assert.ok((await limitOf(60_000n)) >= 170_000n, 'a storage slot may have become new meanwhile')
     assert.equal(await limitOf(BLOCK_GAS + 1n), BLOCK_GAS)
   })
 }
