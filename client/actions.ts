@@ -1,3 +1,5 @@
+import { dataLength, isError } from 'ethers'
+import { cutBatch } from '../operator/core/batch.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
 import type { Network } from './network.ts'
 
@@ -26,6 +28,30 @@ export const requestWithdrawal = (network: Network, amount: bigint): Call =>
 /** Sends `receiver` the ETH that was set aside for requests of the sender. */
 export const claim = (network: Network, requestIds: readonly bigint[], receiver: string): Call =>
   call(network, ['withdrawalQueue', 'claimWithdrawals', [requestIds, receiver]])
+
+/**
+ * Returns the claims that send `owner` the ETH of its requests. Each fits into a transaction, by
+ * the provider's estimate. Mostly there is one.
+ */
+export async function claims(network: Network, requestIds: readonly bigint[], owner: string): Promise<readonly Call[]> {
+  const measure = {
+    bytes: ({ data }: Call) => dataLength(data),
+    gas: (each: Call) =>
+      network.provider.estimateGas({ ...each, from: owner }).catch((error: unknown) => {
+        if (isError(error, 'CALL_EXCEPTION')) return undefined
+        throw error
+      }),
+  }
+  const calls: Call[] = []
+  for (let left = requestIds; left.length > 0; ) {
+    const ids = left
+    const fitting = await cutBatch({ items: ids.length, callOf: (size) => claim(network, ids.slice(0, size), owner) }, measure)
+    if (fitting === undefined) break
+    calls.push(fitting.call)
+    left = ids.slice(fitting.size)
+  }
+  return calls
+}
 
 /** Turns `amount` (wei) of bETH into wbETH. The first call allows the second. */
 export const wrap = (network: Network, amount: bigint, receiver: string): readonly [Call, Call] => [

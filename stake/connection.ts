@@ -88,7 +88,7 @@ export function say(flags: ConnectionFlags, sentences: string | readonly string[
 /** Returns what programs want to know of a transaction. */
 export const receiptData = ({ hash, gasUsed, fee }: TransactionReceipt) => ({ transaction: hash, gasUsed, cost: fee })
 
-export const costText = ({ fee }: TransactionReceipt): string => `(gas: ${ethText(fee)})`
+export const costText = ({ fee }: Pick<TransactionReceipt, 'fee'>): string => `(gas: ${ethText(fee)})`
 
 /** Returns the example of a command that its help ends with. */
 export const exampleOf = (command: string): string =>

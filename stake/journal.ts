@@ -1,5 +1,5 @@
 import type { TransactionReceipt, Wallet } from 'ethers'
-import { claim, emitted } from '../client/actions.ts'
+import { claims, emitted } from '../client/actions.ts'
 import type { Network } from '../client/network.ts'
 import type { WithdrawalRequest } from '../client/questions.ts'
 import { ethText } from '../operator/core/amounts.ts'
@@ -47,9 +47,16 @@ export type Step = { readonly paid: bigint; readonly isOver: boolean }
 /** Claims what was set aside for these requests. Returns wei. */
 export async function claimAll({ network, wallet, journal }: Person, open: readonly WithdrawalRequest[]): Promise<bigint> {
   const ids = open.filter(({ claimable }) => claimable > 0n).map(({ id }) => id)
-  if (ids.length === 0) return 0n
-  const receipt = await send(wallet, claim(network, ids, wallet.address))
-  const paid = emitted(network, receipt, ['withdrawalQueue', 'WithdrawalClaimed', 'amount']).reduce((sum, amount) => sum + amount, 0n)
-  journal.note('withdrawalQueue.claimWithdrawals', receipt, `claimed ${ethText(paid)}`)
+  let paid = 0n
+  for (const call of await claims(network, ids, wallet.address)) {
+    const receipt = await send(wallet, call)
+    const amount = claimedIn(network, receipt)
+    journal.note('withdrawalQueue.claimWithdrawals', receipt, `claimed ${ethText(amount)}`)
+    paid += amount
+  }
   return paid
 }
+
+/** Returns the wei that a claim has paid. */
+export const claimedIn = (network: Network, receipt: TransactionReceipt): bigint =>
+  emitted(network, receipt, ['withdrawalQueue', 'WithdrawalClaimed', 'amount']).reduce((sum, amount) => sum + amount, 0n)

@@ -1,25 +1,40 @@
 import { span } from '../client/span.ts'
+import { refusalSentence } from '../operator/adapters/chain/refusals.ts'
 import { ethText } from '../operator/core/amounts.ts'
+import { FIRST_DEPOSIT } from '../operator/core/network.ts'
+import type { TransactionOutcome } from '../operator/core/ports/chain.ts'
 import { livePools } from '../operator/upkeep/pools.ts'
-import { read, type Work } from '../operator/upkeep/task.ts'
+import { read, validatorsOf, type Work } from '../operator/upkeep/task.ts'
+import { canGive } from '../operator/upkeep/withdrawals.ts'
 
 /** `PoolWithdrawals.asked`. The amount is in gwei. */
 type Asked = { readonly amount: bigint; readonly until: bigint }
+
+type Known = {
+  /** Wei that are left when the requests in question are paid. Without it, all requests count. */
+  readonly free?: bigint
+  /** Why the contract last refused to ask pools. */
+  readonly refusal?: Extract<TransactionOutcome, { status: 'refused' }> | undefined
+}
 
 /**
  * Says what open withdrawal requests wait for, and how long. Undefined if their ETH is there: the
  * next count pays them.
  */
-export async function outlook(work: Work): Promise<string | undefined> {
-  const [free, coming, payable, next] = await Promise.all([
-    read<bigint>(work, 'stakingPool', 'freeEther'),
-    read<bigint>(work, 'poolWithdrawals', 'coming'),
-    read<bigint>(work, 'counts', 'lastPayableRequest'),
-    read<bigint>(work, 'withdrawalQueue', 'nextRequestId'),
-  ])
-  if (payable === 0n && next > 1n) return 'waiting: several pools were slashed, and their penalties have to be counted first'
-  if (free >= 0n) return undefined
-  return coming > 0n ? comingText(work, coming) : tooYoungText(work)
+export async function outlook(work: Work, { free, refusal }: Known = {}): Promise<string | undefined> {
+  if (await isHeld(work)) return 'waiting: several pools were slashed, and their penalties have to be counted first'
+  const lacking = -(free ?? (await read<bigint>(work, 'stakingPool', 'freeEther')))
+  if (lacking <= 0n) return undefined
+  const coming = await read<bigint>(work, 'poolWithdrawals', 'coming')
+  return coming > 0n ? comingText(work, coming) : unaskedText(work, refusal)
+}
+
+/** Returns whether the last count has held all payments back, after a mass slashing. */
+export async function isHeld(work: Work): Promise<boolean> {
+  if ((await read<bigint>(work, 'counts', 'lastPayableRequest')) > 0n) return false
+  if ((await read<bigint>(work, 'withdrawalQueue', 'nextRequestId')) > 1n) return true
+  const counted = await read<bigint>(work, 'counts', 'lastCounted')
+  return (await read<{ readonly lastRequestId: bigint }>(work, 'counts', 'snapshotOf', counted)).lastRequestId > 0n
 }
 
 async function comingText(work: Work, coming: bigint): Promise<string> {
@@ -31,14 +46,25 @@ async function comingText(work: Work, coming: bigint): Promise<string> {
   return `waiting for ${sum} from the beacon chain: ${until(work, Math.max(...epochs))}`
 }
 
-async function tooYoungText(work: Work): Promise<string> {
-  const indices = livePools(work).map(({ validatorIndex }) => validatorIndex)
-  const validators = indices.length === 0 ? [] : await work.beacon.validators(indices, 'head', work.signal)
-  const epochs = validators
-    .filter(({ exitEpoch, activationEpoch }) => exitEpoch === Number.POSITIVE_INFINITY && Number.isFinite(activationEpoch))
-    .map(({ activationEpoch }) => activationEpoch + work.contracts.chain.shardCommitteePeriod)
-  if (epochs.length === 0) return 'waiting until the validators of the pools are active: they are in the deposit queue'
-  return `waiting until a pool is old enough to give ETH: ${until(work, Math.min(...epochs))}`
+/** Says why no ETH is on its way. */
+async function unaskedText(work: Work, refusal: Known['refusal']): Promise<string> {
+  const filled = livePools(work).filter(({ isFilled }) => isFilled)
+  const indices = filled.map(({ validatorIndex }) => validatorIndex)
+  const validators = indices.length === 0 ? [] : await validatorsOf(work, indices)
+  if (validators.some((one) => canGive(one, work))) {
+    if (refusal?.error === 'FeeTooLow') return 'waiting: the beacon chain has many requests, and its fee for one more is too high'
+    // A pool cannot be asked by a state of the epoch in which it last gave ETH.
+    if (refusal === undefined || refusal.error === 'NoPoolToAsk') return 'waiting for the next epoch: then a pool can be asked for ETH'
+    return `no pool could be asked for ETH, and the next try is in the next epoch: ${refusalSentence({ name: refusal.error, args: refusal.args })}`
+  }
+  const staying = validators.filter(({ exitEpoch }) => exitEpoch === Number.POSITIVE_INFINITY)
+  const exiting = validators.filter((one) => !staying.includes(one) && one.balance >= FIRST_DEPOSIT)
+  const ofAge = Math.min(...staying.map(({ activationEpoch }) => activationEpoch + work.contracts.chain.shardCommitteePeriod))
+  const paid = Math.min(...exiting.map(({ withdrawableEpoch }) => withdrawableEpoch))
+  if (paid < ofAge) return `waiting for the ETH of a validator that exits: ${until(work, paid)}`
+  if (Number.isFinite(ofAge)) return `waiting until a pool is old enough to give ETH: ${until(work, ofAge)}`
+  if (staying.length > 0) return 'waiting until the validators of the pools are active: they are in the deposit queue'
+  return 'no pool has ETH left to give: the rest waits for new deposits, or for the end of the network'
 }
 
 function until({ epoch, contracts }: Work, last: number): string {

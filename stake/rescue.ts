@@ -8,15 +8,12 @@ import { explain } from '../operator/adapters/chain/revert.ts'
 import { WalletError } from '../operator/adapters/chain/wallet.ts'
 import { ethText, exactEth } from '../operator/core/amounts.ts'
 import { ProofsError } from '../operator/core/ports/proofs.ts'
-import { countAll, payableRequest } from '../operator/upkeep/counts.ts'
 import { endingTask } from '../operator/upkeep/ending.ts'
-import { livePools, lookAtValidators } from '../operator/upkeep/pools.ts'
 import { isEnded, type Work } from '../operator/upkeep/task.ts'
-import { withdrawalTasks } from '../operator/upkeep/withdrawals.ts'
 import { connectWallet, exampleOf, receiptData, StakerError, say, send } from './connection.ts'
 import { redeemPart } from './ending.ts'
 import { claimAll, Journal, type Person, type Step } from './journal.ts'
-import { outlook } from './outlook.ts'
+import { Needs } from './needs.ts'
 import { ALL, parseAmountOrAll } from './request-text.ts'
 import { ask, openRequests } from './withdrawals.ts'
 import { type BeaconFlags, openWork, withBeacon } from './work.ts'
@@ -36,7 +33,7 @@ export function addRescueCommand(program: Command): void {
 const DESCRIPTION = [
   'get your ETH out with nobody’s help, even if all operators are gone',
   '',
-  'It asks for the ETH that you have staked, and then does everything that operators do for a withdrawal. It takes the ETH out of',
+  'It asks for the ETH that you have staked, and then does what your requests need, and no other upkeep. It takes the ETH out of',
   'pools, proves their balances, and claims what is paid. You pay the gas. It goes on until all open requests of the account are paid.',
   'Stop it whenever you like: the next start goes on where the network stands.',
 ].join('\n')
@@ -55,11 +52,12 @@ async function rescue(flags: RescueFlags): Promise<void> {
     const { requestId, amount, receipt } = await ask(person, flags.amount)
     journal.note('withdrawalQueue.requestWithdrawal', receipt, `asked for ${ethText(amount)} with request ${requestId}`)
   }
+  const needs = new Needs()
   let refusal = ''
   for (let isOver = false; !isOver; ) {
     try {
       const work = await look()
-      const step = (await isEnded(work)) ? await redeemPart(person, work) : await advanceOrEnd(person, work)
+      const step = (await isEnded(work)) ? await redeemPart(person, work) : await advanceOrEnd(person, work, needs)
       paid += step.paid
       isOver = step.isOver
       refusal = ''
@@ -121,9 +119,9 @@ async function unwrapAll({ network, wallet, journal }: Person): Promise<void> {
 }
 
 /** Ends the network if nothing can be proven any more. The contract allows that after weeks. */
-async function advanceOrEnd(person: Person, work: Work): Promise<Step> {
+async function advanceOrEnd(person: Person, work: Work, needs: Needs): Promise<Step> {
   try {
-    return await advance(person, work)
+    return await advance(person, work, needs)
   } catch (error) {
     if (error instanceof ProofsError) await endingTask.run(work)
     throw error
@@ -131,15 +129,12 @@ async function advanceOrEnd(person: Person, work: Work): Promise<Step> {
 }
 
 /** Does what is due for the person's requests. */
-async function advance(person: Person, work: Work): Promise<Step> {
+async function advance(person: Person, work: Work, needs: Needs): Promise<Step> {
   const paid = await claimAll(person, await openRequests(person.network, person.wallet.address))
   const open = await openRequests(person.network, person.wallet.address)
-  if (open.length === 0) return { paid, isOver: true }
-  for (const task of withdrawalTasks) await task.run(work)
-  await lookAtValidators(work, livePools(work))
-  const request = await payableRequest(work)
-  if (request !== undefined) await countAll(work, { since: work.epoch, request })
-  const waiting = await outlook(work)
+  const unpaid = open.filter(({ stage }) => stage !== 'ready')
+  const [first, last] = [unpaid[0]?.id, unpaid.at(-1)?.id]
+  const waiting = first === undefined || last === undefined ? undefined : await needs.advance(work, { first, last })
   if (waiting !== undefined) person.journal.tell(waiting)
-  return { paid, isOver: false }
+  return { paid, isOver: open.length === 0 }
 }

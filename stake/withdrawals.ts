@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import type { Wallet } from 'ethers'
-import { claim, emitted, requestWithdrawal } from '../client/actions.ts'
+import { claims, emitted, requestWithdrawal } from '../client/actions.ts'
 import { latest, type Network } from '../client/network.ts'
 import { overview, position, requests, valueOfShares, type WithdrawalRequest } from '../client/questions.ts'
 import { requestRefusal } from '../client/refusals.ts'
@@ -20,6 +20,7 @@ import {
   withConnection,
   withWallet,
 } from './connection.ts'
+import { claimedIn } from './journal.ts'
 import { ownerOf } from './money.ts'
 import { ALL, parseAmountOrAll, parseNumber, periodText, requestText } from './request-text.ts'
 
@@ -100,7 +101,12 @@ async function claimEther(flags: WalletFlags & { readonly request?: bigint }): P
     const waiting = open.length === 0 ? '' : `: ${open.map(requestText).join('; ')}`
     throw new StakerError('NOTHING_TO_CLAIM', `${wallet.address} has nothing to claim now${waiting}`)
   }
-  const receipt = await send(wallet, claim(network, ids, wallet.address))
-  const amount = emitted(network, receipt, ['withdrawalQueue', 'WithdrawalClaimed', 'amount']).reduce((sum, paid) => sum + paid, 0n)
-  say(flags, `${ethText(amount)} paid to ${wallet.address} ${costText(receipt)}`, { requestIds: ids, amount, ...receiptData(receipt) })
+  const receipts = []
+  for (const call of await claims(network, ids, wallet.address)) receipts.push(await send(wallet, call))
+  const amount = receipts.reduce((sum, receipt) => sum + claimedIn(network, receipt), 0n)
+  // Very many requests take several transactions. Then the hash is that of the last one.
+  const all = receipts
+    .map(receiptData)
+    .reduce((sum, next) => ({ ...next, gasUsed: sum.gasUsed + next.gasUsed, cost: sum.cost + next.cost }))
+  say(flags, `${ethText(amount)} paid to ${wallet.address} ${costText({ fee: all.cost })}`, { requestIds: ids, amount, ...all })
 }

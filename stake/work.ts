@@ -13,7 +13,7 @@ import { toAddress, toEpoch, toPoolId, toRoot, toSlot } from '../operator/core/p
 import type { TransactionOutcome } from '../operator/core/ports/chain.ts'
 import { silentLog } from '../operator/core/ports/log.ts'
 import { Rests } from '../operator/upkeep/rests.ts'
-import type { Work } from '../operator/upkeep/task.ts'
+import { provableMoment, type Work } from '../operator/upkeep/task.ts'
 import { transactAgain, type WalletFlags, withWallet } from './connection.ts'
 
 export type BeaconFlags = WalletFlags & { readonly beaconUrl: string }
@@ -47,6 +47,7 @@ export async function openWork(
   const { rpc, deployment, beacon, proofs } = await openClients(clients, signal)
   const contracts = createContracts({ rpc, deployment, sender: senderOf(wallet, onSent) })
   const common = {
+    payer: toAddress(wallet.address),
     contracts,
     beacon,
     proofs,
@@ -60,10 +61,9 @@ export async function openWork(
     const { poolId } = await readLastIds(contracts, 'latest')
     const pools = Array.from({ length: poolId }, (_, at) => toPoolId(at + 1))
     const network = await readNetwork(contracts, { producers: [], pools }, 'latest')
-    const slot = (await beacon.header('head', signal))?.slot ?? 0
-    // The newest state that can be proven is that of the block before.
-    const epoch = toEpoch(Math.floor(Math.max(0, slot - 1) / beacon.spec.slotsPerEpoch))
-    return { ...common, maxExitFee: await exitFee(rpc), network, slot: toSlot(slot), epoch }
+    // A later epoch would make calls due that cannot be proven yet, and those would rest.
+    const moment = (await provableMoment(beacon, network, signal)) ?? { network, slot: toSlot(0), epoch: toEpoch(0) }
+    return { ...common, ...moment, maxExitFee: await exitFee(rpc) }
   }
 }
 

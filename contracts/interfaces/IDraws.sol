@@ -42,7 +42,7 @@ interface IDraws {
     ///        slots.
     /// @param state The proof of the beacon state.
     /// @param randao The proof of the RANDAO mix.
-    /// @param mostPlaces Places of the producers' list to look at. One costs up to 50,000 gas.
+    /// @param mostPlaces Places of the producers' list to look at. Fewer take less gas.
     function draw(uint256 timestamp, StateProof calldata state, RandaoProof calldata randao, uint256 mostPlaces) external;
     /// @notice Returns the number of the oldest open draw. If none is open, it is that of the next
     ///         request.

@@ -56,7 +56,7 @@ contract Payroll is IPayroll, PaySheets {
 
     uint256 private constant BASIS_POINTS = 10_000;
 
-    // Upkeep is paid in parts. One part pays for about 12,000 gas, which is the proof of one pool.
+    // Upkeep is paid in parts. One part pays for the proof of one pool (docs/gas.md).
     uint256 private constant SNAPSHOT_AND_LAST_CALL = 40;
     uint256 private constant DRAW = 35;
     uint256 private constant FILL = 15;

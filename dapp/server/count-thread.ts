@@ -29,7 +29,9 @@ async function next(request: bigint): Promise<CountCall | undefined> {
   const slot = (await beacon.header('head', signal))?.slot ?? 0
   const moment = { slot: toSlot(slot), epoch: toEpoch(Math.floor(slot / beacon.spec.slotsPerEpoch)) }
   const contracts = createReader({ rpc, deployment })
-  const call = await nextCountCall({ contracts, beacon, proofs, rests, signal, ...moment }, { since: 0, request })
+  // A count takes the same gas, whoever sends it.
+  const payer = toAddress(directory)
+  const call = await nextCountCall({ payer, contracts, beacon, proofs, rests, signal, ...moment }, { since: 0, request })
   if (call === undefined) return undefined
   const { to, data } = requestOf(deployment, call)
   return { to, data }

@@ -250,7 +250,8 @@ export async function send(calls: Calls, wallet: Connection, onStep: (step: Step
   onStep(isStepwise ? 'proving' : 'signing')
   await assertChain(wallet)
   await assertSameContracts(wallet, known)
-  const isSent = all.length > 1 && (await sendTogether(wallet, all, () => onStep('sent')))
+  // A wallet makes one transaction of a batch. Only an approval with its call is sure to fit.
+  const isSent = all.length === 2 && first?.to !== all[1]?.to && (await sendTogether(wallet, all, () => onStep('sent')))
   if (isSent === 'failed') throw new Error(FAILED)
   for await (const call of isSent ? [] : calls) {
     // Some clients estimate gas for calls that revert. This one tells the reason.

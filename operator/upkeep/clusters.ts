@@ -2,12 +2,14 @@ import type { Epoch } from '../core/ids.ts'
 import type { NetworkState, Pool } from '../core/network.ts'
 import { toEpoch } from '../core/parse.ts'
 import type { Parameters } from '../core/ports/chain.ts'
-import { callTask, type Moment, read, sendProven, type Task, type Work } from './task.ts'
+import { callTask, type Moment, proven, read, sendBatch, sendProven, type Task, type Work } from './task.ts'
 
 type Rules = Pick<Parameters, 'rotationPeriod' | 'replaceWait' | 'ceremonyDeadline'>
 
 /** `Clusters.oldestRequest` while no draw is open. */
 const NONE_OPEN = 2n ** 256n - 1n
+/** The most places of the producers' list that one call of `draw` looks at. The next goes on. */
+const DRAWN_PLACES = 128
 
 /**
  * Returns what may be due for clusters: requests, draws, and the end of ceremonies that came to
@@ -63,5 +65,7 @@ async function draw(work: Work): Promise<void> {
   if ((await read<bigint>(work, 'clusters', 'oldestRequest')) === NONE_OPEN) return
   const number = await read<bigint>(work, 'clusters', 'nextDraw')
   const seedEpoch = toEpoch(await read<bigint>(work, 'clusters', 'seedEpochOf', number))
-  if (work.epoch > seedEpoch) await sendProven(work, `draw/${number}/${work.epoch}`, { kind: 'draw', seedEpoch })
+  if (work.epoch <= seedEpoch) return
+  const callOf = (places: number) => proven(work, { kind: 'draw', seedEpoch, places })
+  await sendBatch(work, `draw/${number}/${work.epoch}`, { items: DRAWN_PLACES, callOf })
 }

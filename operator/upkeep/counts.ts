@@ -1,9 +1,9 @@
+import { countGas, GAS_A_PART } from '../core/gas.ts'
 import { toPoolId, toValidatorIndex } from '../core/parse.ts'
 import { type Call, HAS_DEADLINE, MOST_URGENT } from '../core/ports/chain.ts'
 import { type CountedPool, ProofsError } from '../core/ports/proofs.ts'
-import { countGas, GAS_A_PART, POOLS_A_CALL } from './count-size.ts'
 import { livePools } from './pools.ts'
-import { isEnded, type Reader, read, type Task, type Work } from './task.ts'
+import { cut, isEnded, type Measurer, type Reader, read, type Task, type Work } from './task.ts'
 
 /** People who ask for ETH wait for this part of the count interval at most. */
 const PATIENCE = 8
@@ -21,6 +21,8 @@ const OVERDUE = 3
 const USABLE_SLOTS = 8_000
 /** Serial numbers to look at for a snapshot. Other things take numbers too. */
 const SERIALS = 64
+/** Pool ids to read for one call of `count`. The call takes as many of them as fit. */
+const POOLS_READ = 512
 
 /** `Counts.snapshotOf`. */
 type Snapshot = {
@@ -36,8 +38,8 @@ type Snapshot = {
  */
 export type Need = { readonly since: number; readonly request: bigint }
 
-/** What the proofs of a count need. No wallet is among it. */
-export type Prover = Pick<Work, 'beacon' | 'proofs' | 'rests' | 'signal' | 'slot' | 'epoch'> & Reader
+/** What the proofs of a count need. No key is among it. */
+export type Prover = Pick<Work, 'beacon' | 'proofs' | 'rests' | 'signal' | 'slot' | 'epoch'> & Reader & Measurer
 
 /**
  * Counts the balances of all pools when a count is due. An operator that stops in the middle leaves
@@ -133,7 +135,7 @@ async function paysForGas(work: Work): Promise<boolean> {
 }
 
 /** Returns the oldest open withdrawal request if all it waits for is a count. */
-export async function payableRequest(work: Work): Promise<bigint | undefined> {
+async function payableRequest(work: Work): Promise<bigint | undefined> {
   const next = await read<bigint>(work, 'withdrawalQueue', 'nextRequestId')
   const last = await read<bigint>(work, 'counts', 'lastPayableRequest')
   // After a mass slashing no request is paid for some time. The contract answers like before the
@@ -165,18 +167,19 @@ async function openSnapshot(work: Prover, { since, request, counted }: Need & { 
 /** Leaves a snapshot alone that cannot be proven. */
 const rest = ({ rests, epoch }: Prover, id: unknown): void => rests.begin(`count/${id}`, epoch, USABLE_SLOTS)
 
-/** Proves the next pools of a snapshot that are not proven yet. */
+/** Proves the next pools of a snapshot, as many as fit into a transaction. */
 async function proveNext(work: Prover, id: bigint): Promise<Call> {
   rest(work, id)
   const { timestamp, nextPoolId, lastPoolId } = await read<Snapshot>(work, 'counts', 'snapshotOf', id)
   const first = Number(nextPoolId)
-  const size = Math.min(POOLS_A_CALL, Number(lastPoolId) + 1 - first)
-  const pools = await countedPools(work, { id, first, size })
-  const about = { kind: 'count', snapshotId: Number(id), timestamp: Number(timestamp), first, size, pools } as const
-  const call = await work.proofs.prove(about, work.signal)
-  if (call === undefined) throw new ProofsError('NO_STATE', `the chain has dropped the block of snapshot ${id}`)
+  const items = Math.min(POOLS_READ, Number(lastPoolId) + 1 - first)
+  const about = { kind: 'count', snapshotId: Number(id), timestamp: Number(timestamp), first } as const
+  const callOf = async (size: number) =>
+    work.proofs.prove({ ...about, size, pools: await countedPools(work, { id, first, size }) }, work.signal)
+  const fitting = await cut(work, { items, callOf })
+  if (fitting === undefined) throw new ProofsError('NO_STATE', `the chain has dropped the block of snapshot ${id}`)
   work.rests.end(`count/${id}`)
-  return call
+  return fitting.call
 }
 
 type Piece = { readonly id: bigint; readonly first: number; readonly size: number }

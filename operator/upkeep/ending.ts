@@ -1,10 +1,10 @@
-import { HAS_DEADLINE } from '../core/ports/chain.ts'
+import { type Call, HAS_DEADLINE } from '../core/ports/chain.ts'
 import { livePools } from './pools.ts'
-import { isEnded, read, type Task, validatorsOf, type Work } from './task.ts'
+import { cut, isEnded, read, type Task, validatorsOf, type Work } from './task.ts'
 import { canGive } from './withdrawals.ts'
 
-/** Pools to ask in one call. One takes some 60,000 gas. */
-const POOLS_A_CALL = 32
+/** The most pools to ask at a time. Each request raises the fee of later ones (EIP-7002). */
+const MOST_ASKED = 32
 
 /** Ends a network that nobody counts any more, and then asks all pools to exit. */
 export const endingTask: Task = {
@@ -26,9 +26,16 @@ async function exitAll(work: Work): Promise<void> {
   const staying = new Set(validators.filter((one) => canGive(one, work)).map(({ index }) => index))
   const ids = pools.filter(({ validatorIndex }) => staying.has(validatorIndex)).map(({ id }) => id)
   // The beacon chain needs a block or two for a request.
-  const asked = ids.filter((id) => !work.rests.isResting(`exit/${id}`, work.epoch)).slice(0, POOLS_A_CALL)
-  if (asked.length === 0) return
-  for (const id of asked) work.rests.begin(`exit/${id}`, work.epoch)
-  const value = work.maxExitFee * BigInt(asked.length)
-  await work.send({ contract: 'poolWithdrawals', method: 'exitAll', args: [asked], value })
+  const due = ids.filter((id) => !work.rests.isResting(`exit/${id}`, work.epoch)).slice(0, MOST_ASKED)
+  if (due.length === 0) return
+  const callOf = (size: number): Call => ({
+    contract: 'poolWithdrawals',
+    method: 'exitAll',
+    args: [due.slice(0, size)],
+    value: work.maxExitFee * BigInt(size),
+  })
+  const fitting = await cut(work, { items: due.length, callOf })
+  if (fitting === undefined) return
+  for (const id of due.slice(0, fitting.size)) work.rests.begin(`exit/${id}`, work.epoch)
+  await work.send(fitting.call)
 }

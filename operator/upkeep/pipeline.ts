@@ -1,5 +1,3 @@
-import type { NetworkState } from '../core/network.ts'
-import { toEpoch } from '../core/parse.ts'
 import type { Call, ChainView, TransactionOutcome } from '../core/ports/chain.ts'
 import { rankOf, TURN_BLOCKS, takingTurns, untilTurn } from '../protocol/turns.ts'
 import { clusterTasks } from './clusters.ts'
@@ -7,7 +5,7 @@ import { countTask } from './counts.ts'
 import { endingTask } from './ending.ts'
 import { poolTasks } from './pools.ts'
 import type { Rests } from './rests.ts'
-import type { Moment, Task, UpkeepPorts, Work } from './task.ts'
+import { affordable, type Moment, provableMoment, type Task, type UpkeepPorts, type Work } from './task.ts'
 import { wageTask } from './wages.ts'
 import { withdrawalTasks } from './withdrawals.ts'
 
@@ -31,7 +29,7 @@ export type UpkeepRun = {
  * transaction in a turn. Otherwise it would still be sending when the next operator begins.
  */
 export async function performUpkeep(ports: UpkeepPorts, { view, rests, sentIn, run }: UpkeepRun, signal: AbortSignal): Promise<void> {
-  const moment = await provableMoment(ports, view.head, signal)
+  const moment = await provableMoment(ports.beacon, view.head, signal)
   if (moment === undefined || signal.aborted) return
   const due = tasksAt(moment, ports).filter(turnsAt(ports, view))
   const runInTurn = async (task: Task): Promise<void> => {
@@ -45,19 +43,6 @@ export async function performUpkeep(ports: UpkeepPorts, { view, rests, sentIn, r
     if (!hasSent()) await run(task, { ...ports, ...moment, rests, signal, hasSent, send: sendInTurn })
   }
   await Promise.all(due.map(runInTurn))
-}
-
-/**
- * Returns the newest state that can be proven. The contracts find a state by the block after it,
- * and that must not be the head: the execution client may not have it yet.
- */
-async function provableMoment({ beacon }: UpkeepPorts, network: NetworkState, signal: AbortSignal): Promise<Moment | undefined> {
-  const head = await beacon.header('head', signal)
-  const next = head && (await beacon.header(head.parentRoot, signal))
-  const provable = next && (await beacon.header(next.parentRoot, signal))
-  if (provable === undefined) return undefined
-  const { slot } = provable
-  return { network, slot, epoch: toEpoch(Math.floor(slot / beacon.spec.slotsPerEpoch)) }
 }
 
 /** Returns all that may be due now. The tasks themselves look whether it is. */
@@ -94,14 +79,4 @@ async function send(ports: UpkeepPorts, call: Call, signal: AbortSignal): Promis
   log.info('upkeep done', { call: label, hash: outcome.hash, gasUsed: outcome.gasUsed.toString() })
   onSent?.(label)
   return outcome
-}
-
-/**
- * Returns the fee (wei) to send to the beacon chain's queue. What is too much comes back, and
- * mostly it is nearly all. So an operator that has little sends half of it: otherwise a large
- * request for ETH would have to wait for a rich operator.
- */
-async function affordable({ payer, contracts }: UpkeepPorts, value: bigint): Promise<bigint> {
-  const half = (await contracts.balance(payer)) / 2n
-  return value < half ? value : half
 }

@@ -69,7 +69,7 @@ function filling(spare: LivePool): Task {
  * Reports validators that are slashed or exit, closes the pools of those that are empty, and shows
  * pools that lose ETH.
  */
-export async function lookAtValidators(work: Work, pools: readonly LivePool[]): Promise<void> {
+async function lookAtValidators(work: Work, pools: readonly LivePool[]): Promise<void> {
   const indices = pools.map(({ validatorIndex }) => validatorIndex)
   const byIndex = (found: readonly ValidatorInfo[]) => new Map(found.map((one) => [one.index, one]))
   const validators = byIndex(await validatorsOf(work, indices))

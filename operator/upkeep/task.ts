@@ -1,5 +1,7 @@
+import { type Batch, type Cut, cutBatch } from '../core/batch.ts'
 import type { Address, Epoch, ProducerId, PublicKey, Slot, ValidatorIndex } from '../core/ids.ts'
 import type { NetworkState } from '../core/network.ts'
+import { toEpoch } from '../core/parse.ts'
 import type { BeaconNode } from '../core/ports/beacon.ts'
 import type { Call, ChainFollower, ContractName, Contracts, TransactionOutcome } from '../core/ports/chain.ts'
 import type { Log } from '../core/ports/log.ts'
@@ -31,7 +33,7 @@ export type Moment = { readonly network: NetworkState; readonly slot: Slot; read
 
 /** What a task works with. */
 export type Work = Moment &
-  Omit<UpkeepPorts, 'selves' | 'payer' | 'chain' | 'onSent'> & {
+  Omit<UpkeepPorts, 'selves' | 'chain' | 'onSent'> & {
     readonly rests: Rests
     readonly signal: AbortSignal
     /** Simulates and sends a call, and waits for its inclusion. */
@@ -77,21 +79,62 @@ export const validatorsOf = ({ beacon, slot, signal }: Work, ids: readonly (Vali
 export const isEnded = (work: Pick<Work, 'contracts'>): Promise<boolean> => read(work, 'stakingPool', 'isEnded')
 
 /**
- * Proves a call and sends it. A call that cannot be proven, or is refused, rests for some epochs:
- * beacon states are large.
+ * Returns the newest state that can be proven. The contracts find a state by the block after it,
+ * and that must not be the head: the execution client may not have it yet.
+ */
+export async function provableMoment(beacon: BeaconNode, network: NetworkState, signal: AbortSignal): Promise<Moment | undefined> {
+  const head = await beacon.header('head', signal)
+  const next = head && (await beacon.header(head.parentRoot, signal))
+  const provable = next && (await beacon.header(next.parentRoot, signal))
+  if (provable === undefined) return undefined
+  const { slot } = provable
+  return { network, slot, epoch: toEpoch(Math.floor(slot / beacon.spec.slotsPerEpoch)) }
+}
+
+/** What measures the calls of an account. */
+export type Measurer = { readonly payer: Address; readonly contracts: Pick<Contracts, 'bytesOf' | 'estimate' | 'balance'> }
+
+/**
+ * Returns the fee (wei) to send to the beacon chain's queue. What is too much comes back, and
+ * mostly it is nearly all. So an operator that has little sends half of it: otherwise a large
+ * request for ETH would have to wait for a rich operator.
+ */
+export async function affordable({ payer, contracts }: Measurer, value: bigint): Promise<bigint> {
+  const half = (await contracts.balance(payer)) / 2n
+  return value < half ? value : half
+}
+
+/** Returns the call for as much of a batch as fits into one transaction of the payer. */
+export function cut(work: Measurer, batch: Batch<Call>): Promise<Cut<Call> | undefined> {
+  const { contracts, payer } = work
+  return cutBatch(batch, {
+    bytes: (call) => contracts.bytesOf(call),
+    gas: async (call) => contracts.estimate(call.value ? { ...call, value: await affordable(work, call.value) } : call, payer),
+  })
+}
+
+/** Proves a call and sends it, like `sendBatch`. `value` is in wei. */
+export const sendProven = (work: Work, id: string, call: ProofCall, value = 0n): Promise<TransactionOutcome | undefined> =>
+  sendBatch(work, id, { items: 1, callOf: () => proven(work, call, value) })
+
+/** Returns a call with its proof and its value (wei). Undefined if it cannot be proven yet. */
+export async function proven({ proofs, signal }: Work, call: ProofCall, value = 0n): Promise<Call | undefined> {
+  const made = await proofs.prove(call, signal)
+  return made && { ...made, value }
+}
+
+/**
+ * Sends as much of a batch as fits into a transaction. A call that cannot be proven, or is refused,
+ * rests for some epochs: beacon states are large.
  * @param id Names what the call is about.
  */
-export async function sendProven(
-  { proofs, rests, epoch, send, hasSent, signal }: Work,
-  id: string,
-  call: ProofCall,
-  value = 0n,
-): Promise<TransactionOutcome | undefined> {
+export async function sendBatch(work: Work, id: string, batch: Batch<Call>): Promise<TransactionOutcome | undefined> {
+  const { rests, epoch, send, hasSent } = work
   if (hasSent?.() || rests.isResting(id, epoch)) return undefined
   // Whatever fails does so only once in this epoch.
   rests.begin(id, epoch)
-  const proven = await proofs.prove(call, signal)
-  const outcome = proven && (await send({ ...proven, value }))
+  const fitting = await cut(work, batch)
+  const outcome = fitting && (await send(fitting.call))
   if (outcome?.status === 'included') rests.end(id)
   return outcome
 }

@@ -1,10 +1,9 @@
 import type { Address } from '../core/ids.ts'
-import { read, type Task, type Work } from './task.ts'
+import type { Call } from '../core/ports/chain.ts'
+import { cut, read, type Task, type Work } from './task.ts'
 
 /** Paid counts to look at. */
 const COUNTS = 64
-/** Gas of a claim. */
-const CLAIM_GAS = 120_000n
 /** A claim waits until it brings this many times its gas. */
 const WORTH = 20n
 
@@ -18,8 +17,12 @@ export const wageTask = (payer: Address): Task => ({
     rests.begin('wages', epoch, contracts.parameters.countInterval)
     type Earned = { readonly shares: bigint; readonly snapshotIds: readonly bigint[] }
     const { shares, snapshotIds } = await read<Earned>(work, 'payroll', 'upkeepOf', payer, COUNTS)
+    if (shares === 0n) return
+    const callOf = (size: number): Call => ({ contract: 'payroll', method: 'claimUpkeep', args: [snapshotIds.slice(0, size)] })
+    const fitting = await cut(work, { items: snapshotIds.length, callOf })
+    const gas = fitting && (await contracts.estimate(fitting.call, payer))
+    if (fitting === undefined || gas === undefined) return
     const worth = await read<bigint>(work, 'stakingPool', 'getPooledEthByShares', shares)
-    if (worth < WORTH * CLAIM_GAS * (await work.gasPrice())) return
-    await work.send({ contract: 'payroll', method: 'claimUpkeep', args: [snapshotIds] })
+    if (worth >= WORTH * gas * (await work.gasPrice())) await work.send(fitting.call)
   },
 })

@@ -3,18 +3,23 @@ import { toEpoch, toPoolId } from '../core/parse.ts'
 import type { ValidatorInfo } from '../core/ports/beacon.ts'
 import { HAS_DEADLINE } from '../core/ports/chain.ts'
 import { type LivePool, livePools, provenPool } from './pools.ts'
-import { isEnded, read, sendProven, type Task, validatorsOf, type Work } from './task.ts'
+import { isEnded, proven, read, sendBatch, sendProven, type Task, validatorsOf, type Work } from './task.ts'
 
 /** A pool gives at least this much (wei), or all it has. */
 const LEAST_GIVEN = 32n * 10n ** 18n
-/** Pools to ask in one call. */
+/** Pools to look at for one call. The call takes as many of them as fit. */
 const MOST_ASKED = 64
 /** Times `countInterval` until an exited validator has been paid, as in the contract. */
 const SWEEP_INTERVALS = 14
 
 /** What people who want their ETH back wait for. It must not wait until gas is cheap again. */
 export const withdrawalTasks: readonly Task[] = [
-  { id: 'withdraw', isSlow: true, urgency: HAS_DEADLINE, run: withdraw },
+  {
+    id: 'withdraw',
+    isSlow: true,
+    urgency: HAS_DEADLINE,
+    run: async (work) => withdraw(work, await read(work, 'stakingPool', 'freeEther')),
+  },
   { id: 'show', isSlow: true, urgency: HAS_DEADLINE, run: show },
   { id: 'finalize', urgency: HAS_DEADLINE, run: finalize },
 ]
@@ -23,11 +28,12 @@ export const withdrawalTasks: readonly Task[] = [
 export const canGive = ({ activationEpoch, exitEpoch }: ValidatorInfo, { epoch, contracts }: Pick<Work, 'epoch' | 'contracts'>): boolean =>
   exitEpoch === Number.POSITIVE_INFINITY && activationEpoch + contracts.chain.shardCommitteePeriod <= epoch
 
-/** Asks pools for what open requests lack. */
-async function withdraw(work: Work): Promise<void> {
-  if (await isEnded(work)) return
-  const free = await read<bigint>(work, 'stakingPool', 'freeEther')
-  if (free >= 0n) return
+/**
+ * Asks pools for what open requests lack.
+ * @param free Wei that are left when the requests are paid. Negative if ETH is lacking.
+ */
+export async function withdraw(work: Work, free: bigint): Promise<void> {
+  if (free >= 0n || (await isEnded(work))) return
   const lacking = -free - (await read<bigint>(work, 'poolWithdrawals', 'coming'))
   if (lacking <= 0n) return
   // Some of them cannot give anything yet.
@@ -39,16 +45,17 @@ async function withdraw(work: Work): Promise<void> {
   const validators = await validatorsOf(work, candidates)
   if (!validators.some((one) => canGive(one, work))) return
   const { shardCommitteePeriod } = work.contracts.chain
-  const value = work.maxExitFee * BigInt(candidates.length)
+  const about = { kind: 'withdraw', lacking, shardCommitteePeriod } as const
+  const callOf = (size: number) => proven(work, { ...about, candidates: candidates.slice(0, size) }, work.maxExitFee * BigInt(size))
   // People wait: what was refused is tried again in each epoch.
-  await sendProven(work, `withdraw/${work.epoch}`, { kind: 'withdraw', lacking, candidates, shardCommitteePeriod }, value)
+  await sendBatch(work, `withdraw/${work.epoch}`, { items: candidates.length, callOf })
 }
 
 /** `PoolWithdrawals.asked`. The amount is in gwei. */
 type Asked = { readonly amount: bigint; readonly epoch: bigint; readonly until: bigint; readonly isExit: boolean }
 
 /** Shows what the beacon chain has taken on. What nobody shows in time is asked for again. */
-async function show(work: Work): Promise<void> {
+export async function show(work: Work): Promise<void> {
   let coming = await read<bigint>(work, 'poolWithdrawals', 'coming')
   for (const pool of livePools(work)) {
     if (coming <= 0n || work.hasSent?.()) return
@@ -73,7 +80,7 @@ async function showOne(work: Work, pool: LivePool, { epoch, isExit }: Asked): Pr
 }
 
 /** Pays requests that a count has left open, when more ETH has arrived. */
-async function finalize(work: Work): Promise<void> {
+export async function finalize(work: Work): Promise<void> {
   if (await isEnded(work)) return
   const paid = await read<bigint>(work, 'withdrawalQueue', 'finalize')
   if (paid > 0n) await work.send({ contract: 'withdrawalQueue', method: 'finalize', args: [] })

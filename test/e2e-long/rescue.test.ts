@@ -96,7 +96,7 @@ describe('stake rescue, on a real chain whose operators are all gone', { timeout
       await sleep(WATCHED_MS)
     await send(clusters, 'requestPool', [])
     while ((await clusters.ceremonyOf(POOL)).members.length === 0) {
-      await sendProven(proofs, { kind: 'draw', seedEpoch: toEpoch(await clusters.seedEpochOf(await clusters.nextDraw())) })
+      await sendProven(proofs, { kind: 'draw', places: 128, seedEpoch: toEpoch(await clusters.seedEpochOf(await clusters.nextDraw())) })
     }
     const { result, publicKey } = await resultOf(network, { members, poolId: POOL })
     await send(keyGeneration, 'completeDkg', [POOL, result])
@@ -134,13 +134,14 @@ describe('stake rescue, on a real chain whose operators are all gone', { timeout
   })
 
   it('gets all the rest, and the validator exits for it', async () => {
-    const { pools } = network
+    const { poolWithdrawals } = network
     const { code, stdout, stderr } = await rescue('--json').end
     assert.equal(code, 0, stdout + stderr)
     const { paid, steps } = JSON.parse(stdout) as { readonly paid: string; readonly steps: readonly { readonly call: string }[] }
     assert.ok(Number(paid) > LEAST_PART * Number(parseEther('37')), paid)
     assert.ok(steps.some(({ call }) => call === 'counts.count'))
-    assert.equal((await pools.pool(POOL)).isEnding, true)
+    assert.equal((await poolWithdrawals.asked(POOL)).isExit, true)
+    assert.ok(!steps.some(({ call }) => call === 'poolWithdrawals.exitIdle'))
     const left = await stake('balance', '--json').end
     assert.equal((JSON.parse(left.stdout) as { readonly balance: string }).balance, '0')
   })

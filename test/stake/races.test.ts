@@ -87,7 +87,11 @@ describe('a count by a staker', () => {
     const work = {
       ...{ epoch: 1_000, slot: 32_001, rests: new Rests(), signal: new AbortController().signal },
       beacon: { spec: { slotsPerEpoch: 32, genesisTimeMs: 0, slotDurationMs: 12_000 } },
-      contracts: { read: async ({ method, args }: Call) => answers[method]?.(...(args as bigint[])) },
+      contracts: {
+        read: async ({ method, args }: Call) => answers[method]?.(...(args as bigint[])),
+        bytesOf: () => 1,
+        estimate: async () => 1n,
+      },
       proofs: {
         prove: async ({ snapshotId, first, size }: Readonly<Record<string, number>>) => ({
           ...{ contract: 'counts', method: 'count', args: [snapshotId, first, size] },

@@ -14,7 +14,7 @@ const STEPS: Readonly<Record<Step, string>> = {
 type Choices = {
   readonly children: ComponentChildren
   /** Makes the transactions, for the connected account. */
-  readonly calls: (wallet: Connection) => Calls
+  readonly calls: (wallet: Connection) => Calls | Promise<Calls>
   /** Why it would be refused. */
   readonly refusal?: string | undefined
   /** Nothing was typed yet. */
@@ -46,7 +46,9 @@ export function Action({ children, calls, refusal, isWaiting = false, isSecond =
   }
   const act = (connected: Connection) =>
     run(async () => {
-      await send(calls(connected), connected, (next) => {
+      // The button rests while the calls are made.
+      step.value = 'signing'
+      await send(await calls(connected), connected, (next) => {
         step.value = next
       })
       done.value = onDone()

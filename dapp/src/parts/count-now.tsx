@@ -1,6 +1,6 @@
 import type { Call } from '../../../client/actions.ts'
 import type { WithdrawalRequest } from '../../../client/questions.ts'
-import { countGas, countTransactions } from '../../../operator/upkeep/count-size.ts'
+import { countGas } from '../../../operator/core/gas.ts'
 import { eth } from '../format.ts'
 import { network, settings, useReading } from '../state.ts'
 import { Action } from './action.tsx'
@@ -27,12 +27,12 @@ async function* countCalls(request: bigint): AsyncGenerator<Call> {
 function Price() {
   const price = useReading(async ({ provider }, { ask }) => {
     const [[, pools], { gasPrice }] = await Promise.all([ask<[bigint, bigint]>('views', 'lastIds'), provider.getFeeData()])
-    return { transactions: countTransactions(Number(pools)), cost: countGas(Number(pools)) * (gasPrice ?? 0n) }
+    return countGas(Number(pools)) * (gasPrice ?? 0n)
   })
   if (price === undefined) return null
   return (
     <p>
-      Price: <span class="number">{eth(price.cost)}</span> ETH of gas, in {price.transactions} transactions.
+      Price: about <span class="number">{eth(price)}</span> ETH of gas, in two transactions or more.
     </p>
   )
 }

@@ -1,5 +1,5 @@
 import type { Call } from '../../../client/actions.ts'
-import { claim, redeem, takeBack, unwrap } from '../../../client/actions.ts'
+import { claims, redeem, takeBack, unwrap } from '../../../client/actions.ts'
 import { requests, type WithdrawalRequest } from '../../../client/questions.ts'
 import { eth } from '../format.ts'
 import { Action } from '../parts/action.tsx'
@@ -27,16 +27,12 @@ function Rest({ held, asked, redeemable }: Left & { readonly held: Account }) {
   const open = asked.filter(({ stage }) => stage !== 'ready')
   const [claimable, waiting] = [sumOf(paid.map((each) => each.claimable)), sumOf(open.map(({ amount }) => amount))]
   const isEmpty = claimable === 0n && waiting === 0n && held.wrapped === 0n && redeemable < DUST
-  const calls = (owner: string): readonly Call[] => [
-    ...(paid.length > 0
-      ? [
-          claim(
-            known,
-            paid.map(({ id }) => id),
-            owner,
-          ),
-        ]
-      : []),
+  const calls = async (owner: string): Promise<readonly Call[]> => [
+    ...(await claims(
+      known,
+      paid.map(({ id }) => id),
+      owner,
+    )),
     ...open.map(({ id }) => takeBack(known, id)),
     ...(held.wrapped > 0n ? [unwrap(known, held.wrapped, owner)] : []),
     redeem(known),

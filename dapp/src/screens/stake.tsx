@@ -2,6 +2,7 @@ import { useSignal } from '@preact/signals'
 import { deposit, depositWrapped } from '../../../client/actions.ts'
 import { valueOfShares } from '../../../client/questions.ts'
 import { depositRefusal } from '../../../client/refusals.ts'
+import { GAS_KEPT } from '../../../operator/core/gas.ts'
 import { eth, parseAmount } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { Amount } from '../parts/amount.tsx'
@@ -11,8 +12,6 @@ import { Growing } from '../parts/growing.tsx'
 import { account, balance, network, now } from '../state.ts'
 import { connection } from '../wallet.ts'
 
-/** Gas that is left for this transaction and the next. */
-const GAS_KEPT = 400_000n
 /** "Max" is rounded down to this: 0.0001 ETH. */
 const STEP = 10n ** 14n
 

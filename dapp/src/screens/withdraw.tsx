@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals'
-import { claim, requestWithdrawal } from '../../../client/actions.ts'
+import { claims, requestWithdrawal } from '../../../client/actions.ts'
 import { requests, type WithdrawalRequest } from '../../../client/questions.ts'
 import { requestRefusal } from '../../../client/refusals.ts'
 import { readyPeriod, type Waits, waits } from '../../../client/waits.ts'
@@ -82,13 +82,13 @@ function Claim({ requests }: { readonly requests: readonly WithdrawalRequest[] }
       )}
       <Action
         isHidden={sum === 0n}
-        calls={({ account: owner }) => [
-          claim(
+        calls={({ account: owner }) =>
+          claims(
             known,
             ready.map(({ id }) => id),
             owner,
-          ),
-        ]}
+          )
+        }
         onDone={() => `Done. ${eth(sum)} ETH are in your account.`}
       >
         Claim {eth(sum)} ETH

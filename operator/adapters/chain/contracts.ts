@@ -1,4 +1,4 @@
-import type { ParamType } from 'ethers'
+import { dataLength, type ParamType } from 'ethers'
 import type { Hex } from '../../core/ids.ts'
 import { type Call, ChainError, type Contracts } from '../../core/ports/chain.ts'
 import { atBlock } from './at-block.ts'
@@ -6,18 +6,33 @@ import type { Deployment } from './deployment.ts'
 import { INTERFACES } from './interfaces.ts'
 import type { TransactionRequest } from './pending-transactions.ts'
 import { toAmount, toBytes } from './quantity.ts'
-import type { Rpc } from './rpc.ts'
+import { type Rpc, toQuantity } from './rpc.ts'
 import type { TransactionSender } from './transactions.ts'
 
 type Source = { readonly rpc: Rpc; readonly deployment: Pick<Deployment, 'addresses'> }
 
 /** Reads the contracts of one deployment. */
-export function createReader({ rpc, deployment }: Source): Pick<Contracts, 'read'> {
+export function createReader({ rpc, deployment }: Source): Pick<Contracts, 'read' | 'bytesOf' | 'estimate' | 'balance'> {
   return {
     async read(call, block = 'latest') {
       const { to, data } = requestOf(deployment, call)
       const answer = await atBlock(rpc, block, (at) => rpc.request('eth_call', [{ to, data }, at]))
       return decode(call, toBytes('eth_call', answer))
+    },
+    bytesOf: (call) => dataLength(requestOf(deployment, call).data),
+    async estimate(call, from) {
+      const { to, data, value } = requestOf(deployment, call)
+      try {
+        return toAmount('eth_estimateGas', await rpc.request('eth_estimateGas', [{ from, to, data, value: toQuantity(value) }]))
+      } catch (error) {
+        // Each client has other words for a lack of gas.
+        if (error instanceof ChainError && error.code === 'REFUSED') return undefined
+        throw error
+      }
+    },
+    async balance(address, block = 'latest') {
+      const answer = await atBlock(rpc, block, (at) => rpc.request('eth_getBalance', [address, at]))
+      return toAmount('eth_getBalance', answer)
     },
   }
 }
@@ -41,10 +56,6 @@ export function createContracts({
     addresses,
     chain,
     parameters,
-    async balance(address, block = 'latest') {
-      const answer = await atBlock(rpc, block, (at) => rpc.request('eth_getBalance', [address, at]))
-      return toAmount('eth_getBalance', answer)
-    },
     async simulate(call) {
       return (await sender.simulate(requestOf(deployment, call)))?.error
     },

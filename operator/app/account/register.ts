@@ -11,6 +11,7 @@ import { addressToRegister, parsePeerAddress } from '../../adapters/p2p/identity
 import { openDerivedStore } from '../../adapters/store/sqlite.ts'
 import { ethText, ethTexts } from '../../core/amounts.ts'
 import { OpenPoolsError } from '../../core/errors.ts'
+import { REGISTRATION_GAS } from '../../core/gas.ts'
 import type { Address, ProducerId, PublicKey, Root } from '../../core/ids.ts'
 import { toAddress, toProducerId, toRoot } from '../../core/parse.ts'
 import { silentLog } from '../../core/ports/log.ts'
@@ -71,9 +72,6 @@ type Ground = Chain & {
   /** Returns the address to register for an operator, with the peer id. */
   readonly addressOf: (operator: Address) => Promise<string>
 }
-
-/** Gas of a registration and a transfer, with a margin (docs/gas.md). */
-const GAS_OF_BOTH = 900_000n
 
 /**
  * Registers the producers of a data folder that are not registered yet, each with a bond from the
@@ -205,7 +203,7 @@ async function assertAffords(
 ): Promise<void> {
   const client = provider as JsonRpcProvider
   const [balance, { maxFeePerGas }] = await Promise.all([client.getBalance(address), client.getFeeData()])
-  const needed = BigInt(count) * (bond + GAS_OF_BOTH * (maxFeePerGas ?? 0n)) + fundOperator
+  const needed = BigInt(count) * (bond + REGISTRATION_GAS * (maxFeePerGas ?? 0n)) + fundOperator
   if (balance >= needed) return
   const [held, all] = ethTexts(balance, needed)
   const message = `${address} holds ${held}, less than the ${all} that ${bondsText(count, bond)} with the rest and gas: fund it first`

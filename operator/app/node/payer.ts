@@ -3,6 +3,7 @@ import { createContracts } from '../../adapters/chain/contracts.ts'
 import type { Deployment } from '../../adapters/chain/deployment.ts'
 import { suggestFees } from '../../adapters/chain/fees.ts'
 import { GasBudget } from '../../adapters/chain/gas-budget.ts'
+import { gasLimitOf } from '../../adapters/chain/gas-limit.ts'
 import type { Rpc } from '../../adapters/chain/rpc.ts'
 import { TransactionSender } from '../../adapters/chain/transactions.ts'
 import { type Call, ChainError, type GasLimits, isHeldBack, type TransactionOutcome } from '../../core/ports/chain.ts'
@@ -16,8 +17,6 @@ import type { OwnKeys } from './producers.ts'
 const BUMP_AFTER_MS = 10_000
 /** Blocks that leave a transaction out before its fee rises. */
 const BUMP_AFTER_BLOCKS = 8
-/** Gas of a call that only a producer's own operator can send, with a margin. */
-const OWN_CALL_GAS = 600_000n
 
 /** Slots until such a call is tried again, if gas was too dear. */
 const RETRY_SLOTS = 8
@@ -50,8 +49,11 @@ export function createPayer({ rpc, deployment, store, log, slotMs, limits, keys 
   }
   const tryAs = async (producer: OwnKeys, call: Call, until?: AbortSignal): Promise<TransactionOutcome> => {
     if (producer.operator === keys.operator) return contracts.send(call, until)
-    const { maxFeePerGas } = await suggestFees(rpc, await head(), until)
-    const missing = OWN_CALL_GAS * maxFeePerGas - (await contracts.balance(producer.operator))
+    const [estimate, block] = await Promise.all([contracts.estimate(call, producer.operator), head()])
+    const { maxFeePerGas } = await suggestFees(rpc, block, until)
+    // A call that would fail needs no gas. The fees may double until the transfer is included.
+    const gas = estimate === undefined ? 0n : gasLimitOf({ estimate, blockGasLimit: block.gasLimit })
+    const missing = 2n * gas * maxFeePerGas - (await contracts.balance(producer.operator))
     if (missing > 0n)
       await sender.send(
         { to: producer.operator, data: '0x', value: missing, label: 'gas for another producer', urgency: call.urgency ?? 1 },

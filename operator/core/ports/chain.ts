@@ -176,6 +176,13 @@ export type Contracts = {
   readonly parameters: Parameters
   /** Calls a view and returns the decoded answer. Reads the latest block unless told otherwise. */
   read(call: Call, block?: BlockId): Promise<unknown>
+  /** Returns the length of a call's calldata, in bytes. */
+  bytesOf(call: Call): number
+  /**
+   * Returns the client's estimate of the gas of a call that this account sends. Undefined if the
+   * call fails there, also for lack of gas. Throws `ChainError`.
+   */
+  estimate(call: Call, from: Address): Promise<bigint | undefined>
   /** Returns the balance of an address in wei. */
   balance(address: Address, block?: BlockId): Promise<bigint>
   /**

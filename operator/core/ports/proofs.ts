@@ -43,8 +43,11 @@ export type CountedPool = {
 
 /** A call that needs a proof. Anybody may send it. */
 export type ProofCall =
-  /** `Clusters.draw`. `seedEpoch` is `Clusters.seedEpochOf` of the oldest open draw. */
-  | { readonly kind: 'draw'; readonly seedEpoch: Epoch }
+  /**
+   * `Clusters.draw`. `seedEpoch` is `Clusters.seedEpochOf` of the oldest open draw. The call looks
+   * at so many `places` of the producers' list.
+   */
+  | { readonly kind: 'draw'; readonly seedEpoch: Epoch; readonly places: number }
   /** `Pools.prove`. */
   | { readonly kind: 'prove'; readonly id: PoolId; readonly publicKey: PublicKey }
   /** `Pools.fill`. */

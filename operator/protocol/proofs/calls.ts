@@ -4,9 +4,6 @@ import type { Call } from '../../core/ports/chain.ts'
 import type { CountedPool, ProofCall, ProvenPool } from '../../core/ports/proofs.ts'
 import { type AnchoredState, epochOf, FAR_FUTURE_EPOCH, stateArgs } from './anchored-state.ts'
 
-/** Places of the producers' list that one call of `draw` looks at. The next call goes on. */
-const DRAWN_PLACES = 128
-
 type Of<Kind extends ProofCall['kind']> = Extract<ProofCall, { readonly kind: Kind }>
 
 /**
@@ -38,9 +35,9 @@ export function callWith(from: AnchoredState, call: ProofCall): Call | undefined
 }
 
 /** The mix can change until its epoch is over. */
-function draw(from: AnchoredState, { seedEpoch }: Of<'draw'>): Call | undefined {
+function draw(from: AnchoredState, { seedEpoch, places }: Of<'draw'>): Call | undefined {
   if (epochOf(from) <= seedEpoch) return undefined
-  const args = [from.timestamp, stateArgs(from), from.state.randaoMix(seedEpoch), DRAWN_PLACES]
+  const args = [from.timestamp, stateArgs(from), from.state.randaoMix(seedEpoch), places]
   return { contract: 'clusters', method: 'draw', args }
 }
 

@@ -9,7 +9,7 @@ import { readNetwork } from '../../../../operator/adapters/chain/views.ts'
 import type { Address, Hex, Root } from '../../../../operator/core/ids.ts'
 import type { NetworkState } from '../../../../operator/core/network.ts'
 import { toAddress, toPoolId, toProducerId } from '../../../../operator/core/parse.ts'
-import type { Contracts, TransactionOutcome } from '../../../../operator/core/ports/chain.ts'
+import { ChainError, type Contracts, type TransactionOutcome } from '../../../../operator/core/ports/chain.ts'
 import { balanceProof } from '../../../../operator/protocol/proofs/anchored-state.ts'
 import { callWith } from '../../../../operator/protocol/proofs/calls.ts'
 import type { PendingWithdrawal, ProvableState } from '../../../../operator/protocol/proofs/provable-state.ts'
@@ -127,6 +127,9 @@ export class ExitChain {
     const head = () => hex(BigInt(this.#numbers.get(this.beacon.until(node.headSlot())?.slot ?? 0) ?? 0))
     const ask = (method: string, params: unknown) => {
       const [about, block] = params as readonly [unknown, unknown]
+      if (method === 'eth_estimateGas') {
+        return this.request(method, [about]).catch((cause: unknown) => Promise.reject(new ChainError('REFUSED', String(cause))))
+      }
       const asked = [about, block === 'latest' ? head() : block]
       const name = `${method} ${JSON.stringify(asked)}`
       const answer = this.#answers.get(name) ?? this.request(method, asked)

@@ -153,7 +153,14 @@ export class RotationChain {
     const send = (call: Call): Promise<TransactionOutcome> => this.#send(call, isAlive)
     return {
       ...{ chainId: 7n, addresses: ADDRESSES, chain: {} as ChainFacts, parameters },
-      ...{ read: async () => ({ dueEpoch: BigInt(this.#sheetDue()) }), balance: unused, simulate: unused, send },
+      ...{
+        read: async () => ({ dueEpoch: BigInt(this.#sheetDue()) }),
+        balance: unused,
+        bytesOf: () => 0,
+        estimate: unused,
+        simulate: unused,
+        send,
+      },
     }
   }
 

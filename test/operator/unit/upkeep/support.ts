@@ -103,6 +103,9 @@ export class UpkeepWorld {
   poolEther = 0n
   /** What each operator has (wei). */
   wallet = 10n ** 18n
+  /** The size of calls. */
+  bytesOf = (_: Call): number => 1_000
+  gasOf = (_: Call): bigint | undefined => 120_000n
   #block = 0
   readonly #listeners = new Set<(view: ChainView) => void>()
   readonly #stop = new AbortController()
@@ -150,6 +153,8 @@ export class UpkeepWorld {
       chain: { shardCommitteePeriod: 256 },
       addresses: { stakingPool: STAKING_POOL },
       balance: async (address: Hex) => (address === STAKING_POOL ? this.poolEther : this.wallet),
+      bytesOf: (call: Call) => this.bytesOf(call),
+      estimate: async (call: Call) => this.gasOf(call),
       read: async ({ contract, method, args }: Call) => {
         const answer = this.answers[`${contract}.${method}`]
         if (answer === undefined) throw new Error(`no answer for ${contract}.${method}`)

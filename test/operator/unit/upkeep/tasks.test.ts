@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
+import { GAS_A_PART } from '../../../../operator/core/gas.ts'
 import type { Epoch, MemberIndex } from '../../../../operator/core/ids.ts'
 import type { Pool } from '../../../../operator/core/network.ts'
 import { toEpoch, toProducerId } from '../../../../operator/core/parse.ts'
@@ -75,8 +76,11 @@ describe('Tasks with proofs', () => {
     await world.blocks(2)
     assert.deepEqual(world.proven, [])
     world.epoch = 1_002 as Epoch
+    const placesOf = (call: Call | undefined) => (aboutOf(call && { call }) as { readonly places: number }).places
+    world.gasOf = (call) => (placesOf(call) > 100 ? undefined : 9_000_000n)
     await world.blocks(1)
     assert.deepEqual(world.labels(), ['clusters.draw'])
+    assert.equal(placesOf(world.sent[0]?.call), 64, 'as many places as the gas allows')
   })
 
   it('prove a pool when the beacon chain has its validator', async () => {
@@ -255,7 +259,7 @@ describe('Counts', () => {
     at(1_160)
     await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
-    world.answers['payroll.priceAt'] = 12_000n * GWEI
+    world.answers['payroll.priceAt'] = GAS_A_PART * GWEI
     at(1_240)
     await world.turns(2)
     assert.equal(world.labels().length, 2)
@@ -298,7 +302,7 @@ describe('Counts', () => {
   })
 
   it('A73 do not come early for requests that are worth less than a hundred times the gas', async () => {
-    const least = 100n * 42n * 12_000n * GWEI
+    const least = 100n * 42n * GAS_A_PART * GWEI
     begin({ 'withdrawalQueue.nextRequestId': 3n, 'withdrawalQueue.request': { shares: 1n, value: 1n }, 'counts.lastPayableRequest': 2n })
     at(1_010)
     world.poolEther = 5n * ETHER
@@ -315,6 +319,7 @@ describe('Counts', () => {
     at(1_160)
     const snapshot = { timestamp: BigInt(1_160 * SECONDS_PER_EPOCH), lastRequestId: 0n, lastPoolId: 500n, nextPoolId: 1n }
     snapshots.set(6n, snapshot)
+    world.bytesOf = (call) => 400 * (aboutOf({ call }) as { readonly size: number }).size
     world.due.set('counts.count', (call) => {
       const { first, size } = aboutOf({ call }) as { readonly first: number; readonly size: number }
       snapshots.set(6n, { ...snapshot, nextPoolId: BigInt(first + size) })
@@ -325,8 +330,8 @@ describe('Counts', () => {
     assert.deepEqual(
       pieces.map(({ first, size }) => [first, size]),
       [
-        [1, 380],
-        [381, 120],
+        [1, 325],
+        [326, 175],
       ],
     )
   })
@@ -382,6 +387,18 @@ describe('The end of the network', () => {
     assert.deepEqual(world.labels(), ['windDown.declare', 'poolWithdrawals.exitAll'])
     const { args, value } = world.sent[1]?.call ?? assert.fail('nothing sent')
     assert.deepEqual([args, value], [[[1]], 7n])
+  })
+
+  it('asks as many pools at a time as the gas allows, and the others next', async () => {
+    const ids = Array.from({ length: 32 }, (_, at) => at + 1)
+    const pools = ids.map((id) => poolOf(id))
+    world = new UpkeepWorld(networkOf([producerOf(1)], pools), { 'stakingPool.isEnded': true }).start(1)
+    world.validators = ids.map((id) => validatorOf(id))
+    world.gasOf = ({ args }) => 600_000n * BigInt((args[0] as readonly number[]).length)
+    world.due.set('poolWithdrawals.exitAll', () => undefined)
+    await world.blocks(3)
+    const asked = world.sent.map(({ call }) => call.args[0])
+    assert.deepEqual(asked, [ids.slice(0, 22), ids.slice(22)])
   })
 })
 

@@ -19,7 +19,7 @@ const spec = {
   values: { PRESET_BASE: 'minimal', ELECTRA_FORK_EPOCH: '0' },
 } as unknown as ChainSpec
 const VALIDATOR = toValidatorIndex(4)
-const call: ProofCall = { kind: 'draw', seedEpoch: toEpoch(1) }
+const call: ProofCall = { kind: 'draw', places: 128, seedEpoch: toEpoch(1) }
 
 describe('The thread of proofs', () => {
   const stop = new AbortController()

@@ -149,6 +149,8 @@ export class CeremonyChain {
       read: unused,
       balance: unused,
       simulate: unused,
+      bytesOf: () => 0,
+      estimate: unused,
       // As the shipped sender: the first thing it does is a request that ends with the signal.
       send: async (call, signal) => {
         await new Promise<void>((resolve) => this.#scheduler.at(this.#scheduler.now + 5, resolve))

@@ -137,8 +137,8 @@ describe('Withdrawals from pools', () => {
 describe('A draw', () => {
   it('waits until the mix of its epoch is final', () => {
     const from = anchored([])
-    assert.equal(argsOf(from, { kind: 'draw', seedEpoch: toEpoch(EPOCH) }), undefined)
-    const args = argsOf(from, { kind: 'draw', seedEpoch: toEpoch(EPOCH - 1) })
+    assert.equal(argsOf(from, { kind: 'draw', places: 128, seedEpoch: toEpoch(EPOCH) }), undefined)
+    const args = argsOf(from, { kind: 'draw', places: 128, seedEpoch: toEpoch(EPOCH - 1) })
     assert.deepEqual(args?.[2], from.state.randaoMix(toEpoch(EPOCH - 1)))
   })
 })

@@ -1,0 +1,17 @@
+// Gas of calls that no client can estimate when their price is needed, because they are not
+// possible yet. The figures are those after Glamsterdam (docs/gas.md). They only tell people a
+// price, or tell whether a call is worth it. No gas limit of a transaction follows from them.
+
+/** Gas of a part of upkeep (contracts/staking/Payroll.sol): the proof of one pool in a count. */
+export const GAS_A_PART = 21_000n
+/** Parts of a count beside its pools: the snapshot and the last call. */
+const OTHER_PARTS = 40
+
+/** Returns about how much gas a count of so many pools takes. */
+export const countGas = (pools: number): bigint => BigInt(pools + OTHER_PARTS) * GAS_A_PART
+
+/** Gas that a staker keeps for a first deposit, a first request and its claim, with a margin. */
+export const GAS_KEPT = 1_200_000n
+
+/** Gas of a producer's registration and of a transfer to a new account, with a margin. */
+export const REGISTRATION_GAS = 3_200_000n
