@@ -4,6 +4,7 @@ import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
 import type { BlsSignature, Epoch, MemberIndex, ProducerId, PublicKey, Root } from '../../../../operator/core/ids.ts'
 import type { BeaconNode } from '../../../../operator/core/ports/beacon.ts'
 import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
+import type { Log } from '../../../../operator/core/ports/log.ts'
 import { Agreement } from '../../../../operator/keygen/agreement.ts'
 import { keygenRoll } from '../../../../operator/keygen/roll.ts'
 import { CeremonyRoom } from '../../../../operator/keygen/room.ts'
@@ -52,7 +53,7 @@ const scalar = scalarsOf(6n)
 const signed = (digest: Root, by = PEER) => signEcdsa(digest, faultyKey(by))
 
 const scheme = { combine: () => '0x' as BlsSignature, verify: verifySignature, verifyEach, aggregate: aggregateSignatures }
-function portsOf() {
+function portsOf(log: Log) {
   const clock = new ProcessClock(new Scheduler(0))
   const spec = { genesisTimeMs: 0, slotDurationMs: 1_000, slotsPerEpoch: 8 }
   const ports = {
@@ -61,7 +62,7 @@ function portsOf() {
     verifyEcdsa,
     self: SELF,
     beacon: { spec } as BeaconNode,
-    log: recordingLog().log,
+    log,
     network: recordingNetwork(SELF).network,
   }
   return { ...ports, operatorKey: operatorKey(SELF), signingKey: keysOf(SELF).signing } as unknown as CeremonyPorts
@@ -86,8 +87,8 @@ const { context, dealings, reveals, ephemeral, joinKeys } = ceremonyFrom(3n, SIZ
 const qbftOf = (instance: Parameters<typeof qbftFloods>[1], bytes: number) => qbftFloods(domainSeparatorOf(context), instance, bytes)
 
 /** A key generation past its deadline, with everything said that an honest cluster says, and agreeing still. */
-export async function openCeremony() {
-  const [ports, members] = [portsOf(), membersOf(SIZE)]
+export async function openCeremony({ log } = recordingLog()) {
+  const [ports, members] = [portsOf(log), membersOf(SIZE)]
   const ceremony = { context, members, deadline }
   const room = new CeremonyRoom(ports, ceremony, { onFault() {}, onComplaint() {}, onEvidence() {} })
   const hear = (member: MemberIndex, statement: CeremonyStatement): void => {
@@ -198,8 +199,8 @@ const DEALER = (SIZE + 1) as MemberIndex
 const oldDealings = Array.from({ length: SIZE }, (_, at) => deal(at + 1))
 
 /** A rotation in which all others have joined and dealt. */
-export async function openRotation() {
-  const ports = { ...portsOf(), disputes: { raise: async () => {} } }
+export async function openRotation({ log } = recordingLog()) {
+  const ports = { ...portsOf(log), disputes: { raise: async () => {} } }
   const members = membersOf(2 * SIZE).map((member, at) => (at + 1 === DEALER ? { ...member, ...membersOf(PEER).at(-1) } : member))
   const hash = publicSharesHash(presentPublicShares)
   const setup = { view: rotationContext, members, deadline, publicSharesHash: hash, rotations: addressOf(faultyKey(99)) }

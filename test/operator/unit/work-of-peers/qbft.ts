@@ -52,11 +52,7 @@ export function qbftFloods(
     prepare: (at) => bare(by(PEER, { type: 'prepare', round: roundAt(at), value: rootAt(at) })),
     proposal: (at) => ({ ...bare(by(PEER, { type: 'prepare', round: 1, value: valueRoot(valueAt(at)) })), value: valueAt(at) }),
     commit: (at) => bare(by(PEER, { type: 'commit', round: roundAt(at), value: rootAt(at) })),
-    'round-change': (at) => {
-      const value = valueAt(at)
-      const word = { type: 'round-change', round: roundAt(at + 1), value: ZERO_ROOT, preparedValue: valueRoot(value) } as const
-      return { ...bare(by(PEER, word)), value }
-    },
+    'round-change': (at) => bare(by(PEER, { type: 'round-change', round: roundAt(at + 1), value: ZERO_ROOT })),
     decided: () => ({ kind: 'decided', proof: almost, value: agreed }),
   }
 }

@@ -42,8 +42,8 @@ const rowsOf = (channel: Channel, name: string, open: Row['open'], floods: Reado
 /** Every kind of message there is: the types of the floods see to it. */
 const ROWS: readonly (readonly [string, Row])[] = [
   ...rowsOf('duty', 'duty', ofDuties, dutyFloods()),
-  ...rowsOf('ceremony', 'key generation', openCeremony, ceremonyFloods()),
-  ...rowsOf('ceremony', 'rotation', openRotation, rotationFloods()),
+  ...rowsOf('ceremony', 'key generation', () => openCeremony(), ceremonyFloods()),
+  ...rowsOf('ceremony', 'rotation', () => openRotation(), rotationFloods()),
   ...rowsOf('pay', 'pay sheet', openPay, payFloods()),
 ]
 
