@@ -5,7 +5,6 @@ import type { Log } from '../core/ports/log.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { OperatorKey } from '../core/ports/signer.ts'
 import { orAbort } from '../core/time.ts'
-import type { ByteReader } from '../protocol/messages/bytes.ts'
 import { encodeQbftFrame, readQbftBody } from '../protocol/messages/duty.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
 import { leaderOf, qbftIdentity } from '../protocol/qbft/identity.ts'
@@ -107,14 +106,14 @@ export type AgreeQuestion = {
   readonly onChange: (listener: () => void) => () => void
 }
 
-type Early = { readonly producer: ProducerId; readonly bodies: ByteReader[]; bytes: number }
+type Early = { readonly producer: ProducerId; readonly bodies: Uint8Array[]; bytes: number }
 
 type Instance = {
   readonly type: ConsensusType
   readonly slot: number
   readonly early: Map<MemberIndex, Early>
   readonly decided: PromiseWithResolvers<Uint8Array>
-  receive: ((from: MemberIndex, body: ByteReader) => void) | undefined
+  receive: ((from: MemberIndex, body: Uint8Array) => void) | undefined
   close: () => void
 }
 
@@ -135,7 +134,7 @@ export class Consensus {
    * Takes the body of a QBFT frame from a member. Keeps it if the duty has not started here. Throws
    * `CodecError`.
    */
-  receive(key: Pick<ConsensusDuty, 'type' | 'pool' | 'slot'>, from: MemberIndex, body: ByteReader): void {
+  receive(key: Pick<ConsensusDuty, 'type' | 'pool' | 'slot'>, from: MemberIndex, body: Uint8Array): void {
     const instance = this.#instanceOf(key)
     const producer = key.pool.members[from - 1]
     if (producer === undefined) return
@@ -145,7 +144,7 @@ export class Consensus {
       return
     }
     const early = instance.early.get(from) ?? { producer, bodies: [], bytes: 0 }
-    const size = body.size + EARLY_FRAME_BYTES
+    const size = body.length + EARLY_FRAME_BYTES
     const inAll = (this.#earlyBytes.get(producer) ?? 0) + size
     if (early.bytes + size > MAX_VALUE_BYTES[key.type] + EARLY_SLACK_BYTES || inAll > EARLY_BYTES_PER_PRODUCER) return
     if (this.#earlySum + size > EARLY_BYTES && inAll > EARLY_BYTES_OF_VOTES) return
@@ -350,7 +349,7 @@ export class Consensus {
     early.clear()
   }
 
-  #replay(instance: Instance, from: MemberIndex, body: ByteReader): void {
+  #replay(instance: Instance, from: MemberIndex, body: Uint8Array): void {
     try {
       instance.receive?.(from, body)
     } catch (failure) {

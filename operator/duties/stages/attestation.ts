@@ -1,50 +1,34 @@
 import { BoundedMap } from '../../core/bounded-map.ts'
 import type { Epoch, Root, Slot } from '../../core/ids.ts'
-import { bytesToHex, hexToBytes } from '../../core/parse.ts'
 import type { AttestationDataValue } from '../../core/ports/beacon.ts'
 import type { AttestationToSign } from '../../core/ports/signer.ts'
 import { orAbort } from '../../core/time.ts'
+import * as ssz from '../../protocol/messages/ssz.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { AttestationDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
 import { broadcasting, noVote, signing } from './ports.ts'
 
-const DATA_BYTES = 128
 /**
  * Values that are remembered. Members may propose different ones, and several slots are under way.
  */
 const VALUES_KEPT = 64
 
+const checkpoint = ssz.container({ epoch: ssz.uint<Epoch>(8), root: ssz.root })
+const attestationData = ssz.container({
+  slot: ssz.uint<Slot>(8),
+  index: ssz.uint<0 | 1>(8, undefined, () => 1),
+  beaconBlockRoot: ssz.root,
+  source: checkpoint,
+  target: checkpoint,
+})
+
 /** Returns AttestationData as SSZ. */
-export function encodeAttestationData({ slot, index, source, target, beaconBlockRoot }: AttestationDataValue): Uint8Array {
-  const bytes = Buffer.alloc(DATA_BYTES)
-  bytes.writeBigUInt64LE(BigInt(slot), 0)
-  bytes.writeBigUInt64LE(BigInt(index), 8)
-  bytes.set(hexToBytes(beaconBlockRoot), 16)
-  bytes.writeBigUInt64LE(BigInt(source.epoch), 48)
-  bytes.set(hexToBytes(source.root), 56)
-  bytes.writeBigUInt64LE(BigInt(target.epoch), 88)
-  bytes.set(hexToBytes(target.root), 96)
-  return new Uint8Array(bytes)
-}
+export const encodeAttestationData = (data: AttestationDataValue): Uint8Array => ssz.encode(attestationData, data)
 
 /** Reverses `encodeAttestationData`. Undefined for any other bytes. */
-export function decodeAttestationData(value: Uint8Array): AttestationDataValue | undefined {
-  if (value.length !== DATA_BYTES) return undefined
-  const bytes = Buffer.from(value)
-  const number = (at: number): number => Number(bytes.readBigUInt64LE(at))
-  const root = (at: number): Root => bytesToHex(bytes.subarray(at, at + 32)) as Root
-  const [slot, index, source, target] = [number(0), number(8), number(48), number(88)]
-  if ((index !== 0 && index !== 1) || ![slot, source, target].every(Number.isSafeInteger)) return undefined
-  return {
-    slot: slot as Slot,
-    index,
-    beaconBlockRoot: root(16),
-    source: { epoch: source as Epoch, root: root(56) },
-    target: { epoch: target as Epoch, root: root(96) },
-  }
-}
+export const decodeAttestationData = (value: Uint8Array): AttestationDataValue | undefined => ssz.decodeIfValid(attestationData, value)
 
 /** Returns the stages of an attestation: wait for the slot's block, agree on the vote, sign it. */
 export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty, AttestationDataValue> {
@@ -57,8 +41,8 @@ export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty
   const signingRoots = new WeakMap<AttestationDataValue, Root>()
 
   function read({ slot }: AttestationDuty, value: Uint8Array): AttestationDataValue | undefined {
-    if (value.length !== DATA_BYTES) return undefined
-    const content = Buffer.from(value.buffer, value.byteOffset, DATA_BYTES).toString('latin1')
+    if (value.length !== attestationData.type.maxSize) return undefined
+    const content = Buffer.from(value.buffer, value.byteOffset, attestationData.type.maxSize).toString('latin1')
     const data = readings.get(content) ?? decodeAttestationData(value)
     if (data?.slot !== slot) return undefined
     readings.set(content, data)

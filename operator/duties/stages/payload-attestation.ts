@@ -1,7 +1,7 @@
 import { reasonOf } from '../../core/errors.ts'
-import type { Root, Slot } from '../../core/ids.ts'
-import { bytesToHex, hexToBytes } from '../../core/parse.ts'
+import type { Slot } from '../../core/ids.ts'
 import type { PayloadStatus } from '../../core/ports/beacon.ts'
+import { bool, container, decodeIfValid, encode, root, uint } from '../../protocol/messages/ssz.ts'
 import { dueIn } from '../due.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
@@ -10,27 +10,13 @@ import type { PayloadAttestationDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
 import { broadcasting, signRoot } from './ports.ts'
 
-const DATA_BYTES = 42
+const payloadStatus = container({ beaconBlockRoot: root, slot: uint<Slot>(8), payloadPresent: bool, blobDataAvailable: bool })
 
 /** Returns PayloadAttestationData as SSZ. */
-export function encodePayloadStatus({ beaconBlockRoot, slot, payloadPresent, blobDataAvailable }: PayloadStatus): Uint8Array {
-  const bytes = Buffer.alloc(DATA_BYTES)
-  bytes.set(hexToBytes(beaconBlockRoot), 0)
-  bytes.writeBigUInt64LE(BigInt(slot), 32)
-  bytes.set([Number(payloadPresent), Number(blobDataAvailable)], 40)
-  return new Uint8Array(bytes)
-}
+export const encodePayloadStatus = (status: PayloadStatus): Uint8Array => encode(payloadStatus, status)
 
 /** Reverses `encodePayloadStatus`. Undefined for any other bytes. */
-export function decodePayloadStatus(value: Uint8Array): PayloadStatus | undefined {
-  if (value.length !== DATA_BYTES) return undefined
-  const bytes = Buffer.from(value)
-  const slot = Number(bytes.readBigUInt64LE(32))
-  const flags = [bytes[40], bytes[41]]
-  if (!Number.isSafeInteger(slot) || flags.some((flag) => flag !== 0 && flag !== 1)) return undefined
-  const [payloadPresent, blobDataAvailable] = [flags[0] === 1, flags[1] === 1]
-  return { beaconBlockRoot: bytesToHex(bytes.subarray(0, 32)) as Root, slot: slot as Slot, payloadPresent, blobDataAvailable }
-}
+export const decodePayloadStatus = (value: Uint8Array): PayloadStatus | undefined => decodeIfValid(payloadStatus, value)
 
 const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
 

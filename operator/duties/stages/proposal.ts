@@ -1,7 +1,7 @@
 import { reasonOf } from '../../core/errors.ts'
 import type { BeaconNode, ProducedBlock } from '../../core/ports/beacon.ts'
 import type { BlockToSign } from '../../core/ports/signer.ts'
-import { ByteReader, ByteWriter, CodecError } from '../../protocol/messages/bytes.ts'
+import { anyBytes, bool, container, decode, encode } from '../../protocol/messages/ssz.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { PayloadDuty, ProposalDuty } from '../types.ts'
@@ -9,26 +9,22 @@ import type { StagePorts } from './ports.ts'
 import { signing } from './ports.ts'
 import { formsOf, hasBlock, publishBlinded, publishInTurn } from './publishing.ts'
 
+const blockValue = container({ fork: anyBytes, blinded: bool, ssz: anyBytes })
+/** Bytes of a fork's name that are read. No known name is as long. */
+const LONGEST_NAME = 32
+
 /**
  * Returns a block as the cluster agrees on it: the name of its fork, whether it is blinded, and its
  * SSZ.
  */
 export function encodeBlock({ fork, blinded, ssz }: Pick<ProducedBlock, 'fork' | 'blinded' | 'ssz'>): Uint8Array {
-  const name = new TextEncoder().encode(fork)
-  const head = new ByteWriter(name.length + 2 + ssz.length).u8(name.length).raw(name)
-  return head
-    .u8(blinded ? 1 : 0)
-    .raw(ssz)
-    .done()
+  return encode(blockValue, { fork: new TextEncoder().encode(fork), blinded, ssz })
 }
 
 /** Reverses `encodeBlock`. Throws `CodecError`. */
 export function decodeBlockValue(value: Uint8Array): Pick<ProducedBlock, 'fork' | 'blinded' | 'ssz'> {
-  const reader = new ByteReader(value)
-  const name = reader.raw(reader.u8())
-  const blinded = reader.u8()
-  if (blinded > 1) throw new CodecError('MALFORMED', `expected 0 or 1, got ${blinded}`)
-  return { fork: new TextDecoder().decode(name), blinded: blinded === 1, ssz: value.subarray(name.length + 2) }
+  const block = decode(blockValue, value)
+  return { ...block, fork: new TextDecoder().decode(block.fork.subarray(0, LONGEST_NAME)) }
 }
 
 /**

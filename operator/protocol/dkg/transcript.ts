@@ -1,7 +1,7 @@
 import type { Hex, MemberIndex, Root } from '../../core/ids.ts'
 import type { CeremonyContext, Dealing } from '../../core/ports/ceremony.ts'
 import { keccak256 } from '../keccak.ts'
-import { ByteReader, ByteWriter, CodecError } from '../messages/bytes.ts'
+import { CodecError, packed, unpacked } from '../messages/bytes.ts'
 import { dealingHash } from '../messages/ceremony.ts'
 import { G1, HASH } from '../messages/lengths.ts'
 import { contextBytes, type PublicContext } from './context.ts'
@@ -59,39 +59,24 @@ export function transcriptBytes(size: number): number {
   return size * (G1 + HASH + 1)
 }
 
-function writeList(writer: ByteWriter, list: readonly (Hex | null)[], size: number): void {
-  const nothing: Hex = `0x${'00'.repeat(size)}`
-  for (const entry of list) writer.hex(entry ?? nothing)
-}
-
-function readList(reader: ByteReader, count: number, size: number): readonly (Hex | null)[] {
-  return Array.from({ length: count }, () => {
-    const entry = reader.hex(size)
-    return /^0x0*$/.test(entry) ? null : entry
-  })
-}
-
 /**
  * Returns a transcript as bytes: join keys ‖ dealing hashes ‖ one byte for each member, 1 for a
  * good dealer.
  */
 export function encodeTranscript({ joinKeys, dealingHashes, qualified }: Transcript): Uint8Array {
-  const writer = new ByteWriter(transcriptBytes(joinKeys.length))
-  writeList(writer, joinKeys, G1)
-  writeList(writer, dealingHashes, HASH)
-  for (const i of joinKeys.keys()) writer.u8(qualified.includes((i + 1) as MemberIndex) ? 1 : 0)
-  return writer.done()
+  const flags = joinKeys.map((_, i): Hex | null => (qualified.includes((i + 1) as MemberIndex) ? '0x01' : null))
+  return new Uint8Array(Buffer.concat([packed(joinKeys, G1), packed(dealingHashes, HASH), packed(flags, 1)]))
 }
 
 /** Reverses `encodeTranscript`. Throws `CodecError`. */
 export function decodeTranscript(bytes: Uint8Array, size: number): Transcript {
-  const reader = new ByteReader(bytes)
-  const joinKeys = readList(reader, size, G1)
-  const dealingHashes = readList(reader, size, HASH) as readonly (Root | null)[]
-  const flags = Array.from({ length: size }, () => reader.u8())
-  reader.end()
-  if (flags.some((flag) => flag > 1)) throw new CodecError('MALFORMED', `expected flags of 0 or 1, got ${flags.join()}`)
-  const qualified = flags.flatMap((flag, i) => (flag === 1 ? [(i + 1) as MemberIndex] : []))
+  const [hashesAt, flagsAt] = [size * G1, size * (G1 + HASH)]
+  const joinKeys = unpacked(bytes.subarray(0, hashesAt), size, G1)
+  const dealingHashes = unpacked(bytes.subarray(hashesAt, flagsAt), size, HASH) as readonly (Root | null)[]
+  const flags = unpacked(bytes.subarray(flagsAt), size, 1)
+  if (flags.some((flag) => flag !== null && flag !== '0x01'))
+    throw new CodecError('MALFORMED', `expected flags of 0 or 1, got ${flags.join()}`)
+  const qualified = flags.flatMap((flag, i) => (flag === null ? [] : [(i + 1) as MemberIndex]))
   return { joinKeys, dealingHashes, qualified }
 }
 

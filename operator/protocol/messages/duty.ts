@@ -1,8 +1,7 @@
 import type { PartialSignature, Root } from '../../core/ids.ts'
 import type { QbftInstance, QbftMessage } from '../qbft/types.ts'
-import { ByteReader, ByteWriter, CodecError } from './bytes.ts'
-import type { QbftLimits } from './qbft-codec.ts'
-import { readInstance, readQbft, writeInstance, writeQbft } from './qbft-codec.ts'
+import { type QbftLimits, qbftMessage } from './qbft-codec.ts'
+import { anyBytes, bool, container, decode, encode, expect, framed, hex, root, uint, unframed } from './ssz.ts'
 
 /** A partial signature of a duty. `wanted`: the sender asks for the receiver's own. */
 export type PartialMessage = {
@@ -22,55 +21,29 @@ export type DutyPlace = QbftInstance & { readonly protocol: number }
 export type BlobsMessage = { readonly blockRoot: Root; readonly blobs: Uint8Array }
 
 /** A message on the duty channel. The first 14 bytes say where it belongs. */
-export type DutyFrame = { readonly kind: (typeof KINDS)[number]; readonly instance: DutyPlace; readonly body: ByteReader }
+export type DutyFrame = { readonly kind: (typeof KINDS)[number]; readonly instance: DutyPlace; readonly body: Uint8Array }
 
-/** The first byte is from 1 to 16 in protocol 1, from 17 to 32 in protocol 2, and so on. */
-function begin({ protocol, ...instance }: DutyPlace, kind: DutyFrame['kind']): ByteWriter {
-  return writeInstance(new ByteWriter(512).u8((protocol - 1) * KINDS_A_PROTOCOL + KINDS.indexOf(kind) + 1), instance)
-}
+/** `code` is from 1 to 16 in protocol 1, from 17 to 32 in protocol 2, and so on. */
+const header = container({ code: uint(1), poolId: uint(4), height: uint(8), duty: uint(1) })
+const partial = container({ wanted: bool, root, signature: hex<PartialSignature>(192) })
+const blobs = container({ blockRoot: root, blobs: anyBytes })
 
-export function encodeQbftFrame(place: DutyPlace, message: QbftMessage): Uint8Array {
-  return writeQbft(begin(place, 'qbft'), message).done()
-}
+const frame = (place: DutyPlace, kind: DutyFrame['kind'], body: Uint8Array): Uint8Array =>
+  framed(encode(header, { ...place, code: (place.protocol - 1) * KINDS_A_PROTOCOL + KINDS.indexOf(kind) + 1 }), body)
 
-export function encodePartialFrame(place: DutyPlace, { root, signature, wanted }: PartialMessage): Uint8Array {
-  return begin(place, 'partial')
-    .u8(wanted ? 1 : 0)
-    .hex(root)
-    .hex(signature)
-    .done()
-}
+export const encodeQbftFrame = (place: DutyPlace, message: QbftMessage): Uint8Array => frame(place, 'qbft', encode(qbftMessage, message))
+export const encodePartialFrame = (place: DutyPlace, message: PartialMessage): Uint8Array =>
+  frame(place, 'partial', encode(partial, message))
+export const encodeBlobsFrame = (place: DutyPlace, message: BlobsMessage): Uint8Array => frame(place, 'blobs', encode(blobs, message))
 
-export function encodeBlobsFrame(place: DutyPlace, { blockRoot, blobs }: BlobsMessage): Uint8Array {
-  return begin(place, 'blobs').hex(blockRoot).raw(blobs).done()
-}
-
-/** Reads the beginning of a message. Throws `CodecError`. */
+/** Reads the beginning of a message. Throws `CodecError`, as the readers of its body do. */
 export function openDutyFrame(bytes: Uint8Array): DutyFrame {
-  const body = new ByteReader(bytes)
-  const code = body.u8() - 1
-  const kind = KINDS[code % KINDS_A_PROTOCOL]
-  if (kind === undefined) throw new CodecError('MALFORMED', `expected a duty frame that begins with 1, 2 or 3, got ${code + 1}`)
-  return { kind, instance: { ...readInstance(body), protocol: Math.floor(code / KINDS_A_PROTOCOL) + 1 }, body }
+  const [{ code, ...instance }, body] = unframed(header, bytes)
+  const kind = KINDS[(code - 1) % KINDS_A_PROTOCOL]
+  expect(kind !== undefined, `a duty frame that begins with 1, 2 or 3, got ${code}`)
+  return { kind, instance: { ...instance, protocol: Math.floor((code - 1) / KINDS_A_PROTOCOL) + 1 }, body }
 }
 
-/** Reads the rest of a QBFT message. Throws `CodecError`. */
-export function readQbftBody(body: ByteReader, limits: QbftLimits): QbftMessage {
-  const message = readQbft(body, limits)
-  body.end()
-  return message
-}
-
-/** Reads the rest of a partial signature. Throws `CodecError`. */
-export function readPartialBody(body: ByteReader): PartialMessage {
-  const wanted = body.u8()
-  if (wanted > 1) throw new CodecError('MALFORMED', `expected 0 or 1, got ${wanted}`)
-  const message = { wanted: wanted === 1, root: body.hex(32) as Root, signature: body.hex(192) as PartialSignature }
-  body.end()
-  return message
-}
-
-/** Reads the rest of a message with blobs. Throws `CodecError`. */
-export function readBlobsBody(body: ByteReader): BlobsMessage {
-  return { blockRoot: body.hex(32) as Root, blobs: body.rest() }
-}
+export const readQbftBody = (body: Uint8Array, limits: QbftLimits): QbftMessage => decode(qbftMessage, body, limits)
+export const readPartialBody = (body: Uint8Array): PartialMessage => decode(partial, body)
+export const readBlobsBody = (body: Uint8Array): BlobsMessage => decode(blobs, body)

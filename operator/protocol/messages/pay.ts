@@ -1,9 +1,8 @@
 import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, ProducerId, Root } from '../../core/ids.ts'
 import { hexToBytes } from '../../core/parse.ts'
 import { keccak256 } from '../keccak.ts'
-import { ByteReader, ByteWriter, CodecError } from './bytes.ts'
 import { structHasher, typedDigest } from './eip712.ts'
-import { ECDSA } from './lengths.ts'
+import { container, decode, ecdsa, encode, expect, member, someOf, uint, union } from './ssz.ts'
 
 /** The number that stands for full attendance (contracts/staking/PaySheets.sol). */
 export const FULL = 10_000
@@ -25,56 +24,25 @@ export type PayMessage = { readonly period: PayPeriod } & (
   | { readonly kind: 'signed'; readonly attendance: readonly number[]; readonly signature: EcdsaSignature }
 )
 
-const KINDS = ['seen', 'proposal', 'signed'] as const
 /** The largest cluster in a message. */
 const MOST_MEMBERS = 32
 
-export function encodePayMessage(message: PayMessage): Uint8Array {
-  const { poolId, since, until } = message.period
-  const writer = new ByteWriter(512).u8(KINDS.indexOf(message.kind))
-  writer.u32(poolId).u32(since).u32(until)
-  if (message.kind === 'signed') return writeAttendance(writer, message.attendance).hex(message.signature).done()
-  writer.u8(message.seen.length)
-  for (const { place, attendance, signature } of message.seen) writeAttendance(writer.u8(place), attendance).hex(signature)
-  return writer.done()
-}
+const periodFields = container({ poolId: uint<PoolId>(4), since: uint<Epoch>(4), until: uint<Epoch>(4) })
+const signed = { attendance: someOf(uint(2, undefined, () => FULL)), signature: ecdsa }
+const sightings = container({ period: periodFields, seen: someOf(container({ place: member, ...signed })) })
+const payMessage = union({ seen: sightings, proposal: sightings, signed: container({ period: periodFields, ...signed }) })
+
+export const encodePayMessage = (message: PayMessage): Uint8Array => encode(payMessage, message)
 
 /** Reverses `encodePayMessage`. Throws `CodecError`. */
 export function decodePayMessage(bytes: Uint8Array): PayMessage {
-  const reader = new ByteReader(bytes)
-  const code = reader.u8()
-  const kind = KINDS[code]
-  if (kind === undefined) throw new CodecError('MALFORMED', `expected a pay message of kind 0 to ${KINDS.length - 1}, got ${code}`)
-  const period: PayPeriod = { poolId: reader.u32() as PoolId, since: reader.u32() as Epoch, until: reader.u32() as Epoch }
-  const message: PayMessage = kind === 'signed' ? { period, kind, ...readSigned(reader) } : { period, kind, seen: readSeen(reader) }
-  reader.end()
+  const message = decode(payMessage, bytes, { size: MOST_MEMBERS })
+  const seen = message.kind === 'signed' ? [] : message.seen
+  expect(
+    seen.every(({ place }, at) => place > (seen[at - 1]?.place ?? 0)),
+    'places in ascending order',
+  )
   return message
-}
-
-function readSeen(reader: ByteReader): readonly Seen[] {
-  const seen: Seen[] = []
-  for (let left = reader.u8(), last = 0; left > 0; left--) {
-    const place = reader.u8()
-    if (place <= last || place > MOST_MEMBERS) throw new CodecError('MALFORMED', `expected a place after ${last}, got ${place}`)
-    last = place
-    seen.push({ place: place as MemberIndex, ...readSigned(reader) })
-  }
-  return seen
-}
-
-function readSigned(reader: ByteReader): Omit<Seen, 'place'> {
-  const size = reader.u8()
-  if (size > MOST_MEMBERS) throw new CodecError('MALFORMED', `expected at most ${MOST_MEMBERS} members, got ${size}`)
-  const attendance = Array.from({ length: size }, () => reader.u16())
-  const above = attendance.find((one) => one > FULL)
-  if (above !== undefined) throw new CodecError('MALFORMED', `expected an attendance of at most ${FULL}, got ${above}`)
-  return { attendance, signature: reader.hex(ECDSA) as EcdsaSignature }
-}
-
-function writeAttendance(writer: ByteWriter, attendance: readonly number[]): ByteWriter {
-  writer.u8(attendance.length)
-  for (const one of attendance) writer.u16(one)
-  return writer
 }
 
 const FIELDS = '(uint32 poolId,bytes32 cluster,uint32 since,uint32 until,uint16[] attendance)'

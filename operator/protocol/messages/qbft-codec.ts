@@ -1,167 +1,99 @@
-import type { EcdsaSignature, MemberIndex, Root } from '../../core/ids.ts'
-import type { PreparedCertificate, QbftInstance, QbftMessage, SignedStatement, Statement, StatementType } from '../qbft/types.ts'
-import { STATEMENT_CODES, ZERO_ROOT } from '../qbft/types.ts'
-import { ByteReader, ByteWriter, CodecError } from './bytes.ts'
-import { ECDSA } from './lengths.ts'
+import type { Root } from '../../core/ids.ts'
+import type { PreparedCertificate, QbftMessage, SignedStatement, Statement, StatementType } from '../qbft/types.ts'
+import { ZERO_ROOT } from '../qbft/types.ts'
+import { CodecError } from './bytes.ts'
+import { anyBytes, type Codec, container, decode, ecdsa, encode, expect, mapped, member, root, someOf, uint, union } from './ssz.ts'
 
 /** Limits for a decoder. */
 export type QbftLimits = { readonly size: number; readonly maxValueBytes: number }
 
-/** The first byte of a message tells its kind. */
-const { prepare: PREPARE, commit: COMMIT, 'round-change': ROUND_CHANGE } = STATEMENT_CODES
-const [PROPOSAL, DECIDED] = [1, 5]
+const NOTHING = new Uint8Array(0)
 
-export function writeInstance(writer: ByteWriter, instance: QbftInstance): ByteWriter {
-  return writer.u32(instance.poolId).u64(instance.height).u8(instance.duty)
+/** The value that members agree on. It is a copy, because a message belongs to its connection. */
+const bytes: Codec<Uint8Array> = mapped(
+  anyBytes,
+  (value: Uint8Array) => value,
+  (value, { maxValueBytes }) => {
+    if (value.length <= maxValueBytes) return value.slice()
+    throw new CodecError('TOO_LONG', `expected a value of at most ${maxValueBytes} bytes, got ${value.length}`)
+  },
+)
+const round = uint(4)
+const signer = { sender: member, signature: ecdsa }
+const signers = someOf(container(signer))
+const prepared = { preparedRound: round, preparedValue: root }
+const vote = { ...signer, round, value: root }
+
+// What follows from a statement is not repeated in its certificates.
+const wire = union({
+  proposal: container({ ...vote, roundChanges: someOf(container({ ...signer, ...prepared })), preparesRound: round, signers, bytes }),
+  prepare: container(vote),
+  commit: container(vote),
+  'round-change': container({ ...signer, round, ...prepared, signers, bytes }),
+  decided: container({ round, value: root, signers, bytes }),
+})
+type Wire = ReturnType<typeof wire.read>
+type Signer = Pick<SignedStatement, 'sender' | 'signature'>
+
+function statement(type: StatementType, inRound: number, value: Root): Statement {
+  return { type, round: inRound, value, preparedRound: 0, preparedValue: ZERO_ROOT }
 }
 
-export function readInstance(reader: ByteReader): QbftInstance {
-  return { poolId: reader.u32(), height: reader.u64(), duty: reader.u8() }
-}
+const signedBy = (all: readonly Signer[], said: Statement): readonly SignedStatement[] => all.map((one) => ({ ...said, ...one }))
 
-/**
- * Writes a QBFT message. What follows from the statement itself is not repeated in its
- * certificates.
- */
-export function writeQbft(writer: ByteWriter, message: QbftMessage): ByteWriter {
+function toWire(message: QbftMessage): Wire {
   if (message.kind === 'decided') {
-    const first = message.proof[0]
-    writer.u8(DECIDED)
-    writer.u32(first?.round ?? 0).hex(first?.value ?? ZERO_ROOT)
-    writeSigners(writer, message.proof)
-    return writeValue(writer, message.value)
+    const [first] = message.proof
+    return { kind: 'decided', round: first?.round ?? 0, value: first?.value ?? ZERO_ROOT, signers: message.proof, bytes: message.value }
   }
   const { signed, roundChanges, prepares, value } = message
-  const isProposal = signed.type === 'prepare' && value !== undefined
-  writer
-    .u8(isProposal ? PROPOSAL : STATEMENT_CODES[signed.type])
-    .u8(signed.sender)
-    .u32(signed.round)
-    .hex(signed.signature)
-  switch (signed.type) {
-    case 'commit':
-      return writer.hex(signed.value)
-    case 'prepare':
-      writer.hex(signed.value)
-      if (!isProposal) return writer
-      writer.u8(roundChanges.length)
-      for (const change of roundChanges) writer.u8(change.sender).u32(change.preparedRound).hex(change.preparedValue).hex(change.signature)
-      writer.u32(prepares[0]?.round ?? 0)
-      writeSigners(writer, prepares)
-      return writeValue(writer, value)
-    case 'round-change':
-      writer.u32(signed.preparedRound).hex(signed.preparedValue)
-      if (signed.preparedValue === ZERO_ROOT) return writer
-      writeSigners(writer, prepares)
-      return writeValue(writer, value)
+  if (signed.type === 'round-change') {
+    const isPrepared = signed.preparedValue !== ZERO_ROOT
+    return { ...signed, kind: signed.type, signers: isPrepared ? prepares : [], bytes: (isPrepared && value) || NOTHING }
+  }
+  if (signed.type === 'commit' || value === undefined) return { ...signed, kind: signed.type }
+  return { ...signed, kind: 'proposal', roundChanges, preparesRound: prepares[0]?.round ?? 0, signers: prepares, bytes: value }
+}
+
+function fromWire(read: Wire): QbftMessage {
+  if (read.kind === 'decided') {
+    expect(read.signers.length > 0, 'the signers of a decision, got none')
+    return { kind: 'decided', proof: signedBy(read.signers, statement('commit', read.round, read.value)), value: read.bytes }
+  }
+  const bare = (said: Statement) => {
+    const signed = { ...said, sender: read.sender, signature: read.signature }
+    return { kind: 'statement', signed, roundChanges: [], prepares: [], value: undefined } as const
+  }
+  const change = statement('round-change', read.round, ZERO_ROOT)
+  if (read.kind === 'round-change') {
+    const { preparedRound, preparedValue } = read
+    const message = bare({ ...change, preparedRound, preparedValue })
+    if (preparedValue !== ZERO_ROOT) {
+      return { ...message, prepares: signedBy(read.signers, statement('prepare', preparedRound, preparedValue)), value: read.bytes }
+    }
+    expect(read.signers.length + read.bytes.length === 0, 'nothing with a round change that names no value')
+    return message
+  }
+  if (read.kind !== 'proposal') return bare(statement(read.kind, read.round, read.value))
+  expect(read.signers.length > 0 || read.preparesRound === 0, 'the prepares of a round, got none')
+  return {
+    ...bare(statement('prepare', read.round, read.value)),
+    roundChanges: signedBy(read.roundChanges, change),
+    prepares: signedBy(read.signers, statement('prepare', read.preparesRound, read.value)),
+    value: read.bytes,
   }
 }
 
-/** Reads what `writeQbft` has written. Throws `CodecError`. */
-export function readQbft(reader: ByteReader, limits: QbftLimits): QbftMessage {
-  const code = reader.u8()
-  if (code === DECIDED) {
-    const base = statement('commit', reader.u32(), reader.hex(32) as Root)
-    const proof = readSigners(reader, limits, base)
-    if (proof.length === 0) throw new CodecError('MALFORMED', 'expected the signers of a decision, got none')
-    return { kind: 'decided', proof, value: readValue(reader, limits) }
-  }
-  if (code < PROPOSAL || code > ROUND_CHANGE) throw new CodecError('MALFORMED', `expected a QBFT message type from 1 to 5, got ${code}`)
-  const sender = readSender(reader, limits)
-  const round = reader.u32()
-  const signature = readSignature(reader)
-  switch (code) {
-    case PREPARE:
-    case COMMIT: {
-      const signed = { ...statement(code === PREPARE ? 'prepare' : 'commit', round, reader.hex(32) as Root), sender, signature }
-      return { kind: 'statement', signed, roundChanges: [], prepares: [], value: undefined }
-    }
-    case PROPOSAL: {
-      const signed = { ...statement('prepare', round, reader.hex(32) as Root), sender, signature }
-      const roundChanges = readRoundChanges(reader, limits, round)
-      const preparedRound = reader.u32()
-      const prepares = readSigners(reader, limits, statement('prepare', preparedRound, signed.value))
-      if (prepares.length === 0 && preparedRound > 0) throw new CodecError('MALFORMED', 'expected the prepares of a round, got none')
-      return { kind: 'statement', signed, roundChanges, prepares, value: readValue(reader, limits) }
-    }
-    default: {
-      const preparedRound = reader.u32()
-      const preparedValue = reader.hex(32) as Root
-      const signed = { ...statement('round-change', round, ZERO_ROOT), sender, signature, preparedRound, preparedValue }
-      if (preparedValue === ZERO_ROOT) return { kind: 'statement', signed, roundChanges: [], prepares: [], value: undefined }
-      const prepares = readSigners(reader, limits, statement('prepare', preparedRound, signed.preparedValue))
-      return { kind: 'statement', signed, roundChanges: [], prepares, value: readValue(reader, limits) }
-    }
-  }
-}
+/** A QBFT message. Its reader needs `QbftLimits`. */
+export const qbftMessage: Codec<QbftMessage> = mapped(wire, toWire, fromWire)
+
+const certificate = container({ round, root, prepares: signers, value: bytes })
 
 /** Returns what is recorded with a commit. A restarted member then knows what it has prepared. */
-export function encodeCertificate(certificate: PreparedCertificate): Uint8Array {
-  const writer = new ByteWriter(256 + certificate.value.length).u32(certificate.round).hex(certificate.root)
-  writeSigners(writer, certificate.prepares)
-  return writeValue(writer, certificate.value).done()
-}
+export const encodeCertificate = (made: PreparedCertificate): Uint8Array => encode(certificate, made)
 
 /** Reverses `encodeCertificate`. Throws `CodecError`. */
-export function decodeCertificate(bytes: Uint8Array, limits: QbftLimits): PreparedCertificate {
-  const reader = new ByteReader(bytes)
-  const round = reader.u32()
-  const root = reader.hex(32) as Root
-  const prepares = readSigners(reader, limits, statement('prepare', round, root))
-  const value = readValue(reader, limits)
-  reader.end()
-  return { round, root, value, prepares }
-}
-
-function statement(type: StatementType, round: number, value: Root): Statement {
-  return { type, round, value, preparedRound: 0, preparedValue: ZERO_ROOT }
-}
-
-function writeSigners(writer: ByteWriter, statements: readonly SignedStatement[]): void {
-  writer.u8(statements.length)
-  for (const { sender, signature } of statements) writer.u8(sender).hex(signature)
-}
-
-function readSigners(reader: ByteReader, limits: QbftLimits, base: Statement): readonly SignedStatement[] {
-  const count = readCount(reader, limits)
-  return Array.from({ length: count }, () => ({ ...base, sender: readSender(reader, limits), signature: readSignature(reader) }))
-}
-
-function readRoundChanges(reader: ByteReader, limits: QbftLimits, round: number): readonly SignedStatement[] {
-  const count = readCount(reader, limits)
-  return Array.from({ length: count }, () => ({
-    ...statement('round-change', round, ZERO_ROOT),
-    sender: readSender(reader, limits),
-    preparedRound: reader.u32(),
-    preparedValue: reader.hex(32) as Root,
-    signature: readSignature(reader),
-  }))
-}
-
-function readCount(reader: ByteReader, { size }: QbftLimits): number {
-  const count = reader.u8()
-  if (count > size) throw new CodecError('MALFORMED', `expected at most ${size} statements, got ${count}`)
-  return count
-}
-
-function readSender(reader: ByteReader, { size }: QbftLimits): MemberIndex {
-  const sender = reader.u8()
-  if (sender < 1 || sender > size) throw new CodecError('MALFORMED', `expected a member from 1 to ${size}, got ${sender}`)
-  return sender as MemberIndex
-}
-
-function readSignature(reader: ByteReader): EcdsaSignature {
-  return reader.hex(ECDSA) as EcdsaSignature
-}
-
-function writeValue(writer: ByteWriter, value: Uint8Array | undefined): ByteWriter {
-  const bytes = value ?? new Uint8Array(0)
-  return writer.u32(bytes.length).raw(bytes)
-}
-
-/** Reads a copy, because the buffer belongs to the connection. */
-function readValue(reader: ByteReader, { maxValueBytes }: QbftLimits): Uint8Array {
-  const length = reader.u32()
-  if (length > maxValueBytes) throw new CodecError('TOO_LONG', `expected a value of at most ${maxValueBytes} bytes, got ${length}`)
-  return new Uint8Array(reader.raw(length))
+export function decodeCertificate(recorded: Uint8Array, limits: QbftLimits): PreparedCertificate {
+  const read = decode(certificate, recorded, limits)
+  return { ...read, prepares: signedBy(read.prepares, statement('prepare', read.round, read.root)) }
 }

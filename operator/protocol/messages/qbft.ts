@@ -2,7 +2,7 @@ import type { Root } from '../../core/ids.ts'
 import { keccak256 } from '../keccak.ts'
 import type { QbftInstance, Statement } from '../qbft/types.ts'
 import { STATEMENT_CODES } from '../qbft/types.ts'
-import { ByteWriter } from './bytes.ts'
+import { typedDigest } from './eip712.ts'
 
 /** The EIP-712 type of every QBFT statement. Only members of the cluster check them. */
 export const QBFT_TYPE =
@@ -10,7 +10,6 @@ export const QBFT_TYPE =
 
 const TYPE_HASH = keccak256(new TextEncoder().encode(QBFT_TYPE))
 const WORD = 32
-const PREFIX = new Uint8Array([0x19, 0x01])
 
 function word(buffer: Buffer, index: number, value: number): void {
   buffer.writeBigUInt64BE(BigInt(value), index * WORD + 24)
@@ -31,6 +30,5 @@ export function qbftDigest(domainSeparator: Root, instance: QbftInstance, statem
   words.write(statement.value.slice(2), 6 * WORD, 'hex')
   word(words, 7, statement.preparedRound)
   words.write(statement.preparedValue.slice(2), 8 * WORD, 'hex')
-  const struct = keccak256(words) as Root
-  return keccak256(new ByteWriter(66).raw(PREFIX).hex(domainSeparator).hex(struct).done()) as Root
+  return typedDigest(domainSeparator, keccak256(words) as Root)
 }

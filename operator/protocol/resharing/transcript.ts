@@ -1,14 +1,12 @@
-import type { Hex, MemberIndex, PublicKey, Root } from '../../core/ids.ts'
+import type { MemberIndex, PublicKey, Root } from '../../core/ids.ts'
 import type { Dealing } from '../../core/ports/ceremony.ts'
 import { contextBytes } from '../dkg/context.ts'
 import { keccak256 } from '../keccak.ts'
-import { ByteReader, ByteWriter } from '../messages/bytes.ts'
+import { packed, unpacked } from '../messages/bytes.ts'
 import { dealingHash } from '../messages/ceremony.ts'
 import { HASH } from '../messages/lengths.ts'
 import { RotationError } from './errors.ts'
 import { newCommitments, newPublicShares, type Rotation } from './resharing.ts'
-
-const NONE: Hex = `0x${'00'.repeat(HASH)}`
 
 /** The dealings on which the next cluster agrees, in the order of dealers. */
 export type ChosenDealings = readonly { readonly dealer: MemberIndex; readonly hash: Root }[]
@@ -18,9 +16,8 @@ export const choiceBytes = (presentSize: number): number => presentSize * HASH
 
 /** Returns a choice as bytes: for each present member the hash of its dealing, or 32 zeros. */
 export function encodeChoice({ size, presentSize }: Pick<Rotation, 'size' | 'presentSize'>, chosen: ChosenDealings): Uint8Array {
-  const writer = new ByteWriter(choiceBytes(presentSize))
-  for (let place = 1; place <= presentSize; place++) writer.hex(chosen.find(({ dealer }) => dealer === size + place)?.hash ?? NONE)
-  return writer.done()
+  const hashes = Array.from({ length: presentSize }, (_, at) => chosen.find(({ dealer }) => dealer === size + at + 1)?.hash ?? null)
+  return packed(hashes, HASH)
 }
 
 /**
@@ -28,10 +25,8 @@ export function encodeChoice({ size, presentSize }: Pick<Rotation, 'size' | 'pre
  * dealers.
  */
 export function decodeChoice({ size, presentSize, presentThreshold }: Rotation, bytes: Uint8Array): ChosenDealings {
-  const reader = new ByteReader(bytes)
-  const hashes = Array.from({ length: presentSize }, () => reader.hex(HASH) as Root)
-  reader.end()
-  const chosen = hashes.flatMap((hash, at) => (hash === NONE ? [] : [{ dealer: (size + at + 1) as MemberIndex, hash }]))
+  const hashes = unpacked(bytes, presentSize, HASH) as readonly (Root | null)[]
+  const chosen = hashes.flatMap((hash, at) => (hash === null ? [] : [{ dealer: (size + at + 1) as MemberIndex, hash }]))
   if (chosen.length !== presentThreshold) {
     throw new RotationError('BAD_DEALERS', `expected ${presentThreshold} dealers, got ${chosen.length}`)
   }

@@ -7,7 +7,6 @@ import type { AgreeQuestion } from '../../../../operator/duties/consensus.ts'
 import { Consensus, MAX_VALUE_BYTES } from '../../../../operator/duties/consensus.ts'
 import { DutyError } from '../../../../operator/duties/reasons.ts'
 import type { DutyPool } from '../../../../operator/duties/types.ts'
-import { ByteReader } from '../../../../operator/protocol/messages/bytes.ts'
 import { encodeQbftFrame, openDutyFrame } from '../../../../operator/protocol/messages/duty.ts'
 import { qbftDigest } from '../../../../operator/protocol/messages/qbft.ts'
 import { leaderOf } from '../../../../operator/protocol/qbft/identity.ts'
@@ -167,10 +166,11 @@ describe('consensus of duties', () => {
 
   describe('early messages', () => {
     let replayed = 0
-    class Counted extends ByteReader {
-      override u8(): number {
+    /** Counts how often a decoder opens it. */
+    class Counted extends Uint8Array {
+      override get buffer(): ArrayBuffer {
         replayed += 1
-        return super.u8()
+        return Reflect.get(Uint8Array.prototype, 'buffer', this) as ArrayBuffer
       }
     }
     const stopped = (failure: unknown) => failure instanceof DutyError

@@ -1,11 +1,11 @@
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import type { TestContext } from 'node:test'
+import { Type } from '@chainsafe/ssz'
 import { keccak256 } from 'ethers/crypto'
 import { createKeccak } from 'hash-wasm'
 import secp256k1 from 'secp256k1'
 import { blst, herumi } from '../../../../operator/protocol/bls/backend.ts'
-import { ByteReader } from '../../../../operator/protocol/messages/bytes.ts'
 
 /** Work as the libraries are asked for it: whatever leads to it is counted. */
 export type Work = {
@@ -45,22 +45,10 @@ const keccak = await createKeccak(256)
 /** Counts all work of this process until the test ends. Returns a function that gives what came since it was last called. */
 export function countWork(test: TestContext): () => Work {
   let work = none()
-  for (const [name, bytes] of [
-    ['u8', 1],
-    ['u16', 2],
-    ['u32', 4],
-    ['u64', 8],
-  ] as const) {
-    const read = ByteReader.prototype[name]
-    test.mock.method(ByteReader.prototype, name, function count(this: ByteReader) {
-      work.decoded += bytes
-      return read.call(this)
-    })
-  }
-  const raw = ByteReader.prototype.raw
-  test.mock.method(ByteReader.prototype, 'raw', function count(this: ByteReader, size: number) {
-    work.decoded += size
-    return raw.call(this, size)
+  const { deserialize } = Type.prototype
+  test.mock.method(Type.prototype, 'deserialize', function count(this: Type<unknown>, ...args: Parameters<typeof deserialize>) {
+    work.decoded += args[0].length
+    return deserialize.apply(this, args)
   })
   const hashed = (bytes: number): void => {
     work.hashed += bytes

@@ -193,8 +193,8 @@ describe('ceremony messages', () => {
       [checked(null), checked(zeros(32))],
     ] as const) {
       assert.equal(ceremonyDigest(context, none), ceremonyDigest(context, zero))
-      decodeCeremony(encodeCeremony(context, { ...none, signature: noSignature }), context)
-      assert.throws(() => decodeCeremony(encodeCeremony(context, { ...zero, signature: noSignature }), context), CodecError)
+      const read = decodeCeremony(encodeCeremony(context, { ...zero, signature: noSignature }), context)
+      assert.deepEqual(read, { ...none, signature: noSignature })
     }
   })
 
@@ -205,7 +205,7 @@ describe('ceremony messages', () => {
     })
     const bytes = encodeRoster(new Map(joins.map((join) => [join.member, join])), 4)
     assert.deepEqual(decodeRoster(bytes, 4), joins)
-    for (const bad of [bytes.subarray(0, -1), Buffer.concat([bytes, Buffer.of(0)]), Buffer.concat([Buffer.of(2), bytes.subarray(1)])]) {
+    for (const bad of [bytes.subarray(0, -1), Buffer.concat([bytes, Buffer.of(0)]), Buffer.concat([Buffer.of(3), bytes.subarray(1)])]) {
       assert.throws(() => decodeRoster(bad, 4), CodecError)
     }
   })

@@ -32,12 +32,12 @@ describe('messages about pay sheets', () => {
   it('are refused when they are cut, longer, of another kind, or say what cannot be', () => {
     const [first] = messages
     const bytes = encodePayMessage(first as PayMessage)
-    const cases = [bytes.subarray(0, -1), Uint8Array.from([...bytes, 0]), Uint8Array.from([3, ...bytes.subarray(1)])]
+    const cases = [bytes.subarray(0, -1), Uint8Array.from([...bytes, 0]), Uint8Array.from([4, ...bytes.subarray(1)])]
     for (const wrong of cases) assert.throws(() => decodePayMessage(wrong), CodecError)
     const twice = encodePayMessage({ period, kind: 'seen', seen: [...seen, ...seen] })
-    assert.throws(() => decodePayMessage(twice), /expected a place after 4, got 1/)
+    assert.throws(() => decodePayMessage(twice), /expected places in ascending order/)
     const over = encodePayMessage({ period, kind: 'signed', attendance: [10_001], signature })
-    assert.throws(() => decodePayMessage(over), /expected an attendance of at most 10000, got 10001/)
+    assert.throws(() => decodePayMessage(over), /expected a number from 0 to 10000, got 10001/)
     for (let i = 0; i < 500; i++) assert.throws(() => decodePayMessage(randomBytes(i)), CodecError)
   })
 

@@ -4,10 +4,11 @@ import { describe, it } from 'node:test'
 import { TypedDataEncoder, verifyTypedData } from 'ethers'
 import fc from 'fast-check'
 import type { Address, EcdsaSignature, MemberIndex, Root } from '../../../../../operator/core/ids.ts'
-import { ByteReader, ByteWriter, CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
+import { CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
 import { addressOf, signEcdsa, verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
 import { QBFT_TYPE, qbftDigest } from '../../../../../operator/protocol/messages/qbft.ts'
-import { decodeCertificate, encodeCertificate, readQbft, writeQbft } from '../../../../../operator/protocol/messages/qbft-codec.ts'
+import { decodeCertificate, encodeCertificate, qbftMessage } from '../../../../../operator/protocol/messages/qbft-codec.ts'
+import * as ssz from '../../../../../operator/protocol/messages/ssz.ts'
 import type { QbftMessage, SignedStatement, Statement } from '../../../../../operator/protocol/qbft/types.ts'
 import { STATEMENT_CODES, type StatementType, ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'
 
@@ -60,7 +61,8 @@ function examples(): QbftMessage[] {
   ]
 }
 
-const encode = (message: QbftMessage): Uint8Array => writeQbft(new ByteWriter(8), message).done()
+const encode = (message: QbftMessage): Uint8Array => ssz.encode(qbftMessage, message)
+const decode = (bytes: Uint8Array): QbftMessage => ssz.decode(qbftMessage, bytes, limits)
 // Buffers of the examples against plain arrays of the decoder: compared by content.
 const plain = (message: unknown): unknown =>
   JSON.parse(JSON.stringify(message, (_, item) => (ArrayBuffer.isView(item) ? bytesOf(item) : item?.type === 'Buffer' ? item.data : item)))
@@ -83,12 +85,12 @@ describe('QBFT messages', () => {
   })
 
   it('name no round that nobody has signed', () => {
-    const read = (bytes: Uint8Array) => () => readQbft(new ByteReader(bytes), limits)
+    const read = (bytes: Uint8Array) => () => decode(bytes)
     assert.throws(read(encode({ kind: 'decided', proof: [], value: randomBytes(9) })), CodecError)
     const proposal = encode({ kind: 'statement', signed: by(3, statement()), roundChanges: [], prepares: [], value: new Uint8Array() })
     assert.doesNotThrow(read(proposal))
-    // The round of the prepares stands before their count, and before the length of the value.
-    assert.throws(read(proposal.with(-6, 1)), CodecError)
+    // The round of the prepares stands before the offsets of their signers and of the value.
+    assert.throws(read(proposal.with(-12, 1)), CodecError)
   })
 
   it('are signed so that ecrecover names the operator', () => {
@@ -116,9 +118,7 @@ describe('QBFT messages', () => {
 
   it('survive encoding', () => {
     for (const message of examples()) {
-      const reader = new ByteReader(encode(message))
-      assert.deepEqual(plain(readQbft(reader, limits)), plain(message))
-      reader.end()
+      assert.deepEqual(plain(decode(encode(message))), plain(message))
     }
     const prepares = [by(1, statement()), by(2, statement())]
     const certificate = { round: 1, root: prepares[0]?.value ?? ZERO_ROOT, value: randomBytes(50), prepares: [] }
@@ -128,7 +128,7 @@ describe('QBFT messages', () => {
   it('refuse oversize values, strangers and too many signers', () => {
     const [prepare, , , , proposal, , decided] = examples()
     assert.ok(prepare?.kind === 'statement' && proposal?.kind === 'statement' && decided?.kind === 'decided')
-    const refused = (message: QbftMessage) => assert.throws(() => readQbft(new ByteReader(encode(message)), limits), CodecError)
+    const refused = (message: QbftMessage) => assert.throws(() => decode(encode(message)), CodecError)
     refused({ ...proposal, value: randomBytes(1_001) })
     refused({ ...prepare, signed: { ...prepare.signed, sender: 8 as MemberIndex } })
     refused({ ...prepare, signed: { ...prepare.signed, sender: 0 as MemberIndex } })
@@ -147,7 +147,7 @@ describe('QBFT messages', () => {
     fc.assert(
       fc.property(inputs, (bytes) => {
         try {
-          readQbft(new ByteReader(bytes), limits)
+          decode(bytes)
         } catch (thrown) {
           assert.ok(thrown instanceof CodecError)
         }

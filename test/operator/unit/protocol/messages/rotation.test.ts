@@ -70,8 +70,10 @@ describe('messages of a rotation', () => {
     assert.ok(noText !== undefined && noKey !== undefined)
     assert.equal(dealingHash(rotation, { ...honest, ...withText(null) }), dealingHash(rotation, { ...honest, ...withText(noText) }))
     assert.equal(dealingHash(rotation, { ...honest, ...withKey(null) }), dealingHash(rotation, { ...honest, ...withKey(noKey) }))
-    for (const change of [withText(null), withKey(null)]) decodeRotation(signedOf(change), rotation)
-    for (const change of [withText(noText), withKey(noKey)]) assert.throws(() => decodeRotation(signedOf(change), rotation), CodecError)
+    const read = (change: Partial<Dealing>) => decodeRotation(signedOf(change), rotation)
+    assert.deepEqual(read(withText(noText)), { kind: 'dealing', dealing: { ...honest, ...withText(null) }, signature })
+    assert.deepEqual(read(withKey(noKey)), { kind: 'dealing', dealing: { ...honest, ...withKey(null) }, signature })
+    assert.throws(() => read({ commitments: honest.commitments.slice(1) }), CodecError)
   })
 
   it('the result is signed as the contract checks it', () => {
