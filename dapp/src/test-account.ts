@@ -17,7 +17,9 @@ export function announceTestAccount(rpc: string, chainId: number): void {
       if (method === 'eth_chainId') return toQuantity(chainId)
       if (method === 'eth_sendTransaction') {
         const { to, data, value = '0x0' } = params[0] as { readonly to: string; readonly data: string; readonly value?: string }
-        return (await wallet.sendTransaction({ to, data, value })).hash
+        // Other transactions may come first, and make this one dearer.
+        const gasLimit = ((await wallet.estimateGas({ to, data, value })) * 3n) / 2n
+        return (await wallet.sendTransaction({ to, data, value, gasLimit })).hash
       }
       // EIP-1193 asks for this error.
       if (method.startsWith('wallet_')) throw Object.assign(new Error('The test account cannot do this.'), { code: 4200 })
