@@ -37,8 +37,8 @@ describe('a step that reverts in its block', () => {
         return '0x'
       },
       estimateGas: async () => 21_000n,
-      send: async () => {
-        sent += 1
+      send: async (method: string) => {
+        if (method === 'eth_sendRawTransaction') sent += 1
       },
     }
     const wallet = Wallet.createRandom(provider as unknown as JsonRpcProvider) as unknown as Wallet

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { JsonRpc } from '../../adapters/chain/json-rpc.ts'
 import { shownUrl } from '../../adapters/endpoint-url.ts'
+import { logged } from '../../core/background.ts'
 import type { Address } from '../../core/ids.ts'
 import type { Log } from '../../core/ports/log.ts'
 import { BEACON_CHECKS, type Check, type CheckedBeaconNode, EXECUTION_CHECKS, type Fault } from '../checks.ts'
@@ -19,7 +20,7 @@ type Nodes = {
 /** The most slots until a node that has failed a check is checked again. */
 const RETRY_SLOTS = 8
 
-/** Checks all nodes until the signal aborts, and logs each change. The result is kept up to date. */
+/** Checks all nodes until the signal aborts, and logs each change. The result stays current. */
 export function watchNodes({ beaconUrls, rpcUrls, directory, spec, log }: Nodes, signal: AbortSignal): NodeFaults {
   const watch = <Node>({ run, everySlots }: Check<Node>, urls: readonly string[], nodeAt: (url: string) => Node) => {
     const faults: (Fault | undefined)[] = urls.map(() => undefined)
@@ -35,7 +36,7 @@ export function watchNodes({ beaconUrls, rpcUrls, directory, spec, log }: Nodes,
         await sleep(slots * spec.slotDurationMs, undefined, { signal, ref: false }).catch(() => undefined)
       }
     }
-    for (const [place, url] of urls.entries()) void repeat(url, place)
+    for (const [place, url] of urls.entries()) repeat(url, place).catch(logged(log, 'checking a node', signal))
     return faults
   }
   return {
