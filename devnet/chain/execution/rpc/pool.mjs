@@ -83,6 +83,11 @@ TxPool.prototype.removeNewBlockTxs = function removeNewBlockTxs() {
   if (this.pool.size > 0) dropImpossible(this).catch(() => undefined)
 }
 
+/** Nobody asks the client for the blobs in its pool, and its own pruning can throw. */
+TxPool.prototype.pruneBlobsAndProofsCache = function pruneBlobsAndProofsCache() {
+  this.blobsAndProofsByHash.clear()
+}
+
 function decode(bytes, common) {
   try {
     const tx = (bytes[0] === BLOB_TYPE ? createBlob4844TxFromSerializedNetworkWrapper : createTxFromRLP)(bytes, { common })
