@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { dataLength, getCreateAddress, type Provider, Transaction, Wallet } from 'ethers'
+import { type CreationsRequest, sendCreations } from '../../deploy/send.ts'
+
+/** What geth 1.17.11 takes with Amsterdam's rules for a byte of code, and about what it takes besides. */
+const gasOf = (data: string): bigint => 1_530n * BigInt(dataLength(data)) + 600_000n
+const LARGEST = { data: `0x${'60'.repeat(24_576)}`, value: 0n }
+const SMALL = { data: '0x60', value: 0n }
+
+/** Deploys a small contract and the largest one, on a client that estimates up to `allowance`. */
+function deploy(sent: Transaction[], allowance: bigint) {
+  const provider = {
+    getNetwork: async () => ({ chainId: 1n }),
+    getFeeData: async () => ({ maxFeePerGas: 2n, maxPriorityFeePerGas: 1n }),
+    getBalance: async () => 10n ** 18n,
+    getBlock: async () => ({ gasLimit: 60_000_000n }),
+    estimateGas: async ({ data }: { readonly data: string }) =>
+      gasOf(data) <= allowance ? gasOf(data) : Promise.reject(new Error(`gas required exceeds allowance (${allowance})`)),
+    send: async (_: string, [raw]: readonly string[]) => void sent.push(Transaction.from(raw)),
+    getTransactionReceipt: async (hash: string) => {
+      const { data, gasLimit, nonce } = sent.find((each) => each.hash === hash) ?? assert.fail('not sent')
+      return { hash, status: Number(gasLimit >= gasOf(data)), gasUsed: gasOf(data), contractAddress: addressAt(nonce) }
+    },
+  }
+  const signer = Wallet.createRandom(provider as unknown as Provider)
+  const addressAt = (nonce: number) => getCreateAddress({ from: signer.address, nonce })
+  const plan = { creations: { directory: SMALL, payroll: LARGEST }, addresses: { directory: addressAt(0), payroll: addressAt(1) } }
+  return sendCreations({ signer, firstNonce: 0, ...plan } as unknown as CreationsRequest)
+}
+
+describe('A deployment after Glamsterdam', () => {
+  it('gives each creation what the client estimates, also above the cap of execution', async () => {
+    const sent: Transaction[] = []
+    assert.equal((await deploy(sent, 50_000_000n)).length, 2)
+    assert.ok((sent[1]?.gasLimit ?? 0n) > gasOf(LARGEST.data))
+  })
+
+  it('sends nothing if the client cannot estimate one of them', async () => {
+    const sent: Transaction[] = []
+    await assert.rejects(deploy(sent, 30_000_000n), { code: 'DEPLOYMENT_FAILED', message: /payroll .*allowance.* Nothing was sent/ })
+    assert.deepEqual(sent, [])
+  })
+})
