@@ -3,7 +3,8 @@ const MOST_GAS = 16_777_216n
 
 /**
  * Pays for a storage slot that was in use at the estimate, and is new in the block. Since
- * Glamsterdam that costs 110,000 (EIP-8037, EIP-8038).
+ * Glamsterdam that costs 110,000 (EIP-8037, EIP-8038). A smaller call gets its estimate again: the
+ * whole limit counts against an operator's budget while the transaction waits.
  */
 const SPARE_GAS = 120_000n
 
@@ -17,7 +18,7 @@ type Wanted = { readonly estimate: bigint; readonly blockGasLimit: bigint | unde
  * estimate above the cap shows that the chain allows such a limit.
  */
 export function gasLimitOf({ estimate, blockGasLimit }: Wanted): bigint {
-  const padded = (estimate * 5n) / 4n + SPARE_GAS
+  const padded = (estimate * 5n) / 4n + (estimate < SPARE_GAS ? estimate : SPARE_GAS)
   const cap = estimate > MOST_GAS ? padded : MOST_GAS
   return [cap, blockGasLimit ?? cap].reduce((least, limit) => (limit < least ? limit : least), padded)
 }

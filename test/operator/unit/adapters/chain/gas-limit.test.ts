@@ -77,7 +77,7 @@ for (const [who, limitOf] of Object.entries({ operator: limitOfOperator, person:
     assert.ok((await limitOf(1_000_000n)) >= 1_250_000n)
     assert.equal(await limitOf(14_000_000n), 16_777_216n)
     assert.equal(await limitOf(20_000_000n), 25_120_000n, 'state gas is beside the cap since Glamsterdam')
-    assert.ok((await limitOf(60_000n)) >= 170_000n, 'a storage slot may have become new meanwhile')
+    assert.ok((await limitOf(100_000n)) >= 210_000n, 'a storage slot may have become new meanwhile')
     assert.equal(await limitOf(BLOCK_GAS + 1n), BLOCK_GAS)
   })
 }
