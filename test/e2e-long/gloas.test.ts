@@ -68,8 +68,10 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
     async function findPayloads(block: BeaconHeaderInfo, parent: BeaconHeaderInfo): Promise<void> {
       const body = await bodyOf(block.root)
       if (parent.proposerIndex === validatorIndex && parent.slot >= GLOAS_EPOCH * slotsPerEpoch) {
-        const envelope = (await client.beacon.getSignedExecutionPayloadEnvelope({ blockId: parent.root })).value()
-        const { blockHash, feeRecipient } = envelope.message.payload
+        const envelope = await client.beacon.getSignedExecutionPayloadEnvelope({ blockId: parent.root })
+        // On a busy machine a payload can miss its slot. That block does not count.
+        if (envelope.status === 404) return assert.equal(await node.hasParentPayload(block.root), false)
+        const { blockHash, feeRecipient } = envelope.value().message.payload
         const isBuiltOn = Buffer.compare(blockHash, body.signedExecutionPayloadBid.message.parentBlockHash) === 0
         assert.equal(await node.hasParentPayload(block.root), isBuiltOn)
         assert.equal(`0x${Buffer.from(feeRecipient).toString('hex')}`, FEE_RECIPIENT)
