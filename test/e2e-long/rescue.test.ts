@@ -181,9 +181,10 @@ describe('stake rescue, on a real chain whose operators are all gone', { timeout
     await node.stop()
     assert.equal(code, 0, stdout + stderr)
     const { paid, steps } = JSON.parse(stdout) as { readonly paid: string; readonly steps: readonly { readonly call: string }[] }
+    // Only the proof of a snapshot shows that the node gives no states.
     assert.deepEqual(
-      steps.slice(0, 4).map(({ call }) => call),
-      ['withdrawalQueue.requestWithdrawal', 'windDown.declare', 'withdrawalQueue.takeBack', 'withdrawalQueue.takeBack'],
+      steps.slice(0, 5).map(({ call }) => call),
+      ['withdrawalQueue.requestWithdrawal', 'counts.snapshot', 'windDown.declare', 'withdrawalQueue.takeBack', 'withdrawalQueue.takeBack'],
     )
     assert.equal(steps.at(-1)?.call, 'windDown.redeem')
     assert.ok(Number(paid) > LEAST_PART * Number(held), `${paid} of ${held}`)
