@@ -1,3 +1,4 @@
+import { createParser as createEventParser } from 'eventsource-parser'
 import { BeaconError } from '../../core/ports/beacon.ts'
 import { readText } from '../read-text.ts'
 import { endpoint, refusal } from './rest.ts'
@@ -73,33 +74,11 @@ export async function readEvents(
 
 /** Returns a function that takes pieces of the stream, and calls back for each event. */
 export function createParser(onEvent: (event: ServerEvent) => void): (text: string) => void {
-  let buffer = ''
-  let type = ''
-  let data: string[] = []
-  /** Characters in these lines. */
-  let held = 0
-  const line = (text: string): void => {
-    if (text === '') {
-      if (data.length > 0) onEvent({ type: type || 'message', data: data.join('\n') })
-      type = ''
-      data = []
-      held = 0
-      return
-    }
-    const colon = text.indexOf(':')
-    const field = colon < 0 ? text : text.slice(0, colon)
-    const value = colon < 0 ? '' : text.slice(colon + 1).replace(/^ /, '')
-    if (field === 'event') type = value
-    if (field !== 'data') return
-    data.push(value)
-    held += value.length + 1
-  }
-  return (text) => {
-    buffer += text
-    // A carriage return at the end may be half of a line ending.
-    const lines = buffer.split(/\r\n|\n|\r(?!$)/)
-    buffer = lines.pop() ?? ''
-    for (const complete of lines) line(complete)
-    if (buffer.length + held > MAX_BUFFER) throw new BeaconError('MALFORMED', `expected events below ${MAX_BUFFER} characters`)
-  }
+  return createEventParser({
+    maxBufferSize: MAX_BUFFER,
+    onEvent: ({ event = 'message', data }) => onEvent({ type: event, data }),
+    onError({ type }) {
+      if (type === 'max-buffer-size-exceeded') throw new BeaconError('MALFORMED', `expected events below ${MAX_BUFFER} characters`)
+    },
+  }).feed
 }
