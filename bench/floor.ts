@@ -1,6 +1,6 @@
-import { thresholdOf } from '../operator/core/cluster.ts'
-import type { Address, BlsSignature, EcdsaSignature, MemberIndex, PublicKey, Root } from '../operator/core/ids.ts'
-import { toPoolId, toRoot } from '../operator/core/parse.ts'
+import { thresholdOf } from '../client/cluster.ts'
+import type { Address, BlsSignature, EcdsaSignature, MemberIndex, PublicKey, Root } from '../client/ids.ts'
+import { toPoolId, toRoot } from '../ethereum/core/parse.ts'
 import type { CeremonyContext, CeremonySecrets } from '../operator/core/ports/ceremony.ts'
 import { blst } from '../operator/protocol/bls/backend.ts'
 import { verifyEach } from '../operator/protocol/bls/signatures.ts'
@@ -18,10 +18,10 @@ import { addressOf, signEcdsa, verifyEcdsa } from '../operator/protocol/messages
 import { domainSeparatorOf } from '../operator/protocol/messages/eip712.ts'
 import { qbftDigest } from '../operator/protocol/messages/qbft.ts'
 import { INSTANCE_CODES } from '../operator/protocol/qbft/types.ts'
-import { createCeremonySecrets } from '../operator/signer/ceremony-secrets.ts'
-import type { CeremonyState } from '../operator/signer/ceremony-state.ts'
+import { createCeremonySecrets } from '../operator/signer/ceremonies/ceremony-secrets.ts'
+import type { CeremonyState } from '../operator/signer/ceremonies/ceremony-state.ts'
 import { CeremonyError } from '../operator/signer/errors.ts'
-import { createSigningKey } from '../operator/signer/signing-key.ts'
+import { createSigningKey } from '../operator/signer/keys/signing-key.ts'
 import { ADDRESSES } from './cluster/ceremonies.ts'
 
 /** The secret half of a ceremony with a memory for a disk. */

@@ -1,5 +1,5 @@
 import { Argument, Command, InvalidArgumentError } from 'commander'
-import { runProgram, speakAs } from '../operator/app/cli/voice.ts'
+import { configureOutput, runProgram } from '../cli/support/run-program.ts'
 import { benchCount } from './count.ts'
 import { benchDkg } from './dkg.ts'
 import { benchDuty } from './duty.ts'
@@ -46,7 +46,7 @@ function parseCount(text: string): number {
   throw new InvalidArgumentError(`expected a whole number from 1, got ${text}`)
 }
 
-const program = speakAs(new Command('bench'))
+const program = configureOutput(new Command('bench'))
   .description(
     [
       'Measures, on this machine: DKG and duties of clusters whose members are processes of their own, QBFT alone, and what stays in memory.',

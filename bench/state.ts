@@ -1,6 +1,6 @@
-import { toValidatorIndex } from '../operator/core/parse.ts'
-import { openState } from '../operator/protocol/proofs/provable-state.ts'
-import { ssz } from '../operator/protocol/ssz.ts'
+import { toValidatorIndex } from '../ethereum/core/parse.ts'
+import { openState } from '../ethereum/proofs/provable-state.ts'
+import { ssz } from '../ethereum/ssz.ts'
 import { type BenchResult, figure } from './support/figures.ts'
 
 const RECORD_BYTES = 121

@@ -1,5 +1,5 @@
 import { dataLength, isError } from 'ethers'
-import { cutBatch } from '../operator/core/batch.ts'
+import { cutBatch } from './batch.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
 import type { Network } from './network.ts'
 

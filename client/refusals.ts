@@ -1,5 +1,5 @@
 import { isError } from 'ethers'
-import { ethText, ethTexts, exactEth } from '../operator/core/amounts.ts'
+import { ethText, ethTexts, exactEth } from './amounts.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
 import { ClientError } from './errors.ts'
 import type { Network } from './network.ts'

@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../operator/core/errors.ts'
+import { OpenPoolsError } from '../client/errors.ts'
 
 export type DeployErrorCode =
   | 'BEACON_FACT_MISSING'
@@ -9,7 +9,6 @@ export type DeployErrorCode =
   | 'WRONG_ADDRESS'
   | 'TOO_POOR'
   | 'NOT_VERIFIED'
-  | 'HISTORY_PRUNED'
 
 /**
  * Says why a deployment failed, or is not the expected one.
@@ -21,6 +20,5 @@ export type DeployErrorCode =
  * - WRONG_ADDRESS: a contract stands at another address than expected
  * - TOO_POOR: the account has too little ETH for the gas
  * - NOT_VERIFIED: the contracts are not what this source deploys
- * - HISTORY_PRUNED: the execution client no longer has the blocks of the deployment
  */
 export class DeployError extends OpenPoolsError<DeployErrorCode> {}

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
-import { unreadable } from '../operator/core/file-errors.ts'
+import { unreadable } from '../ethereum/keys/file-errors.ts'
 import { DeployError } from './errors.ts'
 
 const GWEI = 10n ** 9n

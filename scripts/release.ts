@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { buildPage } from '../dapp/server/build.ts'
+import { buildPage } from '../cli/page/build.ts'
 import { readFlags } from './support/flags.ts'
 import { BUILD_ONLY, PARTS } from './support/release-parts.ts'
 
@@ -34,7 +34,7 @@ execFileSync('npm', ['ci', '--omit=dev', '--no-audit', '--no-fund', '--loglevel=
 writeFileSync(join(unfinished, 'package.json'), `${JSON.stringify(facts, null, 2)}\n`)
 for (const file of ['package-lock.json', ...BUILD_ONLY]) rmSync(join(unfinished, file))
 
-writeFileSync(join(unfinished, 'dapp/server/page.json'), JSON.stringify(await buildPage()))
+writeFileSync(join(unfinished, 'cli/page/page.json'), JSON.stringify(await buildPage()))
 for (const file of ['openpools', 'openpools.service', 'openpools.env']) cpSync(join(ROOT, 'packaging', file), join(unfinished, file))
 
 rmSync(made, { recursive: true, force: true })

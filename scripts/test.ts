@@ -1,4 +1,5 @@
 import { globSync, rmSync } from 'node:fs'
+import { LINT_STEPS } from './lint/steps.ts'
 import { readFlags } from './support/flags.ts'
 import { runSideBySide } from './support/parts.ts'
 import type { Step } from './support/steps.ts'
@@ -19,8 +20,21 @@ function nodeTests(name: string, files: readonly string[]): Step {
   const flags = ['--disable-warning=ExperimentalWarning', '--import=./test/support/untracked.ts']
   return { name, command: [process.execPath, ...flags, 'scripts/support/run-tests.ts', ...files] }
 }
-const waiting = testsIn('e2e', 'dapp', 'client', 'deploy', 'stake', 'scripts', 'devnet', 'docs', 'operator/unit/adapters')
-const computing = testsIn('operator', 'bench').filter((file) => !waiting.includes(file))
+const waiting = testsIn(
+  'e2e',
+  'dapp',
+  'client',
+  'deploy',
+  'cli/staker',
+  'scripts',
+  'devnet',
+  'docs',
+  'ethereum',
+  'upkeep',
+  'operator/unit/adapters',
+)
+const apart = new Set([...waiting, ...testsIn('contracts', 'e2e-long')])
+const computing = testsIn('*').filter((file) => !apart.has(file))
 
 // The operator's tests use the committed bindings. Meanwhile new ones are built in another folder,
 // to compare them. The folder is emptied first, because a build keeps the bindings of contracts
@@ -32,13 +46,7 @@ process.env.BINDINGS_FOLDER = bindings
 // Tests on real chains and sockets mostly wait. Beside them run the ones that compute.
 await runSideBySide(
   'cache/test',
-  [
-    { name: 'types', command: ['tsc', '--noEmit'] },
-    { name: 'types of the page', command: ['tsc', '--noEmit', '--project', 'dapp'] },
-    { name: 'layers, format and lint', command: ['biome', 'check', '--error-on-warnings'] },
-    { name: 'floating promises', command: ['oxlint', '--type-aware', '--deny-warnings'] },
-    nodeTests('real chains, programs and docs', waiting),
-  ],
+  [...LINT_STEPS, nodeTests('real chains, programs and docs', waiting)],
   [
     { name: 'contracts compile', command: ['hardhat', 'build'] },
     { name: 'bindings are fresh', command: [process.execPath, 'scripts/check-bindings.ts', bindings] },

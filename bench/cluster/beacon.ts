@@ -1,8 +1,8 @@
 import { createBeaconConfig, defaultChainConfig } from '@lodestar/config'
-import { createSigningRoots } from '../../operator/adapters/beacon/signing-roots.ts'
-import type { Epoch, Root, Slot, ValidatorIndex } from '../../operator/core/ids.ts'
-import { hexToBytes, toRoot } from '../../operator/core/parse.ts'
-import type { AttesterDuty, BeaconNode, ChainSpec } from '../../operator/core/ports/beacon.ts'
+import type { Epoch, Root, Slot, ValidatorIndex } from '../../client/ids.ts'
+import { createSigningRoots } from '../../ethereum/beacon/signing-roots.ts'
+import { hexToBytes, toRoot } from '../../ethereum/core/parse.ts'
+import type { AttesterDuty, BeaconNode, ChainSpec } from '../../ethereum/core/ports/beacon.ts'
 import type { AttestationSample } from './protocol.ts'
 import { POOLS } from './spec.ts'
 

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { PoolId, ProducerId, PublicKey } from '../../operator/core/ids.ts'
-import { publicKeyFromEip2537 } from '../../operator/protocol/bls/points.ts'
+import type { PoolId, ProducerId, PublicKey } from '../../client/ids.ts'
+import { publicKeyFromEip2537 } from '../../ethereum/keys/eip2537.ts'
 import type { AnswerOf, Card, Notice, Registered, Request } from './protocol.ts'
 
 const MEMBER = fileURLToPath(new URL('./member.ts', import.meta.url))

@@ -10,10 +10,10 @@ import type {
   PublicKey,
   Root,
   ValidatorIndex,
-} from '../../operator/core/ids.ts'
-import type { BeaconNode } from '../../operator/core/ports/beacon.ts'
-import type { Clock } from '../../operator/core/ports/clock.ts'
-import type { Log } from '../../operator/core/ports/log.ts'
+} from '../../client/ids.ts'
+import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { Network } from '../../operator/core/ports/network.ts'
 import type { DutyMetrics } from '../../operator/duties/metrics.ts'
 import { DutyService } from '../../operator/duties/service.ts'

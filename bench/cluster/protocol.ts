@@ -1,5 +1,5 @@
-import type { Question, StateSource } from '../../operator/adapters/beacon/proofs.ts'
-import type { Address, BlsSignature, Hex, PoolId, ProducerId, PublicKey, Root } from '../../operator/core/ids.ts'
+import type { Address, BlsSignature, Hex, PoolId, ProducerId, PublicKey, Root } from '../../client/ids.ts'
+import type { Question, StateSource } from '../../upkeep/proofs/prover.ts'
 
 /** A member as the others know it. */
 export type Card = {

@@ -1,8 +1,8 @@
 // Runs a cluster of duty services in one process, on a simulated clock and network. It lives
 // through the given number of slots. Then it prints a JSON array of the memory in use. Needs
 // --expose-gc.
-import type { Epoch, ProducerId, Root, Slot, ValidatorIndex } from '../../operator/core/ids.ts'
-import type { BeaconNode } from '../../operator/core/ports/beacon.ts'
+import type { Epoch, ProducerId, Root, Slot, ValidatorIndex } from '../../client/ids.ts'
+import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
 import { SimNetwork } from '../../test/operator/simulation/network.ts'
 import { Random } from '../../test/operator/simulation/random.ts'
 import { ProcessClock, Scheduler } from '../../test/operator/simulation/scheduler.ts'

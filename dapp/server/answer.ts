@@ -1,11 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { extname } from 'node:path'
 import { z } from 'zod'
-import { reasonOf } from '../../operator/core/errors.ts'
-import type { PageFile } from './build.ts'
+import { reasonOf } from '../../client/errors.ts'
+import { isLocalChain } from '../../client/local-chain.ts'
 import type { CountCalls } from './count-calls.ts'
 import { forward, parsed } from './forward.ts'
-import { isLocalChain } from './local.ts'
 
 const MOST_BYTES = 1_000_000
 const TYPES: Readonly<Record<string, string>> = {
@@ -129,3 +128,5 @@ async function bodyOf(request: IncomingMessage): Promise<string | undefined> {
   }
   return Buffer.concat(chunks).toString()
 }
+
+export type PageFile = { readonly name: string; readonly content: string }

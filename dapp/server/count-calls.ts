@@ -1,5 +1,5 @@
-import { openThread } from '../../operator/adapters/beacon/thread.ts'
-import type { Clients } from '../../operator/app/clients.ts'
+import { openThread } from '../../ethereum/worker-thread.ts'
+import type { Clients } from '../../upkeep/clients.ts'
 
 /** Returns the next transaction of a count that covers a withdrawal request, or undefined. */
 export type CountCalls = (request: bigint) => Promise<CountCall | undefined>

@@ -1,18 +1,18 @@
 // This thread proves the calls of counts for people at the page.
 import { parentPort, workerData } from 'node:worker_threads'
-import { createReader, requestOf } from '../../operator/adapters/chain/contracts.ts'
-import { openClients } from '../../operator/app/clients.ts'
-import { reasonOf } from '../../operator/core/errors.ts'
-import { toAddress, toEpoch, toSlot } from '../../operator/core/parse.ts'
-import { nextCountCall } from '../../operator/upkeep/counts.ts'
-import { Rests } from '../../operator/upkeep/rests.ts'
+import { reasonOf } from '../../client/errors.ts'
+import { toAddress, toEpoch, toSlot } from '../../ethereum/core/parse.ts'
+import { Backoff } from '../../upkeep/backoff.ts'
+import { openClients } from '../../upkeep/clients.ts'
+import { createReader, requestOf } from '../../upkeep/contracts/contracts.ts'
+import { nextCountCall } from '../../upkeep/tasks/counts.ts'
 import type { CountAnswer, CountCall, CountSource } from './count-calls.ts'
 
 if (parentPort === null) throw new Error('this module runs as a worker thread only')
 const port = parentPort
 const { directory, ...urls }: CountSource = workerData
 const { signal } = new AbortController()
-const rests = new Rests()
+const backoff = new Backoff()
 let opened: ReturnType<typeof openClients> | undefined
 
 /** Connects again after a failure. */
@@ -31,7 +31,7 @@ async function next(request: bigint): Promise<CountCall | undefined> {
   const contracts = createReader({ rpc, deployment })
   // A count takes the same gas, whoever sends it.
   const payer = toAddress(directory)
-  const call = await nextCountCall({ payer, contracts, beacon, proofs, rests, signal, ...moment }, { since: 0, request })
+  const call = await nextCountCall({ payer, contracts, beacon, proofs, backoff, signal, ...moment }, { since: 0, request })
   if (call === undefined) return undefined
   const { to, data } = requestOf(deployment, call)
   return { to, data }

@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { targetOf } from '../../operator/adapters/endpoint-url.ts'
-import { inTurn } from '../../operator/adapters/in-turn.ts'
-import { readText } from '../../operator/adapters/read-text.ts'
+import { withFailover } from '../../ethereum/endpoints/failover.ts'
+import { readText } from '../../ethereum/endpoints/read-text.ts'
+import { targetOf } from '../../ethereum/endpoints/url.ts'
 
 /** Methods that the page calls. None of them sends, signs or changes anything. */
 const METHODS = new Set([
@@ -52,7 +52,7 @@ export async function forward(body: string, { rpcUrls, isLocal }: Passage): Prom
   if (unknown !== undefined) return failAll(UNKNOWN_METHOD, `this page may not call ${unknown.method}: use your wallet`)
   try {
     const ask = (rpcUrl: string): Promise<Answer> => post(rpcUrl, JSON.stringify(asked.data))
-    const { status, text } = await inTurn({ servers: rpcUrls, ask, patienceMs: NEXT_MS, isEnough: isJson })
+    const { status, text } = await withFailover({ servers: rpcUrls, ask, patienceMs: NEXT_MS, isEnough: isJson })
     return isJson({ text }) ? text : failAll(INTERNAL, `the execution client answered with HTTP status ${status}`)
   } catch {
     // The reason may name the URL, which may hold a key.

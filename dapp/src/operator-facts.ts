@@ -1,5 +1,5 @@
-import type { CeremonyStatus, OperatorStatus, ServerStatus } from '../../operator/app/status.ts'
-import { STAGES } from '../../operator/ceremonies/types.ts'
+import { STAGES } from '../../client/operator/ceremony-stages.ts'
+import type { CeremonySummary, OperatorSummary, ServerSummary } from '../../client/operator/status.ts'
 import { eth } from './format.ts'
 
 const GIB = 2 ** 30
@@ -7,7 +7,7 @@ const GIB = 2 ** 30
 const STATES = { unknown: 'has not answered yet', down: 'does not answer', behind: 'is behind', otherChain: 'is of another chain' } as const
 
 /** Returns a fact for each server of a kind: what program it is, or what is wrong with it. */
-function serverFacts(kind: string, servers: readonly ServerStatus[]): Readonly<Record<string, string>> {
+function serverFacts(kind: string, servers: readonly ServerSummary[]): Readonly<Record<string, string>> {
   if (servers.length === 0) return { [kind]: 'has not answered yet' }
   return Object.fromEntries(
     servers.map(({ state, version }, place) => {
@@ -17,24 +17,24 @@ function serverFacts(kind: string, servers: readonly ServerStatus[]): Readonly<R
   )
 }
 
-export const ceremonyName = ({ poolId, attempt }: CeremonyStatus): string =>
+export const ceremonyName = ({ poolId, attempt }: CeremonySummary): string =>
   `Pool ${poolId}, ${attempt === 0 ? 'new key' : 'new members for its key'}`
 
 /** Says how far a ceremony is, and for which producers it waits. */
-export function ceremonyState({ stage, waitingFor, members, oldMembers, outcome }: CeremonyStatus): string {
+export function ceremonyState({ stage, waitingFor, members, oldMembers, outcome }: CeremonySummary): string {
   if (outcome !== undefined) return outcome === 'registered' ? 'done' : outcome
   const everybody = [...members, ...oldMembers]
   const missing = waitingFor.flatMap((place) => everybody[place - 1] ?? [])
   return `step ${STAGES.indexOf(stage) + 1} of ${STAGES.length}, ${stage}${missing.length > 0 ? `, waits for producer ${missing.join(', ')}` : ''}`
 }
 
-const producersText = (producers: OperatorStatus['producers']): string =>
+const producersText = (producers: OperatorSummary['producers']): string =>
   producers.length === 1 ? `producer ${producers[0]?.producerId}` : `${producers.length} producers`
 
 /**
  * Returns the first sentences and the facts that *This operator* shows for an answer of /status.
  */
-export function operatorFacts(seen: OperatorStatus) {
+export function operatorFacts(seen: OperatorSummary) {
   const { ready, producers, state, peersConnected, peersKnown, endpoints, pools, balance, diskFree, version } = seen
   const facts: Readonly<Record<string, string>> = {
     'Other operators': `${peersConnected} of ${peersKnown} connected`,

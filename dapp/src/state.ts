@@ -4,10 +4,10 @@ import { useRef } from 'preact/hooks'
 import type { Call } from '../../client/actions.ts'
 import { ClientError } from '../../client/errors.ts'
 import { type PricePoint, prices } from '../../client/history.ts'
+import { isLocalChain } from '../../client/local-chain.ts'
 import { latest, type Moment, type Network, openNetwork } from '../../client/network.ts'
 import { type Overview, overview, type Position, position, valueOfShares } from '../../client/questions.ts'
 import { explain } from '../../client/refusals.ts'
-import { isLocalChain } from '../server/local.ts'
 import {
   browserProviderOf,
   type Connection,

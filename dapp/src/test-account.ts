@@ -1,5 +1,5 @@
 import { BaseWallet, JsonRpcProvider, SigningKey, toQuantity } from 'ethers'
-import { TEST_KEY } from '../server/local.ts'
+import { TEST_KEY } from '../../client/local-chain.ts'
 
 type Question = { readonly method: string; readonly params?: readonly unknown[] }
 

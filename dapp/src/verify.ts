@@ -1,8 +1,8 @@
 import { AbiCoder, keccak256, type Result } from 'ethers'
 import { interfaceOf } from '../../client/contracts.ts'
+import { findCreations } from '../../client/creations.ts'
 import { latest, type Network } from '../../client/network.ts'
-import { findCreations } from '../../deploy/verify/creations.ts'
-import type { Source } from '../server/source.ts'
+import type { Source } from './source.ts'
 
 /** What this page was built from. The build writes it here. */
 declare const SOURCE: Source

@@ -1,4 +1,4 @@
-import { exactEth } from '../../operator/core/amounts.ts'
+import { exactEth } from '../../client/amounts.ts'
 import { type ProtocolParameters, UNITS, type Unit } from '../parameters.ts'
 import type { ChainFacts } from '../plan.ts'
 import type { Fixed } from './differences.ts'

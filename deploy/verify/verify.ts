@@ -1,8 +1,8 @@
 import { getBytes, isError, type JsonRpcProvider, keccak256, type TransactionResponse } from 'ethers'
+import { findCreations } from '../../client/creations.ts'
 import { Directory__factory } from '../../typechain-types/factories/contracts/Directory__factory.ts'
 import { DeployError } from '../errors.ts'
 import { CONTRACT_NAMES, type ContractName, type Creation, type NetworkPlan, planCreations } from '../plan.ts'
-import { findCreations } from './creations.ts'
 import { isRuntimeOf } from './runtime.ts'
 
 export type VerifiedContract = {

@@ -2,7 +2,7 @@
 import './preset.ts'
 
 import { Command, InvalidArgumentError } from 'commander'
-import { parseHost, parsePath, refuseKeptFlags } from '../../operator/app/cli/typed.ts'
+import { parseHost, parsePath, refuseKeptFlags } from '../../cli/support/arguments.ts'
 import { startNode } from './node.ts'
 import { DEFAULT_OPTIONS } from './options.ts'
 

@@ -2,9 +2,9 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { getClient } from '@lodestar/api/builder'
+import { assertFree, freePorts } from '../../ethereum/endpoints/free-ports.ts'
 import type { ApiContext } from './api/context.ts'
 import { startApi } from './api/server.ts'
-import { AttestationPool } from './beacon/attestation-pool.ts'
 import { Builder } from './beacon/builder.ts'
 import { BeaconChain } from './beacon/chain.ts'
 import { Clock } from './beacon/clock.ts'
@@ -13,16 +13,16 @@ import { FeeRecipients } from './beacon/fee-recipients.ts'
 import { genesisState } from './beacon/genesis.ts'
 import { LocalDuties } from './beacon/local-duties.ts'
 import { LocalKeys } from './beacon/local-keys.ts'
-import { OperationPool } from './beacon/operation-pool.ts'
-import { PayloadVotes } from './beacon/payload-votes.ts'
+import { AttestationPool } from './beacon/pools/attestation-pool.ts'
+import { OperationPool } from './beacon/pools/operation-pool.ts'
+import { PayloadAttestationPool } from './beacon/pools/payload-attestations.ts'
+import { SyncPool } from './beacon/pools/sync-pool.ts'
 import { BlockProducer } from './beacon/producer.ts'
 import { runSlots } from './beacon/slots.ts'
-import { SyncPool } from './beacon/sync-pool.ts'
 import { startExecutionClient } from './execution/client.ts'
 import { ACCOUNTS, CHAIN_ID, MNEMONIC } from './execution/constants.ts'
 import { Engine } from './execution/engine.ts'
 import { DEPOSIT_CONTRACT } from './execution/genesis.ts'
-import { assertFree, freePorts } from './execution/ports.ts'
 import { createLog } from './log.ts'
 import type { ChainOptions, ChainReady } from './options.ts'
 
@@ -76,17 +76,17 @@ export async function startNode(options: ChainOptions): Promise<Node> {
     const attestations = new AttestationPool()
     const sync = new SyncPool()
     const operations = new OperationPool()
-    const payloadVotes = new PayloadVotes()
+    const payloadAttestations = new PayloadAttestationPool()
     const feeRecipients = new FeeRecipients()
-    const producer = new BlockProducer({ chain, attestations, sync, operations, payloadVotes, feeRecipients })
+    const producer = new BlockProducer({ chain, attestations, sync, operations, payloadAttestations, feeRecipients })
     const builder = new Builder(chain)
     const relay = options.builderUrl === undefined ? undefined : getClient({ baseUrl: options.builderUrl }, { config })
-    const context: ApiContext = { chain, producer, attestations, sync, operations, payloadVotes, feeRecipients, builder, relay }
+    const context: ApiContext = { chain, producer, attestations, sync, operations, payloadAttestations, feeRecipients, builder, relay }
     const api = await startApi({ context, host, port: options.beaconPort, log })
 
-    const duties = new LocalDuties({ chain, producer, attestations, sync, payloadVotes, keys })
+    const duties = new LocalDuties({ chain, producer, attestations, sync, payloadAttestations, keys })
     const { signal } = controller
-    const slots = runSlots({ chain, duties, producer, attestations, sync, payloadVotes, log, signal })
+    const slots = runSlots({ chain, duties, producer, attestations, sync, payloadAttestations, log, signal })
     const failed = Promise.race([
       execution.ended.then((reason) => `The execution client ${reason}`),
       slots.then(() => new Promise<never>(() => {})).catch((error: unknown) => `The slots ended: ${String(error)}`),

@@ -1,14 +1,14 @@
 import { mkdirSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { freePorts } from '../chain/execution/ports.ts'
-import type { Deaths } from './deaths.ts'
-import type { MemoryWatch } from './memory.ts'
+import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
 import type { Person } from './people.ts'
 import type { Processes, Running, Surroundings } from './processes.ts'
+import type { MemoryWatch } from './watch/memory.ts'
+import type { Deaths } from './watch/process-exits.ts'
 
 type Registered = { readonly producers: readonly { readonly producerId: number }[] }
 
-const CLI = 'operator/app/cli/main.ts'
+const CLI = 'cli/main.ts'
 const STATUS_TIMEOUT_MS = 2_000
 /** ETH of each operator for its transactions. */
 export const OPERATOR_GAS = '5'

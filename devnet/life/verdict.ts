@@ -1,5 +1,5 @@
-import type { Count, DutyCounts } from './duty-watch.ts'
-import type { MachineWatch } from './machine.ts'
+import type { Count, DutyCounts } from './watch/duty-watch.ts'
+import type { MachineWatch } from './watch/machine.ts'
 
 /** The part of a slot that the life may lose. Beyond it, a duty says nothing about operators. */
 const MOST_TAKEN = 0.4

@@ -1,5 +1,5 @@
-import type { Milliseconds } from '../core/ids.ts'
-import type { Clock } from '../core/ports/clock.ts'
+import type { Milliseconds } from '../../client/ids.ts'
+import type { Clock } from '../../ethereum/core/ports/clock.ts'
 
 // The longest delay of `setTimeout`. Beyond it the timer ends at once.
 const MAX_DELAY_MS = 2 ** 31 - 1

@@ -1,14 +1,14 @@
 // The one list of what an operator needs from its nodes. `openpools doctor` goes through it once.
 // A running operator does so again and again, and is ready only if its nodes pass.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isHead, readEvents } from '../adapters/beacon/event-stream.ts'
-import { endpoint, getData, refusal, unreachable } from '../adapters/beacon/rest.ts'
-import type { JsonRpc } from '../adapters/chain/json-rpc.ts'
-import { readText } from '../adapters/read-text.ts'
-import { reasonOf } from '../core/errors.ts'
-import type { Address } from '../core/ids.ts'
-import { BeaconError, type ChainSpec } from '../core/ports/beacon.ts'
-import { ChainError } from '../core/ports/chain.ts'
+import { reasonOf } from '../../client/errors.ts'
+import type { Address } from '../../client/ids.ts'
+import { ChainError } from '../../client/rpc/errors.ts'
+import { isHead, readEvents } from '../../ethereum/beacon/api/event-stream.ts'
+import { endpoint, getData, refusal, unreachable } from '../../ethereum/beacon/api/rest.ts'
+import { BeaconError, type ChainSpec } from '../../ethereum/core/ports/beacon.ts'
+import { readText } from '../../ethereum/endpoints/read-text.ts'
+import type { JsonRpc } from '../../ethereum/execution/json-rpc.ts'
 
 /** What is wrong with a node, and what to do about it. */
 export type Fault = { readonly found: string; readonly advice: string }

@@ -1,5 +1,5 @@
-import type { Address } from '../core/ids.ts'
-import { type GasLimits, MOST_URGENT } from '../core/ports/chain.ts'
+import type { Address } from '../../client/ids.ts'
+import { type GasLimits, MOST_URGENT } from '../../upkeep/core/ports/chain.ts'
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]

@@ -1,20 +1,20 @@
 import { closeSync, existsSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { loadBeaconSpec } from '../adapters/beacon/spec.ts'
-import { createReader } from '../adapters/chain/contracts.ts'
-import { readDeployment } from '../adapters/chain/deployment.ts'
-import { toAmount } from '../adapters/chain/quantity.ts'
-import { ChainRpc } from '../adapters/chain/rpc.ts'
-import { shownUrl } from '../adapters/endpoint-url.ts'
-import { statusSentence } from '../adapters/http-status.ts'
-import { inTurn } from '../adapters/in-turn.ts'
-import { readText } from '../adapters/read-text.ts'
-import { ethText } from '../core/amounts.ts'
-import { fetchReasonOf, reasonOf } from '../core/errors.ts'
-import type { Address } from '../core/ids.ts'
-import { toPublicKey, toRoot } from '../core/parse.ts'
-import type { ChainSpec } from '../core/ports/beacon.ts'
+import { ethText } from '../../client/amounts.ts'
+import { fetchReasonOf, reasonOf } from '../../client/errors.ts'
+import type { Address } from '../../client/ids.ts'
+import { toAmount } from '../../client/rpc/quantity.ts'
+import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
+import { toPublicKey, toRoot } from '../../ethereum/core/parse.ts'
+import type { ChainSpec } from '../../ethereum/core/ports/beacon.ts'
+import { withFailover } from '../../ethereum/endpoints/failover.ts'
+import { statusSentence } from '../../ethereum/endpoints/http-status.ts'
+import { readText } from '../../ethereum/endpoints/read-text.ts'
+import { shownUrl } from '../../ethereum/endpoints/url.ts'
+import { ChainRpc } from '../../ethereum/execution/rpc.ts'
+import { createReader } from '../../upkeep/contracts/contracts.ts'
+import { readDeployment } from '../../upkeep/contracts/deployment.ts'
 import { FOLDER, publicKeysOf } from '../signer/open.ts'
 import { BEACON_CHECKS, type Check, EXECUTION_CHECKS, type Fault } from './checks.ts'
 import { checkPort, drawNodes } from './doctor-port.ts'
@@ -92,7 +92,8 @@ function named<T>(kind: string, urls: readonly string[], ask: (url: string) => P
 }
 
 /** Returns the first node of a kind that answers. Throws the error of one if none does. */
-const firstOf = <T>(nodes: readonly Asked<T>[]): Promise<T> => inTurn({ servers: nodes, ask: ({ answer }) => answer, patienceMs: DIAL_MS })
+const firstOf = <T>(nodes: readonly Asked<T>[]): Promise<T> =>
+  withFailover({ servers: nodes, ask: ({ answer }) => answer, patienceMs: DIAL_MS })
 
 /** Returns what each check of a node finds, or that all is `well`. */
 async function nodeFindings<Node>(

@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../core/errors.ts'
+import { OpenPoolsError } from '../../client/errors.ts'
 
 /**
  * Says why the operator cannot start, or why a command failed.
@@ -9,7 +9,7 @@ import { OpenPoolsError } from '../core/errors.ts'
  * - SYNCING: a client has not caught up yet, or the clock of this machine is wrong
  * - NO_ANSWER: nothing answers at a URL
  * - REFUSED: a contract refused the transaction
- * - TWIN: another operator runs with the same keys
+ * - DOPPELGANGER: another operator runs with the same keys
  * - SHARE_THERE: the share to report as lost is in the data folder
  * - OUT_OF_REACH: no other operator could dial the address
  */
@@ -21,7 +21,7 @@ export class AppError extends OpenPoolsError<
   | 'SYNCING'
   | 'NO_ANSWER'
   | 'REFUSED'
-  | 'TWIN'
+  | 'DOPPELGANGER'
   | 'SHARE_THERE'
   | 'OUT_OF_REACH'
 > {}

@@ -1,8 +1,7 @@
-import { createServer } from 'node:http'
+import { createServer, type RequestListener } from 'node:http'
 import fastify from 'fastify'
-import type { PageAnswer } from '../../dapp/server/answer.ts'
-import type { Relay } from '../adapters/beacon/relay.ts'
-import { OpenPoolsError } from '../core/errors.ts'
+import { OpenPoolsError } from '../../client/errors.ts'
+import type { Relay } from '../../ethereum/beacon/blocks/relay.ts'
 import { listenFailure } from '../core/listen-failure.ts'
 import type { NodeMetrics } from './metrics.ts'
 import type { OperatorStatus } from './status.ts'
@@ -32,7 +31,7 @@ export async function startHttp(options: {
   readonly port: number
   readonly status: () => OperatorStatus
   readonly metrics: NodeMetrics
-  readonly page: PageAnswer
+  readonly page: RequestListener
   readonly relay?: Relay | undefined
 }): Promise<HttpServer> {
   const { host, port, status, metrics, page, relay } = options

@@ -1,6 +1,6 @@
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Milliseconds } from '../core/ids.ts'
+import type { Milliseconds } from '../../client/ids.ts'
 import { writeDurably } from '../signer/files.ts'
 import { FOLDER } from '../signer/open.ts'
 

@@ -1,5 +1,5 @@
 import { destination, type Logger, pino } from 'pino'
-import type { Log, LogData } from '../core/ports/log.ts'
+import type { Log, LogData } from '../../ethereum/core/ports/log.ts'
 import type { LogLevel } from './config.ts'
 
 /** The log of a process, with what only its shell may do. */

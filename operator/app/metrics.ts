@@ -1,10 +1,10 @@
 import { FunctionFragment } from 'ethers'
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client'
-import { INTERFACES } from '../adapters/chain/interfaces.ts'
-import type { ProducerId } from '../core/ids.ts'
+import type { ProducerId } from '../../client/ids.ts'
+import { REASONS } from '../../client/operator/missed-duties.ts'
+import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
 import { DROP_REASONS, type DutyMetrics } from '../duties/metrics.ts'
 import { STAGES } from '../duties/pipeline.ts'
-import { REASONS } from '../duties/reasons.ts'
 import { DUTY_CODES } from '../duties/types.ts'
 import type { OperatorStatus } from './status.ts'
 

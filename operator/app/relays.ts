@@ -1,5 +1,5 @@
-import type { PublicKey } from '../core/ids.ts'
-import { toPublicKey } from '../core/parse.ts'
+import type { PublicKey } from '../../client/ids.ts'
+import { toPublicKey } from '../../ethereum/core/parse.ts'
 
 /** The public keys of relays, by chain id. Checked in December 2026 with lists for stakers. */
 const RELAYS: Readonly<Record<string, readonly string[]>> = {

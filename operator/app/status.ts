@@ -1,8 +1,9 @@
+import type { Address, Epoch, Milliseconds, PoolId, ProducerId, PublicKey, Slot, ValidatorIndex } from '../../client/ids.ts'
+import type { OperatorSummary } from '../../client/operator/status.ts'
+import type { UnknownFork } from '../../ethereum/core/forks.ts'
+import type { EndpointHealth } from '../../ethereum/core/ports/health.ts'
+import type { GasStatus } from '../../upkeep/core/ports/chain.ts'
 import type { CeremonyProgress, RollCallProgress } from '../ceremonies/types.ts'
-import type { UnknownFork } from '../core/forks.ts'
-import type { Address, Epoch, Milliseconds, PoolId, ProducerId, PublicKey, Slot, ValidatorIndex } from '../core/ids.ts'
-import type { GasStatus } from '../core/ports/chain.ts'
-import type { EndpointHealth } from '../core/ports/health.ts'
 import type { Reached } from '../core/ports/network.ts'
 import type { DutyRecord } from '../duties/tracker.ts'
 import type { Bond } from './account/bond.ts'
@@ -84,7 +85,7 @@ export type ServerStatus = EndpointHealth & {
  * The answer of /status. `openpools status` prints it as a table. Times are in milliseconds.
  * Null means: not known yet.
  */
-export type OperatorStatus = {
+export interface OperatorStatus extends OperatorSummary {
   /** What the process does or waits for, in words. */
   readonly state: string
   readonly ready: boolean

@@ -1,4 +1,4 @@
-import type { MemberIndex } from '../core/ids.ts'
+import type { MemberIndex } from '../../client/ids.ts'
 import { type FaultKind, isDoubt } from '../protocol/qbft/types.ts'
 
 /**

@@ -1,4 +1,4 @@
-import type { Epoch } from '../core/ids.ts'
+import type { Epoch } from '../../client/ids.ts'
 import type { CeremonyPorts } from './types.ts'
 
 /** The reason that a node gives for staying out. */

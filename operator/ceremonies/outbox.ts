@@ -1,5 +1,5 @@
-import { reasonOf } from '../core/errors.ts'
-import type { Log } from '../core/ports/log.ts'
+import { reasonOf } from '../../client/errors.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { OperatorKey } from '../core/ports/signer.ts'
 

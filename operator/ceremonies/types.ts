@@ -1,20 +1,17 @@
-import type { BlsSignature, Epoch, MemberIndex, Milliseconds, PoolId, ProducerId, PublicKey, Root, Slot } from '../core/ids.ts'
-import type { Producer } from '../core/network.ts'
-import type { BeaconNode } from '../core/ports/beacon.ts'
+import type { BlsSignature, Epoch, MemberIndex, Milliseconds, PoolId, ProducerId, PublicKey, Root, Slot } from '../../client/ids.ts'
+import type { CeremonyStage } from '../../client/operator/ceremony-stages.ts'
+import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
+import type { Producer } from '../../upkeep/core/network.ts'
+import type { ChainFollower, Contracts } from '../../upkeep/core/ports/chain.ts'
 import type { CeremonyContext, CeremonySecrets } from '../core/ports/ceremony.ts'
-import type { ChainFollower, Contracts } from '../core/ports/chain.ts'
-import type { Clock } from '../core/ports/clock.ts'
 import type { Disputes } from '../core/ports/disputes.ts'
-import type { Log } from '../core/ports/log.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { JobQueue } from '../core/ports/queue.ts'
 import type { OperatorKey, SigningKey } from '../core/ports/signer.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
 import type { CeremonyFault, JudgedComplaint } from './faults.ts'
-
-/** The stages of a ceremony, in order. Logs, metrics and the status page use these names. */
-export const STAGES = ['join', 'deal', 'verify', 'agree', 'reveal', 'result', 'participate', 'publish', 'confirm'] as const
-export type CeremonyStage = (typeof STAGES)[number]
 
 /** A key generation as a member sees it. */
 export type Ceremony = {

@@ -1,4 +1,4 @@
-import { reasonOf } from './errors.ts'
+import { reasonOf } from '../../client/errors.ts'
 
 const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is taken',

@@ -1,8 +1,8 @@
-import { BoundedMap } from '../core/bounded-map.ts'
-import type { Epoch, Root, Slot } from '../core/ids.ts'
-import type { AttestationDataValue, BeaconNode, Checkpoint, HeadEvent } from '../core/ports/beacon.ts'
+import type { Epoch, Root, Slot } from '../../client/ids.ts'
+import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
+import type { AttestationDataValue, BeaconNode, Checkpoint, HeadEvent } from '../../ethereum/core/ports/beacon.ts'
 import { dueIn } from './due.ts'
-import { lateVote } from './late-vote.ts'
+import { lateAttestation } from './late-attestation.ts'
 import type { SlotClock } from './time.ts'
 
 /** How many blocks are remembered: two epochs of mainnet. */
@@ -166,7 +166,7 @@ export class BeaconView {
 
   async #ask(slot: Slot): Promise<AttestationDataValue> {
     const isLate = slot < this.#time.now()
-    const pending = isLate ? lateVote(this.#beacon, slot) : this.#beacon.attestationData(slot)
+    const pending = isLate ? lateAttestation(this.#beacon, slot) : this.#beacon.attestationData(slot)
     const { slotMs, clock } = this.#time
     const votes = this.#votes.get(slot) ?? { views: [], pending, hasFailed: false, nextAt: 0, pauseMs: slotMs * FIRST_PAUSE }
     this.#votes.set(slot, votes)

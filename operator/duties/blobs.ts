@@ -1,5 +1,5 @@
-import { faultsOf } from '../core/cluster.ts'
-import type { MemberIndex, Root } from '../core/ids.ts'
+import { faultsOf } from '../../client/cluster.ts'
+import type { MemberIndex, Root } from '../../client/ids.ts'
 import type { Network } from '../core/ports/network.ts'
 import { type BlobsMessage, encodeBlobsFrame } from '../protocol/messages/duty.ts'
 import { leaderOf } from '../protocol/qbft/identity.ts'

@@ -1,7 +1,7 @@
-import { reasonOf } from '../core/errors.ts'
-import type { BlsSignature, Epoch, PoolId, PublicKey, Slot } from '../core/ids.ts'
-import type { BeaconNode, Bid, BuilderRegistration, ProducedBlock } from '../core/ports/beacon.ts'
-import type { Log } from '../core/ports/log.ts'
+import { reasonOf } from '../../client/errors.ts'
+import type { BlsSignature, Epoch, PoolId, PublicKey, Slot } from '../../client/ids.ts'
+import type { BeaconNode, Bid, BuilderRegistration, ProducedBlock } from '../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { SlotClock } from './time.ts'
 import type { DutyPool, ProposalDuty, RegistrationDuty } from './types.ts'
 

@@ -1,9 +1,9 @@
-import { reasonOf } from '../core/errors.ts'
-import { hasProposerLookahead } from '../core/forks.ts'
-import type { Epoch, Root, Slot } from '../core/ids.ts'
-import type { AttesterDuty, BeaconNode, HeadEvent, SlotDuty } from '../core/ports/beacon.ts'
-import { BeaconError } from '../core/ports/beacon.ts'
-import type { Log } from '../core/ports/log.ts'
+import { reasonOf } from '../../client/errors.ts'
+import type { Epoch, Root, Slot } from '../../client/ids.ts'
+import { hasProposerLookahead } from '../../ethereum/core/forks.ts'
+import type { AttesterDuty, BeaconNode, HeadEvent, SlotDuty } from '../../ethereum/core/ports/beacon.ts'
+import { BeaconError } from '../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { AttestationDuty, DutyPool, DutyPools, PayloadAttestationDuty, PreferencesDuty, ProposalDuty } from './types.ts'
 
 type Entry<D> = {

@@ -1,5 +1,5 @@
-import type { BlsSignature, MemberIndex, Milliseconds, Root } from '../core/ids.ts'
-import { orAbort } from '../core/time.ts'
+import type { BlsSignature, MemberIndex, Milliseconds, Root } from '../../client/ids.ts'
+import { orAbort } from '../../ethereum/core/time.ts'
 import type { PartialMessage } from '../protocol/messages/duty.ts'
 import { dueIn } from './due.ts'
 import { DutyError } from './reasons.ts'

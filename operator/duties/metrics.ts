@@ -1,5 +1,5 @@
+import type { ReasonCode } from '../../client/operator/missed-duties.ts'
 import type { Stage } from './pipeline.ts'
-import type { ReasonCode } from './reasons.ts'
 import type { DutyType } from './types.ts'
 
 /** Why a message was dropped. `no-such-duty`: this node has not had the duty of the message. */

@@ -1,4 +1,4 @@
-import type { BlsSignature } from '../core/ids.ts'
+import type { BlsSignature } from '../../client/ids.ts'
 import type { Agreed, Duty, Signed } from './types.ts'
 
 /** The stages of a duty, in order. Logs, metrics and reasons use these names. */

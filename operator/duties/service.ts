@@ -1,9 +1,9 @@
-import { logged } from '../core/background.ts'
-import { reasonOf } from '../core/errors.ts'
-import type { Epoch, Milliseconds, PublicKey, Root, Slot } from '../core/ids.ts'
-import type { BeaconNode, HeadEvent } from '../core/ports/beacon.ts'
-import type { Clock } from '../core/ports/clock.ts'
-import type { Log } from '../core/ports/log.ts'
+import { reasonOf } from '../../client/errors.ts'
+import type { Epoch, Milliseconds, PublicKey, Root, Slot } from '../../client/ids.ts'
+import { logged } from '../../ethereum/core/background.ts'
+import type { BeaconNode, HeadEvent } from '../../ethereum/core/ports/beacon.ts'
+import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { OperatorKey, ShareSigner } from '../core/ports/signer.ts'
 import type { DutyWitness } from '../core/ports/witness.ts'
@@ -13,18 +13,18 @@ import { Blobs } from './blobs.ts'
 import { Builders } from './builders.ts'
 import { ChainSplits } from './chain-split.ts'
 import { Consensus } from './consensus.ts'
+import { UnusedMessages } from './dropped-messages.ts'
 import { isCurrent, SELECTED_AHEAD } from './due.ts'
 import { DutyTable } from './duty-table.ts'
 import { HeadChoice } from './head-choice.ts'
-import { dutyMailroom } from './mailroom.ts'
 import type { DutyMetrics } from './metrics.ts'
 import type { Stopwatch } from './observe.ts'
 import { observed } from './observe.ts'
 import { Partials } from './partials.ts'
 import type { DutyStages } from './pipeline.ts'
 import { performDuty } from './pipeline.ts'
-import { findSubnetPeers, findSyncPeers, nameFeeRecipients } from './preparing.ts'
 import { DutyError } from './reasons.ts'
+import { dutyRouter } from './router.ts'
 import { aggregateStages, selectionStages, syncContributionStages, syncSelectionStages } from './stages/aggregation.ts'
 import { attestationStages } from './stages/attestation.ts'
 import { payloadStages } from './stages/payload.ts'
@@ -34,13 +34,13 @@ import { proposalStages } from './stages/proposal.ts'
 import { randaoStages } from './stages/randao.ts'
 import { registrationStages } from './stages/registration.ts'
 import { syncMessageStages } from './stages/sync-message.ts'
+import { findSubnetPeers, findSyncPeers, nameFeeRecipients } from './subscriptions.ts'
 import { SyncPeriods } from './sync-periods.ts'
 import { deadline, SlotClock } from './time.ts'
 import type { DutyRecord } from './tracker.ts'
 import { DutyTracker } from './tracker.ts'
 import type { Duty, DutyPools, DutyType, SelectionDuty, SyncSelectionDuty, ThresholdScheme } from './types.ts'
 import { dutyId, lastsLong } from './types.ts'
-import { UnusedMessages } from './unused.ts'
 
 export type DutyServicePorts = {
   readonly clock: Clock
@@ -133,14 +133,14 @@ export class DutyService {
     signal.addEventListener('abort', () => this.#end.abort(), { once: true })
     const epochOf = (slot: Slot): Epoch => this.#time.epochOf(slot)
     const rooms = { consensus: this.#consensus, partials: this.#partials, heads: this.#heads, blobs: this.#blobs }
-    const mailroom = dutyMailroom({
+    const router = dutyRouter({
       pools,
       unused: this.#unused,
       ...rooms,
       isCurrent: (type, slot) => isCurrent(type, slot, this.#time),
       epochOf,
     })
-    const stop = network.onMessage('duty', mailroom)
+    const stop = network.onMessage('duty', router)
     signal.addEventListener('abort', stop, { once: true })
     beacon.follow({ onHead: (event) => this.#onHead(event, signal), onFinalized: () => {} }, signal)
     this.#tick(signal)

@@ -1,7 +1,7 @@
-import { reasonOf } from '../core/errors.ts'
-import type { Epoch, Slot } from '../core/ids.ts'
-import type { BeaconNode, SyncPeriod } from '../core/ports/beacon.ts'
-import type { Log } from '../core/ports/log.ts'
+import { reasonOf } from '../../client/errors.ts'
+import type { Epoch, Slot } from '../../client/ids.ts'
+import type { BeaconNode, SyncPeriod } from '../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { DutyPools, SyncMessageDuty } from './types.ts'
 
 type Known = SyncPeriod & {

@@ -1,7 +1,7 @@
-import type { Epoch, Milliseconds, Slot } from '../core/ids.ts'
-import type { ChainSpec } from '../core/ports/beacon.ts'
-import type { Clock } from '../core/ports/clock.ts'
-import { orAbort } from '../core/time.ts'
+import type { Epoch, Milliseconds, Slot } from '../../client/ids.ts'
+import type { ChainSpec } from '../../ethereum/core/ports/beacon.ts'
+import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import { orAbort } from '../../ethereum/core/time.ts'
 
 /** Tells slots and epochs by this node's clock. */
 export class SlotClock {

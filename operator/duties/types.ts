@@ -10,8 +10,8 @@ import type {
   Root,
   Slot,
   ValidatorIndex,
-} from '../core/ids.ts'
-import type { AttesterDuty, ProducedBlock, SyncDuty } from '../core/ports/beacon.ts'
+} from '../../client/ids.ts'
+import type { AttesterDuty, ProducedBlock, SyncDuty } from '../../ethereum/core/ports/beacon.ts'
 import type { WitnessedDuty } from '../core/ports/witness.ts'
 
 /** A pool that this producer serves, and whose validator the beacon chain knows. */

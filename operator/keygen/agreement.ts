@@ -1,19 +1,19 @@
-import { Early } from '../ceremonies/early.ts'
+import type { MemberIndex } from '../../client/ids.ts'
+import { Early } from '../ceremonies/early-messages.ts'
 import { levelOf } from '../ceremonies/faults.ts'
-import type { MemberIndex } from '../core/ids.ts'
 import { agreedBytes, type Subject } from '../protocol/messages/ceremony-codec.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
 import { leaderOf, type QbftIdentity, qbftIdentity } from '../protocol/qbft/identity.ts'
 import { justifyDecision } from '../protocol/qbft/justify.ts'
 import { QbftSession, valueRoot } from '../protocol/qbft/session.ts'
 import { type DecidedMessage, INSTANCE_CODES, type QbftMessage } from '../protocol/qbft/types.ts'
-import { type Play, slotsInMs } from './play.ts'
+import { type KeygenRun, slotsInMs } from './run.ts'
 
 /** Messages that are kept of each member before this node takes part. */
 const EARLY_MESSAGES = 8
 
 export type AgreementOptions = {
-  readonly play: Pick<Play, 'ports' | 'ceremony' | 'room'>
+  readonly run: Pick<KeygenRun, 'ports' | 'ceremony' | 'room'>
   readonly about: Subject
   /** Returns the value that this node would propose now. Undefined while there is none. */
   readonly input: () => Uint8Array | undefined
@@ -42,8 +42,8 @@ export class Agreement {
 
   constructor(options: AgreementOptions) {
     this.#options = options
-    const { play, about } = options
-    const { ports, ceremony, room } = play
+    const { run, about } = options
+    const { ports, ceremony, room } = run
     const { members, context } = ceremony
     const { poolId, round: height, size, threshold, self } = context
     const { log } = ports
@@ -63,7 +63,7 @@ export class Agreement {
       self,
       leaderOf: leaderOf(instance, size),
       // All members have all messages by then, so the first round is short.
-      firstRoundMs: slotsInMs(play, 1),
+      firstRoundMs: slotsInMs(run, 1),
       isValid: (value, vouched) => this.#within(() => options.isValid(value, vouched)),
       identity: this.#identity,
       clock: ports.clock,
@@ -147,7 +147,7 @@ export class Agreement {
     const { proof, value } = message
     const [first] = proof
     if (this.#decision !== undefined || this.#liars.has(from) || first === undefined || valueRoot(value) !== first.value) return
-    const question = { first, proof, quorum: this.#options.play.ceremony.context.threshold }
+    const question = { first, proof, quorum: this.#options.run.ceremony.context.threshold }
     if (justifyDecision(question, this.#identity.verify)) this.#decide(message)
     else this.#liars.add(from)
   }

@@ -1,11 +1,11 @@
-import type { MemberIndex, Root } from '../core/ids.ts'
+import type { MemberIndex, Root } from '../../client/ids.ts'
 import type { Dealing } from '../core/ports/ceremony.ts'
 import { checkDealing, commitmentsOf } from '../protocol/dkg/dealing.ts'
 import { DkgError } from '../protocol/dkg/errors.ts'
 import { complaintDigest, complaintOnceKey } from '../protocol/messages/ceremony.ts'
 import type { SignedCeremonyStatement } from '../protocol/messages/ceremony-codec.ts'
-import type { Play } from './play.ts'
 import type { Roster } from './roster.ts'
+import type { KeygenRun } from './run.ts'
 
 type SignedDealing = Extract<SignedCeremonyStatement, { kind: 'dealing' }>
 
@@ -17,18 +17,18 @@ type Verdict = 'good' | 'other' | 'bad'
 
 /** Opens the dealings as they come, and tells all what is wrong with them. */
 export class Dealings {
-  readonly #play: Play
+  readonly #run: KeygenRun
   readonly #roster: Roster
   readonly #verdicts = new Map<Root, Verdict>()
 
-  constructor(play: Play, roster: Roster) {
-    this.#play = play
+  constructor(run: KeygenRun, roster: Roster) {
+    this.#run = run
     this.#roster = roster
   }
 
   /** Opens one after the other until the signal aborts. */
   async run(): Promise<never> {
-    const { room, signal } = this.#play
+    const { room, signal } = this.#run
     for (;;) {
       const next = await room.board.until(() => this.#unopened(), signal)
       this.#verdicts.set(room.hashOf(next.dealing), await this.#open(next))
@@ -47,7 +47,7 @@ export class Dealings {
    * name no key that its owner has not signed, unless that owner is out anyway.
    */
   accepted(dealer: MemberIndex): Dealing | undefined {
-    const { room, ceremony } = this.#play
+    const { room, ceremony } = this.#run
     const members = this.#roster.members
     const [first] = room.board.said('dealing', dealer)
     if (members === undefined || first === undefined || !members.includes(dealer)) return undefined
@@ -64,7 +64,7 @@ export class Dealings {
 
   /** Returns whether there is nothing to wait for from this member. */
   isSettled(dealer: MemberIndex): boolean {
-    const { room } = this.#play
+    const { room } = this.#run
     if (room.faults.isDisqualified(dealer) || this.accepted(dealer) !== undefined) return true
     const [first] = room.board.said('dealing', dealer)
     return first !== undefined && this.#verdicts.get(room.hashOf(first.dealing)) === 'bad'
@@ -75,7 +75,7 @@ export class Dealings {
    * key.
    */
   #unopened(): SignedDealing | undefined {
-    const { room } = this.#play
+    const { room } = this.#run
     for (const dealer of room.board.authors()) {
       for (const said of room.board.said('dealing', dealer)) {
         if (this.#verdicts.has(room.hashOf(said.dealing))) continue
@@ -86,7 +86,7 @@ export class Dealings {
   }
 
   async #open(said: SignedDealing): Promise<Verdict> {
-    const { ports, ceremony, room } = this.#play
+    const { ports, ceremony, room } = this.#run
     const { context } = ceremony
     const { dealing } = said
     const ownKey = room.board.said('join', context.self)[0]?.joinKey
@@ -104,7 +104,7 @@ export class Dealings {
   }
 
   #accuse(said: SignedDealing, reason: string): void {
-    const { room } = this.#play
+    const { room } = this.#run
     const { dealer } = said.dealing
     const place = badCommitment(said.dealing)
     room.accuse({ member: dealer, rule: 'BAD_DEALING', reason: `member ${dealer} dealt badly: ${reason}` })
@@ -114,7 +114,7 @@ export class Dealings {
   }
 
   async #complain(dealing: Dealing, reason: string): Promise<void> {
-    const { ports, ceremony, room } = this.#play
+    const { ports, ceremony, room } = this.#run
     const { context } = ceremony
     const { dealer } = dealing
     const join = room.joinOf(dealer, dealing.joinKeys[dealer - 1])

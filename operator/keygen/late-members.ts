@@ -1,6 +1,6 @@
+import type { MemberIndex, Milliseconds, ProducerId } from '../../client/ids.ts'
 import type { Board } from '../ceremonies/board.ts'
 import type { Ceremony, CeremonyPorts } from '../ceremonies/types.ts'
-import type { MemberIndex, Milliseconds, ProducerId } from '../core/ids.ts'
 import type { Subject } from '../protocol/messages/ceremony-codec.ts'
 import type { DkgKinds } from './statements.ts'
 

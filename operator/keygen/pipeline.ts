@@ -1,6 +1,6 @@
-import type { MemberIndex, Root } from '../core/ids.ts'
-import { FIRST_DEPOSIT } from '../core/network.ts'
-import { toRoot } from '../core/parse.ts'
+import type { MemberIndex, Root } from '../../client/ids.ts'
+import { toRoot } from '../../ethereum/core/parse.ts'
+import { FIRST_DEPOSIT } from '../../upkeep/core/network.ts'
 import type { Dealing } from '../core/ports/ceremony.ts'
 import { receiversOf, type Transcript } from '../protocol/dkg/transcript.ts'
 import {
@@ -11,10 +11,10 @@ import {
   dkgResultDigest,
 } from '../protocol/messages/ceremony.ts'
 import { Dealings } from './dealings.ts'
-import { type Play, patiently, pause, slotsInMs } from './play.ts'
 import { publish } from './publish.ts'
 import { Reveals } from './reveals.ts'
 import { Roster } from './roster.ts'
+import { type KeygenRun, patiently, pause, slotsInMs } from './run.ts'
 import { Transcripts } from './transcripts.ts'
 
 /** Slots in which all that take part can deal. */
@@ -34,62 +34,62 @@ type Stages = { readonly roster: Roster; readonly dealings: Dealings; readonly t
  * left out on the way. A restarted or late member goes on where the others are. Rejects with the
  * signal's reason when the round is over.
  */
-export async function runCeremony(play: Play): Promise<never> {
-  const roster = new Roster(play)
-  const dealings = new Dealings(play, roster)
-  const transcripts = new Transcripts(play, roster, dealings)
+export async function runCeremony(run: KeygenRun): Promise<never> {
+  const roster = new Roster(run)
+  const dealings = new Dealings(run, roster)
+  const transcripts = new Transcripts(run, roster, dealings)
   try {
-    return await Promise.race([dealings.run(), runStages(play, { roster, dealings, transcripts })])
+    return await Promise.race([dealings.run(), runStages(run, { roster, dealings, transcripts })])
   } finally {
     roster.close()
     transcripts.agreement.close()
   }
 }
 
-async function runStages(play: Play, stages: Stages): Promise<never> {
-  const { ports, room, signal } = play
+async function runStages(run: KeygenRun, stages: Stages): Promise<never> {
+  const { ports, room, signal } = run
   const began = ports.clock.now()
-  await join(play, stages)
-  await deal(play, stages)
-  await verify(play, stages)
-  const transcript = await agree(play, stages)
-  const { reveals, holdsShare } = await reveal(play, stages, transcript)
+  await join(run, stages)
+  await deal(run, stages)
+  await verify(run, stages)
+  const transcript = await agree(run, stages)
+  const { reveals, holdsShare } = await reveal(run, stages, transcript)
   // Late reveals are judged too, so that the author of a wrong one is named.
-  room.board.until(() => (reveals.judge().size === play.ceremony.members.length ? true : undefined), signal).catch(() => undefined)
+  room.board.until(() => (reveals.judge().size === run.ceremony.members.length ? true : undefined), signal).catch(() => undefined)
 
-  play.progress.enter('result')
+  run.progress.enter('result')
   const result = reveals.result()
   // A member without a share has nothing to sign with. The others do the rest.
   if (!holdsShare) return room.board.until<never>(() => undefined, signal)
-  const outcome = await participate(play, result)
-  ports.observer.onSigned(play.ceremony.context, ports.clock.now() - began)
-  return publish(play, { outcome, participants: receiversOf(transcript) })
+  const outcome = await participate(run, result)
+  ports.observer.onSigned(run.ceremony.context, ports.clock.now() - began)
+  return publish(run, { outcome, participants: receiversOf(transcript) })
 }
 
-function say({ ports, ceremony, room, signal }: Play, statement: CeremonyStatement): void {
+function say({ ports, ceremony, room, signal }: KeygenRun, statement: CeremonyStatement): void {
   signal.throwIfAborted()
   const { context } = ceremony
   const signature = ports.operatorKey.signOnce(ceremonyOnceKey(context, statement.kind), ceremonyDigest(context, statement))
   room.say({ ...statement, signature })
 }
 
-async function join(play: Play, { roster, transcripts }: Stages): Promise<void> {
-  const { secrets } = play.ports
-  const { context } = play.ceremony
+async function join(run: KeygenRun, { roster, transcripts }: Stages): Promise<void> {
+  const { secrets } = run.ports
+  const { context } = run.ceremony
   const joinKey = await secrets.begin(context)
-  say(play, { kind: 'join', member: context.self, joinKey, proof: await secrets.possession(context) })
+  say(run, { kind: 'join', member: context.self, joinKey, proof: await secrets.possession(context) })
   await roster.settle(() => transcripts.decided() !== undefined)
 }
 
-async function deal(play: Play, { roster, dealings, transcripts }: Stages): Promise<void> {
-  const { ports, ceremony, progress, room } = play
+async function deal(run: KeygenRun, { roster, dealings, transcripts }: Stages): Promise<void> {
+  const { ports, ceremony, progress, room } = run
   const { context } = ceremony
-  progress.enter('deal', slotsInMs(play, DEAL_SLOTS))
+  progress.enter('deal', slotsInMs(run, DEAL_SLOTS))
   const decided = transcripts.decided()
   // After a restart, this node knows its own dealing only from its disk. So it deals again, also
   // after the decision.
   if (decided === undefined ? roster.includes(context.self) : decided.qualified.includes(context.self)) {
-    say(play, { kind: 'dealing', dealing: await ports.secrets.deal(context, roster.joinKeys) })
+    say(run, { kind: 'dealing', dealing: await ports.secrets.deal(context, roster.joinKeys) })
   }
   const unsettled = (): readonly MemberIndex[] => (roster.members ?? []).filter((member) => !dealings.isSettled(member))
   const isDone = (): true | undefined => {
@@ -97,40 +97,40 @@ async function deal(play: Play, { roster, dealings, transcripts }: Stages): Prom
     progress.waitFor(waitingFor)
     return waitingFor.length === 0 || transcripts.decided() !== undefined ? true : undefined
   }
-  await patiently(play, isDone, DEAL_SLOTS)
+  await patiently(run, isDone, DEAL_SLOTS)
   // Fewer than t dealings make no key. Then there is nothing to say about them.
   const accepted = (): number => (roster.members ?? []).filter((member) => dealings.accepted(member) !== undefined).length
-  await room.board.until(() => (accepted() >= context.threshold ? true : isDone()), play.signal)
+  await room.board.until(() => (accepted() >= context.threshold ? true : isDone()), run.signal)
 }
 
-async function verify(play: Play, { roster, dealings, transcripts }: Stages): Promise<void> {
-  const { ports, ceremony, progress, room } = play
+async function verify(run: KeygenRun, { roster, dealings, transcripts }: Stages): Promise<void> {
+  const { ports, ceremony, progress, room } = run
   const { context } = ceremony
-  progress.enter('verify', slotsInMs(play, CHECK_SLOTS))
+  progress.enter('verify', slotsInMs(run, CHECK_SLOTS))
   if (transcripts.decided() === undefined && roster.includes(context.self)) {
     const good = room.board.authors().map((dealer): Root | null => {
       const dealing = dealings.accepted(dealer)
       return dealing === undefined ? null : room.hashOf(dealing)
     })
-    say(play, { kind: 'checked', member: context.self, dealings: await ports.secrets.check(context, good) })
+    say(run, { kind: 'checked', member: context.self, dealings: await ports.secrets.check(context, good) })
   }
   const isDone = (): true | undefined => {
     const waitingFor = transcripts.unchecked()
     progress.waitFor(waitingFor)
     return waitingFor.length === 0 || transcripts.decided() !== undefined ? true : undefined
   }
-  const isComplete = await patiently(play, isDone, CHECK_SLOTS)
+  const isComplete = await patiently(run, isDone, CHECK_SLOTS)
   if (isComplete === undefined) transcripts.expire()
   // What is complete here may not be so for others.
   else
-    pause(play, CHECK_SLOTS).then(
+    pause(run, CHECK_SLOTS).then(
       () => transcripts.expire(),
       () => undefined,
     )
 }
 
-async function agree(play: Play, { transcripts }: Stages): Promise<Transcript> {
-  const { ceremony, progress, room, ports } = play
+async function agree(run: KeygenRun, { transcripts }: Stages): Promise<Transcript> {
+  const { ceremony, progress, room, ports } = run
   const { agreement } = transcripts
   progress.enter('agree')
   agreement.start()
@@ -138,7 +138,7 @@ async function agree(play: Play, { transcripts }: Stages): Promise<Transcript> {
     progress.waitFor(transcripts.unchecked())
     agreement.reconsider()
     return transcripts.decided()
-  }, play.signal)
+  }, run.signal)
   if (agreement.decision !== undefined) room.keepDecision('transcript', agreement.decision)
   progress.agreed({ qualified: transcript.qualified })
   const { size, poolId, round } = ceremony.context
@@ -153,8 +153,8 @@ async function agree(play: Play, { transcripts }: Stages): Promise<Transcript> {
   return transcript
 }
 
-async function reveal(play: Play, { dealings }: Stages, transcript: Transcript) {
-  const { ports, ceremony, progress, room, signal } = play
+async function reveal(run: KeygenRun, { dealings }: Stages, transcript: Transcript) {
+  const { ports, ceremony, progress, room, signal } = run
   const { context } = ceremony
   const { qualified, dealingHashes } = transcript
   progress.enter('reveal')
@@ -162,14 +162,14 @@ async function reveal(play: Play, { dealings }: Stages, transcript: Transcript) 
   const chosen = await room.board.until(() => {
     const lacking = qualified.filter((dealer) => dealings.verdictOn(dealingHashes[dealer - 1] ?? NONE) === undefined)
     progress.waitFor(lacking)
-    return lacking.length > 0 ? undefined : dealingHashes.map((hash, at) => dealingAt(play, at, hash))
+    return lacking.length > 0 ? undefined : dealingHashes.map((hash, at) => dealingAt(run, at, hash))
   }, signal)
-  const reveals = new Reveals(play, transcript, chosen)
+  const reveals = new Reveals(run, transcript, chosen)
   const receivers = receiversOf(transcript)
   const isGood = qualified.every((dealer) => dealings.verdictOn(dealingHashes[dealer - 1] ?? NONE) === 'good')
   const holdsShare = isGood && receivers.includes(context.self)
   if (holdsShare) {
-    say(play, { kind: 'reveal', reveal: await ports.secrets.reveal(context, dealingHashes) })
+    say(run, { kind: 'reveal', reveal: await ports.secrets.reveal(context, dealingHashes) })
   } else {
     ports.log.warn('no share of the key for this member', { pool: context.poolId, round: context.round })
   }
@@ -180,19 +180,19 @@ async function reveal(play: Play, { dealings }: Stages, transcript: Transcript) 
   }
   // Any t reveals make the key, so nobody can stop or change it now. The others get a moment,
   // because it costs more to calculate what they would say.
-  await patiently(play, isRevealedBy(receivers.length), REVEAL_SLOTS)
+  await patiently(run, isRevealedBy(receivers.length), REVEAL_SLOTS)
   await room.board.until(isRevealedBy(context.threshold), signal)
   return { reveals, holdsShare }
 }
 
 const NONE: Root = toRoot(`0x${'00'.repeat(32)}`)
 
-function dealingAt({ room }: Play, at: number, hash: Root | null): Dealing | null {
+function dealingAt({ room }: KeygenRun, at: number, hash: Root | null): Dealing | null {
   return hash === null ? null : (room.dealingOf((at + 1) as MemberIndex, hash)?.dealing ?? null)
 }
 
-async function participate(play: Play, result: CeremonyResult) {
-  const { ports, ceremony, room, signal, progress } = play
+async function participate(run: KeygenRun, result: CeremonyResult) {
+  const { ports, ceremony, room, signal, progress } = run
   const { context } = ceremony
   const { secrets } = ports
   progress.enter('participate')

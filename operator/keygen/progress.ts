@@ -1,6 +1,7 @@
+import type { MemberIndex, Milliseconds } from '../../client/ids.ts'
+import type { CeremonyStage } from '../../client/operator/ceremony-stages.ts'
 import type { FaultBook, JudgedComplaint } from '../ceremonies/faults.ts'
-import type { Ceremony, CeremonyPorts, CeremonyProgress, CeremonyStage } from '../ceremonies/types.ts'
-import type { MemberIndex, Milliseconds } from '../core/ids.ts'
+import type { Ceremony, CeremonyPorts, CeremonyProgress } from '../ceremonies/types.ts'
 
 type Changing = Pick<CeremonyProgress, 'stage' | 'since' | 'waitingFor' | 'patienceUntil' | 'roster' | 'qualified'>
 

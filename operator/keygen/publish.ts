@@ -1,16 +1,16 @@
-import { bitsOf } from '../core/cluster.ts'
-import { reasonOf } from '../core/errors.ts'
-import type { MemberIndex, Root } from '../core/ids.ts'
-import type { Call } from '../core/ports/chain.ts'
-import { HAS_DEADLINE } from '../core/ports/chain.ts'
-import { passBlocks } from '../core/time.ts'
+import { bitsOf } from '../../client/cluster.ts'
+import { reasonOf } from '../../client/errors.ts'
+import type { MemberIndex, Root } from '../../client/ids.ts'
+import type { Call } from '../../upkeep/core/ports/chain.ts'
+import { HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
+import { TURN_BLOCKS } from '../../upkeep/core/turns.ts'
+import { passBlocks } from '../core/pass-blocks.ts'
 import { publicKeyToEip2537, signatureToEip2537 } from '../protocol/bls/points.ts'
 import { wordsOf } from '../protocol/bls/words.ts'
 import type { CeremonyResult } from '../protocol/messages/ceremony.ts'
 import type { ParticipationMessage } from '../protocol/messages/ceremony-codec.ts'
 import { packedShares } from '../protocol/messages/public-shares.ts'
-import { TURN_BLOCKS } from '../protocol/turns.ts'
-import { type Play, patiently, pause } from './play.ts'
+import { type KeygenRun, patiently, pause } from './run.ts'
 
 /** Slots that t signatures wait for the others, so that a slow member is not left out. */
 const REST_SLOTS = 1
@@ -28,8 +28,8 @@ export type Publishing = {
  * Runs the last two stages. Once enough members have signed, sends the result in this member's
  * turns until the chain shows it. Never resolves. Rejects with the signal's reason.
  */
-export async function publish(play: Play, publishing: Publishing): Promise<never> {
-  const { ports, ceremony, room, progress, signal } = play
+export async function publish(run: KeygenRun, publishing: Publishing): Promise<never> {
+  const { ports, ceremony, room, progress, signal } = run
   const { board } = room
   const { self, size, threshold, poolId, round } = ceremony.context
 
@@ -43,15 +43,15 @@ export async function publish(play: Play, publishing: Publishing): Promise<never
     progress.waitFor(missing)
     return missing.length === 0 ? true : undefined
   }
-  await patiently(play, isComplete, REST_SLOTS)
+  await patiently(run, isComplete, REST_SLOTS)
   // In each round another member has the first turn.
   const turn = (((self - 1 - round) % size) + size) % size
   await passBlocks(ports, turn * TURN_BLOCKS, signal)
 
   const judged = new Map<MemberIndex, boolean>()
   for (;;) {
-    const signed = await goodOnes(play, publishing, judged)
-    const sent = await send(play, completion(play, publishing, signed))
+    const signed = await goodOnes(run, publishing, judged)
+    const sent = await send(run, completion(run, publishing, signed))
     const facts = { pool: poolId, round, signers: signed.length, ...sent }
     progress.hindrance = undefined
     if (sent.status === 'included') {
@@ -69,7 +69,7 @@ export async function publish(play: Play, publishing: Publishing): Promise<never
 
 type Sent = { readonly status: 'included'; readonly gasUsed: string } | { readonly status: 'refused' | 'unsent'; readonly error: string }
 
-async function send({ ports, signal }: Play, call: Call): Promise<Sent> {
+async function send({ ports, signal }: KeygenRun, call: Call): Promise<Sent> {
   try {
     // All signatures of this node must be on record before they leave.
     await ports.operatorKey.settled()
@@ -82,11 +82,15 @@ async function send({ ports, signal }: Play, call: Call): Promise<Sent> {
 }
 
 /** Resolves with the signatures of enough members. Checks each message once. */
-async function goodOnes(play: Play, publishing: Publishing, judged: Map<MemberIndex, boolean>): Promise<readonly ParticipationMessage[]> {
-  const { room, ceremony, signal } = play
+async function goodOnes(
+  run: KeygenRun,
+  publishing: Publishing,
+  judged: Map<MemberIndex, boolean>,
+): Promise<readonly ParticipationMessage[]> {
+  const { room, ceremony, signal } = run
   for (;;) {
     const said = await room.board.until(() => {
-      if (play.isRegistered()) return undefined
+      if (run.isRegistered()) return undefined
       const all = [...room.board.got('participation').values()]
       const isNews = all.some(({ member }) => !judged.has(member))
       const good = all.filter(({ member }) => judged.get(member))
@@ -94,7 +98,7 @@ async function goodOnes(play: Play, publishing: Publishing, judged: Map<MemberIn
     }, signal)
     const news = said.filter(({ member }) => !judged.has(member))
     if (news.length === 0) return said.filter(({ member }) => judged.get(member))
-    await judge(play, publishing, news, judged)
+    await judge(run, publishing, news, judged)
   }
 }
 
@@ -103,23 +107,23 @@ async function goodOnes(play: Play, publishing: Publishing, judged: Map<MemberIn
  * work.
  */
 async function judge(
-  play: Play,
+  run: KeygenRun,
   publishing: Publishing,
   messages: readonly ParticipationMessage[],
   judged: Map<MemberIndex, boolean>,
 ): Promise<void> {
-  if (areGood(play, publishing, messages)) {
+  if (areGood(run, publishing, messages)) {
     for (const { member } of messages) judged.set(member, true)
     return
   }
-  const { ports, ceremony } = play
+  const { ports, ceremony } = run
   for (const message of messages) {
     const { member } = message
-    const isGood = areGood(play, publishing, [message])
+    const isGood = areGood(run, publishing, [message])
     if (!isGood)
       ports.log.warn('participation that does not verify', { pool: ceremony.context.poolId, producer: ceremony.members[member - 1]?.id })
     judged.set(member, isGood)
-    await pause(play, 0)
+    await pause(run, 0)
   }
 }
 
@@ -127,7 +131,7 @@ async function judge(
  * Returns whether all signatures hold: on the deposit by the shares, and on the result by the
  * producers' keys.
  */
-function areGood({ ports, ceremony }: Play, { outcome }: Publishing, messages: readonly ParticipationMessage[]): boolean {
+function areGood({ ports, ceremony }: KeygenRun, { outcome }: Publishing, messages: readonly ParticipationMessage[]): boolean {
   const { publicShares } = outcome.result
   const deposits = messages.flatMap(({ member, partial }) => {
     const publicKey = publicShares[member - 1]
@@ -146,7 +150,7 @@ function areGood({ ports, ceremony }: Play, { outcome }: Publishing, messages: r
 }
 
 /** Returns the transaction that registers the pool's key. */
-function completion({ ports, ceremony }: Play, { outcome }: Publishing, signed: readonly ParticipationMessage[]): Call {
+function completion({ ports, ceremony }: KeygenRun, { outcome }: Publishing, signed: readonly ParticipationMessage[]): Call {
   const { scheme } = ports
   const { poolId, threshold } = ceremony.context
   const { groupKey, publicShares, transcriptRoot } = outcome.result

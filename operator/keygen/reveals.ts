@@ -1,15 +1,15 @@
-import type { MemberIndex } from '../core/ids.ts'
+import type { MemberIndex } from '../../client/ids.ts'
 import type { Dealing, Reveal } from '../core/ports/ceremony.ts'
 import { DkgError } from '../protocol/dkg/errors.ts'
 import { openReveal, type Polynomials, polynomialsOf, resultFrom } from '../protocol/dkg/result.ts'
 import type { RevealedPoints } from '../protocol/dkg/reveal.ts'
 import type { Transcript } from '../protocol/dkg/transcript.ts'
 import type { CeremonyResult } from '../protocol/messages/ceremony.ts'
-import type { Play } from './play.ts'
+import type { KeygenRun } from './run.ts'
 
 /** Checks the reveals as they come. Ignores a wrong one, and names its author. */
 export class Reveals {
-  readonly #play: Play
+  readonly #run: KeygenRun
   readonly #transcript: Transcript
   readonly #polynomials: Polynomials
   readonly #judged = new Set<Reveal>()
@@ -19,16 +19,16 @@ export class Reveals {
    * @param dealings The agreed dealings, in the order of places. Throws `DkgError` if they make no
    * key.
    */
-  constructor(play: Play, transcript: Transcript, dealings: readonly (Dealing | null)[]) {
-    this.#play = play
+  constructor(run: KeygenRun, transcript: Transcript, dealings: readonly (Dealing | null)[]) {
+    this.#run = run
     this.#transcript = transcript
-    const { context } = play.ceremony
+    const { context } = run.ceremony
     this.#polynomials = polynomialsOf({ context, dealings, qualified: transcript.qualified })
   }
 
   /** Returns the members that have proven their public share. */
   judge(): ReadonlyMap<MemberIndex, RevealedPoints> {
-    const { room } = this.#play
+    const { room } = this.#run
     for (const member of room.board.authors()) {
       for (const { reveal } of room.board.said('reveal', member)) {
         if (this.#judged.has(reveal)) continue
@@ -41,11 +41,11 @@ export class Reveals {
 
   /** Returns the result. It is the same from any t reveals. Throws `DkgError`. */
   result(): CeremonyResult {
-    return resultFrom(this.#play.ceremony.context, this.#transcript, this.#points)
+    return resultFrom(this.#run.ceremony.context, this.#transcript, this.#points)
   }
 
   #open(reveal: Reveal): void {
-    const { room, ceremony } = this.#play
+    const { room, ceremony } = this.#run
     const { member } = reveal
     try {
       this.#points.set(member, openReveal(ceremony.context, this.#polynomials, reveal))

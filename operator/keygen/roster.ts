@@ -1,9 +1,9 @@
-import { logged } from '../core/background.ts'
-import type { Hex, MemberIndex } from '../core/ids.ts'
+import type { Hex, MemberIndex } from '../../client/ids.ts'
+import { logged } from '../../ethereum/core/background.ts'
 import { CodecError } from '../protocol/messages/bytes.ts'
 import { decodeRoster, encodeRoster, type SignedJoin } from '../protocol/messages/ceremony-codec.ts'
 import { Agreement } from './agreement.ts'
-import { type Play, patiently, pause, slotsInMs } from './play.ts'
+import { type KeygenRun, patiently, pause, slotsInMs } from './run.ts'
 
 /**
  * Slots in which members can join. If all join in time, no agreement on the participants is needed.
@@ -24,18 +24,18 @@ type Joins = ReadonlyMap<MemberIndex, SignedJoin>
  * - At the third one, a leader knows what any honest member knew at the second one.
  */
 export class Roster {
-  readonly #play: Play
+  readonly #run: KeygenRun
   readonly #agreement: Agreement
   readonly #decided: Promise<void>
   #joins: Joins | undefined
   #required: readonly MemberIndex[] | undefined
 
-  constructor(play: Play) {
-    this.#play = play
-    const { room } = play
-    const { size, threshold } = play.ceremony.context
+  constructor(run: KeygenRun) {
+    this.#run = run
+    const { room } = run
+    const { size, threshold } = run.ceremony.context
     this.#agreement = new Agreement({
-      play,
+      run,
       about: 'roster',
       input: () => (room.board.got('join').size < threshold ? undefined : encodeRoster(room.board.got('join'), size)),
       isValid: (value, vouched) => this.#isValid(value, vouched),
@@ -54,17 +54,17 @@ export class Roster {
 
   /** The join keys in the order of places. Null for members that do not take part. */
   get joinKeys(): readonly (Hex | null)[] {
-    return this.#play.room.board.authors().map((member) => this.#joins?.get(member)?.joinKey ?? null)
+    return this.#run.room.board.authors().map((member) => this.#joins?.get(member)?.joinKey ?? null)
   }
 
   /** Resolves when the participants are known, or when they are no longer needed. */
   async settle(isNeedless: () => boolean): Promise<void> {
-    const { room, progress } = this.#play
+    const { room, progress } = this.#run
     const { board } = room
-    progress.enter('join', slotsInMs(this.#play, JOIN_SLOTS))
+    progress.enter('join', slotsInMs(this.#run, JOIN_SLOTS))
     const isKnown = (): true | undefined => (this.#joins !== undefined || isNeedless() ? true : undefined)
     await patiently(
-      this.#play,
+      this.#run,
       () => {
         const missing = board.missing('join')
         progress.waitFor(missing)
@@ -75,18 +75,18 @@ export class Roster {
     if (isKnown()) return
     if (board.missing('join').length === 0) {
       this.#set(board.got('join'))
-      this.#helpOthers().catch(logged(this.#play.ports.log, 'agreeing on who takes part', this.#play.signal))
+      this.#helpOthers().catch(logged(this.#run.ports.log, 'agreeing on who takes part', this.#run.signal))
       return
     }
-    await patiently(this.#play, isKnown, SPREAD_SLOTS)
+    await patiently(this.#run, isKnown, SPREAD_SLOTS)
     this.#required = [...board.got('join').keys()]
-    await patiently(this.#play, isKnown, SPREAD_SLOTS)
+    await patiently(this.#run, isKnown, SPREAD_SLOTS)
     this.#agreement.start()
     await board.until(() => {
       progress.waitFor(board.missing('join'))
       this.#agreement.reconsider()
       return isKnown()
-    }, this.#play.signal)
+    }, this.#run.signal)
   }
 
   close(): void {
@@ -99,8 +99,8 @@ export class Roster {
    */
   async #helpOthers(): Promise<void> {
     try {
-      await pause(this.#play, JOIN_SLOTS + 2 * SPREAD_SLOTS)
-      if (this.#play.room.board.missing('dealing').length > 0) this.#agreement.start()
+      await pause(this.#run, JOIN_SLOTS + 2 * SPREAD_SLOTS)
+      if (this.#run.room.board.missing('dealing').length > 0) this.#agreement.start()
       await this.#decided
     } catch {
       // The round is over.
@@ -108,7 +108,7 @@ export class Roster {
   }
 
   #isValid(value: Uint8Array, vouched: boolean): boolean {
-    const { room, ceremony } = this.#play
+    const { room, ceremony } = this.#run
     const { size, threshold } = ceremony.context
     try {
       const joins = decodeRoster(value, size)
@@ -127,7 +127,7 @@ export class Roster {
   }
 
   #decide(value: Uint8Array): void {
-    const { room, ceremony, ports } = this.#play
+    const { room, ceremony, ports } = this.#run
     const joins = decodeRoster(value, ceremony.context.size)
     for (const join of joins) room.learnJoin(join)
     if (this.#agreement.decision !== undefined) room.keepDecision('roster', this.#agreement.decision)
@@ -139,6 +139,6 @@ export class Roster {
 
   #set(joins: Joins): void {
     this.#joins = joins
-    this.#play.progress.agreed({ roster: this.members ?? [] })
+    this.#run.progress.agreed({ roster: this.members ?? [] })
   }
 }

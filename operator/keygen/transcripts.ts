@@ -1,12 +1,12 @@
-import { logged } from '../core/background.ts'
-import type { MemberIndex } from '../core/ids.ts'
+import type { MemberIndex } from '../../client/ids.ts'
+import { logged } from '../../ethereum/core/background.ts'
 import { DkgError } from '../protocol/dkg/errors.ts'
 import { decodeTranscript, encodeTranscript, receiversOf, type Transcript, transcriptOf } from '../protocol/dkg/transcript.ts'
 import { CodecError } from '../protocol/messages/bytes.ts'
 import { Agreement } from './agreement.ts'
 import type { Dealings } from './dealings.ts'
-import type { Play } from './play.ts'
 import type { Roster } from './roster.ts'
+import type { KeygenRun } from './run.ts'
 
 /**
  * Agrees on the dealings that make the key, by QBFT. A member signs what it would propose, or what
@@ -18,23 +18,23 @@ import type { Roster } from './roster.ts'
  */
 export class Transcripts {
   readonly agreement: Agreement
-  readonly #play: Play
+  readonly #run: KeygenRun
   readonly #roster: Roster
   readonly #dealings: Dealings
   #isLate = false
   #last: { readonly id: string; readonly value: Uint8Array | undefined } = { id: '', value: undefined }
 
-  constructor(play: Play, roster: Roster, dealings: Dealings) {
-    this.#play = play
+  constructor(run: KeygenRun, roster: Roster, dealings: Dealings) {
+    this.#run = run
     this.#roster = roster
     this.#dealings = dealings
     this.agreement = new Agreement({
-      play,
+      run,
       about: 'transcript',
       input: () => this.#candidate(),
       isValid: (value, vouched) => this.#isValid(value, vouched),
     })
-    this.agreement.decided.then(() => play.room.board.wake()).catch(logged(play.ports.log, 'agreeing on a transcript', play.signal))
+    this.agreement.decided.then(() => run.room.board.wake()).catch(logged(run.ports.log, 'agreeing on a transcript', run.signal))
   }
 
   /** Returns the members whose verdict on the dealings is missing. */
@@ -46,13 +46,13 @@ export class Transcripts {
   /** Stops waiting for silent members. */
   expire(): void {
     this.#isLate = true
-    this.#play.room.board.wake()
+    this.#run.room.board.wake()
   }
 
   /** Returns the agreed transcript. Undefined before the decision. */
   decided(): Transcript | undefined {
     const { decision } = this.agreement
-    return decision && decodeTranscript(decision.value, this.#play.ceremony.context.size)
+    return decision && decodeTranscript(decision.value, this.#run.ceremony.context.size)
   }
 
   /**
@@ -60,7 +60,7 @@ export class Transcripts {
    * says whether a member has found a dealing good.
    */
   #view() {
-    const { room } = this.#play
+    const { room } = this.#run
     const members = this.#roster.members ?? []
     const live = members.filter((member) => !room.faults.isDisqualified(member))
     const hashes = new Map(
@@ -81,7 +81,7 @@ export class Transcripts {
   }
 
   #candidate(): Uint8Array | undefined {
-    const { threshold } = this.#play.ceremony.context
+    const { threshold } = this.#run.ceremony.context
     const { members, live, heard, finds } = this.#view()
     const isComplete = heard.length >= threshold && heard.every((member) => live.every((dealer) => finds(member, dealer)))
     if (!isComplete && !this.#isLate) return undefined
@@ -90,7 +90,7 @@ export class Transcripts {
   }
 
   #encode(qualified: readonly MemberIndex[]): Uint8Array | undefined {
-    const { room, ceremony } = this.#play
+    const { room, ceremony } = this.#run
     const { context } = ceremony
     const dealings = room.board.authors().map((member) => this.#dealings.accepted(member) ?? null)
     const id = dealings
@@ -114,7 +114,7 @@ export class Transcripts {
    * have sent others first.
    */
   #isWhole(value: Uint8Array): boolean {
-    const { room, ceremony } = this.#play
+    const { room, ceremony } = this.#run
     const { context } = ceremony
     try {
       const { qualified, dealingHashes } = decodeTranscript(value, context.size)

@@ -1,6 +1,6 @@
-import { BoundedMap } from '../core/bounded-map.ts'
-import type { Epoch, PoolId, ProducerId } from '../core/ids.ts'
-import type { Store } from '../core/ports/store.ts'
+import type { Epoch, PoolId, ProducerId } from '../../client/ids.ts'
+import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
+import type { Store } from '../../ethereum/core/ports/store.ts'
 import type { DutyWitness, WitnessedDuty } from '../core/ports/witness.ts'
 import { FULL, type PayPeriod } from '../protocol/messages/pay.ts'
 

@@ -1,19 +1,20 @@
-import { logged } from '../core/background.ts'
-import { bitsOf, memberIndexOf } from '../core/cluster.ts'
-import type { Epoch, MemberIndex, ProducerId, ValidatorIndex } from '../core/ids.ts'
-import type { Pool } from '../core/network.ts'
-import { ChainError, type ChainFollower, type Contracts, type TransactionOutcome } from '../core/ports/chain.ts'
-import type { Clock } from '../core/ports/clock.ts'
-import type { Log } from '../core/ports/log.ts'
+import { bitsOf, memberIndexOf } from '../../client/cluster.ts'
+import type { Epoch, MemberIndex, ProducerId, ValidatorIndex } from '../../client/ids.ts'
+import { ChainError } from '../../client/rpc/errors.ts'
+import { logged } from '../../ethereum/core/background.ts'
+import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
+import type { Pool } from '../../upkeep/core/network.ts'
+import type { ChainFollower, Contracts, TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
+import type { Proofs } from '../../upkeep/core/ports/proofs.ts'
+import { rankOf, untilTurn } from '../../upkeep/core/turns.ts'
 import type { Network } from '../core/ports/network.ts'
-import type { Proofs } from '../core/ports/proofs.ts'
 import type { OperatorKey } from '../core/ports/signer.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
 import { compactSignature, encodePayMessage, type PayMessage, type PayPeriod, payDigest } from '../protocol/messages/pay.ts'
-import { rankOf, untilTurn } from '../protocol/turns.ts'
 import type { Attendance } from './attendance.ts'
-import { type Letter, type PaySigner, SheetTalk, type SignedSheet } from './sheet.ts'
+import { type Envelope, type PaySigner, SheetTalk, type SignedSheet } from './sheet.ts'
 
 export type PayPorts = {
   readonly self: ProducerId
@@ -147,8 +148,8 @@ export class DueSheet {
     if (status === 'included') this.#onPaid()
   }
 
-  #post(letters: readonly Letter[]): void {
-    for (const { to, message } of letters) {
+  #post(envelopes: readonly Envelope[]): void {
+    for (const { to, message } of envelopes) {
       const bytes = encodePayMessage(message)
       for (const [at, member] of this.members.entries()) {
         if (at + 1 !== this.#cluster.self && (to === 'all' || to === at + 1)) this.#ports.network.send(member, 'pay', bytes)

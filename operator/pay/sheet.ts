@@ -1,5 +1,5 @@
-import { thresholdOf } from '../core/cluster.ts'
-import type { EcdsaSignature, MemberIndex } from '../core/ids.ts'
+import { thresholdOf } from '../../client/cluster.ts'
+import type { EcdsaSignature, MemberIndex } from '../../client/ids.ts'
 import { FULL, type PayMessage, type PayPeriod, type Seen } from '../protocol/messages/pay.ts'
 
 /** Messages about one sheet that a member may send in one block. */
@@ -38,7 +38,7 @@ export type SheetOptions = {
 }
 
 /** A message to one member, or to all. */
-export type Letter = { readonly to: MemberIndex | 'all'; readonly message: PayMessage }
+export type Envelope = { readonly to: MemberIndex | 'all'; readonly message: PayMessage }
 
 /** A sheet that t members have signed. */
 export type SignedSheet = {
@@ -69,7 +69,7 @@ export class SheetTalk {
   }
 
   /** Returns what this member tells all others first. */
-  opening(): Letter {
+  opening(): Envelope {
     return this.#tell('all', 'seen', this.#known())
   }
 
@@ -79,13 +79,13 @@ export class SheetTalk {
   }
 
   /** Returns what a member sends when it is its turn. */
-  propose(): readonly Letter[] {
+  propose(): readonly Envelope[] {
     const all = this.#known()
     return [this.#tell('all', 'proposal', all), ...this.#sign(this.#options.self, all)]
   }
 
   /** Takes a member's message, and returns the answers. Ignores a message that is not sound. */
-  receive(from: MemberIndex, message: PayMessage): readonly Letter[] {
+  receive(from: MemberIndex, message: PayMessage): readonly Envelope[] {
     const count = this.#messages.get(from) ?? 0
     if (count >= MESSAGES_A_BLOCK) return []
     this.#messages.set(from, count + 1)
@@ -118,12 +118,12 @@ export class SheetTalk {
     return undefined
   }
 
-  #judge(from: MemberIndex, seen: readonly Seen[]): readonly Letter[] {
+  #judge(from: MemberIndex, seen: readonly Seen[]): readonly Envelope[] {
     const missing = this.#known().filter(({ place }) => !seen.some((one) => one.place === place))
     return missing.length > 0 ? [this.#tell(from, 'seen', missing)] : this.#sign(from, seen)
   }
 
-  #sign(proposer: MemberIndex, seen: readonly Seen[]): readonly Letter[] {
+  #sign(proposer: MemberIndex, seen: readonly Seen[]): readonly Envelope[] {
     const { size, self, signer, period } = this.#options
     if (seen.length < thresholdOf(size)) return []
     const attendance = agreedAttendance(seen, size)
@@ -167,7 +167,7 @@ export class SheetTalk {
     return [...this.#seen.values()].sort((a, b) => a.place - b.place)
   }
 
-  #tell(to: Letter['to'], kind: 'seen' | 'proposal', seen: readonly Seen[]): Letter {
+  #tell(to: Envelope['to'], kind: 'seen' | 'proposal', seen: readonly Seen[]): Envelope {
     return { to, message: { period: this.#options.period, kind, seen } }
   }
 }

@@ -1,6 +1,6 @@
+import { faultsOf } from '../../client/cluster.ts'
+import type { MemberIndex } from '../../client/ids.ts'
 import { levelOf } from '../ceremonies/faults.ts'
-import { faultsOf } from '../core/cluster.ts'
-import type { MemberIndex } from '../core/ids.ts'
 import type { RotationContext } from '../core/ports/rotation.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
 import { leaderOf, qbftIdentity } from '../protocol/qbft/identity.ts'

@@ -1,5 +1,5 @@
+import type { EcdsaSignature, Hex, Root } from '../../client/ids.ts'
 import type { Posting } from '../ceremonies/board.ts'
-import type { EcdsaSignature, Hex, Root } from '../core/ids.ts'
 import type { Complaint, Dealing, Dleq } from '../core/ports/ceremony.ts'
 import { ceremonyDigest, complaintDigest, dealingHash } from '../protocol/messages/ceremony.ts'
 import { rotationResultDigest } from '../protocol/messages/rotation.ts'

@@ -1,6 +1,6 @@
+import type { Address, Epoch, Root } from '../../client/ids.ts'
+import type { Producer } from '../../upkeep/core/network.ts'
 import type { CeremonyPorts } from '../ceremonies/types.ts'
-import type { Address, Epoch, Root } from '../core/ids.ts'
-import type { Producer } from '../core/network.ts'
 import type { RotationSecrets, RotationView } from '../core/ports/rotation.ts'
 
 /** One attempt to rotate a key, as one producer sees it. */

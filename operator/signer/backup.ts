@@ -1,13 +1,14 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { KeyFileError } from '../../ethereum/keys/errors.ts'
+import { readNamed } from '../../ethereum/keys/file-errors.ts'
+import { realPath } from '../../ethereum/keys/real-path.ts'
 import type { Occasion } from '../core/ports/signer.ts'
-import { realPath } from '../core/real-path.ts'
-import { restoredMarks } from './announcements.ts'
-import { createDatabase } from './database.ts'
-import { SignerError } from './errors.ts'
-import { makePrivateFolder, readIfPresent, readNamed, shred, syncFolder, writeDurably } from './files.ts'
+import { makePrivateFolder, readIfPresent, shred, syncFolder, writeDurably } from './files.ts'
+import { PEER_IDENTITY } from './keys/peer-identity.ts'
 import { FILES, FOLDER, readManifest } from './open.ts'
-import { PEER_IDENTITY } from './peer-identity.ts'
+import { restoredMarks } from './protection/announcements.ts'
+import { createDatabase } from './protection/database.ts'
 
 const SHARE = /^(pool-\d+-round-\d+)\.json$/
 
@@ -17,7 +18,7 @@ type Route = { readonly from: string; readonly to: string }
  * Copies the keys of a data folder: those of the producer, of its peer identity, and its shares,
  * all encrypted. An operator may be using them. Its signing records are not copied: an old copy is
  * worth less than new records that begin now. Replaces an earlier backup of the same keys. Resolves
- * with the number of shares. Throws `SignerError` KEYS_EXIST where anything else is in the way.
+ * with the number of shares. Throws `KeyFileError` KEYS_EXIST where anything else is in the way.
  */
 export async function backUp(route: Route): Promise<number> {
   const message = (target: string): string => `expected no keys, or an earlier backup of the same, in ${target}: choose another folder`
@@ -26,7 +27,7 @@ export async function backUp(route: Route): Promise<number> {
 
 /**
  * Copies a backup into a data folder without keys, or with those of a copy that was never used.
- * Throws `SignerError` KEYS_EXIST, or NO_KEYS.
+ * Throws `KeyFileError` KEYS_EXIST, or NO_KEYS.
  */
 export async function putBack(route: Route): Promise<void> {
   const message = (target: string): string =>
@@ -43,7 +44,7 @@ async function copyKeys({ from, to }: Route, refusal: (target: string) => string
   const [unfinished, replaced] = [`${target}.tmp`, `${target}.old`]
   const manifest = readManifest(source)
   const isCopy = (): boolean => !readdirSync(target).includes(FILES.database) && readManifest(target).databaseId === manifest.databaseId
-  if (existsSync(target) && !isCopy()) throw new SignerError('KEYS_EXIST', refusal(target), { target })
+  if (existsSync(target) && !isCopy()) throw new KeyFileError('KEYS_EXIST', refusal(target), { target })
   for (const left of [unfinished, replaced]) shredKeys(left)
   makePrivateFolder(join(unfinished, FILES.shares))
   await writeDurably(join(unfinished, FILES.manifest), `${JSON.stringify(manifest, null, 2)}\n`)

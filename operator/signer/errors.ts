@@ -1,18 +1,4 @@
-import { OpenPoolsError } from '../core/errors.ts'
-
-/**
- * Says why the key files cannot be used.
- * - NO_KEYS: the folder holds no keys: run `openpools keys` first
- * - KEYS_EXIST: the folder holds keys already
- * - NO_FOLDER: the folder cannot be made
- * - FOLDER_IN_USE: another process uses the keys
- * - BAD_FILE: a key file is damaged, or of another kind
- * - WRONG_PASSWORD: the password does not open the file
- * - BAD_PASSWORD: the password file cannot be read, or the password is too short
- */
-export class SignerError extends OpenPoolsError<
-  'NO_KEYS' | 'KEYS_EXIST' | 'NO_FOLDER' | 'FOLDER_IN_USE' | 'BAD_FILE' | 'WRONG_PASSWORD' | 'BAD_PASSWORD'
-> {}
+import { OpenPoolsError } from '../../client/errors.ts'
 
 /**
  * Says why signing has stopped: no record of a signature can be kept.

@@ -9,7 +9,6 @@ import {
   mkdirSync,
   openSync,
   readdirSync,
-  readFileSync,
   renameSync,
   statSync,
   unlinkSync,
@@ -17,8 +16,9 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { realPath } from '../core/real-path.ts'
-import { SignerError } from './errors.ts'
+import { KeyFileError } from '../../ethereum/keys/errors.ts'
+import { readNamed } from '../../ethereum/keys/file-errors.ts'
+import { realPath } from '../../ethereum/keys/real-path.ts'
 
 const OWNER_ONLY_FILE = 0o600
 const OWNER_ONLY_FOLDER = 0o700
@@ -52,7 +52,7 @@ function writeAll(descriptor: number, bytes: Uint8Array): void {
 }
 
 /**
- * Makes a folder, and its parents, that only its owner can open. Throws `SignerError` NO_FOLDER if
+ * Makes a folder, and its parents, that only its owner can open. Throws `KeyFileError` NO_FOLDER if
  * the file system takes no folders. Node's own function would then try for ever.
  */
 export function makePrivateFolder(path: string): void {
@@ -62,7 +62,7 @@ export function makePrivateFolder(path: string): void {
     if (codeOf(cause) === 'EEXIST' && statSync(path).isDirectory()) return
     if (codeOf(cause) !== 'ENOENT' || path === '') throw cause
     if (existsSync(dirname(path))) {
-      throw new SignerError(
+      throw new KeyFileError(
         'NO_FOLDER',
         `no folder can be made at ${path}: its file system takes none; choose another place`,
         { path },
@@ -90,16 +90,6 @@ export async function writeDurably(named: string, content: Uint8Array | string):
   }
   renameSync(temporary, path)
   await syncFolderAside(dirname(path))
-}
-
-/** Reads a file. An error always names the path. */
-export function readNamed(path: string): Buffer {
-  try {
-    return readFileSync(path)
-  } catch (error) {
-    // A folder can be opened. Reading it fails, and that error has no path.
-    throw error instanceof Error && !('path' in error) ? Object.assign(error, { path }) : error
-  }
 }
 
 /** Reads a file. Undefined if there is none. */

@@ -2,33 +2,33 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
-import type { Address, PublicKey, Slot } from '../core/ids.ts'
+import type { Address, PublicKey, Slot } from '../../client/ids.ts'
+import { KeyFileError } from '../../ethereum/keys/errors.ts'
+import { stretch } from '../../ethereum/keys/scrypt.ts'
+import { sealWallet, unsealWallet } from '../../ethereum/keys/wallet-file.ts'
 import type { ProducerKeys } from '../core/ports/keys.ts'
 import type { Occasion } from '../core/ports/signer.ts'
 import { assertNativeBls, blst } from '../protocol/bls/backend.ts'
 import { addressOf } from '../protocol/messages/ecdsa.ts'
-import { bootId, openAnnouncements } from './announcements.ts'
-import { breathing } from './breathing.ts'
-import { createCeremonySecrets } from './ceremony-secrets.ts'
-import { createCeremonyStates } from './ceremony-state.ts'
-import { createDatabase, openDatabase } from './database.ts'
-import { SignerError } from './errors.ts'
+import { createCeremonySecrets } from './ceremonies/ceremony-secrets.ts'
+import { createCeremonyStates } from './ceremonies/ceremony-state.ts'
+import { createRotationSecrets } from './ceremonies/rotation-secrets.ts'
+import { createRotationStates } from './ceremonies/rotation-state.ts'
+import { openSealedStates } from './ceremonies/sealed-states.ts'
+import { yieldBetweenSteps } from './ceremonies/yield-between-steps.ts'
 import { makePrivateFolder, readIfPresent, syncFolder, writeDurably } from './files.ts'
-import { openGate } from './gate.ts'
-import { createInterchange, type Interchange } from './interchange.ts'
-import { readKeystore, stretchPassword, writeKeystore } from './keystore.ts'
-import { assertPrivateKey, createOperatorKey, createTransactionSigner, randomOperatorKey } from './operator-key.ts'
-import { createRotationSecrets } from './rotation-secrets.ts'
-import { createRotationStates } from './rotation-state.ts'
-import { stretch } from './scrypt.ts'
-import { openSealedStates } from './sealed-states.ts'
+import { readKeystore, stretchPassword, writeKeystore } from './keys/keystore.ts'
+import { assertPrivateKey, createOperatorKey, createTransactionSigner, randomOperatorKey } from './keys/operator-key.ts'
+import { openShareStore } from './keys/share-store.ts'
+import { createSigningKey } from './keys/signing-key.ts'
+import { bootId, openAnnouncements } from './protection/announcements.ts'
+import { watchClockJumps } from './protection/clock-jumps.ts'
+import { createDatabase, openDatabase } from './protection/database.ts'
+import { openGate } from './protection/gate.ts'
+import { createInterchange, type Interchange } from './protection/interchange.ts'
+import { createShareTerms } from './protection/share-terms.ts'
+import { createSlashingProtection } from './protection/slashing-protection.ts'
 import { createShareSigner } from './share-signer.ts'
-import { openShareStore } from './share-store.ts'
-import { createShareTerms } from './share-terms.ts'
-import { createSigningKey } from './signing-key.ts'
-import { createSlashingProtection } from './slashing-protection.ts'
-import { watchStandstill } from './standstill.ts'
-import { sealWallet, unsealWallet } from './wallet-file.ts'
 
 /** The folder of the keys within the data folder. */
 export const FOLDER = 'signer'
@@ -72,7 +72,7 @@ export type PublicKeys = { readonly operatorAddress: Address; readonly signingKe
 
 /**
  * Creates the two keys of a producer, and its database of signing records. Makes all or nothing.
- * Throws `SignerError` if there are keys already.
+ * Throws `KeyFileError` if there are keys already.
  */
 export async function createSigner(options: {
   readonly dataDir: string
@@ -82,7 +82,7 @@ export async function createSigner(options: {
 }): Promise<PublicKeys> {
   const { dataDir, password, scryptCost: cost = SCRYPT_COST } = options
   const folder = join(dataDir, FOLDER)
-  if (existsSync(folder)) throw new SignerError('KEYS_EXIST', `expected no keys in ${folder} yet`, { folder })
+  if (existsSync(folder)) throw new KeyFileError('KEYS_EXIST', `expected no keys in ${folder} yet`, { folder })
   const unfinished = `${folder}.${randomBytes(6).toString('hex')}.tmp`
   makePrivateFolder(unfinished)
   try {
@@ -110,26 +110,26 @@ export async function createSigner(options: {
   }
 }
 
-/** Reads the manifest of a folder. Throws `SignerError` NO_KEYS or BAD_FILE. */
+/** Reads the manifest of a folder. Throws `KeyFileError` NO_KEYS or BAD_FILE. */
 export function readManifest(folder: string): z.infer<typeof manifestFile> {
   const text = readIfPresent(join(folder, FILES.manifest))?.toString('utf8')
   if (text === undefined)
-    throw new SignerError('NO_KEYS', `expected keys in ${folder}, found none: make them with "openpools keys"`, { folder })
+    throw new KeyFileError('NO_KEYS', `expected keys in ${folder}, found none: make them with "openpools keys"`, { folder })
   try {
     return manifestFile.parse(JSON.parse(text))
   } catch (cause) {
-    throw new SignerError('BAD_FILE', `expected a manifest of keys in ${folder}`, { folder }, { cause })
+    throw new KeyFileError('BAD_FILE', `expected a manifest of keys in ${folder}`, { folder }, { cause })
   }
 }
 
-/** Returns the public keys of a data folder. Needs no password. Throws `SignerError`. */
+/** Returns the public keys of a data folder. Needs no password. Throws `KeyFileError`. */
 export function publicKeysOf(dataDir: string): PublicKeys {
   const { operatorAddress, signingKey } = readManifest(join(dataDir, FOLDER))
   return { operatorAddress: operatorAddress as Address, signingKey: signingKey as PublicKey }
 }
 
 /**
- * Opens the keys of a data folder, for this process alone. Throws `SignerError`, or
+ * Opens the keys of a data folder, for this process alone. Throws `KeyFileError`, or
  * `ProtectionLostError` if their database of signing records is not there.
  */
 export async function openSigner(options: {
@@ -149,7 +149,7 @@ export async function openSigner(options: {
     assertPrivateKey(privateKey)
     // The checksum of a key file leaves out its IV. With a damaged IV the file gives another key.
     if (addressOf(privateKey) !== operatorAddress) {
-      throw new SignerError('BAD_FILE', `expected the key of ${operatorAddress} in ${walletPath}: put a backup back`, { path: walletPath })
+      throw new KeyFileError('BAD_FILE', `expected the key of ${operatorAddress} in ${walletPath}: put a backup back`, { path: walletPath })
     }
     const signingKey = createSigningKey(await readKeystore(join(folder, FILES.signingKey), password))
     const storageKey = stretch(password, Buffer.from(storage.salt, 'hex'), storage.cost)
@@ -163,7 +163,7 @@ export async function openSigner(options: {
     }
     // The machine may have lost what was announced before it stopped.
     if (announcements.lost.slot >= 0) database.together(raiseFloors)
-    const standstill = watchStandstill()
+    const standstill = watchClockJumps()
     const terms = createShareTerms({ shares: shareStore, protection, pledges: rotations.pledges, restoredIn: announcements.restored })
     const gate = openGate(database, announcements)
     const operatorKey = createOperatorKey(privateKey, { database, announcements, gate })
@@ -181,7 +181,7 @@ export async function openSigner(options: {
       transactionSigner: createTransactionSigner(privateKey),
       signingKey,
       shares: createShareSigner({ shares: shareStore, protection, terms, standstill }),
-      ceremony: breathing(createCeremonySecrets(createCeremonyStates(sealed), shareStore)),
+      ceremony: yieldBetweenSteps(createCeremonySecrets(createCeremonyStates(sealed), shareStore)),
       rotation: createRotationSecrets(rotations, shareStore),
       interchange: createInterchange(database, protection),
       restoredIn: announcements.restored < 0 ? undefined : (announcements.restored as Slot),
@@ -191,7 +191,7 @@ export async function openSigner(options: {
           raiseFloors()
         })
       },
-      isStandstillOver: () => standstill.isOver(),
+      isClockJumpSettled: () => standstill.isOver(),
       noteHeartbeat: announcements.noteHeartbeat,
       resume(present, expected) {
         const isRecent = !standstill.isOver() && announcements.last >= expected.announced && announcements.heartbeat >= expected.heartbeat

@@ -1,11 +1,11 @@
-import type { Epoch, PoolId } from '../core/ids.ts'
+import type { Epoch, PoolId } from '../../client/ids.ts'
 import type { AttestationToSign, BlockToSign, ShareKeeper, ShareSigner } from '../core/ports/signer.ts'
 import { SlashingProtectionError } from './errors.ts'
-import type { Share, ShareStore } from './share-store.ts'
-import type { Refusal, ShareTerms } from './share-terms.ts'
-import { signDutyWith } from './signing-key.ts'
-import type { SignedAttestation, SignedBlock, SlashingProtection } from './slashing-protection.ts'
-import type { Standstill } from './standstill.ts'
+import type { Share, ShareStore } from './keys/share-store.ts'
+import { signDutyWith } from './keys/signing-key.ts'
+import type { ClockJumps } from './protection/clock-jumps.ts'
+import type { Refusal, ShareTerms } from './protection/share-terms.ts'
+import type { SignedAttestation, SignedBlock, SlashingProtection } from './protection/slashing-protection.ts'
 
 type Place = { readonly poolId: PoolId; readonly round: number }
 
@@ -22,7 +22,7 @@ export function createShareSigner({
   readonly shares: ShareStore
   readonly protection: SlashingProtection
   readonly terms: ShareTerms
-  readonly standstill: Pick<Standstill, 'isOver'>
+  readonly standstill: Pick<ClockJumps, 'isOver'>
 }): ShareSigner & ShareKeeper {
   const vote = (share: Share, { sourceEpoch, targetEpoch, signingRoot }: AttestationToSign): SignedAttestation => ({
     publicKey: share.info.groupKey,
@@ -51,7 +51,7 @@ export function createShareSigner({
       reason: `source ${sourceEpoch} is below ${takeover - 2}, where the record of a cluster from epoch ${takeover} begins`,
     }
   }
-  const judgeVote = (share: Share, request: AttestationToSign): Refusal | undefined => {
+  const judgeAttestation = (share: Share, request: AttestationToSign): Refusal | undefined => {
     const early = terms.refusal(share, request.targetEpoch) ?? tooOld(share, request)
     if (early !== undefined) return early
     const verdict = protection.judgeAttestation(vote(share, request))
@@ -86,7 +86,7 @@ export function createShareSigner({
   return {
     pools: () => shares.list().map(({ info }) => info),
     learn: (known) => terms.learn(known),
-    checkAttestation: (request) => check(request, (share) => judgeVote(share, request)),
+    checkAttestation: (request) => check(request, (share) => judgeAttestation(share, request)),
     checkBlock: (request) => check(request, (share) => judgeProposal(share, request)),
     signAttestation: (request) => {
       const share = allowed(request, (one) => inTerm(request.targetEpoch)(one) ?? tooOld(one, request))

@@ -2,13 +2,13 @@ import { globSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { chainConfig } from '@lodestar/config/default'
 import { mainnetPreset } from '@lodestar/params/presets/mainnet'
-import { USUAL } from '../../bench/economics/assumptions.ts'
-import { costOf, OWN_GAS, yearlyGasOf } from '../../bench/economics/gas.ts'
-import { EPOCHS_A_DAY, networkOf } from '../../bench/economics/network.ts'
-import { figuresOf } from '../../bench/economics/page.ts'
-import { earningsOf } from '../../bench/economics/producer.ts'
-import { percent, plain, rounded } from '../../bench/economics/show.ts'
 import { type NetworkName, type ProtocolParameters, readParameters, UNITS } from '../../deploy/parameters.ts'
+import { USUAL } from '../economics/assumptions.ts'
+import { costOf, OWN_GAS, yearlyGasOf } from '../economics/gas.ts'
+import { EPOCHS_A_DAY, networkOf } from '../economics/network.ts'
+import { figuresOf } from '../economics/page.ts'
+import { earningsOf } from '../economics/producer.ts'
+import { percent, plain, rounded } from '../economics/show.ts'
 
 /** A fact in a page: `<!--=NAME-->what readers see<!--/-->`. They do not see the marks. */
 export const FACT = /<!--=(.+?)-->(.*?)<!--\/-->/gs
@@ -50,8 +50,8 @@ function calculated(): Readonly<Record<string, string>> {
     absentAfter: hours(Number(mainnet.ceremonyDeadline)),
     smallCharge: quoted('Pools.sol', 'SEAT_CHARGE / 10', `${plain(network.seatCharge / 10)} ETH`),
     growthADay: percent((Number(mainnet.maxGrowth) * EPOCHS_A_DAY) / 1e6, 2),
-    latestCount: quoted('upkeep/counts.ts', 'age >= 2 * countInterval', days(2 * countInterval)),
-    hastyCount: hours(countInterval / Number(constant('upkeep/counts', 'PATIENCE'))),
+    latestCount: quoted('tasks/counts.ts', 'age >= 2 * countInterval', days(2 * countInterval)),
+    hastyCount: hours(countInterval / Number(constant('tasks/counts', 'PATIENCE'))),
     // Ethereum's own times.
     partialDelay: hours(chainConfig.MIN_VALIDATOR_WITHDRAWABILITY_DELAY),
     syncTerm: hours(mainnetPreset.EPOCHS_PER_SYNC_COMMITTEE_PERIOD),
@@ -76,7 +76,7 @@ function quoted(file: string, code: string, text: string): string {
 
 /** Returns the one source with this name, which may begin with folders. */
 function sourceOf(name: string): string {
-  const [path, ...others] = globSync(`{,{contracts,operator,client,stake,deploy,bench,scripts,test}/**/}${name}`)
+  const [path, ...others] = globSync(`{,{contracts,operator,client,ethereum,upkeep,cli,deploy,bench,scripts,test}/**/}${name}`)
   if (path === undefined || others.length > 0) throw new Error(`Expected one file named ${name}, found ${others.length + (path ? 1 : 0)}`)
   return path
 }

@@ -1,12 +1,12 @@
 import { globSync, readFileSync } from 'node:fs'
 import type { Command, Option } from 'commander'
 import { Registry } from 'prom-client'
-import { deployProgram } from '../../deploy/deploy-program.ts'
-import { verifyProgram } from '../../deploy/verify-program.ts'
-import { createProgram } from '../../operator/app/cli/program.ts'
+import { deployProgram } from '../../cli/deployer/deploy.ts'
+import { verifyProgram } from '../../cli/deployer/verify.ts'
+import { createProgram } from '../../cli/program.ts'
+import { stakeProgram } from '../../cli/staker/program.ts'
+import { REASONS } from '../../client/operator/missed-duties.ts'
 import { createMetrics } from '../../operator/app/metrics.ts'
-import { REASONS } from '../../operator/duties/reasons.ts'
-import { stakeProgram } from '../../stake/program.ts'
 
 const WRITTEN = '`npm run docs` writes this page from the code.'
 
@@ -75,7 +75,7 @@ async function metricsPage(): Promise<string> {
  * explanation.
  */
 function errorsPage(): string {
-  const classes = globSync('{operator,deploy,stake}/**/*.ts').sort().flatMap(errorsIn)
+  const classes = globSync('{client,ethereum,upkeep,operator,deploy,cli}/**/*.ts').sort().flatMap(errorsIn)
   const known = new Map(classes.flatMap(({ meanings }) => [...meanings]))
   const sections = classes
     .filter(({ meanings }) => meanings.size > 0)

@@ -1,5 +1,5 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util'
-import { keptByNpm } from '../../operator/app/cli/typed.ts'
+import { keptByNpm } from '../../cli/support/arguments.ts'
 
 type Options = NonNullable<ParseArgsConfig['options']>
 type Program<O extends Options> = {

@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib'
 import { type BaseWallet, parseEther } from 'ethers'
 import { openNetwork } from '../../client/network.ts'
 import { StakingPool__factory } from '../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
-import { until } from '../operator/unit/adapters/support/wait.ts'
+import { until } from '../support/adapters/wait.ts'
 import { CHROMIUM } from './support/browser.ts'
 import { startNetwork, type TestNetwork } from './support/network.ts'
 import { lieTo, misdirect } from './support/nonsense.ts'
@@ -232,7 +232,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
   it('works from a folder of any web host: then the wallet is its only connection', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'open-pools-page-'))
     const args = ['--rpc-url', chain.rpcUrl, '--directory', chain.addresses.directory, '--write', join(folder, 'stake')]
-    const program = fileURLToPath(new URL('../../dapp/main.ts', import.meta.url))
+    const program = fileURLToPath(new URL('../../cli/page/main.ts', import.meta.url))
     await promisify(execFile)(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args])
     const asked: string[] = []
     const host = await serveFolder(folder, asked)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { connectPrivateChain, readChainFacts } from '../../deploy/chain.ts'
 import type { ChainFacts } from '../../deploy/plan.ts'
-import { rpcServer } from '../operator/unit/adapters/support/json-rpc.ts'
+import { rpcServer } from '../support/adapters/json-rpc.ts'
 import { MAINNET_FACTS, MAINNET_SPEC, specServer } from '../support/spec-server.ts'
 
 /** Returns what is read from a beacon node with this spec. */

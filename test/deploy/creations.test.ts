@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { findCreations } from '../../deploy/verify/creations.ts'
-import { connectProvider } from '../../operator/adapters/chain/wallet.ts'
-import { sendJson, TestServer } from '../operator/unit/adapters/support/http.ts'
+import { findCreations } from '../../client/creations.ts'
+import { connectProvider } from '../../ethereum/execution/provider.ts'
+import { sendJson, TestServer } from '../support/adapters/http.ts'
 
 it('a node that has pruned the blocks of a deployment does not make it look forged', async (t) => {
   for (const pruned of [{ error: { code: 4444, message: 'pruned history unavailable' } }, { result: null }]) {

@@ -11,8 +11,8 @@ import { readParameters } from '../../deploy/parameters.ts'
 import { CONTRACT_NAMES, type NetworkAddresses } from '../../deploy/plan.ts'
 import { verifyDeployment } from '../../deploy/verify/verify.ts'
 import { type RunningChain, startChain } from '../../devnet/chain/start-chain.ts'
-import { connectProvider } from '../../operator/adapters/chain/wallet.ts'
-import { badLine } from '../operator/unit/adapters/support/bad-line.ts'
+import { connectProvider } from '../../ethereum/execution/provider.ts'
+import { badLine } from '../support/adapters/bad-line.ts'
 
 const devnet = readParameters('devnet')
 const PASSWORD = 'correct horse battery staple'
@@ -22,7 +22,7 @@ type Ended = { readonly code: number; readonly stdout: string; readonly stderr: 
 function run(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
   return new Promise((resolve) => {
     const options = { env: { ...process.env, ...env } }
-    execFile(process.execPath, ['deploy/main.ts', ...args], options, (error, stdout, stderr) =>
+    execFile(process.execPath, ['cli/deployer/main.ts', ...args], options, (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     )
   })

@@ -54,7 +54,7 @@ it('links to other sites and cites standards that somebody has looked up', () =>
     // A file on a branch can change or go. A file of a commit stays.
     if (/\/(?:blob|tree)\//.test(link)) assert.match(link, /\/[0-9a-f]{40}\//)
   }
-  const code = globSync('{bench,client,contracts,dapp,deploy,devnet,operator,scripts,stake}/**/*.{ts,tsx,sol}').map(read)
+  const code = globSync('{bench,client,contracts,dapp,deploy,devnet,operator,scripts,cli,ethereum,upkeep}/**/*.{ts,tsx,sol}').map(read)
   const cited = [...pages, ...code].flatMap((text) => [...text.matchAll(/\b(?:EIP|ERC)-(\d+)/g)].map(([, number = '']) => number))
   assert.deepEqual(
     [...new Set(cited)].filter((number) => !(number in sources.eips)),

@@ -19,7 +19,7 @@ const HABITS: readonly (readonly [habit: RegExp, advice: string])[] = [
 
 const faultsOf = (text: string): readonly string[] => HABITS.flatMap(([habit, advice]) => (habit.test(text) ? [advice] : []))
 
-const SOURCES = ['bench', 'client', 'contracts', 'dapp', 'deploy', 'devnet', 'operator', 'scripts', 'stake']
+const SOURCES = ['bench', 'client', 'contracts', 'dapp', 'deploy', 'devnet', 'operator', 'scripts', 'cli', 'ethereum', 'upkeep']
 
 for (const folder of SOURCES) {
   test(`sentences in ${folder}/ follow the rules`, () => {

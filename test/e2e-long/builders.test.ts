@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Block } from 'ethers'
-import { connectProvider } from '../../operator/adapters/chain/wallet.ts'
-import { until } from '../operator/unit/adapters/support/wait.ts'
+import { connectProvider } from '../../ethereum/execution/provider.ts'
+import { until } from '../support/adapters/wait.ts'
 import { type ChainCluster, FEE_RECIPIENT, startChainCluster } from '../support/chain-cluster.ts'
 
 /** What the local chain's builder pays. */

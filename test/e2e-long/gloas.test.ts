@@ -3,22 +3,22 @@ import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { gloas } from '@lodestar/types'
 import { JsonRpcProvider, toBeHex } from 'ethers'
-import { connectBeaconNode } from '../../operator/adapters/beacon/connect.ts'
-import { createProofs, proveInThread } from '../../operator/adapters/beacon/proofs.ts'
-import { bytesToHex, hexToBytes, toEpoch, toSlot } from '../../operator/core/parse.ts'
-import type { BeaconHeaderInfo } from '../../operator/core/ports/beacon.ts'
+import { connectBeaconNode } from '../../ethereum/beacon/connect.ts'
+import { bytesToHex, hexToBytes, toEpoch, toSlot } from '../../ethereum/core/parse.ts'
+import type { BeaconHeaderInfo } from '../../ethereum/core/ports/beacon.ts'
+import { createProofs, proveInThread } from '../../upkeep/proofs/prover.ts'
 import { interview } from '../operator/fuzz/beacon.ts'
 import { LyingRelay } from '../operator/fuzz/relay.ts'
 import { Random } from '../operator/simulation/random.ts'
-import { recordingLog } from '../operator/unit/adapters/support/log.ts'
-import { until } from '../operator/unit/adapters/support/wait.ts'
+import { recordingLog } from '../support/adapters/log.ts'
+import { until } from '../support/adapters/wait.ts'
 import { type ChainCluster, FEE_RECIPIENT, patiently, startChainCluster } from '../support/chain-cluster.ts'
 import { type MinimalNode, startMinimalNode } from '../support/minimal-node.ts'
 
 /** The cluster's validator is active a few epochs before. */
 const GLOAS_EPOCH = 10
 /** Blocks, votes on payloads, and attestations of the cluster that the chain must have after the fork. */
-const WANTED = { blocks: 2, payloadVotes: 2, attestations: 3 }
+const WANTED = { blocks: 2, payloadAttestations: 2, attestations: 3 }
 const PAUSE_MS = 300
 /** The contract that knows the roots of beacon blocks (EIP-4788). */
 const BEACON_ROOTS = '0x000F3df6D732807Ef1319fB7B8bB8522d0Beac02'
@@ -50,7 +50,12 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
     const client = getClient({ baseUrl: chain.beaconUrl }, { config })
     const bodyOf = async (root: string) => (await client.beacon.getBlockV2({ blockId: root })).value().message.body as gloas.BeaconBlockBody
 
-    const found = { early: new Set<number>(), attestations: new Set<number>(), blocks: new Set<number>(), payloadVotes: new Set<number>() }
+    const found = {
+      early: new Set<number>(),
+      attestations: new Set<number>(),
+      blocks: new Set<number>(),
+      payloadAttestations: new Set<number>(),
+    }
 
     /** Notes which attestations of the cluster a block has. */
     async function findAttestations({ root }: BeaconHeaderInfo): Promise<void> {
@@ -84,7 +89,8 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
       const epochStart = block.slot - (block.slot % slotsPerEpoch)
       for (const { data, aggregationBits } of body.payloadAttestations) {
         const committee = [...(ptcWindow[slotsPerEpoch + data.slot - epochStart] ?? [])]
-        if (data.payloadPresent && aggregationBits.intersectValues(committee).includes(validatorIndex)) found.payloadVotes.add(data.slot)
+        if (data.payloadPresent && aggregationBits.intersectValues(committee).includes(validatorIndex))
+          found.payloadAttestations.add(data.slot)
       }
     }
 
@@ -99,8 +105,8 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
         await findAttestations(block as BeaconHeaderInfo)
         if (next >= GLOAS_EPOCH * slotsPerEpoch) await findPayloads(block as BeaconHeaderInfo, parent)
       }
-      const { blocks, payloadVotes, attestations } = WANTED
-      return found.blocks.size >= blocks && found.payloadVotes.size >= payloadVotes && found.attestations.size >= attestations
+      const { blocks, payloadAttestations, attestations } = WANTED
+      return found.blocks.size >= blocks && found.payloadAttestations.size >= payloadAttestations && found.attestations.size >= attestations
     }
     await until('blocks, votes on payloads and attestations of the cluster after the fork', patiently(isDone), 600_000).catch(
       (error: unknown) => {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { freePorts } from '../../devnet/chain/execution/ports.ts'
 import { type Operator, startOperator } from '../../devnet/life/operators.ts'
+import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
 import { RunningCluster } from '../support/running-cluster.ts'
 
 describe('copies of a member that cannot reach its own registered address', { timeout: 2_400_000 }, () => {
@@ -52,25 +52,25 @@ describe('copies of a member that cannot reach its own registered address', { ti
   })
   after(() => cluster.stop())
 
-  it('a twin does not start, and the member attests on', async () => {
+  it('a doppelganger does not start, and the member attests on', async () => {
     const copied = await copy()
     await attests()
-    const twin = await start(copied)
-    assert.equal(await twin.process?.ended, 1)
-    assert.match(logOf(twin), /"code":"TWIN".*is connected to peers since/)
+    const doppelganger = await start(copied)
+    assert.equal(await doppelganger.process?.ended, 1)
+    assert.match(logOf(doppelganger), /"code":"DOPPELGANGER".*is connected to peers since/)
     await attests()
   })
 
-  it('a twin that has started while the member was paused ends when the member wakes up', async () => {
+  it('a doppelganger that has started while the member was paused ends when the member wakes up', async () => {
     const copied = await copy()
     await attests()
     member.process?.signal('SIGSTOP')
-    const twin = await start(copied)
-    await running(twin)
+    const doppelganger = await start(copied)
+    await running(doppelganger)
     member.process?.signal('SIGCONT')
-    assert.equal(await twin.process?.ended, 1)
-    assert.match(logOf(twin), /"reason":"TWIN: another operator with the same keys is connected to peers/)
-    await cluster.eventually(async () => logOf(member).includes('a twin may have signed') || undefined)
+    assert.equal(await doppelganger.process?.ended, 1)
+    assert.match(logOf(doppelganger), /"reason":"DOPPELGANGER: another operator with the same keys is connected to peers/)
+    await cluster.eventually(async () => logOf(member).includes('a doppelganger may have signed') || undefined)
     await attests()
   })
 

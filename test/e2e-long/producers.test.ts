@@ -3,7 +3,7 @@ import { after, before, describe, it } from 'node:test'
 import { startOperator } from '../../devnet/life/operators.ts'
 import { RunningCluster } from '../support/running-cluster.ts'
 
-const CLI = 'operator/app/cli/main.ts'
+const CLI = 'cli/main.ts'
 
 /** One process has three of the four members, and another has the fourth. */
 describe('one operator of several producers', { timeout: 2_400_000 }, () => {

@@ -9,14 +9,14 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { JsonRpcProvider, parseEther, Wallet } from 'ethers'
-import { createBeaconNode } from '../../operator/adapters/beacon/node.ts'
-import { createProofs, proveInThread } from '../../operator/adapters/beacon/proofs.ts'
-import { loadBeaconSpec } from '../../operator/adapters/beacon/spec.ts'
-import { reasonOf } from '../../operator/core/errors.ts'
-import { toEpoch, toPoolId, toPublicKey, toValidatorIndex } from '../../operator/core/parse.ts'
-import type { ProofCall, Proofs } from '../../operator/core/ports/proofs.ts'
-import { sendJson, TestServer } from '../operator/unit/adapters/support/http.ts'
-import { recordingLog } from '../operator/unit/adapters/support/log.ts'
+import { reasonOf } from '../../client/errors.ts'
+import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
+import { createBeaconNode } from '../../ethereum/beacon/node.ts'
+import { toEpoch, toPoolId, toPublicKey, toValidatorIndex } from '../../ethereum/core/parse.ts'
+import type { ProofCall, Proofs } from '../../upkeep/core/ports/proofs.ts'
+import { createProofs, proveInThread } from '../../upkeep/proofs/prover.ts'
+import { sendJson, TestServer } from '../support/adapters/http.ts'
+import { recordingLog } from '../support/adapters/log.ts'
 import { deployerOn } from '../support/deployer.ts'
 import { ForkingChain } from '../support/forking-chain.ts'
 import { deployLive } from '../support/network/live-network.ts'
@@ -47,7 +47,7 @@ describe('stake rescue, on a real chain whose operators are all gone', { timeout
   /** Starts `stake` for the staker. */
   function stake(...args: readonly string[]): { readonly child: ChildProcess; readonly end: Promise<Ended> } {
     const flags = ['--rpc-url', chain.executionUrl, '--directory', network.addresses.directory, '--key-file', join(folder, 'key')]
-    const child = spawn(process.execPath, ['stake/main.ts', ...args, ...flags], { stdio: ['ignore', 'pipe', 'pipe'] })
+    const child = spawn(process.execPath, ['cli/staker/main.ts', ...args, ...flags], { stdio: ['ignore', 'pipe', 'pipe'] })
     running.add(child)
     const texts = { stdout: '', stderr: '' }
     for (const name of ['stdout', 'stderr'] as const) child[name]?.setEncoding('utf8').on('data', (text: string) => (texts[name] += text))

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { Redis } from 'ioredis'
-import { freePorts } from '../../devnet/chain/execution/ports.ts'
 import { type Endpoints, type Operator, startOperator } from '../../devnet/life/operators.ts'
+import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
 import { startRedis, WITHOUT_REDIS } from '../support/redis.ts'
 import { RunningCluster } from '../support/running-cluster.ts'
 
@@ -18,7 +18,7 @@ describe('an operator of several processes', { skip: WITHOUT_REDIS, timeout: 2_4
     const [port = 0, ...free] = await freePorts({ host: '127.0.0.1', count: 5 })
     const signerFlags = ['--data-dir', operator.folder, '--password-file', operator.owner.passwordFile, '--signer-port', String(port)]
     const folder = dirname(operator.folder)
-    cluster.watchers.processes.start('signer', 'operator/app/cli/main.ts', ['signer', ...signerFlags], join(folder, 'signer.log'))
+    cluster.watchers.processes.start('signer', 'cli/main.ts', ['signer', ...signerFlags], join(folder, 'signer.log'))
     const accessKeyFile = join(operator.folder, 'signer-access.key')
     await cluster.eventually(async () => existsSync(accessKeyFile) || undefined)
     const flags = ['--signer', `127.0.0.1:${port}`, '--signer-key-file', accessKeyFile, '--redis-url', redis.url]

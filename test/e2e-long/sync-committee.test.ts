@@ -1,7 +1,7 @@
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { toEpoch } from '../../operator/core/parse.ts'
-import { until } from '../operator/unit/adapters/support/wait.ts'
+import { toEpoch } from '../../ethereum/core/parse.ts'
+import { until } from '../support/adapters/wait.ts'
 import { type ChainCluster, patiently, startChainCluster } from '../support/chain-cluster.ts'
 
 /** Blocks in which the cluster's signatures must be. */

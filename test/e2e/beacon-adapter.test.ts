@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { type RunningChain, startChain } from '../../devnet/chain/start-chain.ts'
-import { connectBeaconNode } from '../../operator/adapters/beacon/connect.ts'
-import type { BeaconNodeClient } from '../../operator/adapters/beacon/node.ts'
-import { bytesToHex, toEpoch, toSlot, toValidatorIndex } from '../../operator/core/parse.ts'
-import type { FinalizedEvent, HeadEvent } from '../../operator/core/ports/beacon.ts'
-import { lateVote } from '../../operator/duties/late-vote.ts'
+import { connectBeaconNode } from '../../ethereum/beacon/connect.ts'
+import type { BeaconNodeClient } from '../../ethereum/beacon/node.ts'
+import { bytesToHex, toEpoch, toSlot, toValidatorIndex } from '../../ethereum/core/parse.ts'
+import type { FinalizedEvent, HeadEvent } from '../../ethereum/core/ports/beacon.ts'
+import { lateAttestation } from '../../operator/duties/late-attestation.ts'
 import { interview } from '../operator/fuzz/beacon.ts'
 import { LyingRelay } from '../operator/fuzz/relay.ts'
 import { Random } from '../operator/simulation/random.ts'
-import { recordingLog } from '../operator/unit/adapters/support/log.ts'
-import { until } from '../operator/unit/adapters/support/wait.ts'
+import { recordingLog } from '../support/adapters/log.ts'
+import { until } from '../support/adapters/wait.ts'
 
 const VALIDATORS = Array.from({ length: 16 }, (_, index) => toValidatorIndex(index))
 
@@ -63,8 +63,8 @@ describe('beacon node adapter on a real chain', { timeout: 600_000 }, () => {
 
   it('puts together the very votes that blocks include, for slots of this epoch and the one before', async () => {
     // The chain's preset comes first.
-    const { attestationDataToSsz } = await import('../../operator/adapters/beacon/attestations.ts')
-    const { ssz } = await import('../../operator/protocol/ssz.ts')
+    const { attestationDataToSsz } = await import('../../ethereum/beacon/attestations.ts')
+    const { ssz } = await import('../../ethereum/ssz.ts')
     const { slotsPerEpoch } = node.spec
     const isEarly = (): boolean => (heads.at(-1)?.slot ?? 0) % slotsPerEpoch === 1
     await until('a head early in its epoch', isEarly)
@@ -78,7 +78,7 @@ describe('beacon node adapter on a real chain', { timeout: 600_000 }, () => {
     const isOver = (slot: number): boolean => (heads.at(-1)?.slot ?? 0) >= (Math.floor(slot / slotsPerEpoch) + 2) * slotsPerEpoch
     let compared = 0
     for (const [slot, root] of included) {
-      const ask = () => lateVote(node, toSlot(slot))
+      const ask = () => lateAttestation(node, toSlot(slot))
       const vote = await ask()
         .catch(ask)
         .catch((error: unknown) => {

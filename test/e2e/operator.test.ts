@@ -10,9 +10,9 @@ import { operatorFacts } from '../../dapp/src/operator-facts.ts'
 import { readChainFacts } from '../../deploy/chain.ts'
 import { deployNetwork } from '../../deploy/deploy.ts'
 import { readParameters } from '../../deploy/parameters.ts'
-import { freePorts } from '../../devnet/chain/execution/ports.ts'
 import { type RunningChain, startChain } from '../../devnet/chain/start-chain.ts'
-import { connectProvider } from '../../operator/adapters/chain/wallet.ts'
+import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
+import { connectProvider } from '../../ethereum/execution/provider.ts'
 import type { LeaveOutcome } from '../../operator/app/account/leave.ts'
 import type { UnsentTransaction } from '../../operator/app/account/producer.ts'
 import type { Registered } from '../../operator/app/account/register.ts'
@@ -179,15 +179,15 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     assert.match(found, /^reached by ([12]) of \1 other operators$/, advice)
   })
 
-  it('does not run beside its own twin, on a copy of the folder', async () => {
-    const copied = await openpools(['backup', '--data-dir', dataDir('first'), '--to', dataDir('twin')])
+  it('does not run beside its own doppelganger, on a copy of the folder', async () => {
+    const copied = await openpools(['backup', '--data-dir', dataDir('first'), '--to', dataDir('doppelganger')])
     assert.match(copied.stdout, /^Copied the keys and 0 shares to /, copied.stderr)
-    const restored = await openpools(['restore', ...keys('twin'), '--beacon-url', beacon.url])
+    const restored = await openpools(['restore', ...keys('doppelganger'), '--beacon-url', beacon.url])
     assert.match(restored.stdout, /^Everything up to slot \d+ counts as signed now/, restored.stderr)
-    const twin = run('twin', 4)
-    assert.equal(await twin.ended, 1)
+    const doppelganger = run('doppelganger', 4)
+    assert.equal(await doppelganger.ended, 1)
     assert.match(
-      twin.said,
+      doppelganger.said,
       /^openpools: another operator with the same keys answers at \/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\/\w+: stop it first/m,
     )
   })

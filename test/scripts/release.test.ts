@@ -28,7 +28,7 @@ it('a release has every file and every package that its files load', () => {
   )
   assert.ok(files.length > 300)
   // A release has the page built, and never runs this.
-  assert.deepEqual(missing, ['dapp/server/apart.ts: ./print.ts'])
+  assert.deepEqual(missing, ['cli/page/on-demand.ts: ./print.ts'])
 })
 
 it('a release says which Node it needs', (test) => {

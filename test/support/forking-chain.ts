@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startApi } from '../../devnet/chain/api/server.ts'
-import { AttestationPool } from '../../devnet/chain/beacon/attestation-pool.ts'
 import { Builder } from '../../devnet/chain/beacon/builder.ts'
 import { BeaconChain } from '../../devnet/chain/beacon/chain.ts'
 import { Clock } from '../../devnet/chain/beacon/clock.ts'
@@ -16,14 +15,15 @@ import { typesAt } from '../../devnet/chain/beacon/forks.ts'
 import { genesisState } from '../../devnet/chain/beacon/genesis.ts'
 import { LocalDuties } from '../../devnet/chain/beacon/local-duties.ts'
 import { LocalKeys } from '../../devnet/chain/beacon/local-keys.ts'
-import { OperationPool } from '../../devnet/chain/beacon/operation-pool.ts'
-import { PayloadVotes } from '../../devnet/chain/beacon/payload-votes.ts'
+import { AttestationPool } from '../../devnet/chain/beacon/pools/attestation-pool.ts'
+import { OperationPool } from '../../devnet/chain/beacon/pools/operation-pool.ts'
+import { PayloadAttestationPool } from '../../devnet/chain/beacon/pools/payload-attestations.ts'
+import { SyncPool } from '../../devnet/chain/beacon/pools/sync-pool.ts'
 import { BlockProducer } from '../../devnet/chain/beacon/producer.ts'
-import { SyncPool } from '../../devnet/chain/beacon/sync-pool.ts'
 import { startExecutionClient } from '../../devnet/chain/execution/client.ts'
 import { Engine } from '../../devnet/chain/execution/engine.ts'
-import { freePorts } from '../../devnet/chain/execution/ports.ts'
 import { createLog } from '../../devnet/chain/log.ts'
+import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
 
 const HOST = '127.0.0.1'
 const VALIDATORS = 16
@@ -111,15 +111,15 @@ export class ForkingChain {
       const clock = new SlotInHand({ genesisTime, slotSeconds: SLOT_SECONDS })
       const block = await engine.genesisBlock()
       const feeRecipients = new FeeRecipients()
-      const payloadVotes = new PayloadVotes()
+      const payloadAttestations = new PayloadAttestationPool()
       const open = (): Branch => {
         const { config, state } = genesisState({ chainConfig: choices, genesisTime, pubkeys: keys.pubkeys, block })
         const chain = new BeaconChain({ config, clock, engine, genesis: state })
         const attestations = new AttestationPool()
         const sync = new SyncPool()
         const operations = new OperationPool()
-        const producer = new BlockProducer({ chain, attestations, sync, operations, payloadVotes, feeRecipients })
-        const duties = new LocalDuties({ chain, producer, attestations, sync, payloadVotes, keys })
+        const producer = new BlockProducer({ chain, attestations, sync, operations, payloadAttestations, feeRecipients })
+        const duties = new LocalDuties({ chain, producer, attestations, sync, payloadAttestations, keys })
         return { chain, producer, duties, attestations, sync, operations }
       }
       const present = { branch: open() }
@@ -131,7 +131,7 @@ export class ForkingChain {
         attestations: presentOf(() => present.branch.attestations),
         sync: presentOf(() => present.branch.sync),
         operations: presentOf(() => present.branch.operations),
-        ...{ payloadVotes, feeRecipients },
+        ...{ payloadAttestations, feeRecipients },
       }
       const api = await startApi({ context, host: HOST, port: 0, log })
       const urls = { beaconUrl: api.url, executionUrl: execution.executionUrl }
@@ -168,7 +168,7 @@ export class ForkingChain {
    * last slot of the branch that was left, when both clients stand at the last common block.
    */
   async leaveAfter(slot: number): Promise<number> {
-    return await this.#inTurn(async () => {
+    return await this.#withFailover(async () => {
       const left = this.#chain
       const branch = this.#open()
       for (let at = 1; at <= slot; at++) {
@@ -192,7 +192,7 @@ export class ForkingChain {
 
   /** Makes no block until the work is done. So the beacon node forgets no state, however long the work takes. */
   standingStill<T>(work: () => Promise<T>): Promise<T> {
-    return this.#inTurn(work)
+    return this.#withFailover(work)
   }
 
   async stop(): Promise<void> {
@@ -205,7 +205,7 @@ export class ForkingChain {
     return this.#present.branch.chain
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #withFailover<T>(work: () => Promise<T>): Promise<T> {
     const turn = this.#step.then(work, work)
     this.#step = turn.catch(() => undefined)
     return turn
@@ -215,7 +215,7 @@ export class ForkingChain {
     let failures = 0
     while (this.#running) {
       const began = Date.now()
-      failures = await this.#inTurn(() => this.#slot(this.#clock.inHand + 1)).then(
+      failures = await this.#withFailover(() => this.#slot(this.#clock.inHand + 1)).then(
         () => 0,
         // On a busy machine the execution client may not answer in time: then a slot stays empty.
         (error: unknown) => (failures < MOST_FAILURES ? failures + 1 : Promise.reject(error)),

@@ -1,10 +1,10 @@
 // Fills the disk under a signer process, and makes room again. Prints what each signature came to.
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { OpenPoolsError } from '../../client/errors.ts'
+import type { Epoch, PoolId, Slot } from '../../client/ids.ts'
 import { connectSigner } from '../../operator/adapters/remote-signer/connect.ts'
-import { OpenPoolsError } from '../../operator/core/errors.ts'
-import type { Epoch, PoolId, Slot } from '../../operator/core/ids.ts'
-import { readAccessKey } from '../../operator/signer/access-key.ts'
+import { readAccessKey } from '../../operator/signer/keys/access-key.ts'
 import { rootOf } from '../operator/unit/signer/support.ts'
 import { NETWORK, startSigner } from './signer-process.ts'
 

@@ -1,4 +1,4 @@
-import type { PartialSignature, ProducerId } from '../../operator/core/ids.ts'
+import type { PartialSignature, ProducerId } from '../../client/ids.ts'
 import type { Network } from '../../operator/core/ports/network.ts'
 import { MAX_VALUE_BYTES } from '../../operator/duties/consensus.ts'
 import type { DutyServicePorts } from '../../operator/duties/service.ts'

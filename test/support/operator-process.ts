@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import type { OperatorStatus } from '../../operator/app/status.ts'
 
-const MAIN = fileURLToPath(new URL('../../operator/app/cli/main.ts', import.meta.url))
+const MAIN = fileURLToPath(new URL('../../cli/main.ts', import.meta.url))
 const NODE_FLAGS = ['--disable-warning=ExperimentalWarning']
 
 export type Ended = { readonly status: number | null; readonly stdout: string; readonly stderr: string }

@@ -6,17 +6,17 @@ import { readChainFacts } from '../../deploy/chain.ts'
 import { deployNetwork } from '../../deploy/deploy.ts'
 import { type ProtocolParameters, readParameters } from '../../deploy/parameters.ts'
 import { type RunningChain, startChain } from '../../devnet/chain/start-chain.ts'
-import { BeaconApi } from '../../devnet/life/beacon-api.ts'
 import { contractsAt } from '../../devnet/life/contracts.ts'
-import { Deaths } from '../../devnet/life/deaths.ts'
-import { DutyWatch } from '../../devnet/life/duty-watch.ts'
-import { Heads } from '../../devnet/life/heads.ts'
-import { MemoryWatch } from '../../devnet/life/memory.ts'
 import { createOperator, type Endpoints, type Operator, registerOperator, startOperator } from '../../devnet/life/operators.ts'
-import { measureVerification, slotSecondsFor } from '../../devnet/life/pace.ts'
 import { accountAt, createPerson } from '../../devnet/life/people.ts'
 import { Processes } from '../../devnet/life/processes.ts'
+import { measureVerification, slotSecondsFor } from '../../devnet/life/slot-time.ts'
 import { until } from '../../devnet/life/wait.ts'
+import { BeaconApi } from '../../devnet/life/watch/beacon-api.ts'
+import { DutyWatch } from '../../devnet/life/watch/duty-watch.ts'
+import { Heads } from '../../devnet/life/watch/heads.ts'
+import { MemoryWatch } from '../../devnet/life/watch/memory.ts'
+import { Deaths } from '../../devnet/life/watch/process-exits.ts'
 import type { OperatorStatus } from '../../operator/app/status.ts'
 
 /** A busy machine needs longer to make a key. */
@@ -164,7 +164,7 @@ export class RunningCluster {
       else await start(operator, network)
     }
     const staker = await person('staker', 20)
-    await processes.run('stake/main.ts', [
+    await processes.run('cli/staker/main.ts', [
       ...['deposit', '--amount', String(whole), '--rpc-url', network.executionUrl, '--directory', network.directory],
       ...['--key-file', staker.keyFile, '--password-file', staker.passwordFile],
     ])

@@ -2,16 +2,16 @@
 // second signature for a slot contradicts the first.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { reasonOf } from '../../client/errors.ts'
+import type { Epoch, PoolId, Slot } from '../../client/ids.ts'
+import { bytesToHex, toRoot } from '../../ethereum/core/parse.ts'
 import { Heartbeats } from '../../operator/adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../operator/adapters/p2p/identity.ts'
 import type { SignerPlace } from '../../operator/app/config.ts'
+import { assertAlone } from '../../operator/app/node/doppelganger.ts'
 import { live } from '../../operator/app/node/lifecycle.ts'
 import { openSharedKeys } from '../../operator/app/node/shared-keys.ts'
-import { assertAlone } from '../../operator/app/node/twin.ts'
-import { reasonOf } from '../../operator/core/errors.ts'
-import type { Epoch, PoolId, Slot } from '../../operator/core/ids.ts'
-import { bytesToHex, toRoot } from '../../operator/core/parse.ts'
-import { registeredAt } from '../operator/unit/adapters/support/peers.ts'
+import { registeredAt } from './adapters/peers.ts'
 import { NETWORK } from './signer-process.ts'
 
 export type Settings = {
@@ -19,7 +19,7 @@ export type Settings = {
   readonly leaseMs: number
   readonly slotMs: number
   readonly genesis: number
-  /** The port of a peer that takes connections and says nothing. A look for a twin waits for it. */
+  /** The port of a peer that takes connections and says nothing. A look for a doppelganger waits for it. */
   readonly silentPort: number | undefined
 }
 /** What the process says, a line each. */

@@ -3,13 +3,13 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { freePorts } from '../../devnet/chain/execution/ports.ts'
-import type { PublicKey } from '../../operator/core/ids.ts'
+import type { PublicKey } from '../../client/ids.ts'
+import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
+import { createPeerIdentity } from '../../operator/signer/keys/peer-identity.ts'
 import { createSigner } from '../../operator/signer/open.ts'
-import { createPeerIdentity } from '../../operator/signer/peer-identity.ts'
 import { password, scryptCost, withShare } from '../operator/unit/signer/support.ts'
 
-const MAIN = fileURLToPath(new URL('../../operator/app/cli/main.ts', import.meta.url))
+const MAIN = fileURLToPath(new URL('../../cli/main.ts', import.meta.url))
 
 /** The network that its keys belong to. */
 export const NETWORK = { chainId: '1', genesis: '0x00', directory: '0x11' }

@@ -1,7 +1,7 @@
 import type { SecretKey } from '@chainsafe/blst'
-import { bytesToHex, hexToBytes, toRoot, toSlot } from '../../operator/core/parse.ts'
-import type { BeaconNode } from '../../operator/core/ports/beacon.ts'
-import { ssz } from '../../operator/protocol/ssz.ts'
+import { bytesToHex, hexToBytes, toRoot, toSlot } from '../../ethereum/core/parse.ts'
+import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import { ssz } from '../../ethereum/ssz.ts'
 
 type Contradiction = { readonly index: number; readonly key: SecretKey; readonly slot: number }
 

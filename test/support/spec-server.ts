@@ -1,5 +1,5 @@
 import type { ChainFacts } from '../../deploy/plan.ts'
-import { sendJson, TestServer } from '../operator/unit/adapters/support/http.ts'
+import { sendJson, TestServer } from './adapters/http.ts'
 
 /** What a beacon node of mainnet says of its chain, as far as deployments ask. */
 export const MAINNET_SPEC = {

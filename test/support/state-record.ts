@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { BeaconNode } from '../../operator/core/ports/beacon.ts'
-import { type AnchoredState, epochOf } from '../../operator/protocol/proofs/anchored-state.ts'
+import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import { type AnchoredState, epochOf } from '../../ethereum/proofs/anchored-state.ts'
 import { captureState } from './captured-state.ts'
 
 const PAUSE_MS = 50

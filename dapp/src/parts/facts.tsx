@@ -1,6 +1,6 @@
 import { isYearly, netRate, type Rate } from '../../../client/history.ts'
 import type { Network } from '../../../client/network.ts'
-import { span } from '../../../client/span.ts'
+import { span } from '../../../client/text.ts'
 import { percent } from '../format.ts'
 import { history, network, now } from '../state.ts'
 import { Fact } from './fact.tsx'

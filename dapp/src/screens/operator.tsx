@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import type { OperatorStatus } from '../../../operator/app/status.ts'
-import { REASONS } from '../../../operator/duties/reasons.ts'
+import { REASONS } from '../../../client/operator/missed-duties.ts'
+import type { OperatorSummary } from '../../../client/operator/status.ts'
 import { ceremonyName, ceremonyState, operatorFacts } from '../operator-facts.ts'
 import { Fact } from '../parts/fact.tsx'
 
@@ -14,7 +14,7 @@ const DUTIES = [
   ['randaoReveals', 'RANDAO reveals'],
 ] as const
 
-function Missed({ duties }: Pick<OperatorStatus, 'duties'>) {
+function Missed({ duties }: Pick<OperatorSummary, 'duties'>) {
   if (duties.lastMissed.length === 0) return <p class="note">No duty was missed since this operator started.</p>
   const reasons = [...new Set(duties.lastMissed.flatMap(({ reason }) => reason ?? []))]
   return (
@@ -61,7 +61,7 @@ function Missed({ duties }: Pick<OperatorStatus, 'duties'>) {
 /** Ceremonies that are shown. */
 const CEREMONIES = 6
 
-function Ceremonies({ ceremonies }: Pick<OperatorStatus, 'ceremonies'>) {
+function Ceremonies({ ceremonies }: Pick<OperatorSummary, 'ceremonies'>) {
   if (ceremonies.length === 0) return null
   return (
     <section class="card">
@@ -82,12 +82,12 @@ function Ceremonies({ ceremonies }: Pick<OperatorStatus, 'ceremonies'>) {
 
 /** Shows what the operator does that serves this page. Asks it only while the screen is open. */
 export function OperatorScreen() {
-  const [status, failure] = [useSignal<OperatorStatus | undefined>(undefined), useSignal('')]
+  const [status, failure] = [useSignal<OperatorSummary | undefined>(undefined), useSignal('')]
   useEffect(() => {
     const read = async () => {
       if (document.hidden) return
       try {
-        status.value = (await (await fetch('./status')).json()) as OperatorStatus
+        status.value = (await (await fetch('./status')).json()) as OperatorSummary
         failure.value = ''
       } catch {
         failure.value = 'This operator does not answer. It may have been stopped.'

@@ -1,12 +1,12 @@
 import type { ApiClient } from '@lodestar/api/builder'
-import type { AttestationPool } from '../beacon/attestation-pool.ts'
 import type { Builder } from '../beacon/builder.ts'
 import type { BeaconChain } from '../beacon/chain.ts'
 import type { FeeRecipients } from '../beacon/fee-recipients.ts'
-import type { OperationPool } from '../beacon/operation-pool.ts'
-import type { PayloadVotes } from '../beacon/payload-votes.ts'
+import type { AttestationPool } from '../beacon/pools/attestation-pool.ts'
+import type { OperationPool } from '../beacon/pools/operation-pool.ts'
+import type { PayloadAttestationPool } from '../beacon/pools/payload-attestations.ts'
+import type { SyncPool } from '../beacon/pools/sync-pool.ts'
 import type { BlockProducer } from '../beacon/producer.ts'
-import type { SyncPool } from '../beacon/sync-pool.ts'
 
 /** What the Beacon API serves from. */
 export type ApiContext = {
@@ -15,7 +15,7 @@ export type ApiContext = {
   readonly attestations: AttestationPool
   readonly sync: SyncPool
   readonly operations: OperationPool
-  readonly payloadVotes: PayloadVotes
+  readonly payloadAttestations: PayloadAttestationPool
   readonly feeRecipients: FeeRecipients
   /** The chain's own builder. It serves its API beside the Beacon API. */
   readonly builder: Builder

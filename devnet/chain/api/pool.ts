@@ -1,9 +1,9 @@
 import { type Endpoints, routes } from '@lodestar/api'
 import { ApiError, type ApplicationMethods } from '@lodestar/api/server'
 import type { electra } from '@lodestar/types'
-import { verifySingleAttestation } from '../beacon/attestations.ts'
-import { verifyPayloadVote } from '../beacon/payload-votes.ts'
-import { verifySyncMessage } from '../beacon/sync-committee.ts'
+import { verifySingleAttestation } from '../beacon/pools/attestations.ts'
+import { verifyPayloadAttestation } from '../beacon/pools/payload-attestations.ts'
+import { verifySyncMessage } from '../beacon/pools/sync-committee.ts'
 import type { ApiContext } from './context.ts'
 import { each } from './errors.ts'
 import { versionAt } from './ids.ts'
@@ -27,7 +27,7 @@ type Methods = Pick<
 const { EventType } = routes.events
 
 /** Operations that wait for a block. Each is verified in full before it is taken in. */
-export function poolMethods({ chain, attestations, sync, operations, payloadVotes }: ApiContext): Methods {
+export function poolMethods({ chain, attestations, sync, operations, payloadAttestations }: ApiContext): Methods {
   const version = () => ({ version: versionAt(chain, chain.clock.slot) })
   const now = () => chain.states.advanced(chain.head, chain.clock.slot)
   return {
@@ -83,8 +83,8 @@ export function poolMethods({ chain, attestations, sync, operations, payloadVote
 
     async submitPayloadAttestationMessages({ payloadAttestationMessages }) {
       each(payloadAttestationMessages, (message) => {
-        verifyPayloadVote(chain, message)
-        payloadVotes.add(message)
+        verifyPayloadAttestation(chain, message)
+        payloadAttestations.add(message)
       })
     },
 

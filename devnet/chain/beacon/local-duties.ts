@@ -8,15 +8,15 @@ import {
   getPayloadAttestationDataSigningRoot,
 } from '@lodestar/state-transition'
 import { ssz } from '@lodestar/types'
-import type { AttestationPool } from './attestation-pool.ts'
 import type { BeaconChain } from './chain.ts'
 import { hasSeparatePayloads, typesAt } from './forks.ts'
 import type { LocalKeys } from './local-keys.ts'
-import type { PayloadVotes } from './payload-votes.ts'
+import type { AttestationPool } from './pools/attestation-pool.ts'
+import type { PayloadAttestationPool } from './pools/payload-attestations.ts'
+import { syncCommitteeOf, syncSigningRoot } from './pools/sync-committee.ts'
+import type { SyncPool } from './pools/sync-pool.ts'
 import type { BlockProducer } from './producer.ts'
 import type { StoredBlock } from './store.ts'
-import { syncCommitteeOf, syncSigningRoot } from './sync-committee.ts'
-import type { SyncPool } from './sync-pool.ts'
 
 const GRAFFITI = new Uint8Array(32)
 GRAFFITI.set(new TextEncoder().encode('local chain'))
@@ -27,7 +27,7 @@ export class LocalDuties {
   readonly #producer: BlockProducer
   readonly #attestations: AttestationPool
   readonly #sync: SyncPool
-  readonly #payloadVotes: PayloadVotes
+  readonly #payloadAttestations: PayloadAttestationPool
   readonly #keys: LocalKeys
 
   constructor(options: {
@@ -35,14 +35,14 @@ export class LocalDuties {
     readonly producer: BlockProducer
     readonly attestations: AttestationPool
     readonly sync: SyncPool
-    readonly payloadVotes: PayloadVotes
+    readonly payloadAttestations: PayloadAttestationPool
     readonly keys: LocalKeys
   }) {
     this.#chain = options.chain
     this.#producer = options.producer
     this.#attestations = options.attestations
     this.#sync = options.sync
-    this.#payloadVotes = options.payloadVotes
+    this.#payloadAttestations = options.payloadAttestations
     this.#keys = options.keys
   }
 
@@ -82,7 +82,8 @@ export class LocalDuties {
     const committee = this.#chain.states.at(slot).epochCtx.getPayloadTimelinessCommittee(slot)
     const root = getPayloadAttestationDataSigningRoot(this.#chain.config, data)
     for (const validatorIndex of new Set(committee)) {
-      if (this.#keys.has(validatorIndex)) this.#payloadVotes.add({ validatorIndex, data, signature: this.#keys.sign(validatorIndex, root) })
+      if (this.#keys.has(validatorIndex))
+        this.#payloadAttestations.add({ validatorIndex, data, signature: this.#keys.sign(validatorIndex, root) })
     }
   }
 

@@ -2,15 +2,15 @@ import { type CachedBeaconStateElectra, computeEpochAtSlot, computeTimeAtSlot, g
 import { type electra, type gloas, ssz } from '@lodestar/types'
 import { toHex } from '@lodestar/utils'
 import type { BuiltPayload, PayloadAttributes } from '../execution/engine.ts'
-import type { AttestationPool } from './attestation-pool.ts'
 import type { BeaconChain } from './chain.ts'
 import type { FeeRecipients } from './fee-recipients.ts'
 import { asGloas, hasSeparatePayloads } from './forks.ts'
-import type { OperationPool } from './operation-pool.ts'
-import type { PayloadVotes } from './payload-votes.ts'
 import { envelopeOf, ownBid } from './payloads.ts'
+import type { AttestationPool } from './pools/attestation-pool.ts'
+import type { OperationPool } from './pools/operation-pool.ts'
+import type { PayloadAttestationPool } from './pools/payload-attestations.ts'
+import type { SyncPool } from './pools/sync-pool.ts'
 import type { StoredBlock } from './store.ts'
-import type { SyncPool } from './sync-pool.ts'
 
 export type ProducedBlock = {
   readonly block: electra.BeaconBlock
@@ -33,7 +33,7 @@ export class BlockProducer {
   readonly #attestations: AttestationPool
   readonly #sync: SyncPool
   readonly #operations: OperationPool
-  readonly #payloadVotes: PayloadVotes
+  readonly #payloadAttestations: PayloadAttestationPool
   readonly #feeRecipients: FeeRecipients
   #begun: { readonly key: string; readonly id: string } | undefined
   #finished: { readonly key: string; readonly payload: BuiltPayload } | undefined
@@ -44,14 +44,14 @@ export class BlockProducer {
     readonly attestations: AttestationPool
     readonly sync: SyncPool
     readonly operations: OperationPool
-    readonly payloadVotes: PayloadVotes
+    readonly payloadAttestations: PayloadAttestationPool
     readonly feeRecipients: FeeRecipients
   }) {
     this.#chain = options.chain
     this.#attestations = options.attestations
     this.#sync = options.sync
     this.#operations = options.operations
-    this.#payloadVotes = options.payloadVotes
+    this.#payloadAttestations = options.payloadAttestations
     this.#feeRecipients = options.feeRecipients
   }
 
@@ -107,7 +107,7 @@ export class BlockProducer {
     const { payloads } = this.#chain
     const separate = {
       signedExecutionPayloadBid: ownBid(payload, { slot, parent }),
-      payloadAttestations: this.#payloadVotes.pack(state, parent),
+      payloadAttestations: this.#payloadAttestations.pack(state, parent),
       parentExecutionRequests: payloads.requestsOf(parent) ?? ssz.gloas.ExecutionRequests.defaultValue(),
     }
     const inside = { executionPayload: payload.payload, executionRequests: payload.requests, blobKzgCommitments: payload.commitments }

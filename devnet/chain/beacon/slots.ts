@@ -1,18 +1,18 @@
 import type { Log } from '../log.ts'
-import type { AttestationPool } from './attestation-pool.ts'
 import type { BeaconChain } from './chain.ts'
 import { hasSeparatePayloads } from './forks.ts'
 import type { LocalDuties } from './local-duties.ts'
-import type { PayloadVotes } from './payload-votes.ts'
+import type { AttestationPool } from './pools/attestation-pool.ts'
+import type { PayloadAttestationPool } from './pools/payload-attestations.ts'
+import type { SyncPool } from './pools/sync-pool.ts'
 import type { BlockProducer } from './producer.ts'
 import type { StoredBlock } from './store.ts'
-import type { SyncPool } from './sync-pool.ts'
 
 /** When attesters stop waiting for the slot's block (ATTESTATION_DUE_BPS). */
 const ATTEST_AT = 1 / 3
 
 /** When members of the payload committee vote: before PAYLOAD_ATTESTATION_DUE_BPS. */
-const VOTE_ON_PAYLOAD_AT = 5 / 8
+const PAYLOAD_ATTESTATION_AT = 5 / 8
 
 /**
  * When the next payload is finished. If a block comes after `ATTEST_AT`, members of the sync
@@ -36,7 +36,7 @@ export async function runSlots(options: {
   readonly producer: BlockProducer
   readonly attestations: AttestationPool
   readonly sync: SyncPool
-  readonly payloadVotes: PayloadVotes
+  readonly payloadAttestations: PayloadAttestationPool
   readonly log: Log
   readonly signal: AbortSignal
 }): Promise<void> {
@@ -67,14 +67,14 @@ export async function runSlots(options: {
   const runSlot = async (slot: number): Promise<void> => {
     options.attestations.prune(slot)
     options.sync.prune(slot)
-    options.payloadVotes.prune(slot)
+    options.payloadAttestations.prune(slot)
     const started = Date.now()
     const block = await duties.propose(slot).catch(report('The local block was not accepted', slot))
     const took = Date.now() - started
     await chain.clock.until(slot, ATTEST_AT, signal)
     attest(slot)
     log.verbose('slot', block ? { slot, block: block.rootHex, took, finalized: chain.finalized.slot } : { slot, head: chain.head.slot })
-    await chain.clock.until(slot, VOTE_ON_PAYLOAD_AT, signal)
+    await chain.clock.until(slot, PAYLOAD_ATTESTATION_AT, signal)
     duties.attestPayload(slot)
     // A separate payload does not hold up its block.
     if (hasSeparatePayloads(chain.config, slot + 1)) return

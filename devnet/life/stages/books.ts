@@ -1,4 +1,4 @@
-import { type Outcome, readOutcome } from '../outcome.ts'
+import { type Outcome, readOutcome } from '../report/outcome.ts'
 import type { AfterWithdrawals, Stage } from '../world.ts'
 
 /** Everything is read back, recomputed and judged, while the network goes on. */

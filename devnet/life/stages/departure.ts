@@ -1,5 +1,5 @@
-import { watchedOf } from '../addresses.ts'
 import { leave, type Operator } from '../operators.ts'
+import { watchedOf } from '../report/addresses.ts'
 import type { Departure, PoolFacts, Stage, WithPools } from '../world.ts'
 
 /**

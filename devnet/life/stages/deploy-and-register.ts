@@ -1,13 +1,13 @@
-import { pageOnDemand } from '../../../dapp/server/apart.ts'
+import { pageOnDemand } from '../../../cli/page/on-demand.ts'
 import { countCalls } from '../../../dapp/server/count-calls.ts'
 import { servePage } from '../../../dapp/server/serve.ts'
 import { deployNetwork } from '../../../deploy/deploy.ts'
 import { readParameters } from '../../../deploy/parameters.ts'
-import { addressLines } from '../addresses.ts'
 import { contractsAt } from '../contracts.ts'
-import { CountWatch } from '../count-watch.ts'
 import { registerOperator, startOperator } from '../operators.ts'
+import { addressLines } from '../report/addresses.ts'
 import { eachCounted, until } from '../wait.ts'
+import { CountWatch } from '../watch/count-watch.ts'
 import type { Deployment, OnEthereum, Stage } from '../world.ts'
 
 /** Contracts, bonds, and the seven operator processes. */

@@ -15,7 +15,7 @@ export const depositsStage: Stage<WithKeys, Deposits> = {
       items: stakers.map((staker, at) => ({ ...staker, amount: STAKES[at] ?? '0' })),
       atOnce: stakers.length,
       work: ({ keyFile, passwordFile, amount }) =>
-        processes.run('stake/main.ts', [
+        processes.run('cli/staker/main.ts', [
           'deposit',
           ...['--amount', amount, '--rpc-url', network.executionUrl, '--directory', network.directory],
           ...['--key-file', keyFile, '--password-file', passwordFile, '--json'],

@@ -1,6 +1,6 @@
-import { leadersOfBlocks } from '../leaders.ts'
 import { type Operator, startOperator, statusOf } from '../operators.ts'
 import { until } from '../wait.ts'
+import { leadersOfBlocks } from '../watch/leaders.ts'
 import type { DutyFacts, OnEthereum, Stage, WithLeaver, WithPools } from '../world.ts'
 
 /** Attestations of every pool before a member is killed, and before the life goes on. */

@@ -1,9 +1,9 @@
 import { formatEther, HDNodeWallet, parseEther, type Wallet } from 'ethers'
 import type { Connected } from '../../../deploy/chain.ts'
 import { readParameters } from '../../../deploy/parameters.ts'
-import { createEverybody } from '../everybody.ts'
-import { lookAt } from '../look.ts'
+import { createEverybody } from '../accounts.ts'
 import { OPERATOR_GAS } from '../operators.ts'
+import { lookAt } from '../watch/watchers.ts'
 import type { Ethereum, Ground, Stage } from '../world.ts'
 import { STAKES } from './deposits.ts'
 

@@ -1,5 +1,5 @@
-import { watchedOf, watchLines } from '../addresses.ts'
 import { statusOf } from '../operators.ts'
+import { watchedOf, watchLines } from '../report/addresses.ts'
 import { until } from '../wait.ts'
 import type { Deployed, Stage } from '../world.ts'
 

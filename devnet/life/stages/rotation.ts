@@ -1,5 +1,5 @@
-import { eventsSoFar } from '../events.ts'
 import { until } from '../wait.ts'
+import { eventsSoFar } from '../watch/events.ts'
 import type { AfterDuties, Rotations, Stage } from '../world.ts'
 
 /** Attestations of a pool by its new cluster that show that this one carries on. */

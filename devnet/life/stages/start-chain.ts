@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { connectChain } from '../../../deploy/chain.ts'
 import { startChain } from '../../chain/start-chain.ts'
-import { createEverybody } from '../everybody.ts'
-import { lookAt } from '../look.ts'
+import { createEverybody } from '../accounts.ts'
 import { accountAt } from '../people.ts'
+import { lookAt } from '../watch/watchers.ts'
 import type { Ethereum, Ground, Stage } from '../world.ts'
 
 /** The accounts of this mnemonic have ETH on the local chain. */

@@ -1,7 +1,7 @@
 import { formatEther, parseEther } from 'ethers'
-import { eventsSoFar } from '../events.ts'
 import type { Person } from '../people.ts'
 import { until } from '../wait.ts'
+import { eventsSoFar } from '../watch/events.ts'
 import type { AfterRotation, Stage, Withdrawals, WithPools } from '../world.ts'
 
 /**
@@ -24,7 +24,7 @@ async function withdraw(world: AfterRotation, person: Person, amount: bigint, si
     ...['--rpc-url', network.executionUrl, '--directory', network.directory],
     ...['--key-file', person.keyFile, '--password-file', person.passwordFile, '--json'],
   ]
-  const asked = await processes.run('stake/main.ts', ['withdraw', '--amount', formatEther(amount), ...account])
+  const asked = await processes.run('cli/staker/main.ts', ['withdraw', '--amount', formatEther(amount), ...account])
   const { requestId } = JSON.parse(asked) as { readonly requestId: string }
   await until(async () => {
     const [{ isPaid }, free, coming] = await Promise.all([
@@ -38,7 +38,7 @@ async function withdraw(world: AfterRotation, person: Person, amount: bigint, si
     )
     return isPaid ? true : undefined
   }, signal)
-  const claimed = await processes.run('stake/main.ts', ['claim', '--request', requestId, ...account])
+  const claimed = await processes.run('cli/staker/main.ts', ['claim', '--request', requestId, ...account])
   return BigInt((JSON.parse(claimed) as { readonly amount: string }).amount)
 }
 

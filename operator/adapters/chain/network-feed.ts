@@ -1,19 +1,20 @@
-import type { PoolId } from '../../core/ids.ts'
-import type { NetworkState } from '../../core/network.ts'
-import { NO_NETWORK } from '../../core/network.ts'
-import { toEpoch, toPoolId, toProducerId } from '../../core/parse.ts'
-import { ChainError, type Contracts } from '../../core/ports/chain.ts'
-import type { Log } from '../../core/ports/log.ts'
+import type { PoolId } from '../../../client/ids.ts'
+import { ChainError } from '../../../client/rpc/errors.ts'
+import { isRevert } from '../../../client/rpc/revert.ts'
+import { toEpoch, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import type { BlockRef } from '../../../ethereum/execution/blocks.ts'
+import { type FinalPayload, finalBlock } from '../../../ethereum/execution/finality.ts'
+import { filterOf, LogRanges, logsOfBlock } from '../../../ethereum/execution/logs.ts'
+import { orPruned, type Rpc } from '../../../ethereum/execution/rpc.ts'
+import type { Deployment } from '../../../upkeep/contracts/deployment.ts'
+import { type Ids, readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
+import type { NetworkState } from '../../../upkeep/core/network.ts'
+import { NO_NETWORK } from '../../../upkeep/core/network.ts'
+import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
 import { finalPartOf } from '../../protocol/state/final-part.ts'
-import type { BlockRef } from './blocks.ts'
-import type { Deployment } from './deployment.ts'
-import { type FinalPayload, finalBlock } from './finality.ts'
-import { filterOf, LogRanges, logsOfBlock } from './logs.ts'
-import { Marks, wantedOf } from './marks.ts'
+import { DirtySet, wantedOf } from './dirty-set.ts'
 import type { FinalBlock, FinalNetwork, NetworkStore } from './network-store.ts'
-import { isRevert } from './revert.ts'
-import { orPruned, type Rpc } from './rpc.ts'
-import { type Ids, readLastIds, readNetwork } from './views.ts'
 
 /** Blocks that are followed one by one. Events of earlier blocks are read in ranges. */
 const WALK_BLOCKS = 128
@@ -46,7 +47,7 @@ export class NetworkFeed {
   readonly #options: FeedOptions
   readonly #ranges: LogRanges
   readonly #wanted: ReturnType<typeof wantedOf>
-  readonly #marks = new Marks()
+  readonly #marks = new DirtySet()
   /** Blocks whose events were read, by hash. */
   readonly #read = new Map<string, number>()
   #final: FinalNetwork = { block: { number: 0, hash: '0x' as FinalBlock['hash'], timestamp: 0 }, state: NO_NETWORK }

@@ -1,8 +1,8 @@
-import type { Address, Root } from '../../core/ids.ts'
-import type { NetworkState, Pool, Producer } from '../../core/network.ts'
-import { ChainError } from '../../core/ports/chain.ts'
-import type { Store } from '../../core/ports/store.ts'
-import { type ChainIdentity, isOtherGenesis } from './rpc.ts'
+import type { Address, Root } from '../../../client/ids.ts'
+import { ChainError } from '../../../client/rpc/errors.ts'
+import type { Store } from '../../../ethereum/core/ports/store.ts'
+import { type ChainIdentity, isOtherGenesis } from '../../../ethereum/execution/rpc.ts'
+import type { NetworkState, Pool, Producer } from '../../../upkeep/core/network.ts'
 
 const SPACE = 'network'
 

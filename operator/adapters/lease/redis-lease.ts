@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Redis } from 'ioredis'
-import { reasonOf } from '../../core/errors.ts'
-import type { Log } from '../../core/ports/log.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
 
 /**
  * Milliseconds for which nobody may do a dead process's work: a slot on mainnet. Redis keeps the

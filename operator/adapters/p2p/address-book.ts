@@ -1,7 +1,7 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { reasonOf } from '../../core/errors.ts'
-import type { Address, ProducerId } from '../../core/ids.ts'
-import type { Log } from '../../core/ports/log.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { Address, ProducerId } from '../../../client/ids.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { type PeerAddress, parsePeerAddress, placeOf } from './identity.ts'
 
 /** A registered producer, its operator, and the address that it registered. */

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Reached } from '../../core/ports/network.ts'
 import type { PeerNode } from './address-book.ts'
-import { isAnswering } from './answering.ts'
+import { isAnswering } from './probe.ts'
 import type { Connection, Stream } from './types.ts'
 
 /** A stream of this protocol asks for a dial. One byte answers: 1 if the node was there. */

@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../../core/errors.ts'
+import { OpenPoolsError } from '../../../client/errors.ts'
 
 const HEADER_BYTES = 4
 

@@ -1,13 +1,16 @@
-// Lets a node learn from its peers when they last heard it, and whether a twin is connected
+// Lets a node learn from its peers when they last heard it, and whether a doppelganger is connected
 // (docs/decisions/0030-old-copies.md). A peer only passes on what the node's own key has signed. So
 // no peer can lie, and one honest peer is enough.
 import { hash, randomBytes } from 'node:crypto'
 import { once, setMaxListeners } from 'node:events'
-import type { Slot } from '../../core/ids.ts'
+import type { Slot } from '../../../client/ids.ts'
 import type { privateKeyFromSeed } from './identity.ts'
 import type { Connection, Stream } from './types.ts'
 
-/** A node sends a challenge and a heartbeat. It gets its latest heartbeat and a twin's proof. */
+/**
+ * A node sends a challenge and a heartbeat. It gets its latest heartbeat and a doppelganger's
+ * proof.
+ */
 export const HEARTBEAT = '/open-pools/heartbeat/1'
 /** A peer passes a challenge on. The node answers with a proof, unless the challenge is its own. */
 export const CHALLENGE = '/open-pools/challenge/1'
@@ -30,7 +33,7 @@ export type Heard = {
   /** The latest slot in which a node with this key ran. −1 if no peer knows. */
   readonly slot: number
   /** When another node with this key began, in Unix milliseconds. Undefined if none runs. */
-  readonly twinSince: number | undefined
+  readonly doppelgangerSince: number | undefined
 }
 
 type Owner = {
@@ -39,7 +42,9 @@ type Owner = {
   readonly network: string
   /** When this node began, in Unix milliseconds. */
   readonly since: number
-  /** Throws if another process has taken over this one's work and records. That is no twin. */
+  /**
+   * Throws if another process has taken over this one's work and records. That is no doppelganger.
+   */
   readonly assertWorking?: () => unknown
 }
 
@@ -78,12 +83,15 @@ export class Heartbeats {
     })
     const answers = (await Promise.allSettled(asked)).flatMap((end) => (end.status === 'fulfilled' ? [end.value] : []))
     this.#open.delete(challenge)
-    const twins = answers.flatMap(({ since }) => since ?? [])
+    const doppelgangers = answers.flatMap(({ since }) => since ?? [])
     const latest = Math.max(-1, ...answers.map((answer) => answer.slot ?? -1))
-    return { answers: answers.length, slot: latest, twinSince: twins.length === 0 ? undefined : Math.min(...twins) }
+    return { answers: answers.length, slot: latest, doppelgangerSince: doppelgangers.length === 0 ? undefined : Math.min(...doppelgangers) }
   }
 
-  /** Answers the challenge of a twin. Throws for one of this node: a peer could bring that back. */
+  /**
+   * Answers the challenge of a doppelganger. Throws for one of this node: a peer could bring that
+   * back.
+   */
   async prove(stream: Stream): Promise<void> {
     const challenge = await receive(stream, CHALLENGE_BYTES, AbortSignal.timeout(PROOF_MS))
     if ([...this.#open].some((own) => own.equals(challenge))) throw new Error('the challenge is of this node')

@@ -1,8 +1,8 @@
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { OpenPoolsError, reasonOf } from '../../core/errors.ts'
-import type { Address } from '../../core/ids.ts'
+import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
+import type { Address } from '../../../client/ids.ts'
 
 /**
  * Says why a registered address cannot be used.

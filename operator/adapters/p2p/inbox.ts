@@ -1,8 +1,8 @@
-import { OpenPoolsError } from '../../core/errors.ts'
+import { OpenPoolsError } from '../../../client/errors.ts'
 import { TokenBucket } from '../../core/token-bucket.ts'
+import { HEADER_BYTES } from './envelopes.ts'
 import type { FrameMemory } from './frame-memory.ts'
 import { FrameReader } from './frames.ts'
-import { ENVELOPE_BYTES } from './letters.ts'
 import type { ChannelLimits } from './limits.ts'
 import type { Stream } from './types.ts'
 
@@ -53,7 +53,7 @@ export class Inbox {
 
   /** Reads this stream from now on. Closes an earlier one. */
   attach(stream: Stream): void {
-    const reader = new FrameReader(this.#limits.frame + ENVELOPE_BYTES)
+    const reader = new FrameReader(this.#limits.frame + HEADER_BYTES)
     this.#stream?.abort(new Error('replaced by a newer stream'))
     this.#stream = stream
     this.#reader = reader

@@ -2,24 +2,24 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { tcp } from '@libp2p/tcp'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2p } from 'libp2p'
-import { OpenPoolsError, reasonOf } from '../../core/errors.ts'
-import type { ProducerId, Slot } from '../../core/ids.ts'
+import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
+import type { ProducerId, Slot } from '../../../client/ids.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { listenFailure } from '../../core/listen-failure.ts'
-import type { Log } from '../../core/ports/log.ts'
 import { CHANNELS, type Channel, type MessageHandler, type Network, type Reached } from '../../core/ports/network.ts'
 import { AddressBook, ownPlacesOf, type PeerNode, type RegisteredPeer } from './address-book.ts'
-import { Arrivals, HANDSHAKE_MS } from './arrivals.ts'
 import { DIAL_BACK, DialBack } from './dial-back.ts'
 import { frugalNoise, limitBytes } from './encryption.ts'
+import { type Envelope, protocolOf } from './envelopes.ts'
 import { FrameMemory } from './frame-memory.ts'
 import { answerHeartbeat, CHALLENGE, HEARTBEAT, type Heard, type Heartbeats } from './heartbeats.ts'
 import { privateKeyFromSeed } from './identity.ts'
-import { type Letter, protocolOf } from './letters.ts'
+import { HANDSHAKE_MS, InboundLimiter } from './inbound-limiter.ts'
+import { MessageScheduler } from './message-scheduler.ts'
 import { boundedYamux } from './muxer.ts'
 import { Peer, type PeerStatus } from './peer.ts'
 import { servePortChecks } from './port-check.ts'
-import { Dialable } from './reach.ts'
-import { Turns } from './turns.ts'
+import { Dialable } from './reachability.ts'
 import type { Connection, Stream } from './types.ts'
 
 const SWEEP_MS = 5_000
@@ -59,10 +59,10 @@ export async function startNetwork({ selves, seed, listen, heartbeats, log }: Ne
   const peers = new Map<string, Peer>()
   const peerOf = new Map<ProducerId, Peer>()
   const handlers = new Map(selves.map((self) => [self, new Map<Channel, MessageHandler>()]))
-  const turns = new Turns()
+  const turns = new MessageScheduler()
   const book = new AddressBook({ selves, peerId, log })
 
-  const arrivals = new Arrivals()
+  const arrivals = new InboundLimiter()
   let ownPlaces: readonly Multiaddr[] = []
   const own = (): readonly Multiaddr[] => [...listen.map((text) => multiaddr(text)), ...ownPlaces]
 
@@ -85,8 +85,8 @@ export async function startNetwork({ selves, seed, listen, heartbeats, log }: Ne
         return stranger(id)
       },
     },
-    // Only registered producers get in, so their number has no limit. `Arrivals` limits who may
-    // try.
+    // Only registered producers get in, so their number has no limit. `InboundLimiter` limits who
+    // may try.
     connectionManager: {
       ...{ maxConnections: 2 ** 16, maxIncomingPendingConnections: 2 ** 16 },
       ...{ inboundConnectionThreshold: 50, inboundUpgradeTimeout: HANDSHAKE_MS, reconnectRetries: 0 },
@@ -120,7 +120,7 @@ export async function startNetwork({ selves, seed, listen, heartbeats, log }: Ne
       }
       throw new Error('nothing to dial')
     },
-    onLetter(channel: Channel, { from, to, bytes }: Letter): void {
+    onEnvelope(channel: Channel, { from, to, bytes }: Envelope): void {
       turns.do(() => {
         try {
           handlers.get(to)?.get(channel)?.(from, bytes)
@@ -160,10 +160,10 @@ export async function startNetwork({ selves, seed, listen, heartbeats, log }: Ne
   }, SWEEP_MS)
   sweep.unref()
 
-  const send = (letter: Letter, channel: Channel): void => {
+  const send = (envelope: Envelope, channel: Channel): void => {
     // A producer of this node needs no connection. The message comes after all that goes on now.
-    if (handlers.has(letter.to)) setImmediate(() => shell.onLetter(channel, letter))
-    else peerOf.get(letter.to)?.send(channel, letter)
+    if (handlers.has(envelope.to)) setImmediate(() => shell.onEnvelope(channel, envelope))
+    else peerOf.get(envelope.to)?.send(channel, envelope)
   }
 
   return {

@@ -1,5 +1,5 @@
+import { type Envelope, HEADER_BYTES, headerOf } from './envelopes.ts'
 import { frameHeader } from './frames.ts'
-import { ENVELOPE_BYTES, envelopeOf, type Letter } from './letters.ts'
 import type { ChannelLimits } from './limits.ts'
 import type { Stream } from './types.ts'
 
@@ -15,7 +15,7 @@ const CLOSE_MS = 2_000
 /** Bytes up to which messages are joined into one packet. */
 const JOIN_BYTES = 64 << 10
 
-type Waiting = { readonly letter: Letter; readonly at: number }
+type Waiting = { readonly envelope: Envelope; readonly at: number }
 
 export type OutboxOptions = {
   readonly limits: ChannelLimits
@@ -42,13 +42,13 @@ export class Outbox {
   }
 
   /** Adds a message. Never throws or waits. If there is no room, the oldest message is dropped. */
-  push(letter: Letter): void {
-    const { bytes } = letter
+  push(envelope: Envelope): void {
+    const { bytes } = envelope
     if (bytes.byteLength === 0 || bytes.byteLength > this.#limits.frame) {
       this.dropped++
       return
     }
-    this.#queue.push({ letter, at: Date.now() })
+    this.#queue.push({ envelope, at: Date.now() })
     this.#queuedBytes += bytes.byteLength
     while (this.#queuedBytes > this.#limits.queuedBytes || this.#queue.length > this.#limits.queuedFrames) this.#drop()
     if (this.#pumping) return
@@ -84,13 +84,13 @@ export class Outbox {
     const pieces: Uint8Array[] = []
     let size = 0
     for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
-      const { letter } = next
-      const { bytes } = letter
+      const { envelope } = next
+      const { bytes } = envelope
       if (size > 0 && size + bytes.byteLength > JOIN_BYTES) break
       this.#queue.shift()
       this.#queuedBytes -= bytes.byteLength
       this.sent++
-      pieces.push(frameHeader(ENVELOPE_BYTES + bytes.byteLength), envelopeOf(letter), bytes)
+      pieces.push(frameHeader(HEADER_BYTES + bytes.byteLength), headerOf(envelope), bytes)
       size += bytes.byteLength
     }
     if (pieces.length === 0) return
@@ -147,7 +147,7 @@ export class Outbox {
   #drop(): void {
     const gone = this.#queue.shift()
     if (gone === undefined) return
-    this.#queuedBytes -= gone.letter.bytes.byteLength
+    this.#queuedBytes -= gone.envelope.bytes.byteLength
     this.dropped++
   }
 }

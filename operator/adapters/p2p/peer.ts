@@ -1,9 +1,9 @@
-import type { ProducerId } from '../../core/ids.ts'
+import type { ProducerId } from '../../../client/ids.ts'
 import { CHANNELS, type Channel } from '../../core/ports/network.ts'
 import type { PeerNode } from './address-book.ts'
+import { type Envelope, protocolOf, readEnvelope } from './envelopes.ts'
 import type { FrameMemory } from './frame-memory.ts'
 import { Inbox } from './inbox.ts'
-import { type Letter, protocolOf, readLetter } from './letters.ts'
 import { CHANNEL_LIMITS } from './limits.ts'
 import { Outbox } from './outbox.ts'
 import { PeerBudget } from './peer-budget.ts'
@@ -35,7 +35,7 @@ export type PeerStatus = {
 type Shell = {
   /** Dials the node. The connection arrives through `opened`. */
   readonly dial: (node: PeerNode) => Promise<unknown>
-  readonly onLetter: (channel: Channel, letter: Letter) => void
+  readonly onEnvelope: (channel: Channel, envelope: Envelope) => void
   readonly onOffence: (from: PeerNode, reason: Error) => void
   readonly memory: FrameMemory
 }
@@ -101,9 +101,9 @@ export class Peer {
     if (hasMoved && this.#connections.size === 0 && !this.refused) this.connect(0)
   }
 
-  send(channel: Channel, letter: Letter): void {
+  send(channel: Channel, envelope: Envelope): void {
     this.#lately.sent = true
-    if (!this.refused) this.#outboxes.get(channel)?.push(letter)
+    if (!this.refused) this.#outboxes.get(channel)?.push(envelope)
   }
 
   /** Keeps trying to connect, after `delayMs`. */
@@ -165,10 +165,10 @@ export class Peer {
 
   #inboxOf(channel: Channel): Inbox {
     const onFrame = (frame: Uint8Array): void => {
-      const letter = readLetter(frame)
+      const envelope = readEnvelope(frame)
       this.#lately.heard = true
       // The connection proves the node, and the chain says for which producers it may speak.
-      if (this.#node.producers.includes(letter.from)) this.#shell.onLetter(channel, letter)
+      if (this.#node.producers.includes(envelope.from)) this.#shell.onEnvelope(channel, envelope)
       else this.#strayed++
     }
     return new Inbox(CHANNEL_LIMITS[channel], { onFrame, onOffence: (reason) => this.#refuse(reason), memory: this.#shell.memory })
@@ -200,7 +200,10 @@ export class Peer {
     this.#redialMs = Math.min(LAST_REDIAL_MS, this.#redialMs * 2)
   }
 
-  /** Tries the newest connection first. A twin that only asks about this peer takes no messages. */
+  /**
+   * Tries the newest connection first. A doppelganger that only asks about this peer takes no
+   * messages.
+   */
   async #openStream(channel: Channel, given: AbortSignal): Promise<Stream> {
     const signal = AbortSignal.any([given, AbortSignal.timeout(STREAM_TIMEOUT_MS)])
     for (const connection of this.connections.toReversed()) {

@@ -9,7 +9,7 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { TokenBucket } from '../../core/token-bucket.ts'
 import type { Encrypter, MessageStream } from './encryption.ts'
-import { Dialable } from './reach.ts'
+import { Dialable } from './reachability.ts'
 
 export const PORT_CHECK = '/open-pools/port-check/1'
 /** Dials that a node makes for all strangers together. */

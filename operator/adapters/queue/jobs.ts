@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import PQueue from 'p-queue'
-import { reasonOf } from '../../core/errors.ts'
-import type { Log } from '../../core/ports/log.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
 import type { Job, JobHandler, JobOutcome } from '../../core/ports/queue.ts'
 
 const FIRST_RETRY_MS = 1_000

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { logged } from '../../core/background.ts'
-import { BoundedMap } from '../../core/bounded-map.ts'
-import { reasonOf } from '../../core/errors.ts'
-import type { Log } from '../../core/ports/log.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import { logged } from '../../../ethereum/core/background.ts'
+import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import type { Store } from '../../../ethereum/core/ports/store.ts'
 import type { Job, JobQueue } from '../../core/ports/queue.ts'
-import type { Store } from '../../core/ports/store.ts'
 import { type Finish, finishing, KEPT_DONE } from './jobs.ts'
 
 /** Milliseconds for which closing waits for interrupted jobs. */

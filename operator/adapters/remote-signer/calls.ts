@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../../core/errors.ts'
+import { OpenPoolsError } from '../../../client/errors.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
 
 type Part = 'operatorKey' | 'transactionSigner' | 'signingKey' | 'shares' | 'ceremony' | 'rotation'
@@ -27,7 +27,7 @@ export const CALLS = {
 } as const satisfies { readonly [P in Part]: Calls<keyof ProducerKeys[P]> }
 
 /** Calls about the signing records as a whole. */
-export const RECORD_CALLS = ['isStandstillOver', 'noteHeartbeat', 'resume'] as const
+export const RECORD_CALLS = ['isClockJumpSettled', 'noteHeartbeat', 'resume'] as const
 
 /** The only call that a process may make while another one works. */
 export const OPEN_CALL = 'shares.pools'

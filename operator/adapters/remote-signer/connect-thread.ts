@@ -2,7 +2,7 @@
 
 import { connect } from 'node:tls'
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
-import { reasonOf } from '../../core/errors.ts'
+import { reasonOf } from '../../../client/errors.ts'
 import { ENCRYPTION, onLines } from './channel.ts'
 
 /** What the main thread gives to this thread. */

@@ -4,8 +4,8 @@ import type { ProducerKeys } from '../../core/ports/keys.ts'
 import type { PoolShareInfo } from '../../core/ports/signer.ts'
 import type { FolderOwner } from '../chain/network-store.ts'
 import { type Answer, CALLS, type Greeting, RemoteSignerError } from './calls.ts'
+import { fromText, toText } from './codec.ts'
 import type { News, Received, Sent, Start } from './connect-thread.ts'
-import { fromText, toText } from './text.ts'
 
 /** Milliseconds after which a call has failed. A duty would be late by then. */
 const PATIENCE_MS = 5_000
@@ -175,7 +175,7 @@ function keysOf(link: Link, producer: number, { operator, signingKey, restoredIn
     ceremony: { ...ceremony, commit: changing(ceremony.commit) },
     rotation: { ...rotation, commit: changing(rotation.commit) },
     restoredIn,
-    isStandstillOver: () => link.now({ producer, call: 'isStandstillOver' }) as boolean,
+    isClockJumpSettled: () => link.now({ producer, call: 'isClockJumpSettled' }) as boolean,
     noteHeartbeat: (slot) => void link.now({ producer, call: 'noteHeartbeat' }, slot),
     resume: (present, expected) => link.now({ producer, call: 'resume' }, present, expected) as boolean,
   }

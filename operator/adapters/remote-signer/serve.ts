@@ -1,14 +1,14 @@
 import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
 import { createServer, type TLSSocket } from 'node:tls'
-import { OpenPoolsError, reasonOf } from '../../core/errors.ts'
+import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { listenFailure } from '../../core/listen-failure.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
-import type { Log } from '../../core/ports/log.ts'
 import type { FolderOwner } from '../chain/network-store.ts'
 import { type Answer, CALLS, type Greeting, OPEN_CALL, RECORD_CALLS, RemoteSignerError, type Request } from './calls.ts'
 import { ENCRYPTION, onLines } from './channel.ts'
-import { fromText, toText } from './text.ts'
+import { fromText, toText } from './codec.ts'
 
 const HANDSHAKE_MS = 5_000
 /** Handshakes at a time. One takes some milliseconds. */

@@ -1,8 +1,8 @@
 import { mkdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { OpenPoolsError, reasonOf } from '../../core/errors.ts'
-import { fileErrorSentence } from '../../core/file-errors.ts'
+import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
+import { fileErrorSentence } from '../../../ethereum/keys/file-errors.ts'
 import { isDamaged, SQLITE_BUSY, sqliteCodeOf } from '../../core/sqlite-errors.ts'
 
 /**

@@ -1,12 +1,12 @@
 import { chmodSync, closeSync, existsSync, mkdirSync, openSync, renameSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite'
-import { OpenPoolsError, reasonOf } from '../../core/errors.ts'
-import { fileErrorSentence } from '../../core/file-errors.ts'
+import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import type { Store } from '../../../ethereum/core/ports/store.ts'
+import { fileErrorSentence } from '../../../ethereum/keys/file-errors.ts'
+import { realPath } from '../../../ethereum/keys/real-path.ts'
 import { migrate, type Versions, versionOf } from '../../core/migrate.ts'
-import type { Log } from '../../core/ports/log.ts'
-import type { Store } from '../../core/ports/store.ts'
-import { realPath } from '../../core/real-path.ts'
 import { isDamaged, SQLITE_FULL, sqliteCodeOf } from '../../core/sqlite-errors.ts'
 
 /** Bytes of the largest file. A node that needs more has a fault. */
@@ -104,7 +104,7 @@ function open(path: string): DatabaseSync {
     db = new DatabaseSync(path)
     db.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA busy_timeout = 2000; PRAGMA journal_size_limit = 8388608')
     db.exec('PRAGMA cache_size = -4096')
-    assertWhole(db, path)
+    assertIntegers(db, path)
     if (!migrate(db, VERSIONS)) {
       const version = versionOf(db)
       const message = `expected a store of a version up to ${VERSIONS.steps.length} in ${path}, got ${version}: run the release that made it, or a newer one`
@@ -123,7 +123,7 @@ function open(path: string): DatabaseSync {
 }
 
 /** Checks the whole file. Otherwise damage would show up later. Takes a second for 300 MB. */
-function assertWhole(db: DatabaseSync, path: string): void {
+function assertIntegers(db: DatabaseSync, path: string): void {
   const found = db.prepare('PRAGMA quick_check(1)').get()?.quick_check
   if (found !== 'ok') throw new StoreError('DAMAGED', `the store ${path} is damaged: ${String(found)}`, { path })
 }

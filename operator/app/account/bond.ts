@@ -1,7 +1,7 @@
-import { STAYS } from '../../adapters/chain/views.ts'
-import type { ProducerId } from '../../core/ids.ts'
-import type { Contracts } from '../../core/ports/chain.ts'
-import type { Store } from '../../core/ports/store.ts'
+import type { ProducerId } from '../../../client/ids.ts'
+import type { Store } from '../../../ethereum/core/ports/store.ts'
+import { STAYS } from '../../../upkeep/contracts/views.ts'
+import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
 
 const SPACE = 'bond'
 

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isRevert } from '../../adapters/chain/revert.ts'
-import { logged } from '../../core/background.ts'
-import { reasonOf } from '../../core/errors.ts'
-import type { Epoch, PoolId, ProducerId } from '../../core/ids.ts'
-import { poolsOf } from '../../core/network.ts'
-import { toEpoch } from '../../core/parse.ts'
-import type { Call, ChainFollower, Contracts } from '../../core/ports/chain.ts'
-import type { Log } from '../../core/ports/log.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { Epoch, PoolId, ProducerId } from '../../../client/ids.ts'
+import { isRevert } from '../../../client/rpc/revert.ts'
+import { logged } from '../../../ethereum/core/background.ts'
+import { toEpoch } from '../../../ethereum/core/parse.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { poolsOf } from '../../../upkeep/core/network.ts'
+import type { Call, ChainFollower, Contracts } from '../../../upkeep/core/ports/chain.ts'
 
 const PAUSE_MS = 60_000
 

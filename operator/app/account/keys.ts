@@ -1,8 +1,8 @@
-import type { Address, PublicKey } from '../../core/ids.ts'
-import { SignerError } from '../../signer/errors.ts'
+import type { Address, PublicKey } from '../../../client/ids.ts'
+import { KeyFileError } from '../../../ethereum/keys/errors.ts'
+import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
+import { createPeerIdentity, openPeerIdentity } from '../../signer/keys/peer-identity.ts'
 import { createSigner, publicKeysOf } from '../../signer/open.ts'
-import { readOperatorPassword } from '../../signer/password.ts'
-import { createPeerIdentity, openPeerIdentity } from '../../signer/peer-identity.ts'
 import { producerFolder, producerFolders } from '../folders.ts'
 
 export type KeysRequest = {
@@ -19,7 +19,7 @@ export type OperatorKeys = { readonly operator: Address; readonly signingKey: Pu
 
 /**
  * Makes the data folder of a new operator: the keys of its producers. Adds producers to a folder
- * that has fewer. Returns the new ones. Throws `SignerError` KEYS_EXIST, BAD_PASSWORD or
+ * that has fewer. Returns the new ones. Throws `KeyFileError` KEYS_EXIST, BAD_PASSWORD or
  * WRONG_PASSWORD.
  */
 export async function makeKeys({ dataDir, passwordFile, count, lightKdf }: KeysRequest): Promise<readonly OperatorKeys[]> {
@@ -29,7 +29,7 @@ export async function makeKeys({ dataDir, passwordFile, count, lightKdf }: KeysR
   if (folders.length === 0) {
     const { length } = producerFolders(dataDir)
     const has = length === 1 ? `the keys of operator ${publicKeysOf(dataDir).operatorAddress}` : `${length} producers`
-    throw new SignerError('KEYS_EXIST', `${dataDir} holds ${has} already: use another folder, or a higher --count`, { dataDir })
+    throw new KeyFileError('KEYS_EXIST', `${dataDir} holds ${has} already: use another folder, or a higher --count`, { dataDir })
   }
   if (!folders.includes(dataDir)) assertSamePassword(dataDir, password)
   const made: OperatorKeys[] = []
@@ -42,14 +42,14 @@ export async function makeKeys({ dataDir, passwordFile, count, lightKdf }: KeysR
   return made
 }
 
-/** Throws `SignerError` WRONG_PASSWORD. All keys of a folder have one password. */
+/** Throws `KeyFileError` WRONG_PASSWORD. All keys of a folder have one password. */
 function assertSamePassword(dataDir: string, password: string): void {
   try {
     openPeerIdentity({ dataDir, password }).fill(0)
   } catch (error) {
-    if (!(error instanceof SignerError) || error.code !== 'WRONG_PASSWORD') throw error
+    if (!(error instanceof KeyFileError) || error.code !== 'WRONG_PASSWORD') throw error
     const message = `${dataDir} has keys with another password: give the --password-file that they were made with`
-    throw new SignerError('WRONG_PASSWORD', message, { dataDir }, { cause: error })
+    throw new KeyFileError('WRONG_PASSWORD', message, { dataDir }, { cause: error })
   }
 }
 
@@ -58,7 +58,7 @@ function hasNoKeys(dataDir: string): boolean {
     publicKeysOf(dataDir)
     return false
   } catch (error) {
-    if (error instanceof SignerError && error.code === 'NO_KEYS') return true
+    if (error instanceof KeyFileError && error.code === 'NO_KEYS') return true
     throw error
   }
 }

@@ -1,4 +1,4 @@
-import { ethText } from '../../core/amounts.ts'
+import { ethText } from '../../../client/amounts.ts'
 import type { Leaving } from './leave.ts'
 
 const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`

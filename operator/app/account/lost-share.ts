@@ -1,11 +1,11 @@
 import { join } from 'node:path'
-import { INTERFACES } from '../../adapters/chain/interfaces.ts'
-import { transact } from '../../adapters/chain/transact.ts'
-import type { Address, PoolId, Root } from '../../core/ids.ts'
-import { toRoot } from '../../core/parse.ts'
+import type { Address, PoolId, Root } from '../../../client/ids.ts'
+import { toRoot } from '../../../ethereum/core/parse.ts'
+import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
+import { openWallet } from '../../../ethereum/keys/wallet.ts'
+import { transact } from '../../../ethereum/transactions/transact.ts'
+import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import { FILES, FOLDER, openSigner } from '../../signer/open.ts'
-import { readOperatorPassword } from '../../signer/password.ts'
-import { openWallet } from '../../signer/wallet.ts'
 import { AppError } from '../errors.ts'
 import { onDeployment } from './producer.ts'
 
@@ -20,7 +20,7 @@ export type LostShare = {
 /**
  * Reports on chain that this operator has lost its share of a pool's key. The producer pays for
  * that, and is replaced. Returns the transaction. Throws `AppError` SHARE_THERE if the share is in
- * the data folder, or `SignerError`, `WalletError` or `DeploymentError`.
+ * the data folder, or `KeyFileError`, `WalletError` or `DeploymentError`.
  */
 export async function reportLostShare({ dataDir, passwordFile, rpcUrl, directory, pool }: LostShare): Promise<Root> {
   // The keys stay locked until the end, because a running operator sends transactions with the same

@@ -1,31 +1,32 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type JsonRpcProvider, type TransactionReceipt, TypedDataEncoder, type Wallet } from 'ethers'
+import { ethText, ethTexts } from '../../../client/amounts.ts'
+import { OpenPoolsError } from '../../../client/errors.ts'
+import { REGISTRATION_GAS } from '../../../client/gas.ts'
+import type { Address, ProducerId, PublicKey, Root } from '../../../client/ids.ts'
+import { toAddress, toProducerId, toRoot } from '../../../ethereum/core/parse.ts'
+import { silentLog } from '../../../ethereum/core/ports/log.ts'
+import { isPublicChain } from '../../../ethereum/core/public-chains.ts'
+import { WalletError } from '../../../ethereum/execution/provider.ts'
+import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
+import { openWallet } from '../../../ethereum/keys/wallet.ts'
+import { transact } from '../../../ethereum/transactions/transact.ts'
 import { IProducerRegistry__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
-import { INTERFACES } from '../../adapters/chain/interfaces.ts'
+import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
+import { explain } from '../../../upkeep/contracts/revert.ts'
 import { assertOwner } from '../../adapters/chain/network-store.ts'
-import { explain } from '../../adapters/chain/revert.ts'
-import { transact } from '../../adapters/chain/transact.ts'
-import { WalletError } from '../../adapters/chain/wallet.ts'
 import { addressToRegister, parsePeerAddress } from '../../adapters/p2p/identity.ts'
 import { openDerivedStore } from '../../adapters/store/sqlite.ts'
-import { ethText, ethTexts } from '../../core/amounts.ts'
-import { OpenPoolsError } from '../../core/errors.ts'
-import { REGISTRATION_GAS } from '../../core/gas.ts'
-import type { Address, ProducerId, PublicKey, Root } from '../../core/ids.ts'
-import { toAddress, toProducerId, toRoot } from '../../core/parse.ts'
-import { silentLog } from '../../core/ports/log.ts'
 import { publicKeyToEip2537, signatureToEip2537 } from '../../protocol/bls/points.ts'
 import { wordsOf } from '../../protocol/bls/words.ts'
 import { movedTo } from '../../protocol/state/protocols.ts'
+import { openPeerIdentity } from '../../signer/keys/peer-identity.ts'
 import { openSigner, publicKeysOf, type Signer } from '../../signer/open.ts'
-import { readOperatorPassword } from '../../signer/password.ts'
-import { openPeerIdentity } from '../../signer/peer-identity.ts'
-import { openWallet } from '../../signer/wallet.ts'
 import { STATE_FILE } from '../config.ts'
 import { AppError } from '../errors.ts'
 import { LOW_BALANCE } from '../status/table.ts'
-import { dialersOf, isPublicChain } from './dialers.ts'
+import { dialersOf } from './dialers.ts'
 import { type Chain, type FoundOperator, onDeployment, operatorsIn, producersCall, type UnsentTransaction } from './producer.ts'
 
 type Place = {
@@ -76,7 +77,7 @@ type Ground = Chain & {
 /**
  * Registers the producers of a data folder that are not registered yet, each with a bond from the
  * owner's wallet. Then sends ETH to the account that pays the gas. Throws `AppError`
- * ALREADY_REGISTERED, OUT_OF_REACH or REFUSED, or `SignerError`, `WalletError`, `DeploymentError`
+ * ALREADY_REGISTERED, OUT_OF_REACH or REFUSED, or `KeyFileError`, `WalletError`, `DeploymentError`
  * or `ReceiptError`. The next call goes on where this one failed.
  * @param onRegistered is told each producer at once
  */

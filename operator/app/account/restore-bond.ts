@@ -1,9 +1,9 @@
+import type { ProducerId, Root } from '../../../client/ids.ts'
+import { toRoot } from '../../../ethereum/core/parse.ts'
+import { type KeyFiles, openWallet } from '../../../ethereum/keys/wallet.ts'
+import { transact } from '../../../ethereum/transactions/transact.ts'
 import { IProducerRegistry__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
 import { IStakingPool__factory } from '../../../typechain-types/factories/contracts/interfaces/IStakingPool__factory.ts'
-import { transact } from '../../adapters/chain/transact.ts'
-import type { ProducerId, Root } from '../../core/ids.ts'
-import { toRoot } from '../../core/parse.ts'
-import { type KeyFiles, openWallet } from '../../signer/wallet.ts'
 import { type Chain, onChain, type ProducerRequest, producersCall, type UnsentTransaction } from './producer.ts'
 
 export type RestoredBond = {

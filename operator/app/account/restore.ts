@@ -1,18 +1,18 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { connectBeaconNode } from '../../adapters/beacon/connect.ts'
+import { connectBeaconNode } from '../../../ethereum/beacon/connect.ts'
+import { silentLog } from '../../../ethereum/core/ports/log.ts'
+import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
 import { chainIdIn } from '../../adapters/chain/network-store.ts'
 import { openDerivedStore } from '../../adapters/store/sqlite.ts'
-import { silentLog } from '../../core/ports/log.ts'
 import { putBack, renewRecords } from '../../signer/backup.ts'
 import { ProtectionLostError } from '../../signer/errors.ts'
+import { openPeerIdentity } from '../../signer/keys/peer-identity.ts'
 import { openSigner } from '../../signer/open.ts'
-import { readOperatorPassword } from '../../signer/password.ts'
-import { openPeerIdentity } from '../../signer/peer-identity.ts'
 import { STATE_FILE } from '../config.ts'
 import { AppError } from '../errors.ts'
 import { producerFolders, producerRoutes } from '../folders.ts'
-import { type Present, presentOf } from '../node/present.ts'
+import { type Present, presentOf } from '../node/sync-status.ts'
 
 export type RestoreRequest = {
   readonly dataDir: string
@@ -25,7 +25,7 @@ export type RestoreRequest = {
 /**
  * Makes a data folder usable again after its signing records were lost, or after a backup was put
  * back. Nobody knows what the operator has signed since. So everything up to now counts as signed.
- * Throws `SignerError`, `BeaconError` or `StoreError`, or `AppError` OTHER_CHAIN or SYNCING.
+ * Throws `KeyFileError`, `BeaconError` or `StoreError`, or `AppError` OTHER_CHAIN or SYNCING.
  */
 export async function restore({ dataDir, passwordFile, beaconUrl, from }: RestoreRequest): Promise<Present> {
   const password = readOperatorPassword(passwordFile)

@@ -1,16 +1,16 @@
 import { readFileSync } from 'node:fs'
-import { connectBeaconNode } from '../../adapters/beacon/connect.ts'
-import { silentLog } from '../../core/ports/log.ts'
+import { connectBeaconNode } from '../../../ethereum/beacon/connect.ts'
+import { silentLog } from '../../../ethereum/core/ports/log.ts'
+import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
 import { writeDurably } from '../../signer/files.ts'
-import type { PresentChain } from '../../signer/interchange.ts'
 import { openSigner, type Signer } from '../../signer/open.ts'
-import { readOperatorPassword } from '../../signer/password.ts'
-import { presentOf } from '../node/present.ts'
+import type { PresentChain } from '../../signer/protection/interchange.ts'
+import { presentOf } from '../node/sync-status.ts'
 
 export type RecordsRequest = { readonly dataDir: string; readonly passwordFile: string; readonly beaconUrl: string }
 
 /**
- * Writes what this operator has signed for its pools into a file (EIP-3076). Throws `SignerError`,
+ * Writes what this operator has signed for its pools into a file (EIP-3076). Throws `KeyFileError`,
  * `BeaconError`, or the file system's error.
  */
 export function exportRecords(request: RecordsRequest, path: string): Promise<void> {

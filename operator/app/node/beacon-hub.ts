@@ -1,7 +1,7 @@
-import type { BeaconNodes } from '../../adapters/beacon/several.ts'
-import { reasonOf } from '../../core/errors.ts'
-import type { BeaconNode, FinalizedEvent, HeadEvent } from '../../core/ports/beacon.ts'
-import type { Log } from '../../core/ports/log.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { BeaconNodes } from '../../../ethereum/beacon/multi-node/multi-node.ts'
+import type { BeaconNode, FinalizedEvent, HeadEvent } from '../../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
 
 type Handlers = Parameters<BeaconNode['follow']>[0]
 

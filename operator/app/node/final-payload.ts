@@ -1,6 +1,6 @@
-import type { FinalPayload } from '../../adapters/chain/finality.ts'
-import type { Root } from '../../core/ids.ts'
-import { BeaconError } from '../../core/ports/beacon.ts'
+import type { Root } from '../../../client/ids.ts'
+import { BeaconError } from '../../../ethereum/core/ports/beacon.ts'
+import type { FinalPayload } from '../../../ethereum/execution/finality.ts'
 import type { BeaconHub } from './beacon-hub.ts'
 
 /**

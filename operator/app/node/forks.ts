@@ -1,7 +1,7 @@
-import { loadForks } from '../../adapters/beacon/spec.ts'
-import { type UnknownFork, unknownFork } from '../../core/forks.ts'
-import type { ChainSpec } from '../../core/ports/beacon.ts'
-import type { Log } from '../../core/ports/log.ts'
+import { loadForks } from '../../../ethereum/beacon/api/spec.ts'
+import { type UnknownFork, unknownFork } from '../../../ethereum/core/forks.ts'
+import type { ChainSpec } from '../../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { followed } from '../account/earnings.ts'
 
 const TIMEOUT_MS = 10_000

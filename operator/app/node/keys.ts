@@ -1,14 +1,14 @@
 import { join } from 'node:path'
+import { toAddress } from '../../../ethereum/core/parse.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
 import { lockFolder } from '../../adapters/store/lock.ts'
 import { openDerivedStore } from '../../adapters/store/sqlite.ts'
-import { toAddress } from '../../core/parse.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
-import type { Log } from '../../core/ports/log.ts'
 import { ProtectionLostError } from '../../signer/errors.ts'
 import { makePrivateFolder } from '../../signer/files.ts'
+import { openPeerIdentity } from '../../signer/keys/peer-identity.ts'
 import { openSigner, type Signer } from '../../signer/open.ts'
-import { readOperatorPassword } from '../../signer/password.ts'
-import { openPeerIdentity } from '../../signer/peer-identity.ts'
 import { type OperatorConfig, type OwnPassword, STATE_FILE } from '../config.ts'
 import { producerFolder, producerFolders } from '../folders.ts'
 import type { Lifecycle } from './lifecycle.ts'
@@ -32,7 +32,7 @@ type Folder = OwnPassword & Pick<OperatorConfig, 'dataDir'>
 /**
  * Opens the keys of all producers in a data folder. That locks their folders, so that nothing runs
  * twice. Leaves out a producer whose signing records are lost: the others can go on. Throws
- * `SignerError`, or `ProtectionLostError` if no producer is left.
+ * `KeyFileError`, or `ProtectionLostError` if no producer is left.
  */
 export async function openFolder({ dataDir, passwordFile }: Folder, onStop: Lifecycle['onStop']) {
   const password = readOperatorPassword(passwordFile)

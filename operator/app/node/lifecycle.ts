@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { OpenPoolsError, reasonOf } from '../../core/errors.ts'
+import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
 import { ProtectionLostError } from '../../signer/errors.ts'
 import type { LogLevel } from '../config.ts'
 import { createLog, type ProcessLog } from '../log.ts'

@@ -1,8 +1,8 @@
+import type { Address, ProducerId } from '../../../client/ids.ts'
+import type { Store } from '../../../ethereum/core/ports/store.ts'
+import type { NetworkState } from '../../../upkeep/core/network.ts'
 import type { RegisteredPeer } from '../../adapters/p2p/address-book.ts'
-import type { Address, ProducerId } from '../../core/ids.ts'
-import type { NetworkState } from '../../core/network.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
-import type { Store } from '../../core/ports/store.ts'
 import { addressIn } from '../../protocol/state/protocols.ts'
 import { AppError } from '../errors.ts'
 

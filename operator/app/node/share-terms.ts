@@ -1,9 +1,9 @@
-import { reasonOf } from '../../core/errors.ts'
-import type { Epoch, PoolId, ProducerId } from '../../core/ids.ts'
-import { type NetworkState, poolsOf } from '../../core/network.ts'
-import type { ChainSpec } from '../../core/ports/beacon.ts'
-import type { ChainFollower, ChainView } from '../../core/ports/chain.ts'
-import type { Log } from '../../core/ports/log.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { Epoch, PoolId, ProducerId } from '../../../client/ids.ts'
+import type { ChainSpec } from '../../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { type NetworkState, poolsOf } from '../../../upkeep/core/network.ts'
+import type { ChainFollower, ChainView } from '../../../upkeep/core/ports/chain.ts'
 import type { KnownTerms, ShareKeeper, ShareSigner } from '../../core/ports/signer.ts'
 
 type Spec = Pick<ChainSpec, 'genesisTimeMs' | 'slotDurationMs' | 'slotsPerEpoch'>

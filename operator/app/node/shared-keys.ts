@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
 import type { FolderOwner } from '../../adapters/chain/network-store.ts'
 import { RemoteSignerError } from '../../adapters/remote-signer/calls.ts'
 import { connectSigner, type RemoteSigner } from '../../adapters/remote-signer/connect.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
-import type { Log } from '../../core/ports/log.ts'
-import { readAccessKey } from '../../signer/access-key.ts'
+import { readAccessKey } from '../../signer/keys/access-key.ts'
 import type { SignerPlace } from '../config.ts'
 import { STANDING_BY } from '../status/readiness.ts'
 import type { Lifecycle } from './lifecycle.ts'
@@ -51,7 +51,7 @@ async function connect({ host, port, accessKeyFile }: SignerPlace, { lifecycle, 
 
 /**
  * Connects to the signer process. This process ends when another one takes over, or when the signer
- * process is gone. Whatever starts it again makes it stand by. Throws `SignerError` or
+ * process is gone. Whatever starts it again makes it stand by. Throws `KeyFileError` or
  * `RemoteSignerError`.
  */
 export async function openSharedKeys(place: SignerPlace, shell: Shell): Promise<SharedKeys> {

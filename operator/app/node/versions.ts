@@ -1,6 +1,6 @@
-import { getData } from '../../adapters/beacon/rest.ts'
-import { JsonRpc } from '../../adapters/chain/json-rpc.ts'
-import type { Log } from '../../core/ports/log.ts'
+import { getData } from '../../../ethereum/beacon/api/rest.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { JsonRpc } from '../../../ethereum/execution/json-rpc.ts'
 import { followed } from '../account/earnings.ts'
 
 const TIMEOUT_MS = 10_000

@@ -1,18 +1,16 @@
-import { answerPage } from '../../../dapp/server/answer.ts'
-import { pageOnDemand } from '../../../dapp/server/apart.ts'
-import { countCalls } from '../../../dapp/server/count-calls.ts'
-import { loadFirstSpec, openBeaconNodes } from '../../adapters/beacon/connect.ts'
-import { createRelay } from '../../adapters/beacon/relay.ts'
+import type { RequestListener } from 'node:http'
+import type { Slot } from '../../../client/ids.ts'
+import { toAmount } from '../../../client/rpc/quantity.ts'
+import { createRelay } from '../../../ethereum/beacon/blocks/relay.ts'
+import { loadFirstSpec, openBeaconNodes } from '../../../ethereum/beacon/connect.ts'
+import { logged } from '../../../ethereum/core/background.ts'
+import type { NetworkState } from '../../../upkeep/core/network.ts'
 import { startFollower } from '../../adapters/chain/follower.ts'
-import { toAmount } from '../../adapters/chain/quantity.ts'
 import { systemClock as clock } from '../../adapters/clock.ts'
 import { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../adapters/p2p/identity.ts'
 import { startNetwork } from '../../adapters/p2p/network.ts'
 import { openStoreQueue } from '../../adapters/queue/store-queue.ts'
-import { logged } from '../../core/background.ts'
-import type { Slot } from '../../core/ids.ts'
-import type { NetworkState } from '../../core/network.ts'
 import { SlotClock } from '../../duties/time.ts'
 import { followed } from '../account/earnings.ts'
 import { keepAddresses } from '../account/registered-address.ts'
@@ -26,31 +24,33 @@ import { watchNodes } from '../status/node-checks.ts'
 import { Readiness, RUNNING } from '../status/readiness.ts'
 import { versionText } from '../version.ts'
 import { createBeaconHub } from './beacon-hub.ts'
+import { assertAlone, watchDoppelgangers } from './doppelganger.ts'
 import { connectExecution, knowingly } from './execution.ts'
 import { createFinalPayload } from './final-payload.ts'
 import { watchForks } from './forks.ts'
 import { openKeys } from './keys.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import { createPayer } from './payer.ts'
-import { distrust, presentOf, resume, resumeAfterJumps } from './present.ts'
 import { findRegistered, peersOf, registeredOf } from './producers.ts'
-import { assertAlone, watchTwins } from './twin.ts'
+import { waitFor } from './retry.ts'
+import { distrust, presentOf, resume, resumeAfterJumps } from './sync-status.ts'
 import { watchVersions } from './versions.ts'
-import { waitFor } from './waiting.ts'
-import { startWork } from './work.ts'
+import { startWork } from './workflows.ts'
 
 /** What an operator needs from the program that starts it. */
 export type Shell = {
   readonly config: OperatorConfig
   readonly log: ProcessLog
   readonly lifecycle: Lifecycle
+  /** Answers requests for the web page. */
+  readonly page: RequestListener
 }
 
 /**
  * Builds the node and starts it. Waits for endpoints that are down. Throws if waiting would not
  * help. Everything ends with the lifecycle's signal.
  */
-export async function startOperator({ config, log, lifecycle }: Shell): Promise<void> {
+export async function startOperator({ config, log, lifecycle, page }: Shell): Promise<void> {
   const { signal, onStop } = lifecycle
 
   // The keys come first. Opening them locks their folders, so that nothing runs twice.
@@ -67,7 +67,6 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   const sources = { operator, version, clock, dataDir: config.dataDir, statistics, producers: [] }
   const board = createStatusBoard(sources, { readiness })
   const { directory, rpcUrls, beaconUrls } = config
-  const page = answerPage({ files: pageOnDemand(), directory, rpcUrls, isOperator: true, countCall: countCalls(config, signal) })
   const relay = config.relayUrl === undefined ? undefined : createRelay(config.relayUrl)
   const http = await startHttp({ host: config.httpHost, port: config.httpPort, status: board.read, metrics, page, relay })
   onStop('http', () => http.close())
@@ -132,7 +131,7 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   // A copy of the data folder may run somewhere, with signing records of its own.
   board.enter('looking for another operator with the same keys')
   // A signer process answers only the process that works.
-  const assertWorking = () => first.signer.isStandstillOver()
+  const assertWorking = () => first.signer.isClockJumpSettled()
   const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: networkName, since: clock.now(), assertWorking })
   const heard = await assertAlone({ heartbeats, selves, peers: peersOf(chain.view().head), listen: config.listen, log })
   // Everything up to now may count as signed for good. So it must be certain which chain this is.
@@ -154,7 +153,7 @@ export async function startOperator({ config, log, lifecycle }: Shell): Promise<
   chain.onChange(meet)
   board.add({ network })
   const watched = { ...records, network, heartbeats, distrust: () => distrust(records, signal), end: lifecycle.end }
-  watchTwins(watched, heard, signal).catch(logged(log, 'looking for twins', signal))
+  watchDoppelgangers(watched, heard, signal).catch(logged(log, 'looking for doppelgangers', signal))
 
   // Starts the work.
   const payer = createPayer({ rpc, deployment, store, log, slotMs: spec.slotDurationMs, limits: config, keys: first }, signal)

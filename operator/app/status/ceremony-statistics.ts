@@ -1,5 +1,5 @@
+import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { type CeremonyObserver, ceremonyKey } from '../../ceremonies/types.ts'
-import type { Log } from '../../core/ports/log.ts'
 import type { CeremonyRecord } from '../status.ts'
 
 const DURATIONS_KEPT = 100

@@ -1,6 +1,6 @@
-import type { Milliseconds, ProducerId } from '../../core/ids.ts'
-import type { NetworkState } from '../../core/network.ts'
-import type { ChainSpec } from '../../core/ports/beacon.ts'
+import type { Milliseconds, ProducerId } from '../../../client/ids.ts'
+import type { ChainSpec } from '../../../ethereum/core/ports/beacon.ts'
+import type { NetworkState } from '../../../upkeep/core/network.ts'
 import type { CeremonyRecord, CeremonyStatus } from '../status.ts'
 
 type Known = { readonly state: NetworkState | undefined; readonly spec: ChainSpec | undefined }

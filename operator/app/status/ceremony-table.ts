@@ -1,6 +1,6 @@
-import { STAGES } from '../../ceremonies/types.ts'
-import type { MemberIndex, ProducerId } from '../../core/ids.ts'
-import { columns, spanText } from '../cli/print.ts'
+import type { MemberIndex, ProducerId } from '../../../client/ids.ts'
+import { STAGES } from '../../../client/operator/ceremony-stages.ts'
+import { columns, spanText } from '../../../client/text.ts'
 import type { CeremonyStatus, OperatorStatus } from '../status.ts'
 
 const name = ({ poolId, round, attempt }: CeremonyStatus): string =>

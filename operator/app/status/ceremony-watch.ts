@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { shownUrl } from '../../adapters/endpoint-url.ts'
-import { reasonOf } from '../../core/errors.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import { shownUrl } from '../../../ethereum/endpoints/url.ts'
 import type { OperatorStatus } from '../status.ts'
 import { ceremonyTable } from './ceremony-table.ts'
 import { readStatus } from './table.ts'

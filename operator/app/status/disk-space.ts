@@ -1,6 +1,6 @@
 import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Clock } from '../../core/ports/clock.ts'
+import type { Clock } from '../../../ethereum/core/ports/clock.ts'
 
 const TRIAL = new Uint8Array(64 * 1024)
 const TRIAL_FILE = '.disk-space'

@@ -1,5 +1,5 @@
+import type { ReasonCode } from '../../../client/operator/missed-duties.ts'
 import type { DutyMetrics } from '../../duties/metrics.ts'
-import type { ReasonCode } from '../../duties/reasons.ts'
 import type { DutyType } from '../../duties/types.ts'
 
 /** Durations that are kept for /status. */

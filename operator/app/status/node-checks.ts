@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { JsonRpc } from '../../adapters/chain/json-rpc.ts'
-import { shownUrl } from '../../adapters/endpoint-url.ts'
-import { logged } from '../../core/background.ts'
-import type { Address } from '../../core/ids.ts'
-import type { Log } from '../../core/ports/log.ts'
+import type { Address } from '../../../client/ids.ts'
+import { logged } from '../../../ethereum/core/background.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { shownUrl } from '../../../ethereum/endpoints/url.ts'
+import { JsonRpc } from '../../../ethereum/execution/json-rpc.ts'
 import { BEACON_CHECKS, type Check, type CheckedBeaconNode, EXECUTION_CHECKS, type Fault } from '../checks.ts'
 
 /** For each check, the fault of each node in the order of the URLs. Undefined: none is known. */

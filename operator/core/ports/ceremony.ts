@@ -1,4 +1,4 @@
-import type { BlsSignature, Hex, MemberIndex, PoolId, Root } from '../ids.ts'
+import type { BlsSignature, Hex, MemberIndex, PoolId, Root } from '../../../client/ids.ts'
 import type { PoolShareInfo } from './signer.ts'
 
 /**

@@ -1,7 +1,8 @@
-import type { Slot } from '../ids.ts'
+import type { Slot } from '../../../client/ids.ts'
+import type { TransactionSigner } from '../../../ethereum/core/ports/transaction-signer.ts'
 import type { CeremonySecrets } from './ceremony.ts'
 import type { RotationSecrets } from './rotation.ts'
-import type { Occasion, OperatorKey, ShareKeeper, ShareSigner, SigningKey, TransactionSigner } from './signer.ts'
+import type { Occasion, OperatorKey, ShareKeeper, ShareSigner, SigningKey } from './signer.ts'
 
 /** Everything that a producer's work needs of its keys. They can be in another process. */
 export type ProducerKeys = {
@@ -14,7 +15,7 @@ export type ProducerKeys = {
   /** The slot in which the records came back from a backup. Undefined if they never did. */
   readonly restoredIn: Slot | undefined
   /** Returns whether the clock has jumped. No duty is signed before `resume`. */
-  isStandstillOver(): boolean
+  isClockJumpSettled(): boolean
   /** Records the slot of a heartbeat, before peers get it. */
   noteHeartbeat(slot: Slot): void
   /**

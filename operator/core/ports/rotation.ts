@@ -1,4 +1,4 @@
-import type { BlsSignature, Hex, MemberIndex, PublicKey, Root } from '../ids.ts'
+import type { BlsSignature, Hex, MemberIndex, PublicKey, Root } from '../../../client/ids.ts'
 import type { CeremonyContext, Complaint, Dealing, Dleq, OpenedDealing } from './ceremony.ts'
 import type { PoolShareInfo } from './signer.ts'
 

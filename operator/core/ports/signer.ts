@@ -3,7 +3,6 @@ import type {
   BlsSignature,
   EcdsaSignature,
   Epoch,
-  Hex,
   MemberIndex,
   PartialSignature,
   PoolId,
@@ -11,8 +10,8 @@ import type {
   PublicKey,
   Root,
   Slot,
-} from '../ids.ts'
-import type { Pool } from '../network.ts'
+} from '../../../client/ids.ts'
+import type { Pool } from '../../../upkeep/core/network.ts'
 
 /**
  * Names a place in which this producer may say one thing only. Two different messages in one place
@@ -31,10 +30,10 @@ export type OnceKey = {
 }
 
 /** The two epochs by which EIP-3076 judges a vote. */
-export type VoteEpochs = { readonly sourceEpoch: Epoch; readonly targetEpoch: Epoch }
+export type AttestationEpochs = { readonly sourceEpoch: Epoch; readonly targetEpoch: Epoch }
 
 /** The slot of a duty. With a signature under the pool's key, also the vote. */
-export type Occasion = { readonly slot: Slot; readonly vote?: VoteEpochs }
+export type Occasion = { readonly slot: Slot; readonly vote?: AttestationEpochs }
 
 /** A message of the past, as it is on record. */
 export type Said = {
@@ -106,7 +105,7 @@ type ToSign = {
   readonly round: number
   readonly signingRoot: Root
 }
-export type AttestationToSign = ToSign & VoteEpochs & { readonly slot: Slot }
+export type AttestationToSign = ToSign & AttestationEpochs & { readonly slot: Slot }
 /** A signing root that no slashing rule covers, such as that of a RANDAO reveal, and its epoch. */
 export type RootToSign = ToSign & { readonly epoch: Epoch }
 export type BlockToSign = RootToSign & { readonly slot: Slot }
@@ -150,13 +149,4 @@ export type ShareSigner = {
 export type ShareKeeper = {
   /** Takes in what the chain says. Erases shares whose term is over, or will never come. */
   learn(terms: KnownTerms): void
-}
-
-/** Signs transactions with the operator key. */
-export type TransactionSigner = {
-  readonly address: string
-  /**
-   * Returns the signed form of an unsigned serialized transaction (`unsignedSerialized` of ethers).
-   */
-  signTransaction(unsigned: Hex): Hex
 }

@@ -1,4 +1,4 @@
-import type { PoolId, ProducerId, Slot } from '../ids.ts'
+import type { PoolId, ProducerId, Slot } from '../../../client/ids.ts'
 
 /** A duty that leaves a trace on the beacon chain. */
 export type WitnessedDuty = {

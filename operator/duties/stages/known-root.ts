@@ -1,4 +1,4 @@
-import type { Root } from '../../core/ids.ts'
+import type { Root } from '../../../client/ids.ts'
 import type { DutyStages } from '../pipeline.ts'
 import type { Duty } from '../types.ts'
 import type { StagePorts } from './ports.ts'

@@ -1,5 +1,5 @@
-import type { Root } from '../../core/ids.ts'
-import type { ProducedBlock } from '../../core/ports/beacon.ts'
+import type { Root } from '../../../client/ids.ts'
+import type { ProducedBlock } from '../../../ethereum/core/ports/beacon.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import { pause } from '../time.ts'

@@ -1,5 +1,5 @@
-import { reasonOf } from '../../core/errors.ts'
-import type { BeaconNode, ProposerPreferences } from '../../core/ports/beacon.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { BeaconNode, ProposerPreferences } from '../../../ethereum/core/ports/beacon.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { PreferencesDuty } from '../types.ts'

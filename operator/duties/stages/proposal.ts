@@ -1,5 +1,5 @@
-import { reasonOf } from '../../core/errors.ts'
-import type { BeaconNode, ProducedBlock } from '../../core/ports/beacon.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { BeaconNode, ProducedBlock } from '../../../ethereum/core/ports/beacon.ts'
 import type { BlockToSign } from '../../core/ports/signer.ts'
 import { anyBytes, bool, container, decode, encode } from '../../protocol/messages/ssz.ts'
 import type { DutyStages } from '../pipeline.ts'

@@ -1,4 +1,4 @@
-import type { Root } from '../../core/ids.ts'
+import type { Root } from '../../../client/ids.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { RandaoDuty } from '../types.ts'

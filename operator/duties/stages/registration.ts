@@ -1,5 +1,5 @@
-import { reasonOf } from '../../core/errors.ts'
-import type { BuilderRegistration } from '../../core/ports/beacon.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { BuilderRegistration } from '../../../ethereum/core/ports/beacon.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { RegistrationDuty } from '../types.ts'

@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../../core/errors.ts'
+import { OpenPoolsError } from '../../../client/errors.ts'
 
 export type BlsErrorCode = 'NO_NATIVE_BACKEND' | 'BAD_POINT' | 'BAD_SCALAR' | 'BAD_INDEX' | 'TOO_FEW_PARTIALS' | 'BAD_PARTIAL'
 

@@ -1,4 +1,4 @@
-import type { Hex } from '../../core/ids.ts'
+import type { Hex } from '../../../client/ids.ts'
 import type { G1 } from './backend.ts'
 import { expectOften, g1FromCompressed } from './points.ts'
 import { scalarFromBigInt } from './scalars.ts'

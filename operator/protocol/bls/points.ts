@@ -1,6 +1,6 @@
-import { BoundedMap } from '../../core/bounded-map.ts'
-import type { Hex, PublicKey } from '../../core/ids.ts'
-import { bytesToHex, hexToBytes } from '../../core/parse.ts'
+import type { Hex, PublicKey } from '../../../client/ids.ts'
+import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
+import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
 import { blst, type G1, herumi, type Scalar } from './backend.ts'
 import { BlsError } from './errors.ts'
 import { fixedBase } from './fixed-base.ts'
@@ -99,14 +99,6 @@ export function g1ToEip2537(point: G1): Hex {
 /** Turns a compressed public key into EIP-2537 form. Throws `BlsError` for an invalid point. */
 export function publicKeyToEip2537(key: Hex): Hex {
   return bytesToHex(pad(nativeG1(hexToBytes(key)).toBytes(false), G1_ORDER))
-}
-
-/**
- * Turns a public key in EIP-2537 form into a compressed one. Throws `BlsError` for an invalid
- * point.
- */
-export function publicKeyFromEip2537(point: Hex): PublicKey {
-  return bytesToHex(nativeG1(unpad(hexToBytes(point))).toBytes(true)) as PublicKey
 }
 
 /**

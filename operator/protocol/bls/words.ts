@@ -1,4 +1,4 @@
-import type { Hex } from '../../core/ids.ts'
+import type { Hex } from '../../../client/ids.ts'
 
 const WORD_DIGITS = 64
 

@@ -1,5 +1,5 @@
-import type { Hex } from '../../core/ids.ts'
-import { hexToBytes } from '../../core/parse.ts'
+import type { Hex } from '../../../client/ids.ts'
+import { hexToBytes } from '../../../ethereum/core/parse.ts'
 import type { Complaint, Dealing } from '../../core/ports/ceremony.ts'
 import type { G1, Scalar } from '../bls/backend.ts'
 import { type DleqStatement, proveDleq, verifyDleq } from '../bls/dleq.ts'

@@ -1,5 +1,5 @@
-import type { Hex, PoolId } from '../../core/ids.ts'
-import { bytesToHex, hexToBytes, toAddress } from '../../core/parse.ts'
+import type { Hex, PoolId } from '../../../client/ids.ts'
+import { bytesToHex, hexToBytes, toAddress } from '../../../ethereum/core/parse.ts'
 import type { CeremonyContext } from '../../core/ports/ceremony.ts'
 
 const LENGTH = 61

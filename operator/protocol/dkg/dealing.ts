@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { Hex } from '../../core/ids.ts'
+import type { Hex } from '../../../client/ids.ts'
 import type { CeremonyContext, Dealing } from '../../core/ports/ceremony.ts'
 import type { G1, Scalar } from '../bls/backend.ts'
 import { H } from '../bls/generators.ts'

@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../../core/errors.ts'
+import { OpenPoolsError } from '../../../client/errors.ts'
 
 export type DkgRule =
   | 'BAD_JOIN_KEY'

@@ -1,4 +1,4 @@
-import type { Hex, MemberIndex } from '../../core/ids.ts'
+import type { Hex, MemberIndex } from '../../../client/ids.ts'
 import type { Dleq } from '../../core/ports/ceremony.ts'
 import { type DleqStatement, verifyDleq } from '../bls/dleq.ts'
 import { G } from '../bls/generators.ts'

@@ -1,4 +1,4 @@
-import type { MemberIndex } from '../../core/ids.ts'
+import type { MemberIndex } from '../../../client/ids.ts'
 import type { Reveal } from '../../core/ports/ceremony.ts'
 import type { G1 } from '../bls/backend.ts'
 import { g1ToCompressed, sumPoints } from '../bls/points.ts'

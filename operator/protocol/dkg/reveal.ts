@@ -1,4 +1,4 @@
-import type { Hex } from '../../core/ids.ts'
+import type { Hex } from '../../../client/ids.ts'
 import type { Reveal } from '../../core/ports/ceremony.ts'
 import type { G1 } from '../bls/backend.ts'
 import { type DleqStatement, verifyDleq } from '../bls/dleq.ts'

@@ -1,6 +1,6 @@
-import type { Hex, MemberIndex, Root } from '../../core/ids.ts'
+import type { Hex, MemberIndex, Root } from '../../../client/ids.ts'
+import { keccak256 } from '../../../ethereum/core/keccak.ts'
 import type { CeremonyContext, Dealing } from '../../core/ports/ceremony.ts'
-import { keccak256 } from '../keccak.ts'
 import { CodecError, packed, unpacked } from '../messages/bytes.ts'
 import { dealingHash } from '../messages/ceremony.ts'
 import { G1, HASH } from '../messages/lengths.ts'

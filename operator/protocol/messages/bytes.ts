@@ -1,6 +1,6 @@
-import { OpenPoolsError } from '../../core/errors.ts'
-import type { Hex } from '../../core/ids.ts'
-import { bytesToHex, hexToBytes } from '../../core/parse.ts'
+import { OpenPoolsError } from '../../../client/errors.ts'
+import type { Hex } from '../../../client/ids.ts'
+import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
 
 /**
  * Says why the bytes of a peer are no message.

@@ -1,4 +1,4 @@
-import type { BlsSignature, EcdsaSignature, MemberIndex, PoolId, Root } from '../../core/ids.ts'
+import type { BlsSignature, EcdsaSignature, MemberIndex, PoolId, Root } from '../../../client/ids.ts'
 import type { Complaint, Reveal } from '../../core/ports/ceremony.ts'
 import type { PublicContext } from '../dkg/context.ts'
 import { transcriptBytes } from '../dkg/transcript.ts'

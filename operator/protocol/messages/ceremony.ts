@@ -1,10 +1,10 @@
-import type { Hex, MemberIndex, PublicKey, Root } from '../../core/ids.ts'
-import { hexToBytes } from '../../core/parse.ts'
+import type { Hex, MemberIndex, PublicKey, Root } from '../../../client/ids.ts'
+import { keccak256 } from '../../../ethereum/core/keccak.ts'
+import { hexToBytes } from '../../../ethereum/core/parse.ts'
 import type { Complaint, Dealing, Dleq, Reveal } from '../../core/ports/ceremony.ts'
 import type { OnceKey } from '../../core/ports/signer.ts'
 import { publicKeyToEip2537 } from '../bls/points.ts'
 import { ceremonyId, type PublicContext } from '../dkg/context.ts'
-import { keccak256 } from '../keccak.ts'
 import { domainSeparatorOf, structHasher, typedDigest } from './eip712.ts'
 
 // Points are in EIP-2537 form, and lists are joined, so that the chain can judge the signed bytes

@@ -1,4 +1,4 @@
-import type { PartialSignature, Root } from '../../core/ids.ts'
+import type { PartialSignature, Root } from '../../../client/ids.ts'
 import type { QbftInstance, QbftMessage } from '../qbft/types.ts'
 import { type QbftLimits, qbftMessage } from './qbft-codec.ts'
 import { anyBytes, bool, container, decode, encode, expect, framed, hex, root, uint, unframed } from './ssz.ts'

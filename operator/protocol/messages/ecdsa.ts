@@ -1,7 +1,7 @@
 import secp256k1 from 'secp256k1'
-import type { Address, EcdsaSignature, Root } from '../../core/ids.ts'
-import { bytesToHex, hexToBytes } from '../../core/parse.ts'
-import { keccak256 } from '../keccak.ts'
+import type { Address, EcdsaSignature, Root } from '../../../client/ids.ts'
+import { keccak256 } from '../../../ethereum/core/keccak.ts'
+import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
 
 export type EcdsaQuestion = { readonly digest: Root; readonly signature: EcdsaSignature; readonly address: Address }
 

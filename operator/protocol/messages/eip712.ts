@@ -1,7 +1,7 @@
-import { BoundedMap } from '../../core/bounded-map.ts'
-import type { Hex, Root } from '../../core/ids.ts'
-import { hexToBytes } from '../../core/parse.ts'
-import { keccak256 } from '../keccak.ts'
+import type { Hex, Root } from '../../../client/ids.ts'
+import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
+import { keccak256 } from '../../../ethereum/core/keccak.ts'
+import { hexToBytes } from '../../../ethereum/core/parse.ts'
 
 const WORD = 32
 

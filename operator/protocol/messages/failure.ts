@@ -1,4 +1,4 @@
-import type { Root } from '../../core/ids.ts'
+import type { Root } from '../../../client/ids.ts'
 import type { PublicContext } from '../dkg/context.ts'
 import { domainSeparatorOf, structHasher, typedDigest } from './eip712.ts'
 

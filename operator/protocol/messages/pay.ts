@@ -1,6 +1,6 @@
-import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, ProducerId, Root } from '../../core/ids.ts'
-import { hexToBytes } from '../../core/parse.ts'
-import { keccak256 } from '../keccak.ts'
+import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, ProducerId, Root } from '../../../client/ids.ts'
+import { keccak256 } from '../../../ethereum/core/keccak.ts'
+import { hexToBytes } from '../../../ethereum/core/parse.ts'
 import { structHasher, typedDigest } from './eip712.ts'
 import { container, decode, ecdsa, encode, expect, member, someOf, uint, union } from './ssz.ts'
 

@@ -1,6 +1,6 @@
-import type { Hex, PublicKey, Root } from '../../core/ids.ts'
-import { hexToBytes } from '../../core/parse.ts'
-import { keccak256 } from '../keccak.ts'
+import type { Hex, PublicKey, Root } from '../../../client/ids.ts'
+import { keccak256 } from '../../../ethereum/core/keccak.ts'
+import { hexToBytes } from '../../../ethereum/core/parse.ts'
 
 /**
  * Returns the public shares of a cluster as the contracts take them: compressed, in the order of

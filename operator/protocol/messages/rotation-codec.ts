@@ -1,4 +1,4 @@
-import type { BlsSignature, EcdsaSignature, Hex, MemberIndex, PublicKey, Root } from '../../core/ids.ts'
+import type { BlsSignature, EcdsaSignature, Hex, MemberIndex, PublicKey, Root } from '../../../client/ids.ts'
 import type { Complaint, Dealing, Dleq } from '../../core/ports/ceremony.ts'
 import type { PublicContext } from '../dkg/context.ts'
 import type { QbftMessage } from '../qbft/types.ts'

@@ -1,4 +1,4 @@
-import type { MemberIndex, PublicKey, Root } from '../../core/ids.ts'
+import type { MemberIndex, PublicKey, Root } from '../../../client/ids.ts'
 import type { OnceKey } from '../../core/ports/signer.ts'
 import { ceremonyId, type PublicContext } from '../dkg/context.ts'
 import { domainSeparatorOf, structHasher, typedDigest } from './eip712.ts'

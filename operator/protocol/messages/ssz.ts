@@ -1,7 +1,7 @@
 import * as ssz from '@chainsafe/ssz'
-import { reasonOf } from '../../core/errors.ts'
-import type { BlsSignature, EcdsaSignature, Hex, MemberIndex, Root } from '../../core/ids.ts'
-import { bytesToHex, hexToBytes } from '../../core/parse.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { BlsSignature, EcdsaSignature, Hex, MemberIndex, Root } from '../../../client/ids.ts'
+import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
 import { CodecError, unlessZero } from './bytes.ts'
 import { BLS, ECDSA, HASH } from './lengths.ts'
 

@@ -1,8 +1,9 @@
-import type { MemberIndex, Root } from '../../core/ids.ts'
-import { Answers } from './answers.ts'
+import type { MemberIndex, Root } from '../../../client/ids.ts'
+import { DecidedReplies } from './decided-replies.ts'
+import { Effects } from './effects.ts'
 import { FirstRound } from './first-round.ts'
-import { Heard } from './heard.ts'
 import { highestPrepared, justifyDecision, justifyProposal } from './justify.ts'
+import { MessageLog } from './message-log.ts'
 import type {
   Breach,
   DecidedMessage,
@@ -15,7 +16,6 @@ import type {
   StatementMessage,
 } from './types.ts'
 import { MAX_ROUND, ZERO_ROOT } from './types.ts'
-import { Voice } from './voice.ts'
 
 /** The leader's prepare that this member follows in its round. */
 type Proposal = {
@@ -32,9 +32,9 @@ type Proposal = {
  */
 export class QbftEngine {
   readonly #settings: QbftSettings
-  readonly #voice: Voice
-  readonly #heard: Heard
-  readonly #answers: Answers
+  readonly #effects: Effects
+  readonly #heard: MessageLog
+  readonly #answers: DecidedReplies
   readonly #first: FirstRound
   #round = 0
   #input: Uint8Array | undefined
@@ -48,10 +48,10 @@ export class QbftEngine {
 
   constructor(settings: QbftSettings) {
     this.#settings = settings
-    this.#voice = new Voice(settings)
-    this.#heard = new Heard(settings, this.#voice)
-    this.#answers = new Answers(this.#voice)
-    this.#first = new FirstRound(settings, { prepares: this.#heard.prepares, voice: this.#voice })
+    this.#effects = new Effects(settings)
+    this.#heard = new MessageLog(settings, this.#effects)
+    this.#answers = new DecidedReplies(this.#effects)
+    this.#first = new FirstRound(settings, { prepares: this.#heard.prepares, voice: this.#effects })
   }
 
   get round(): number {
@@ -96,8 +96,8 @@ export class QbftEngine {
     if (this.#decision !== undefined || round !== this.#round || round >= MAX_ROUND) return []
     const own = this.#heard.roundChanges.of(this.#settings.self)
     if (own?.signed.round === round && this.#isAhead()) {
-      this.#voice.broadcastChange(own)
-      this.#voice.askForTimer(this.#round)
+      this.#effects.broadcastChange(own)
+      this.#effects.askForTimer(this.#round)
     } else {
       this.#changeRound(round + 1)
     }
@@ -180,7 +180,7 @@ export class QbftEngine {
   #advance(): readonly QbftEffect[] {
     this.#meet()
     while (this.#round > 0 && this.#decision === undefined && this.#tryRules());
-    return this.#voice.take()
+    return this.#effects.take()
   }
 
   /** Starts the time of a later round when a quorum has come to it. */
@@ -188,7 +188,7 @@ export class QbftEngine {
     if (this.#round < 2 || this.#decision !== undefined || this.#isMet) return
     if (this.#heard.roundChanges.countFrom(this.#round) < this.#settings.quorum) return
     this.#isMet = true
-    this.#voice.askForTimerOfLeader(this.#round)
+    this.#effects.askForTimerOfLeader(this.#round)
   }
 
   #tryRules(): boolean {
@@ -233,7 +233,7 @@ export class QbftEngine {
     if (signed === undefined) return true
     this.#proposal = { signed, value, vouched, valid: true, prepared: true }
     const prepares = changes.find((change) => change.signed === cause)?.prepares ?? []
-    this.#voice.broadcast({ kind: 'statement', signed, roundChanges, prepares, value })
+    this.#effects.broadcast({ kind: 'statement', signed, roundChanges, prepares, value })
     return true
   }
 
@@ -242,12 +242,12 @@ export class QbftEngine {
     if (proposal === undefined || !proposal.valid || proposal.prepared) return false
     proposal.prepared = true
     const signed = this.#sayPrepare(proposal.signed.value)
-    if (signed !== undefined) this.#voice.broadcastBare(signed)
+    if (signed !== undefined) this.#effects.broadcastBare(signed)
     return true
   }
 
   #sayPrepare(root: Root): SignedStatement | undefined {
-    const signed = this.#voice.sign({ type: 'prepare', round: this.#round, value: root })
+    const signed = this.#effects.sign({ type: 'prepare', round: this.#round, value: root })
     if (signed !== undefined) this.#heard.prepares.add(signed)
     return signed
   }
@@ -262,11 +262,11 @@ export class QbftEngine {
     this.#committed = true
     this.#first.settle(this.#round)
     const certificate = { round: this.#round, root: found.root, value, prepares: found.statements }
-    const signed = this.#voice.sign({ type: 'commit', round: this.#round, value: found.root }, certificate)
+    const signed = this.#effects.sign({ type: 'commit', round: this.#round, value: found.root }, certificate)
     if (signed === undefined) return true
     this.#prepared = certificate
     this.#heard.commits.add(signed)
-    this.#voice.broadcastBare(signed)
+    this.#effects.broadcastBare(signed)
     return true
   }
 
@@ -280,11 +280,11 @@ export class QbftEngine {
     this.#enter(round)
     const prepared = this.#prepared
     const statement = { type: 'round-change', round: this.#round, value: ZERO_ROOT } as const
-    const signed = this.#voice.sign({ ...statement, preparedRound: prepared?.round ?? 0, preparedValue: prepared?.root ?? ZERO_ROOT })
+    const signed = this.#effects.sign({ ...statement, preparedRound: prepared?.round ?? 0, preparedValue: prepared?.root ?? ZERO_ROOT })
     if (signed === undefined) return
     const change = { signed, prepares: prepared?.prepares ?? [], value: prepared?.value }
     this.#heard.roundChanges.set(change)
-    this.#voice.broadcastChange(change)
+    this.#effects.broadcastChange(change)
   }
 
   #enter(round: number): void {
@@ -297,14 +297,14 @@ export class QbftEngine {
     this.#committed = false
     this.#heard.prepares.dropBelow(round)
     // Everybody is in round 1. A later round waits for a quorum first.
-    if (round === 1 && !this.#first.isOpen(round)) this.#voice.askForTimerOfLeader(round)
-    else this.#voice.askForTimer(round)
+    if (round === 1 && !this.#first.isOpen(round)) this.#effects.askForTimerOfLeader(round)
+    else this.#effects.askForTimer(round)
   }
 
   /** Decides, and forgets everything else. */
   #decide(decision: Decision): void {
     this.#decision = decision
-    this.#voice.ask({ kind: 'decided', decision })
+    this.#effects.ask({ kind: 'decided', decision })
     this.#heard.clear()
     this.#proposal = undefined
   }

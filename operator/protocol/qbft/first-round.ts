@@ -1,6 +1,6 @@
+import type { Effects } from './effects.ts'
 import type { Tally } from './tally.ts'
 import type { QbftSettings } from './types.ts'
-import type { Voice } from './voice.ts'
 
 type Settings = Pick<QbftSettings, 'self' | 'size' | 'quorum' | 'firstRoundMs' | 'allPropose'>
 
@@ -11,14 +11,14 @@ const PARTING = 1 / 8
 export class FirstRound {
   readonly #settings: Settings
   readonly #prepares: Tally
-  readonly #voice: Voice
+  readonly #effects: Effects
   /** Whether the round ends early, because no value has a quorum. */
   #isParting = false
 
-  constructor(settings: Settings, heard: { readonly prepares: Tally; readonly voice: Voice }) {
+  constructor(settings: Settings, heard: { readonly prepares: Tally; readonly voice: Effects }) {
     this.#settings = settings
     this.#prepares = heard.prepares
-    this.#voice = heard.voice
+    this.#effects = heard.voice
   }
 
   /** Returns whether all members propose in this round. */
@@ -36,14 +36,14 @@ export class FirstRound {
     const spoken = this.#prepares.countIn(1)
     if (spoken < quorum || this.#prepares.quorumIn(1, quorum) !== undefined) return false
     if (spoken === size) return true
-    if (!this.#isParting) this.#voice.ask({ kind: 'timer', round, afterMs: firstRoundMs * PARTING })
+    if (!this.#isParting) this.#effects.ask({ kind: 'timer', round, afterMs: firstRoundMs * PARTING })
     this.#isParting = true
     return false
   }
 
   /** Gives the round its whole time back, because a value has a quorum now. */
   settle(round: number): void {
-    if (this.#isParting && round === 1) this.#voice.askForTimer(round)
+    if (this.#isParting && round === 1) this.#effects.askForTimer(round)
     this.#isParting = false
   }
 }

@@ -1,5 +1,5 @@
-import { BoundedMap } from '../../core/bounded-map.ts'
-import type { Address, MemberIndex, Root, Slot } from '../../core/ids.ts'
+import type { Address, MemberIndex, Root, Slot } from '../../../client/ids.ts'
+import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
 import type { OperatorKey } from '../../core/ports/signer.ts'
 import type { EcdsaVerifier } from '../messages/ecdsa.ts'
 import { qbftDigest } from '../messages/qbft.ts'

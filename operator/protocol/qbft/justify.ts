@@ -1,4 +1,4 @@
-import type { Root } from '../../core/ids.ts'
+import type { Root } from '../../../client/ids.ts'
 import type { SignedStatement, StatementType } from './types.ts'
 import { ZERO_ROOT } from './types.ts'
 

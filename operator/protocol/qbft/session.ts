@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import type { MemberIndex, Milliseconds, Root } from '../../core/ids.ts'
-import type { Clock } from '../../core/ports/clock.ts'
+import type { MemberIndex, Milliseconds, Root } from '../../../client/ids.ts'
+import type { Clock } from '../../../ethereum/core/ports/clock.ts'
 import { QbftEngine } from './engine.ts'
 import type { QbftIdentity } from './identity.ts'
 import type { Decision, QbftEffect, QbftFault, QbftMessage, QbftSettings } from './types.ts'

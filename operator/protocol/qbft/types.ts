@@ -1,4 +1,4 @@
-import type { EcdsaSignature, MemberIndex, Root } from '../../core/ids.ts'
+import type { EcdsaSignature, MemberIndex, Root } from '../../../client/ids.ts'
 
 /** Names an agreement: a duty of a pool, or a subject of a ceremony. */
 export type QbftInstance = {

@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../../core/errors.ts'
+import { OpenPoolsError } from '../../../client/errors.ts'
 
 export type RotationRule = 'BAD_CONSTANT_TERM' | 'BAD_SHARE' | 'NOT_COVERED' | 'BAD_DEALERS' | 'OTHER_KEY'
 

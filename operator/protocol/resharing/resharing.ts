@@ -1,5 +1,5 @@
-import type { Hex, MemberIndex, PublicKey } from '../../core/ids.ts'
-import { bytesToHex, hexToBytes } from '../../core/parse.ts'
+import type { Hex, MemberIndex, PublicKey } from '../../../client/ids.ts'
+import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
 import type { Dealing } from '../../core/ports/ceremony.ts'
 import type { RotationContext } from '../../core/ports/rotation.ts'
 import { type G1, herumi, type Scalar } from '../bls/backend.ts'

@@ -1,5 +1,5 @@
-import type { Epoch } from '../../core/ids.ts'
-import { type NetworkState, type Pool, TAKEOVER_DELAY } from '../../core/network.ts'
+import type { Epoch } from '../../../client/ids.ts'
+import { type NetworkState, type Pool, TAKEOVER_DELAY } from '../../../upkeep/core/network.ts'
 
 /**
  * Returns the part of the head's state that is certainly final, for a node that cannot read the

@@ -1,4 +1,4 @@
-import type { Epoch } from '../../core/ids.ts'
+import type { Epoch } from '../../../client/ids.ts'
 
 /** The newest protocol between members that this release speaks. It speaks all before, too. */
 export const NEWEST_PROTOCOL = 1

@@ -1,5 +1,5 @@
-import type { Epoch } from '../../core/ids.ts'
-import { type OpenCeremony, type Pool, TAKEOVER_DELAY, type Term } from '../../core/network.ts'
+import type { Epoch } from '../../../client/ids.ts'
+import { type OpenCeremony, type Pool, TAKEOVER_DELAY, type Term } from '../../../upkeep/core/network.ts'
 
 /** Returns the term of an epoch. Undefined before there is a key. */
 export function termAt({ terms }: Pick<Pool, 'terms'>, epoch: Epoch): Term | undefined {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type BaseWallet, toQuantity } from 'ethers'
 import type { Page } from 'playwright-core'
-import { buildPage } from '../../../dapp/server/build.ts'
+import { buildPage } from '../../../cli/page/build.ts'
 import { countCalls } from '../../../dapp/server/count-calls.ts'
 import { servePage } from '../../../dapp/server/serve.ts'
 import { openBrowser } from './browser.ts'

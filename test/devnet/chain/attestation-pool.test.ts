@@ -5,7 +5,7 @@ import { it } from 'node:test'
 import { SecretKey } from '@chainsafe/blst'
 import { BitArray } from '@chainsafe/ssz'
 import { ssz } from '@lodestar/types'
-import { AttestationPool } from '../../../devnet/chain/beacon/attestation-pool.ts'
+import { AttestationPool } from '../../../devnet/chain/beacon/pools/attestation-pool.ts'
 
 it('a block that comes late drops the votes of committees that it has drawn again, and no others', () => {
   const pool = new AttestationPool()

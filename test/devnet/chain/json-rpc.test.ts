@@ -11,7 +11,7 @@ import { type ExecutionClient, startExecutionClient } from '../../../devnet/chai
 import { CHAIN_ID, MNEMONIC } from '../../../devnet/chain/execution/constants.ts'
 import { Engine } from '../../../devnet/chain/execution/engine.ts'
 import { jsonRpc } from '../../../devnet/chain/execution/json-rpc.ts'
-import { freePorts } from '../../../devnet/chain/execution/ports.ts'
+import { freePorts } from '../../../ethereum/endpoints/free-ports.ts'
 
 const GWEI = 10n ** 9n
 const root = HDNodeWallet.fromPhrase(MNEMONIC, undefined, "m/44'/60'/0'/0")

@@ -1,4 +1,4 @@
-import { thresholdOf } from '../../../operator/core/cluster.ts'
+import { thresholdOf } from '../../../client/cluster.ts'
 import type { Random } from '../simulation/random.ts'
 
 export const MEMBERS = 4

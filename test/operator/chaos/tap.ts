@@ -2,10 +2,10 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
-import type { Header, VoteData } from '../../../devnet/life/beacon-api.ts'
+import type { AttestationData, Header } from '../../../devnet/life/watch/beacon-api.ts'
 import type { SignatureReader, SignedBlock, SignedVote } from './signatures.ts'
 
-type SentVote = { readonly attester_index: string; readonly data: VoteData }
+type SentVote = { readonly attester_index: string; readonly data: AttestationData }
 type SentBlock = { readonly message: Readonly<Record<'slot' | 'proposer_index' | 'parent_root' | 'state_root', string>> }
 
 /** What operators send with a signature for which they can be slashed. */
@@ -76,7 +76,7 @@ export class Tap {
   }
 }
 
-export function voteOf(validator: number, { slot, index, beacon_block_root, source, target }: VoteData): SignedVote {
+export function voteOf(validator: number, { slot, index, beacon_block_root, source, target }: AttestationData): SignedVote {
   const content = [slot, index, beacon_block_root, source.epoch, source.root, target.epoch, target.root].join()
   return { validator, source: Number(source.epoch), target: Number(target.epoch), content }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createServer, get } from 'node:http'
-import { createRelay } from '../../../operator/adapters/beacon/relay.ts'
-import { bytesToHex, hexToBytes } from '../../../operator/core/parse.ts'
+import { createRelay } from '../../../ethereum/beacon/blocks/relay.ts'
+import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
 import { blst } from '../../../operator/protocol/bls/backend.ts'
 import { endOf, listen } from './places.ts'
 import { refusedBy, type Target } from './target.ts'
@@ -14,9 +14,9 @@ export const BIDS: Target = {
   name: 'answers of a relay',
   async open(after) {
     // A chain must be able to set Lodestar's preset before these modules are loaded.
-    const { ssz } = await import('../../../operator/protocol/ssz.ts')
-    const { decodeBlock, withBid } = await import('../../../operator/adapters/beacon/blocks.ts')
-    const { builderDomain, signingRoot } = await import('../../../operator/adapters/beacon/signing-roots.ts')
+    const { ssz } = await import('../../../ethereum/ssz.ts')
+    const { decodeBlock, withBid } = await import('../../../ethereum/beacon/blocks/blocks.ts')
+    const { builderDomain, signingRoot } = await import('../../../ethereum/beacon/signing-roots.ts')
     const { BuilderBid, SignedBuilderBid, BlindedBeaconBlock } = ssz.electra
     const key = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(1))
     const message = { ...BuilderBid.defaultValue(), value: 7n, pubkey: key.toPublicKey().toBytes() }

@@ -4,7 +4,7 @@ import { createServer } from 'node:tls'
 import { parentPort, workerData } from 'node:worker_threads'
 import type { Request } from '../../../operator/adapters/remote-signer/calls.ts'
 import { ENCRYPTION, onLines } from '../../../operator/adapters/remote-signer/channel.ts'
-import { fromText, toText } from '../../../operator/adapters/remote-signer/text.ts'
+import { fromText, toText } from '../../../operator/adapters/remote-signer/codec.ts'
 
 const server = createServer({ ...ENCRYPTION, pskCallback: () => workerData }, (socket) => {
   onLines(socket.setNoDelay(true).on('error', Boolean), (line) => {

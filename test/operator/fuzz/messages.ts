@@ -1,18 +1,8 @@
 import { randomBytes } from 'node:crypto'
+import { OpenPoolsError } from '../../../client/errors.ts'
+import type { BlsSignature, EcdsaSignature, Epoch, Hex, MemberIndex, PartialSignature, PoolId, Root, Slot } from '../../../client/ids.ts'
+import { type Envelope, headerOf, readEnvelope } from '../../../operator/adapters/p2p/envelopes.ts'
 import { FrameError, FrameReader, frameHeader } from '../../../operator/adapters/p2p/frames.ts'
-import { envelopeOf, type Letter, readLetter } from '../../../operator/adapters/p2p/letters.ts'
-import { OpenPoolsError } from '../../../operator/core/errors.ts'
-import type {
-  BlsSignature,
-  EcdsaSignature,
-  Epoch,
-  Hex,
-  MemberIndex,
-  PartialSignature,
-  PoolId,
-  Root,
-  Slot,
-} from '../../../operator/core/ids.ts'
 import { decodeAttestationData, encodeAttestationData } from '../../../operator/duties/stages/attestation.ts'
 import { decodePayloadStatus, encodePayloadStatus } from '../../../operator/duties/stages/payload-attestation.ts'
 import { decodeBlockValue, encodeBlock } from '../../../operator/duties/stages/proposal.ts'
@@ -130,10 +120,10 @@ export const DECODERS: readonly Decoder[] = [
     refusal: FrameError,
   },
   {
-    name: 'letters',
+    name: 'envelopes',
     samples: [9, 300].map((size) => randomBytes(size)),
-    decode: readLetter,
-    encode: (letter: Letter) => Buffer.concat([envelopeOf(letter), letter.bytes]),
+    decode: readEnvelope,
+    encode: (envelope: Envelope) => Buffer.concat([headerOf(envelope), envelope.bytes]),
     refusal: FrameError,
   },
   {

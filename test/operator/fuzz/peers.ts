@@ -7,14 +7,14 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
+import { toSlot } from '../../../ethereum/core/parse.ts'
 import { DIAL_BACK, DialBack } from '../../../operator/adapters/p2p/dial-back.ts'
 import type { Encrypter } from '../../../operator/adapters/p2p/encryption.ts'
 import { answerHeartbeat, CHALLENGE, HEARTBEAT, Heartbeats } from '../../../operator/adapters/p2p/heartbeats.ts'
 import { parsePeerAddress, privateKeyFromSeed } from '../../../operator/adapters/p2p/identity.ts'
 import { askForDial, PORT_CHECK, servePortChecks } from '../../../operator/adapters/p2p/port-check.ts'
 import type { Connection, Stream } from '../../../operator/adapters/p2p/types.ts'
-import { toSlot } from '../../../operator/core/parse.ts'
-import { peerIdOf, registeredAt, seedOf } from '../unit/adapters/support/peers.ts'
+import { peerIdOf, registeredAt, seedOf } from '../../support/adapters/peers.ts'
 import { endOf, listen } from './places.ts'
 import { type After, type Noise, refusedBy, type Target } from './target.ts'
 
@@ -34,13 +34,13 @@ async function startHost(after: After, encrypter?: () => Encrypter) {
   return host
 }
 
-/** Spoils one of the four messages between a node, its peer and its twin. */
+/** Spoils one of the four messages between a node, its peer and its doppelganger. */
 const heartbeats = (name: string, protocol: string, sender: Stream['direction']): Target => ({
   name,
   async open(after) {
     const [here, there] = [await startHost(after), await startHost(after)]
     const owner = { key: await privateKeyFromSeed(seedOf(1)), network: 'test' }
-    const [node, twin] = [new Heartbeats({ ...owner, since: 0 }), new Heartbeats({ ...owner, since: SINCE })]
+    const [node, doppelganger] = [new Heartbeats({ ...owner, since: 0 }), new Heartbeats({ ...owner, since: SINCE })]
     let present: { readonly noise: Noise; hasArrived: boolean }
     let kept: Buffer | undefined
     const tap = (stream: Stream): Stream => {
@@ -60,7 +60,7 @@ const heartbeats = (name: string, protocol: string, sender: Stream['direction'])
       return stream
     }
     const tapped = (connection: Connection) => ({ newStream: (...args) => connection.newStream(...args).then(tap) }) as Connection
-    await here.handle(CHALLENGE, (stream) => twin.prove(tap(stream)).catch((error: Error) => stream.abort(error)))
+    await here.handle(CHALLENGE, (stream) => doppelganger.prove(tap(stream)).catch((error: Error) => stream.abort(error)))
     await there.handle(HEARTBEAT, (stream, from) => {
       // A peer keeps a false heartbeat too. So each attempt begins with the honest one.
       const peer = { heartbeat: kept, connections: [tapped(from)] }
@@ -70,10 +70,13 @@ const heartbeats = (name: string, protocol: string, sender: Stream['direction'])
     const connection = tapped(await here.dial(there.getMultiaddrs()))
     return async (noise) => {
       present = { noise, hasArrived: false }
-      const { slot, twinSince } = await node.ask([connection], AbortSignal.timeout(10_000), SLOT)
-      assert.ok([-1, SLOT].includes(slot) && [undefined, SINCE].includes(twinSince), `a forgery counts: ${slot}, ${twinSince}`)
+      const { slot, doppelgangerSince } = await node.ask([connection], AbortSignal.timeout(10_000), SLOT)
+      assert.ok(
+        [-1, SLOT].includes(slot) && [undefined, SINCE].includes(doppelgangerSince),
+        `a forgery counts: ${slot}, ${doppelgangerSince}`,
+      )
       if (!present.hasArrived) return 'lost'
-      return slot === SLOT && twinSince === SINCE ? 'read' : 'refused'
+      return slot === SLOT && doppelgangerSince === SINCE ? 'read' : 'refused'
     }
   },
 })

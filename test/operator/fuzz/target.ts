@@ -1,6 +1,6 @@
-import { OpenPoolsError } from '../../../operator/core/errors.ts'
+import { OpenPoolsError } from '../../../client/errors.ts'
+import { until } from '../../support/adapters/wait.ts'
 import { Random } from '../simulation/random.ts'
-import { until } from '../unit/adapters/support/wait.ts'
 import { spoil, spoilJson } from './noise.ts'
 
 /** Spoils an input. The noise of an honest attempt changes nothing. */

@@ -1,14 +1,5 @@
 import { hash } from 'node:crypto'
-import type {
-  Address,
-  BlsSignature,
-  EcdsaSignature,
-  Hex,
-  MemberIndex,
-  PartialSignature,
-  PublicKey,
-  Root,
-} from '../../../operator/core/ids.ts'
+import type { Address, BlsSignature, EcdsaSignature, Hex, MemberIndex, PartialSignature, PublicKey, Root } from '../../../client/ids.ts'
 import type { ThresholdScheme } from '../../../operator/duties/types.ts'
 import type { EcdsaVerifier } from '../../../operator/protocol/messages/ecdsa.ts'
 import { addressOf, signEcdsa, verifyEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'

@@ -1,5 +1,5 @@
-import type { ProducerId } from '../../../operator/core/ids.ts'
-import type { ChainFollower, ChainView } from '../../../operator/core/ports/chain.ts'
+import type { ProducerId } from '../../../client/ids.ts'
+import type { ChainFollower, ChainView } from '../../../upkeep/core/ports/chain.ts'
 
 type Listener = Parameters<ChainFollower['onChange']>[0]
 

@@ -1,4 +1,4 @@
-import type { ProducerId } from '../../../operator/core/ids.ts'
+import type { ProducerId } from '../../../client/ids.ts'
 import type { Network } from '../../../operator/core/ports/network.ts'
 import type { Random } from './random.ts'
 import type { Scheduler } from './scheduler.ts'

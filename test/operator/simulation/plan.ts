@@ -1,4 +1,4 @@
-import type { Epoch, PoolId, ProducerId, Slot, ValidatorIndex } from '../../../operator/core/ids.ts'
+import type { Epoch, PoolId, ProducerId, Slot, ValidatorIndex } from '../../../client/ids.ts'
 import type { Weather } from './network.ts'
 import type { Random } from './random.ts'
 
@@ -11,13 +11,13 @@ const EPOCH = (START_SLOT / SLOTS_PER_EPOCH) | 0
 const POOLS = 2
 
 /**
- * How a member can be faulty. silent: says nothing. twins: two processes with one identity, each talking to its part of the
+ * How a member can be faulty. silent: says nothing. doppelgangers: two processes with one identity, each talking to its part of the
  * cluster. amnesiac: dies often and forgets everything. usurper: proposes its own value where another is prepared. garbler:
  * repeats, cuts and changes frames, signs wrong roots. cheat: sees another chain and pays itself. blackout: keeps to the protocol on a
  * machine that loses power often.
  */
-export type Fault = 'silent' | 'twins' | 'amnesiac' | 'usurper' | 'garbler' | 'cheat' | 'blackout'
-const FAULTS: readonly Fault[] = ['silent', 'twins', 'twins', 'amnesiac', 'usurper', 'garbler', 'cheat', 'blackout']
+export type Fault = 'silent' | 'doppelgangers' | 'amnesiac' | 'usurper' | 'garbler' | 'cheat' | 'blackout'
+const FAULTS: readonly Fault[] = ['silent', 'doppelgangers', 'doppelgangers', 'amnesiac', 'usurper', 'garbler', 'cheat', 'blackout']
 
 export type PlannedPool = {
   readonly poolId: PoolId

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, ProducerId } from '../../../operator/core/ids.ts'
+import type { Epoch, ProducerId } from '../../../client/ids.ts'
 import { protocolAt } from '../../../operator/protocol/state/protocols.ts'
 import { runSeed } from './run.ts'
 

@@ -1,5 +1,5 @@
-import { thresholdOf } from '../../../operator/core/cluster.ts'
-import type { Epoch, PoolId, ProducerId, Root } from '../../../operator/core/ids.ts'
+import { thresholdOf } from '../../../client/cluster.ts'
+import type { Epoch, PoolId, ProducerId, Root } from '../../../client/ids.ts'
 import type { DutyWitness } from '../../../operator/core/ports/witness.ts'
 import type { Published } from './chain.ts'
 import type { Plan } from './plan.ts'

@@ -1,5 +1,5 @@
-import { thresholdOf } from '../../../operator/core/cluster.ts'
-import type { PoolId, ProducerId } from '../../../operator/core/ids.ts'
+import { thresholdOf } from '../../../client/cluster.ts'
+import type { PoolId, ProducerId } from '../../../client/ids.ts'
 import type { View } from './chain.ts'
 import { SimChain } from './chain.ts'
 import type { SimCrypto, SimPoolKeys } from './crypto.ts'
@@ -78,7 +78,7 @@ function startMember(world: World, producer: ProducerId): readonly (() => void)[
   const fault = plan.faults.get(producer)
   if (fault === 'silent') return []
   const view = chain.addView(producer)
-  if (fault === 'twins') return startTwins(world, producer, view)
+  if (fault === 'doppelgangers') return startDoppelgangers(world, producer, view)
   if (fault === 'amnesiac') return [startAmnesiac(world, producer, view)]
   if (fault === 'blackout') return [startBlackout(world, producer, view)]
   if (fault !== undefined) return [startProcess(world, { producer, view, fault, disk: newDisk() })]
@@ -86,15 +86,15 @@ function startMember(world: World, producer: ProducerId): readonly (() => void)[
 }
 
 /** A faulty member as two processes with one identity, each talking to its own part of the cluster. */
-function startTwins(world: World, producer: ProducerId, view: View): readonly (() => void)[] {
+function startDoppelgangers(world: World, producer: ProducerId, view: View): readonly (() => void)[] {
   const { random, chain, plan } = world
   const others = random.shuffle(Array.from({ length: plan.size }, (_, i) => i + 1))
   const first = new Set(others.slice(0, random.int(1, plan.size - 1)))
   const both = random.chance(0.3)
-  const twin = { producer, fault: 'twins', disk: newDisk() } as const
+  const doppelganger = { producer, fault: 'doppelgangers', disk: newDisk() } as const
   return [
-    startProcess(world, { ...twin, view, reaches: (to) => first.has(to) }),
-    startProcess(world, { ...twin, view: chain.addView(producer + plan.size), reaches: (to) => both || !first.has(to) }),
+    startProcess(world, { ...doppelganger, view, reaches: (to) => first.has(to) }),
+    startProcess(world, { ...doppelganger, view: chain.addView(producer + plan.size), reaches: (to) => both || !first.has(to) }),
   ]
 }
 

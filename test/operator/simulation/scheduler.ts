@@ -1,5 +1,5 @@
-import type { Milliseconds } from '../../../operator/core/ids.ts'
-import type { Clock } from '../../../operator/core/ports/clock.ts'
+import type { Milliseconds } from '../../../client/ids.ts'
+import type { Clock } from '../../../ethereum/core/ports/clock.ts'
 
 type Event = { readonly time: number; readonly order: number; run: (() => void) | undefined }
 

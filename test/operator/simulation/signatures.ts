@@ -1,6 +1,6 @@
 import blst from '@chainsafe/blst'
-import type { PartialSignature, PublicKey, Root } from '../../../operator/core/ids.ts'
-import { bytesToHex, hexToBytes, toPublicKey } from '../../../operator/core/parse.ts'
+import type { PartialSignature, PublicKey, Root } from '../../../client/ids.ts'
+import { bytesToHex, hexToBytes, toPublicKey } from '../../../ethereum/core/parse.ts'
 import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
 
 export const aggregateKeys = (keys: readonly PublicKey[]): PublicKey =>

@@ -1,6 +1,6 @@
-import type { Epoch, MemberIndex, PartialSignature, PoolId, Root } from '../../../operator/core/ids.ts'
+import type { Epoch, MemberIndex, PartialSignature, PoolId, Root } from '../../../client/ids.ts'
 import type { AttestationToSign, OperatorKey, Said, ShareSigner } from '../../../operator/core/ports/signer.ts'
-import type { Announced } from '../../../operator/signer/announcements.ts'
+import type { Announced } from '../../../operator/signer/protection/announcements.ts'
 import type { SimCrypto, SimPoolKeys } from './crypto.ts'
 import type { Vote } from './referee.ts'
 

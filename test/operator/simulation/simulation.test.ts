@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { faultsOf } from '../../../operator/core/cluster.ts'
+import { faultsOf } from '../../../client/cluster.ts'
 import { hashCrypto } from './crypto.ts'
 import { runSeed } from './run.ts'
 import { describeFailure, runSeeds } from './seeds.ts'

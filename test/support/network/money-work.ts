@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { Transaction } from 'ethers'
-import { createReader, requestOf } from '../../../operator/adapters/chain/contracts.ts'
-import { gasLimitOf } from '../../../operator/adapters/chain/gas-limit.ts'
-import { type Call, ChainError } from '../../../operator/core/ports/chain.ts'
-import type { ProofCall } from '../../../operator/core/ports/proofs.ts'
-import type { AnchoredState } from '../../../operator/protocol/proofs/anchored-state.ts'
-import { callWith } from '../../../operator/protocol/proofs/calls.ts'
-import { Rests } from '../../../operator/upkeep/rests.ts'
-import type { Work } from '../../../operator/upkeep/task.ts'
+import { ChainError } from '../../../client/rpc/errors.ts'
+import type { AnchoredState } from '../../../ethereum/proofs/anchored-state.ts'
+import { gasLimitOf } from '../../../ethereum/transactions/gas-limit.ts'
+import { Backoff } from '../../../upkeep/backoff.ts'
+import { createReader, requestOf } from '../../../upkeep/contracts/contracts.ts'
+import type { Call } from '../../../upkeep/core/ports/chain.ts'
+import type { ProofCall } from '../../../upkeep/core/ports/proofs.ts'
+import { callWith } from '../../../upkeep/proofs/calls.ts'
+import type { Work } from '../../../upkeep/task.ts'
 import { at } from '../at.ts'
 import { MAINNET, type ProvableState } from './beacon-state.ts'
 import { type Money, SECONDS_PER_EPOCH } from './money.ts'
@@ -70,7 +71,7 @@ export function workOn(money: Money, { state, balances, indices }: Beacon): { re
   const secondsPerSlot = SECONDS_PER_EPOCH / slotsPerEpoch
   const work = {
     ...{ slot, epoch: money.epoch(), network: { pools: new Map(pools) }, payer: signer.address, maxExitFee: 10n ** 9n },
-    ...{ rests: new Rests(), signal: new AbortController().signal, send },
+    ...{ backoff: new Backoff(), signal: new AbortController().signal, send },
     contracts: {
       ...createReader(source),
       addresses: money.addresses,

@@ -1,6 +1,6 @@
-import type { Root, Slot, ValidatorIndex } from '../../../../operator/core/ids.ts'
-import type { BeaconHeaderInfo, BeaconNode, ChainSpec, ValidatorInfo } from '../../../../operator/core/ports/beacon.ts'
-import type { PendingWithdrawal } from '../../../../operator/protocol/proofs/provable-state.ts'
+import type { Root, Slot, ValidatorIndex } from '../../../../client/ids.ts'
+import type { BeaconHeaderInfo, BeaconNode, ChainSpec, ValidatorInfo } from '../../../../ethereum/core/ports/beacon.ts'
+import type { PendingWithdrawal } from '../../../../ethereum/proofs/provable-state.ts'
 import type { ValidatorContent } from '../../../support/network/beacon-state.ts'
 
 const NEVER = Number.POSITIVE_INFINITY

@@ -1,5 +1,5 @@
-import { toPoolId, toValidatorIndex } from '../../../../operator/core/parse.ts'
-import type { Contracts } from '../../../../operator/core/ports/chain.ts'
+import { toPoolId, toValidatorIndex } from '../../../../ethereum/core/parse.ts'
+import type { Contracts } from '../../../../upkeep/core/ports/chain.ts'
 import type { Moment } from './beacon.ts'
 import type { ExitChain } from './chain.ts'
 import { INTERVAL } from './plan.ts'

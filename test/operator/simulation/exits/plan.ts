@@ -1,5 +1,5 @@
-import { faultsOf } from '../../../../operator/core/cluster.ts'
-import type { ProducerId } from '../../../../operator/core/ids.ts'
+import { faultsOf } from '../../../../client/cluster.ts'
+import type { ProducerId } from '../../../../client/ids.ts'
 import type { Random } from '../random.ts'
 
 /** Epochs between two proofs of a balance: `countInterval`. */

@@ -1,6 +1,6 @@
-import { toAddress } from '../../../../operator/core/parse.ts'
-import type { Contracts } from '../../../../operator/core/ports/chain.ts'
-import type { PendingWithdrawal } from '../../../../operator/protocol/proofs/provable-state.ts'
+import { toAddress } from '../../../../ethereum/core/parse.ts'
+import type { PendingWithdrawal } from '../../../../ethereum/proofs/provable-state.ts'
+import type { Contracts } from '../../../../upkeep/core/ports/chain.ts'
 import type { Random } from '../random.ts'
 import type { ExitChain } from './chain.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { thresholdOf } from '../../../../operator/core/cluster.ts'
+import { thresholdOf } from '../../../../client/cluster.ts'
 import { runAbsence, SPOILERS } from './absence.ts'
 
 describe('roll calls of key generations that did not end in time, under simulation', () => {

@@ -1,5 +1,5 @@
-import { faultsOf, thresholdOf } from '../../../../operator/core/cluster.ts'
-import type { BlsSignature, MemberIndex, ProducerId } from '../../../../operator/core/ids.ts'
+import { faultsOf, thresholdOf } from '../../../../client/cluster.ts'
+import type { BlsSignature, MemberIndex, ProducerId } from '../../../../client/ids.ts'
 import { decodeCeremony, encodeCeremony } from '../../../../operator/protocol/messages/ceremony-codec.ts'
 import { dkgFailureDigest } from '../../../../operator/protocol/messages/failure.ts'
 import { ADDRESSES, CeremonyChain, GENESIS_MS, POOL, producerOf, SLOT_MS, SLOTS_PER_EPOCH } from '../../unit/keygen/support/chain.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { faultsOf } from '../../../../operator/core/cluster.ts'
+import { faultsOf } from '../../../../client/cluster.ts'
 import { LIE_NAMES } from './lies.ts'
 import { type Fate, firstLeaderOf, runCeremonySeed } from './run.ts'
 import { describeCeremonyFailure, deviation, runCeremonySeeds } from './seeds.ts'

@@ -1,9 +1,9 @@
-import type { Address } from '../../../../operator/core/ids.ts'
-import { hexToBytes } from '../../../../operator/core/parse.ts'
+import type { Address } from '../../../../client/ids.ts'
+import { hexToBytes } from '../../../../ethereum/core/parse.ts'
 import type { SigningKey } from '../../../../operator/core/ports/signer.ts'
 import { blst } from '../../../../operator/protocol/bls/backend.ts'
 import { addressOf } from '../../../../operator/protocol/messages/ecdsa.ts'
-import { createSigningKey } from '../../../../operator/signer/signing-key.ts'
+import { createSigningKey } from '../../../../operator/signer/keys/signing-key.ts'
 import { sha } from '../crypto.ts'
 
 /** A producer's two keys. */

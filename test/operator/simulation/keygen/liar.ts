@@ -1,7 +1,7 @@
 import { bls12_381 } from '@noble/curves/bls12-381.js'
+import type { Hex, MemberIndex, Root } from '../../../../client/ids.ts'
+import { bytesToHex, hexToBytes } from '../../../../ethereum/core/parse.ts'
 import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
-import type { Hex, MemberIndex, Root } from '../../../../operator/core/ids.ts'
-import { bytesToHex, hexToBytes } from '../../../../operator/core/parse.ts'
 import type { Complaint, Dealing, Reveal } from '../../../../operator/core/ports/ceremony.ts'
 import type { Scalar } from '../../../../operator/protocol/bls/backend.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
@@ -21,7 +21,7 @@ import {
   type Subject,
 } from '../../../../operator/protocol/messages/ceremony-codec.ts'
 import { signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
-import type { CeremonyState } from '../../../../operator/signer/ceremony-state.ts'
+import type { CeremonyState } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
 import { ADDRESSES, POOL } from '../../unit/keygen/support/chain.ts'
 import type { Random } from '../random.ts'
 import { seededDraw } from './disk.ts'

@@ -1,5 +1,5 @@
-import type { MemberIndex, Milliseconds, ProducerId, Root } from '../../../../operator/core/ids.ts'
-import { bytesToHex } from '../../../../operator/core/parse.ts'
+import type { MemberIndex, Milliseconds, ProducerId, Root } from '../../../../client/ids.ts'
+import { bytesToHex } from '../../../../ethereum/core/parse.ts'
 import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
 import { type G1, GROUP_ORDER } from '../../../../operator/protocol/bls/backend.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'

@@ -1,4 +1,4 @@
-import type { PublicKey } from '../../../../operator/core/ids.ts'
+import type { PublicKey } from '../../../../client/ids.ts'
 import { type CeremonyOutcome, runCeremonySeed } from './run.ts'
 
 /** Seeds by the command: n = 4, 7 and 24. */

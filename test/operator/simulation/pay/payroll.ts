@@ -1,10 +1,10 @@
-import { thresholdOf } from '../../../../operator/core/cluster.ts'
-import type { Address, Epoch, Hex, PoolId, ProducerId, Root } from '../../../../operator/core/ids.ts'
-import type { Call, ChainFacts, TransactionOutcome } from '../../../../operator/core/ports/chain.ts'
-import type { Proofs } from '../../../../operator/core/ports/proofs.ts'
+import { thresholdOf } from '../../../../client/cluster.ts'
+import type { Address, Epoch, Hex, PoolId, ProducerId, Root } from '../../../../client/ids.ts'
 import { addressOf, type signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712.ts'
 import { type PayPeriod, payDigest } from '../../../../operator/protocol/messages/pay.ts'
+import type { Call, ChainFacts, TransactionOutcome } from '../../../../upkeep/core/ports/chain.ts'
+import type { Proofs } from '../../../../upkeep/core/ports/proofs.ts'
 import { sha } from '../crypto.ts'
 
 type Compact = { readonly r: Hex; readonly vs: Hex }

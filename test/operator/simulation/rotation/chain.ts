@@ -1,8 +1,12 @@
-import { INTERFACES } from '../../../../operator/adapters/chain/interfaces.ts'
-import { placesIn, thresholdOf } from '../../../../operator/core/cluster.ts'
-import type { Address, Epoch, PoolId, ProducerId, PublicKey, Root, ValidatorIndex } from '../../../../operator/core/ids.ts'
-import { type NetworkState, type OpenCeremony, type Pool, TAKEOVER_DELAY, type Term } from '../../../../operator/core/network.ts'
-import { hexToBytes, toPublicKey } from '../../../../operator/core/parse.ts'
+import { placesIn, thresholdOf } from '../../../../client/cluster.ts'
+import type { Address, Epoch, PoolId, ProducerId, PublicKey, Root, ValidatorIndex } from '../../../../client/ids.ts'
+import { keccak256 } from '../../../../ethereum/core/keccak.ts'
+import { hexToBytes, toPublicKey } from '../../../../ethereum/core/parse.ts'
+import { rotationFailureDigest } from '../../../../operator/protocol/messages/failure.ts'
+import { publicSharesHash } from '../../../../operator/protocol/messages/public-shares.ts'
+import { rotationResultDigest } from '../../../../operator/protocol/messages/rotation.ts'
+import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
+import { type NetworkState, type OpenCeremony, type Pool, TAKEOVER_DELAY, type Term } from '../../../../upkeep/core/network.ts'
 import type {
   Call,
   ChainFacts,
@@ -11,11 +15,7 @@ import type {
   ChainView,
   Contracts,
   TransactionOutcome,
-} from '../../../../operator/core/ports/chain.ts'
-import { keccak256 } from '../../../../operator/protocol/keccak.ts'
-import { rotationFailureDigest } from '../../../../operator/protocol/messages/failure.ts'
-import { publicSharesHash } from '../../../../operator/protocol/messages/public-shares.ts'
-import { rotationResultDigest } from '../../../../operator/protocol/messages/rotation.ts'
+} from '../../../../upkeep/core/ports/chain.ts'
 import { ADDRESSES, POOL, producerOf } from '../../unit/keygen/support/chain.ts'
 import { ChainListeners } from '../listeners.ts'
 import type { Random } from '../random.ts'

@@ -1,8 +1,8 @@
 import blst from '@chainsafe/blst'
-import type { MemberIndex, ProducerId, PublicKey } from '../../../../operator/core/ids.ts'
-import { bytesToHex, hexToBytes, toPublicKey } from '../../../../operator/core/parse.ts'
+import type { MemberIndex, ProducerId, PublicKey } from '../../../../client/ids.ts'
+import { bytesToHex, hexToBytes, toPublicKey } from '../../../../ethereum/core/parse.ts'
 import { evaluate, scalarFromBigInt, scalarToBytes } from '../../../../operator/protocol/bls/scalars.ts'
-import type { Share } from '../../../../operator/signer/share-store.ts'
+import type { Share } from '../../../../operator/signer/keys/share-store.ts'
 import { POOL } from '../../unit/keygen/support/chain.ts'
 import { sha } from '../crypto.ts'
 

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Hex } from '../../../../operator/core/ids.ts'
-import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../../operator/signer/database.ts'
-import type { RotationState } from '../../../../operator/signer/rotation-state.ts'
-import type { SealedStates } from '../../../../operator/signer/sealed-states.ts'
-import type { Share, ShareStore } from '../../../../operator/signer/share-store.ts'
+import type { Hex } from '../../../../client/ids.ts'
+import type { RotationState } from '../../../../operator/signer/ceremonies/rotation-state.ts'
+import type { SealedStates } from '../../../../operator/signer/ceremonies/sealed-states.ts'
+import type { Share, ShareStore } from '../../../../operator/signer/keys/share-store.ts'
+import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../../operator/signer/protection/database.ts'
 import type { JobDisk } from '../../unit/keygen/support/queue.ts'
 
 /** What outlives a producer's processes. Files are maps here; the database of signing records is the shipped one. */

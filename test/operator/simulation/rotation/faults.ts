@@ -1,5 +1,5 @@
-import type { Hex, MemberIndex, ProducerId, PublicKey } from '../../../../operator/core/ids.ts'
-import { hexToBytes } from '../../../../operator/core/parse.ts'
+import type { Hex, MemberIndex, ProducerId, PublicKey } from '../../../../client/ids.ts'
+import { hexToBytes } from '../../../../ethereum/core/parse.ts'
 import type { Dealing, Dleq, OpenedDealing } from '../../../../operator/core/ports/ceremony.ts'
 import type { RotationContext } from '../../../../operator/core/ports/rotation.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'

@@ -1,5 +1,5 @@
-import { thresholdOf } from '../../../../operator/core/cluster.ts'
-import type { Epoch, ProducerId, Root, Slot } from '../../../../operator/core/ids.ts'
+import { thresholdOf } from '../../../../client/cluster.ts'
+import type { Epoch, ProducerId, Root, Slot } from '../../../../client/ids.ts'
 import type { AttestationToSign } from '../../../../operator/core/ports/signer.ts'
 import { termAt } from '../../../../operator/protocol/state/terms.ts'
 import { POOL } from '../../unit/keygen/support/chain.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ProducerId } from '../../../../operator/core/ids.ts'
+import type { ProducerId } from '../../../../client/ids.ts'
 import { DEADLINE } from './chain.ts'
 import { type RotationPlan, runRotations } from './run.ts'
 

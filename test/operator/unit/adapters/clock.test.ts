@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Milliseconds } from '../../../../client/ids.ts'
 import { systemClock } from '../../../../operator/adapters/clock.ts'
-import type { Milliseconds } from '../../../../operator/core/ids.ts'
-import { until } from './support/wait.ts'
+import { until } from '../../../support/adapters/wait.ts'
 
 describe('system clock', () => {
   it('never calls back before the time, and at once for a past one', async () => {

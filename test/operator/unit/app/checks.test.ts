@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
+import { toAddress } from '../../../../ethereum/core/parse.ts'
 import { systemClock as clock } from '../../../../operator/adapters/clock.ts'
 import { examine } from '../../../../operator/app/doctor.ts'
 import { watchNodes } from '../../../../operator/app/status/node-checks.ts'
 import { Readiness, STANDING_BY } from '../../../../operator/app/status/readiness.ts'
-import { toAddress } from '../../../../operator/core/parse.ts'
+import { sendJson, TestServer } from '../../../support/adapters/http.ts'
+import { recordingLog } from '../../../support/adapters/log.ts'
+import { until } from '../../../support/adapters/wait.ts'
 import { MAINNET_GENESIS, MAINNET_SPEC } from '../../../support/spec-server.ts'
-import { sendJson, TestServer } from '../adapters/support/http.ts'
-import { recordingLog } from '../adapters/support/log.ts'
-import { until } from '../adapters/support/wait.ts'
 import { folderOf } from '../signer/support.ts'
 
 const directory = toAddress(`0x${'11'.repeat(20)}`)

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { it } from 'node:test'
-import { runCommand } from '../../../../operator/app/cli/commands/run.ts'
-import { signerCommand } from '../../../../operator/app/cli/commands/signer.ts'
+import { runCommand } from '../../../../cli/producer/run.ts'
+import { signerCommand } from '../../../../cli/producer/signer.ts'
 
 /** Default ports of programs that run on a staker's machine. */
 const TAKEN = {

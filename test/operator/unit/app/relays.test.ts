@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { PublicKey } from '@chainsafe/blst'
+import { hexToBytes } from '../../../../ethereum/core/parse.ts'
 import { relaysOf } from '../../../../operator/app/relays.ts'
-import { hexToBytes } from '../../../../operator/core/parse.ts'
 
 const KEY = `0x${'ab'.repeat(48)}`
 

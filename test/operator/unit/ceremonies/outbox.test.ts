@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { ProducerId } from '../../../../client/ids.ts'
+import type { Log } from '../../../../ethereum/core/ports/log.ts'
 import { afterRecords } from '../../../../operator/ceremonies/outbox.ts'
-import type { ProducerId } from '../../../../operator/core/ids.ts'
-import type { Log } from '../../../../operator/core/ports/log.ts'
 
 const [SELF, PEER] = [1 as ProducerId, 2 as ProducerId]
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { BeaconNode, ProducedBlock } from '../../../../operator/core/ports/beacon.ts'
+import type { BeaconNode, ProducedBlock } from '../../../../ethereum/core/ports/beacon.ts'
 import { Blobs, publishersOf } from '../../../../operator/duties/blobs.ts'
 import { DutyError } from '../../../../operator/duties/reasons.ts'
 import type { StagePorts } from '../../../../operator/duties/stages/ports.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ProducerId, Slot } from '../../../../operator/core/ids.ts'
+import type { ProducerId, Slot } from '../../../../client/ids.ts'
 import type { Network } from '../../../../operator/core/ports/network.ts'
 import type { OperatorKey } from '../../../../operator/core/ports/signer.ts'
 import type { AgreeQuestion } from '../../../../operator/duties/consensus.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { toSlot } from '../../../../operator/core/parse.ts'
-import type { ChainSpec } from '../../../../operator/core/ports/beacon.ts'
+import { toSlot } from '../../../../ethereum/core/parse.ts'
+import type { ChainSpec } from '../../../../ethereum/core/ports/beacon.ts'
 import { dueIn } from '../../../../operator/duties/due.ts'
 
 const dueWith = (values: ChainSpec['values'], isGloas: boolean) =>

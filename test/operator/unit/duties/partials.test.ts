@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { PartialSignature } from '../../../../operator/core/ids.ts'
+import type { PartialSignature } from '../../../../client/ids.ts'
 import { Partials } from '../../../../operator/duties/partials.ts'
 import { DutyError } from '../../../../operator/duties/reasons.ts'
 import { openDutyFrame, readPartialBody } from '../../../../operator/protocol/messages/duty.ts'

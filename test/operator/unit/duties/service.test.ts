@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { BlsSignature, Epoch, PoolId, ProducerId, Root, Slot, ValidatorIndex } from '../../../../operator/core/ids.ts'
+import type { BlsSignature, Epoch, PoolId, ProducerId, Root, Slot, ValidatorIndex } from '../../../../client/ids.ts'
 import type {
   AttestationDataValue,
   BeaconNode,
@@ -11,8 +11,8 @@ import type {
   ProposerPreferences,
   Selected,
   SyncMessage,
-} from '../../../../operator/core/ports/beacon.ts'
-import { BeaconError } from '../../../../operator/core/ports/beacon.ts'
+} from '../../../../ethereum/core/ports/beacon.ts'
+import { BeaconError } from '../../../../ethereum/core/ports/beacon.ts'
 import type { SignedRegistration } from '../../../../operator/duties/builders.ts'
 import { DutyService } from '../../../../operator/duties/service.ts'
 import { gatedKey, newDisk, protectedSigner } from '../../simulation/signer.ts'
@@ -42,7 +42,7 @@ function setUp(
     readonly isInSyncCommittee?: boolean
     readonly isRegistering?: boolean
     /** The slot in which the validator votes on the payload. Payloads come apart from blocks then. */
-    readonly payloadVoteAt?: number
+    readonly payloadAttestationAt?: number
   } = {},
 ) {
   const { pool, keys } = testPool(1, 1)
@@ -64,7 +64,7 @@ function setUp(
     dataAsked: 0,
     dataFails: 0,
     attested: undefined as AttestationDataValue | undefined,
-    payloadVotes: [] as PayloadStatus[],
+    payloadAttestations: [] as PayloadStatus[],
     preferences: [] as ProposerPreferences[],
   }
   const publish = async (name: string): Promise<void> => {
@@ -76,11 +76,11 @@ function setUp(
     return { dependentRoot: root('dependent'), duties: list }
   }
   const epochOf = (of: number | undefined): number => Math.floor((of ?? -1) / 32)
-  const { attestAt, proposeAt, payloadVoteAt } = options
+  const { attestAt, proposeAt, payloadAttestationAt } = options
   const block = (of: Slot): ProducedBlock => ({
     ...{ fork: 'fulu', blinded: false, slot: of, proposerIndex: pool.validatorIndex, parentRoot: root('parent'), ssz: new Uint8Array(10) },
     ...{ hasBlobs: false, blockRoot: root(`block ${of}`), feeRecipient: FEE_RECIPIENT },
-    ...(payloadVoteAt !== undefined && { payloadRoot: root(`payload ${of}`) }),
+    ...(payloadAttestationAt !== undefined && { payloadRoot: root(`payload ${of}`) }),
   })
   /** The work of an aggregator. Its sum names the slot and the subject. */
   const aggregation = (name: string) => ({
@@ -111,13 +111,15 @@ function setUp(
       registration: ({ feeRecipient, timestamp, gasLimit }: BuilderRegistration) =>
         root(`pay ${feeRecipient} from ${timestamp}, ${gasLimit}`),
     },
-    hasSeparatePayloads: () => payloadVoteAt !== undefined,
+    hasSeparatePayloads: () => payloadAttestationAt !== undefined,
     payloadCommitteeDuties: (epoch: Epoch) =>
-      duties(epochOf(payloadVoteAt) === epoch ? [{ validatorIndex: pool.validatorIndex, slot: slot(payloadVoteAt ?? 0) }] : []),
+      duties(
+        epochOf(payloadAttestationAt) === epoch ? [{ validatorIndex: pool.validatorIndex, slot: slot(payloadAttestationAt ?? 0) }] : [],
+      ),
     payloadStatus: async (of: Slot) => ({ beaconBlockRoot: root(`block ${of}`), slot: of, payloadPresent: true, blobDataAvailable: false }),
     publishPayloadAttestation: ({ status, signature }: { status: PayloadStatus; signature: BlsSignature }) => {
       assert.ok(crypto.scheme.verify(pool.groupKey, root(JSON.stringify(status)), signature))
-      world.payloadVotes.push(status)
+      world.payloadAttestations.push(status)
       return publish('payload attestation')
     },
     gasLimit: async (block: Root) => (block === root('dependent') ? 85_000_000n : undefined),
@@ -320,7 +322,7 @@ describe('the duty service', () => {
   })
 
   it('publishes a separate payload with a signature of its own, after the block', async () => {
-    const { clock, published, start, service, world, pool } = setUp({ proposeAt: 99, payloadVoteAt: 200 })
+    const { clock, published, start, service, world, pool } = setUp({ proposeAt: 99, payloadAttestationAt: 200 })
     await start()
     const { validatorIndex, feeRecipient } = pool
     assert.deepEqual(world.preferences, [
@@ -335,7 +337,7 @@ describe('the duty service', () => {
   })
 
   it('votes on the payload of the slot’s block after the middle of the slot, and on none if the slot is empty', async () => {
-    const [voting, idle] = [setUp({ payloadVoteAt: 100 }), setUp({ payloadVoteAt: 100 })]
+    const [voting, idle] = [setUp({ payloadAttestationAt: 100 }), setUp({ payloadAttestationAt: 100 })]
     for (const { start, clock } of [voting, idle]) {
       await start()
       await clock.advanceTo(at(100, 1_000))
@@ -343,14 +345,14 @@ describe('the duty service', () => {
     voting.head(100)
     for (const { clock } of [voting, idle]) await clock.advanceTo(at(101))
     assert.deepEqual([voting.published, idle.published], [[`payload attestation at ${at(100, 7_500)}`], []])
-    assert.deepEqual(voting.world.payloadVotes, [
+    assert.deepEqual(voting.world.payloadAttestations, [
       { beaconBlockRoot: root('block 100'), slot: slot(100), payloadPresent: true, blobDataAvailable: false },
     ])
     assert.deepEqual(idle.service.records(), [])
   })
 
   it('attests sooner where payloads come apart from blocks', async () => {
-    const { clock, published, start } = setUp({ attestAt: 100, payloadVoteAt: 200 })
+    const { clock, published, start } = setUp({ attestAt: 100, payloadAttestationAt: 200 })
     await start()
     await clock.advanceTo(at(101))
     assert.deepEqual(published, [`attestation at ${at(100, 3_000)}`])

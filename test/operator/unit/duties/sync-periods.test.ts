@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, ValidatorIndex } from '../../../../operator/core/ids.ts'
-import type { BeaconNode } from '../../../../operator/core/ports/beacon.ts'
+import type { Epoch, ValidatorIndex } from '../../../../client/ids.ts'
+import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import { SyncPeriods } from '../../../../operator/duties/sync-periods.ts'
 import { recordingLog, slot, testPool } from './support.ts'
 

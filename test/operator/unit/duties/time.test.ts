@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { orAbort } from '../../../../operator/core/time.ts'
+import { orAbort } from '../../../../ethereum/core/time.ts'
 
 const late = (): Error => new Error('late')
 

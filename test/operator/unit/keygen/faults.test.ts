@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Hex, MemberIndex, ProducerId } from '../../../../client/ids.ts'
 import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
-import type { Hex, MemberIndex, ProducerId } from '../../../../operator/core/ids.ts'
 import type { Complaint, Dealing } from '../../../../operator/core/ports/ceremony.ts'
 import { scalarFromBigInt } from '../../../../operator/protocol/bls/scalars.ts'
 import { makeComplaint } from '../../../../operator/protocol/dkg/complaint.ts'

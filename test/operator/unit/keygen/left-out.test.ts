@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { MemberIndex, ProducerId } from '../../../../operator/core/ids.ts'
+import type { MemberIndex, ProducerId } from '../../../../client/ids.ts'
 import type { CeremonyStatement } from '../../../../operator/protocol/messages/ceremony.ts'
 import { ceremonyDigest } from '../../../../operator/protocol/messages/ceremony.ts'
 import { decodeCeremony, encodeCeremony } from '../../../../operator/protocol/messages/ceremony-codec.ts'

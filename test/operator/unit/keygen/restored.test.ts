@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, rmSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import type { Slot } from '../../../../operator/core/ids.ts'
+import type { Slot } from '../../../../client/ids.ts'
 import { openSigner } from '../../../../operator/signer/open.ts'
 import { password } from '../signer/support.ts'
 import { GENESIS_MS, SLOT_MS } from './support/chain.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, PoolId, ProducerId, Slot } from '../../../../operator/core/ids.ts'
+import type { Epoch, PoolId, ProducerId, Slot } from '../../../../client/ids.ts'
 import type { WitnessedDuty } from '../../../../operator/core/ports/witness.ts'
 import { Attendance } from '../../../../operator/pay/attendance.ts'
 import { memoryStore } from './support.ts'

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Milliseconds, PoolId, ProducerId, ValidatorIndex } from '../../../../operator/core/ids.ts'
-import { type Call, ChainError, type ChainView, type Contracts } from '../../../../operator/core/ports/chain.ts'
+import type { Milliseconds, PoolId, ProducerId, ValidatorIndex } from '../../../../client/ids.ts'
+import { ChainError } from '../../../../client/rpc/errors.ts'
 import type { MessageHandler } from '../../../../operator/core/ports/network.ts'
 import type { OperatorKey } from '../../../../operator/core/ports/signer.ts'
 import { startPay } from '../../../../operator/pay/service.ts'
 import { decodePayMessage } from '../../../../operator/protocol/messages/pay.ts'
-import { recordingLog } from '../adapters/support/log.ts'
+import type { Call, ChainView, Contracts } from '../../../../upkeep/core/ports/chain.ts'
+import { recordingLog } from '../../../support/adapters/log.ts'
 import { settle } from '../duties/support.ts'
 
 const [SLOTS, PAY_PERIOD, RETRY_WAIT] = [8, 32, 7]
@@ -28,7 +29,7 @@ function setUp() {
     proofs: 0,
     refusal: undefined as string | undefined,
   }
-  const letters: { readonly to: ProducerId; readonly kind: string }[] = []
+  const envelopes: { readonly to: ProducerId; readonly kind: string }[] = []
   let onView = (_: ChainView): void => {}
   let onMessage: MessageHandler = () => {}
   const view = (): ChainView => {
@@ -77,7 +78,7 @@ function setUp() {
           self: SELF,
           send: (to, channel, bytes) => {
             assert.equal(channel, 'pay')
-            letters.push({ to, kind: decodePayMessage(bytes).kind })
+            envelopes.push({ to, kind: decodePayMessage(bytes).kind })
           },
           onMessage(_, handler) {
             onMessage = handler
@@ -106,12 +107,12 @@ function setUp() {
       await settle()
     }
   }
-  return { world, letters, start, pass, controller, receive: (from: number, bytes: Uint8Array) => onMessage(from as ProducerId, bytes) }
+  return { world, envelopes, start, pass, controller, receive: (from: number, bytes: Uint8Array) => onMessage(from as ProducerId, bytes) }
 }
 
 describe('the pay service', () => {
   it('asks once an epoch whether sheets of its own pools are due, and then tells the other members what it saw', async () => {
-    const { world, letters, start, pass } = setUp()
+    const { world, envelopes, start, pass } = setUp()
     world.pools.push({ ...world.pools[0], id: 2, members: [1, 3, 4, 5] } as never)
     start()
     await pass(4)
@@ -121,10 +122,10 @@ describe('the pay service', () => {
     )
     world.due.set(1, { since: 0, dueEpoch: 16 })
     await pass(1)
-    assert.deepEqual(letters, [])
+    assert.deepEqual(envelopes, [])
     await pass(1)
     assert.deepEqual(
-      letters.slice(0, 3),
+      envelopes.slice(0, 3),
       [4, 3, 1].map((to) => ({ to, kind: 'seen' })),
     )
   })
@@ -172,16 +173,16 @@ describe('the pay service', () => {
   })
 
   it('survives any bytes, and hears only members about what is due', async () => {
-    const { world, letters, start, pass, receive, controller } = setUp()
+    const { world, envelopes, start, pass, receive, controller } = setUp()
     world.due.set(1, { since: 0, dueEpoch: 10 })
     start()
     await pass(1)
-    const { length } = letters
+    const { length } = envelopes
     for (let i = 0; i < 200; i++) receive(1 + (i % 6), new Uint8Array(i).fill(i % 3))
-    assert.equal(letters.length, length)
+    assert.equal(envelopes.length, length)
     controller.abort()
     const { sent } = world
     await pass(20)
-    assert.deepEqual([letters.length, world.sent], [length, sent])
+    assert.deepEqual([envelopes.length, world.sent], [length, sent])
   })
 })

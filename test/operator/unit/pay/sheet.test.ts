@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { EcdsaSignature, Epoch, MemberIndex, PoolId } from '../../../../operator/core/ids.ts'
-import { agreedAttendance, type Letter, type PaySigner, SheetTalk } from '../../../../operator/pay/sheet.ts'
+import type { EcdsaSignature, Epoch, MemberIndex, PoolId } from '../../../../client/ids.ts'
+import { agreedAttendance, type Envelope, type PaySigner, SheetTalk } from '../../../../operator/pay/sheet.ts'
 import { FULL, type PayMessage, type Seen } from '../../../../operator/protocol/messages/pay.ts'
 
 const period = { poolId: 1 as PoolId, since: 10 as Epoch, until: 42 as Epoch }
@@ -34,8 +34,8 @@ function talkOf(self: number, { size = 4, attendance = all as readonly number[] 
   return { talk, signed: () => signed, verified: () => verified }
 }
 
-const told = (letters: readonly Letter[]) =>
-  letters.map(({ to, message }) => [
+const told = (envelopes: readonly Envelope[]) =>
+  envelopes.map(({ to, message }) => [
     to,
     message.kind,
     message.kind === 'signed' ? message.attendance : message.seen.map((one) => one.place),

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { NO_NETWORK, type Pool } from '../../../../operator/core/network.ts'
-import { toEpoch, toRoot } from '../../../../operator/core/parse.ts'
+import { toEpoch, toRoot } from '../../../../ethereum/core/parse.ts'
 import { finalPartOf } from '../../../../operator/protocol/state/final-part.ts'
 import { signingTerm, standingOf } from '../../../../operator/protocol/state/terms.ts'
-import { networkOf, poolOf } from '../upkeep/support.ts'
+import { NO_NETWORK, type Pool } from '../../../../upkeep/core/network.ts'
+import { networkOf, poolOf } from '../../../upkeep/support.ts'
 
 const first = { round: 1, from: toEpoch(0) }
 const rotated = poolOf(1, { terms: [first, { round: 5, from: toEpoch(104) }], publicSharesHash: toRoot(`0x${'55'.repeat(32)}`) })

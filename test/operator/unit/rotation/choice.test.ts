@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { MemberIndex, PoolId } from '../../../../operator/core/ids.ts'
+import type { MemberIndex, PoolId } from '../../../../client/ids.ts'
 import { dealingHash } from '../../../../operator/protocol/messages/ceremony.ts'
 import { choiceInstance } from '../../../../operator/rotation/agreement.ts'
 import { chooseDealings, servedBy } from '../../../../operator/rotation/choice.ts'

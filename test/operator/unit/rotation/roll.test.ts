@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { INTERFACES } from '../../../../operator/adapters/chain/interfaces.ts'
-import { bitsOf } from '../../../../operator/core/cluster.ts'
-import type { Address, Epoch, MemberIndex, ProducerId, Root } from '../../../../operator/core/ids.ts'
+import { bitsOf } from '../../../../client/cluster.ts'
+import type { Address, Epoch, MemberIndex, ProducerId, Root } from '../../../../client/ids.ts'
 import { rotationFailureDigest } from '../../../../operator/protocol/messages/failure.ts'
 import { rotationRoll } from '../../../../operator/rotation/roll.ts'
+import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
 import { keysOf } from '../../simulation/keygen/keys.ts'
 import { rotationFrom } from '../protocol/resharing/support.ts'
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { existsSync, lstatSync, readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
-import { toSlot } from '../../../../operator/core/parse.ts'
+import { toSlot } from '../../../../ethereum/core/parse.ts'
 import { backUp, putBack, renewRecords } from '../../../../operator/signer/backup.ts'
+import { createPeerIdentity, openPeerIdentity } from '../../../../operator/signer/keys/peer-identity.ts'
 import { openSigner } from '../../../../operator/signer/open.ts'
-import { createPeerIdentity, openPeerIdentity } from '../../../../operator/signer/peer-identity.ts'
 import { folderOf, newSigner, password, scryptCost, withCode, withShare } from './support.ts'
 
 /** The data folder of an operator with one share, in use. */

@@ -2,12 +2,12 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import type { MemberIndex, PoolId, ProducerId, PublicKey } from '../../../../operator/core/ids.ts'
-import { bytesToHex, toPublicKey, toRoot } from '../../../../operator/core/parse.ts'
+import type { MemberIndex, PoolId, ProducerId, PublicKey } from '../../../../client/ids.ts'
+import { bytesToHex, toPublicKey, toRoot } from '../../../../ethereum/core/parse.ts'
 import { blst } from '../../../../operator/protocol/bls/backend.ts'
-import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../../operator/signer/database.ts'
+import { openShareStore } from '../../../../operator/signer/keys/share-store.ts'
 import { createSigner, openSigner, type Signer } from '../../../../operator/signer/open.ts'
-import { openShareStore } from '../../../../operator/signer/share-store.ts'
+import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../../operator/signer/protection/database.ts'
 
 export const password = 'correct horse battery staple'
 /** Enough for a test: a real key folder takes a third of a second. */
@@ -52,7 +52,7 @@ export async function withShare(dataDir: string): Promise<PublicKey> {
 }
 
 /** What a node has that announces no votes. */
-export const unannounced = { coversVote: () => false }
+export const unannounced = { coversAttestation: () => false }
 
 /** For assert.throws and assert.rejects: an error with this code. */
 export const withCode = (code: string) => (error: unknown) => error instanceof Error && 'code' in error && error.code === code

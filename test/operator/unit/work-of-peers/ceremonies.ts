@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
+import type { BlsSignature, Epoch, MemberIndex, ProducerId, PublicKey, Root } from '../../../../client/ids.ts'
+import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../../../ethereum/core/ports/log.ts'
 import { RollCall } from '../../../../operator/ceremonies/roll-call.ts'
 import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
-import type { BlsSignature, Epoch, MemberIndex, ProducerId, PublicKey, Root } from '../../../../operator/core/ids.ts'
-import type { BeaconNode } from '../../../../operator/core/ports/beacon.ts'
 import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
-import type { Log } from '../../../../operator/core/ports/log.ts'
 import { Agreement } from '../../../../operator/keygen/agreement.ts'
 import { keygenRoll } from '../../../../operator/keygen/roll.ts'
 import { CeremonyRoom } from '../../../../operator/keygen/room.ts'
@@ -103,7 +103,7 @@ export async function openCeremony({ log } = recordingLog()) {
     hear(member, { kind: 'reveal', reveal })
   }
   for (const about of SUBJECTS) {
-    const agreement = new Agreement({ play: { ports, ceremony, room }, about, input: () => undefined, isValid: () => false })
+    const agreement = new Agreement({ run: { ports, ceremony, room }, about, input: () => undefined, isValid: () => false })
     // One has begun, and the other listens only.
     if (about === 'transcript') agreement.start()
   }

@@ -1,18 +1,18 @@
-import { thresholdOf } from '../../../../operator/core/cluster.ts'
-import type { Address, Epoch, MemberIndex, PartialSignature, PoolId, ProducerId, Root } from '../../../../operator/core/ids.ts'
-import { bytesToHex, hexToBytes } from '../../../../operator/core/parse.ts'
-import type { BeaconNode } from '../../../../operator/core/ports/beacon.ts'
+import { thresholdOf } from '../../../../client/cluster.ts'
+import type { Address, Epoch, MemberIndex, PartialSignature, PoolId, ProducerId, Root } from '../../../../client/ids.ts'
+import { bytesToHex, hexToBytes } from '../../../../ethereum/core/parse.ts'
+import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { OperatorKey, ShareSigner } from '../../../../operator/core/ports/signer.ts'
 import { BeaconView } from '../../../../operator/duties/beacon-view.ts'
 import { Blobs } from '../../../../operator/duties/blobs.ts'
 import { Consensus } from '../../../../operator/duties/consensus.ts'
+import { UnusedMessages } from '../../../../operator/duties/dropped-messages.ts'
 import { HeadChoice } from '../../../../operator/duties/head-choice.ts'
-import { dutyMailroom } from '../../../../operator/duties/mailroom.ts'
 import { Partials } from '../../../../operator/duties/partials.ts'
+import { dutyRouter } from '../../../../operator/duties/router.ts'
 import { SlotClock } from '../../../../operator/duties/time.ts'
 import type { AttestationDuty, DutyPool, ProposalDuty, SyncMessageDuty } from '../../../../operator/duties/types.ts'
 import { DUTY_CODES } from '../../../../operator/duties/types.ts'
-import { UnusedMessages } from '../../../../operator/duties/unused.ts'
 import { blst } from '../../../../operator/protocol/bls/backend.ts'
 import { G } from '../../../../operator/protocol/bls/generators.ts'
 import { g1ToCompressed, multiply } from '../../../../operator/protocol/bls/points.ts'
@@ -87,7 +87,7 @@ export function openDuties() {
   const view = new BeaconView({ beacon, time })
   for (const head of HEADS) view.onHead({ slot: SLOT as SyncMessageDuty['slot'], block: head })
   const heads = new HeadChoice({ beacon, signer, partials, view, time })
-  const receive = dutyMailroom({
+  const receive = dutyRouter({
     pools: { at: () => pools },
     consensus,
     partials,

@@ -1,5 +1,5 @@
-import { thresholdOf } from '../../../../operator/core/cluster.ts'
-import type { EcdsaSignature, MemberIndex, Root } from '../../../../operator/core/ids.ts'
+import { thresholdOf } from '../../../../client/cluster.ts'
+import type { EcdsaSignature, MemberIndex, Root } from '../../../../client/ids.ts'
 import { signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { qbftDigest } from '../../../../operator/protocol/messages/qbft.ts'
 import { valueRoot } from '../../../../operator/protocol/qbft/session.ts'

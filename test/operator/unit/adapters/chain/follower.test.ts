@@ -4,12 +4,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { network } from 'hardhat'
+import { ChainError } from '../../../../../client/rpc/errors.ts'
 import { startFollower } from '../../../../../operator/adapters/chain/follower.ts'
 import { openStore } from '../../../../../operator/adapters/store/sqlite.ts'
-import type { NetworkState } from '../../../../../operator/core/network.ts'
-import { ChainError, type ChainView } from '../../../../../operator/core/ports/chain.ts'
+import type { NetworkState } from '../../../../../upkeep/core/network.ts'
+import type { ChainView } from '../../../../../upkeep/core/ports/chain.ts'
+import { SimulatedChain } from '../../../../support/adapters/simulated-chain.ts'
 import { startNetwork } from '../../../../support/network/network.ts'
-import { SimulatedChain } from '../support/simulated-chain.ts'
 
 test('the chain is followed through outages, and past a listener that fails', async (t) => {
   const connection = await network.create()

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { AddressBook } from '../../../../../operator/adapters/p2p/address-book.ts'
-import { toProducerId } from '../../../../../operator/core/parse.ts'
-import { recordingLog } from '../support/log.ts'
-import { operatorOf, peerIdOf, registeredAt, seedOf } from '../support/peers.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { operatorOf, peerIdOf, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 
 describe('the address book', async () => {
   const [selves, peerId] = [[toProducerId(1)], await peerIdOf(seedOf(1))]

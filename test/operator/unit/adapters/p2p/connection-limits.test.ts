@@ -8,18 +8,18 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { frugalNoise, type MessageStream } from '../../../../../operator/adapters/p2p/encryption.ts'
+import { headerOf, protocolOf } from '../../../../../operator/adapters/p2p/envelopes.ts'
 import { frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { envelopeOf, protocolOf } from '../../../../../operator/adapters/p2p/letters.ts'
 import { CHANNEL_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
 import { boundedYamux } from '../../../../../operator/adapters/p2p/muxer.ts'
 import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import { PeerBudget } from '../../../../../operator/adapters/p2p/peer-budget.ts'
-import { toProducerId } from '../../../../../operator/core/parse.ts'
+import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { until } from '../../../../support/adapters/wait.ts'
 import { recordingLog } from '../../duties/support.ts'
-import { registeredAt, seedOf } from '../support/peers.ts'
-import { until } from '../support/wait.ts'
 
 const [DATA, WINDOW_UPDATE, PING] = [0, 1, 2]
 const [SYN, FIN, RST] = [1, 4, 8]
@@ -188,11 +188,11 @@ describe('the limits below the channels', () => {
     node.of(ONE).onMessage('duty', (_, bytes) => got.push(...bytes))
     const { connection, decrypted } = await dial()
     const stream = await connection.newStream(protocolOf('duty'))
-    const letter = (byte: number) =>
-      Buffer.concat([frameHeader(9), envelopeOf({ from: TWO, to: ONE, bytes: new Uint8Array() }), Uint8Array.of(byte)])
-    for (const byte of Buffer.concat([header(DATA, FIN, Number(stream.id), 26), letter(1)])) decrypted.send(Uint8Array.of(byte))
+    const envelope = (byte: number) =>
+      Buffer.concat([frameHeader(9), headerOf({ from: TWO, to: ONE, bytes: new Uint8Array() }), Uint8Array.of(byte)])
+    for (const byte of Buffer.concat([header(DATA, FIN, Number(stream.id), 26), envelope(1)])) decrypted.send(Uint8Array.of(byte))
     await until('the first message', () => got.length === 1)
-    decrypted.send(letter(2))
+    decrypted.send(envelope(2))
     await until('the second message', () => got.length === 2)
     assert.deepEqual([got, refusals()], [[1, 2], []])
   })

@@ -4,13 +4,13 @@ import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { DIAL_BACK, DialBack } from '../../../../../operator/adapters/p2p/dial-back.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
 import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
-import { toProducerId } from '../../../../../operator/core/parse.ts'
-import { recordingLog } from '../support/log.ts'
-import { registeredAt, seedOf } from '../support/peers.ts'
-import { until } from '../support/wait.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { until } from '../../../../support/adapters/wait.ts'
 
 const placeOf = (address: unknown): string => String(address).replace(/\/p2p\/.*/, '')
 

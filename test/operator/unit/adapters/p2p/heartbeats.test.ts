@@ -7,19 +7,19 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
+import type { Slot } from '../../../../../client/ids.ts'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { protocolOf } from '../../../../../operator/adapters/p2p/envelopes.ts'
 import { CHALLENGE, HEARTBEAT, Heartbeats } from '../../../../../operator/adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { protocolOf } from '../../../../../operator/adapters/p2p/letters.ts'
 import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import type { Connection } from '../../../../../operator/adapters/p2p/types.ts'
-import type { Slot } from '../../../../../operator/core/ids.ts'
-import { toProducerId } from '../../../../../operator/core/parse.ts'
-import { recordingLog } from '../support/log.ts'
-import { registeredAt, seedOf } from '../support/peers.ts'
-import { until } from '../support/wait.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { until } from '../../../../support/adapters/wait.ts'
 
 const [ONE, TWO] = [toProducerId(1), toProducerId(2)]
-const NOBODY = { answers: 1, slot: -1, twinSince: undefined }
+const NOBODY = { answers: 1, slot: -1, doppelgangerSince: undefined }
 const patiently = (): AbortSignal => AbortSignal.timeout(20_000)
 const placeOf = (address: unknown): string => String(address).replace(/\/p2p\/.*/, '')
 const heartbeatsOf = async (producer: number, owner: Partial<Heartbeats['owner']> = {}) =>
@@ -57,13 +57,13 @@ async function honestPeer(t: TestContext): Promise<P2pNetwork> {
 }
 
 describe('heartbeats', { concurrency: true }, () => {
-  it('come back with the highest slot, and twins learn when the other one began', async (t) => {
+  it('come back with the highest slot, and doppelgangers learn when the other one began', async (t) => {
     const [peer, first, second] = await Promise.all([honestPeer(t), start(t, 1, { since: 111 }), start(t, 1, { since: 222 })])
     await connect([first], peer.addresses()[0])
     assert.deepEqual(await first.beat(300 as Slot, patiently()), NOBODY)
     await connect([second], peer.addresses()[0])
-    assert.deepEqual(await second.beat(255 as Slot, patiently()), { answers: 1, slot: 300, twinSince: 111 })
-    assert.deepEqual(await first.beat(301 as Slot, patiently()), { answers: 1, slot: 300, twinSince: 222 })
+    assert.deepEqual(await second.beat(255 as Slot, patiently()), { answers: 1, slot: 300, doppelgangerSince: 111 })
+    assert.deepEqual(await first.beat(301 as Slot, patiently()), { answers: 1, slot: 300, doppelgangerSince: 222 })
   })
 
   it('of the same key on another network prove nothing', async (t) => {
@@ -73,7 +73,7 @@ describe('heartbeats', { concurrency: true }, () => {
     assert.deepEqual(await node.beat(1 as Slot, patiently()), NOBODY)
   })
 
-  it('prove no twin in a process that has lost its work to this one', async (t) => {
+  it('prove no doppelganger in a process that has lost its work to this one', async (t) => {
     const assertWorking = (): never => assert.fail('fenced')
     const [peer, before, node] = await Promise.all([honestPeer(t), start(t, 1, { assertWorking }), start(t, 1)])
     await connect([before, node], peer.addresses()[0])
@@ -138,8 +138,8 @@ describe('heartbeats', { concurrency: true }, () => {
 
   it('go to the same peers for all nodes of a key, and to others for another key', async () => {
     const peers = Array.from({ length: 100 }, (_, at) => [`peer ${at}`, at] as const)
-    const [first, twin, other] = await Promise.all([heartbeatsOf(1), heartbeatsOf(1, { since: 5 }), heartbeatsOf(2)])
-    assert.deepEqual(twin.choose(new Map(peers.toReversed()), 24).slice(0, 8), first.choose(new Map(peers), 8))
+    const [first, doppelganger, other] = await Promise.all([heartbeatsOf(1), heartbeatsOf(1, { since: 5 }), heartbeatsOf(2)])
+    assert.deepEqual(doppelganger.choose(new Map(peers.toReversed()), 24).slice(0, 8), first.choose(new Map(peers), 8))
     assert.notDeepEqual(other.choose(new Map(peers), 8), first.choose(new Map(peers), 8))
   })
 })

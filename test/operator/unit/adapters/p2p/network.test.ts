@@ -9,16 +9,16 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2p } from 'libp2p'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import type { RegisteredPeer } from '../../../../../operator/adapters/p2p/address-book.ts'
+import { headerOf } from '../../../../../operator/adapters/p2p/envelopes.ts'
 import { frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { envelopeOf } from '../../../../../operator/adapters/p2p/letters.ts'
 import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
-import { toProducerId } from '../../../../../operator/core/parse.ts'
 import type { Network } from '../../../../../operator/core/ports/network.ts'
-import { recordingLog } from '../support/log.ts'
-import { operatorOf, registeredAt, seedOf } from '../support/peers.ts'
-import { until } from '../support/wait.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { operatorOf, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { until } from '../../../../support/adapters/wait.ts'
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 const bytes = (message: string): Uint8Array => new Uint8Array(Buffer.from(message))
@@ -143,19 +143,19 @@ describe('Network over libp2p', () => {
     const got: string[] = []
     honest.onMessage('duty', (from, message) => got.push(`${from} ${text(message)}`))
     const stream = await bad.dialProtocol(multiaddr(honest.addresses()[0] ?? ''), '/open-pools/duty/2')
-    const letter = (from: number, to: number) => {
-      const content = Buffer.concat([envelopeOf({ from: toProducerId(from), to: toProducerId(to), bytes: bytes('') }), bytes('trust me')])
+    const envelope = (from: number, to: number) => {
+      const content = Buffer.concat([headerOf({ from: toProducerId(from), to: toProducerId(to), bytes: bytes('') }), bytes('trust me')])
       return Buffer.concat([frameHeader(content.byteLength), content])
     }
     // Producer 2 has a node of its own, 1 is the receiver itself, and nobody knows 9.
-    for (const from of [2, 1, 9, 4, 3]) stream.send(letter(from, 1))
-    stream.send(letter(3, 2))
+    for (const from of [2, 1, 9, 4, 3]) stream.send(envelope(from, 1))
+    stream.send(envelope(3, 2))
     await until('honest messages', () => got.length === 2)
     await delay(100)
     assert.deepEqual(got, ['4 trust me', '3 trust me'])
     assert.equal(honest.status().find(({ producers }) => producers[0] === 3)?.dropped, 3)
     stream.send(Buffer.concat([frameHeader(8), Buffer.alloc(8)]))
-    await until('dropped for a letter without a message', () => bad.getConnections().length === 0)
+    await until('dropped for an envelope without a message', () => bad.getConnections().length === 0)
   })
 
   it('says at which address it cannot listen, and why', async () => {

@@ -5,7 +5,7 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import { readLengths } from '../../../../../operator/adapters/p2p/noise-lengths.ts'
-import { until } from '../support/wait.ts'
+import { until } from '../../../../support/adapters/wait.ts'
 
 type MakeNoise = ReturnType<typeof noise>
 type Decoder = { lengthDecoder(bytes: unknown): number }

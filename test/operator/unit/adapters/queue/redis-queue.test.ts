@@ -6,9 +6,9 @@ import { Queue } from 'bullmq'
 import { Redis } from 'ioredis'
 import { openRedisQueue } from '../../../../../operator/adapters/queue/redis-queue.ts'
 import type { Job, JobHandler } from '../../../../../operator/core/ports/queue.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { until } from '../../../../support/adapters/wait.ts'
 import { startRedis, WITHOUT_REDIS } from '../../../../support/redis.ts'
-import { recordingLog } from '../support/log.ts'
-import { until } from '../support/wait.ts'
 
 const PACE_MS = 400
 const PATIENCE_MS = 30_000

@@ -5,9 +5,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { openStoreQueue } from '../../../../../operator/adapters/queue/store-queue.ts'
 import { openStore } from '../../../../../operator/adapters/store/sqlite.ts'
 import type { Job } from '../../../../../operator/core/ports/queue.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { until } from '../../../../support/adapters/wait.ts'
 import { folderOf } from '../../signer/support.ts'
-import { recordingLog } from '../support/log.ts'
-import { until } from '../support/wait.ts'
 
 /** Returns what starts a process on one file, and the jobs that `record` has done. */
 function disk(test: TestContext) {

@@ -6,15 +6,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { connect } from 'node:tls'
+import type { Epoch, PoolId, Slot } from '../../../../../client/ids.ts'
+import { toAddress } from '../../../../../ethereum/core/parse.ts'
 import { CALLS, RECORD_CALLS } from '../../../../../operator/adapters/remote-signer/calls.ts'
 import { ENCRYPTION } from '../../../../../operator/adapters/remote-signer/channel.ts'
+import { fromText, toText } from '../../../../../operator/adapters/remote-signer/codec.ts'
 import { connectSigner, type RemoteSigner } from '../../../../../operator/adapters/remote-signer/connect.ts'
-import { fromText, toText } from '../../../../../operator/adapters/remote-signer/text.ts'
-import type { Epoch, PoolId, Slot } from '../../../../../operator/core/ids.ts'
-import { toAddress } from '../../../../../operator/core/parse.ts'
 import type { ProducerKeys } from '../../../../../operator/core/ports/keys.ts'
 import { verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
-import { readAccessKey } from '../../../../../operator/signer/access-key.ts'
+import { readAccessKey } from '../../../../../operator/signer/keys/access-key.ts'
 import { NETWORK, type SignerProcess, startSigner } from '../../../../support/signer-process.ts'
 import { newSigner, rootOf, withCode } from '../../signer/support.ts'
 
@@ -199,7 +199,7 @@ describe('a signer process', { timeout: 300_000 }, () => {
   it('is given up when it hangs', async () => {
     const { producers } = await connectAs('fifth')
     signer.child.kill('SIGSTOP')
-    assert.throws(() => producers[0]?.isStandstillOver(), withCode('UNREACHABLE'))
+    assert.throws(() => producers[0]?.isClockJumpSettled(), withCode('UNREACHABLE'))
     while (!lost.includes('fifth')) await settle()
   })
 })

@@ -7,7 +7,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { after, before, describe, it } from 'node:test'
 import { lockFolder } from '../../../../../operator/adapters/store/lock.ts'
 import { openDerivedStore, openStore, StoreError } from '../../../../../operator/adapters/store/sqlite.ts'
-import { recordingLog } from '../support/log.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
 
 describe('Store in SQLite', () => {
   let folder: string

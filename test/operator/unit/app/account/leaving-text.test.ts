@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { toAddress, toProducerId } from '../../../../../ethereum/core/parse.ts'
 import type { Leaving } from '../../../../../operator/app/account/leave.ts'
 import { leavingText } from '../../../../../operator/app/account/leaving-text.ts'
-import { toAddress, toProducerId } from '../../../../../operator/core/parse.ts'
 
 const LEAVING: Leaving = {
   producerId: toProducerId(9),

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
+import { toAddress, toPoolId } from '../../../../../ethereum/core/parse.ts'
 import { reportLostShare } from '../../../../../operator/app/account/lost-share.ts'
-import { toAddress, toPoolId } from '../../../../../operator/core/parse.ts'
 import { newSigner, password, withShare } from '../../signer/support.ts'
 
 it('a share that is there is not reported as lost, nor any while the operator runs', async (t) => {

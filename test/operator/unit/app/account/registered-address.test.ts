@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import type { Epoch } from '../../../../../client/ids.ts'
+import { toAddress, toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { silentLog } from '../../../../../ethereum/core/ports/log.ts'
 import { addressToRegister } from '../../../../../operator/adapters/p2p/identity.ts'
 import { keepAddresses } from '../../../../../operator/app/account/registered-address.ts'
-import type { Epoch } from '../../../../../operator/core/ids.ts'
-import { toAddress, toProducerId } from '../../../../../operator/core/parse.ts'
-import type { Call, ChainFollower } from '../../../../../operator/core/ports/chain.ts'
-import { silentLog } from '../../../../../operator/core/ports/log.ts'
 import { protocolAt } from '../../../../../operator/protocol/state/protocols.ts'
+import type { Call, ChainFollower } from '../../../../../upkeep/core/ports/chain.ts'
 
 const [here, there] = ['/dns4/a.example.org/tcp/9000', '/dns4/b.example.org/tcp/9000']
 const seed = new Uint8Array(32).fill(3)

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Address, Epoch, PublicKey } from '../../../../../client/ids.ts'
 import { createDutyPools } from '../../../../../operator/app/node/duty-pools.ts'
-import type { Address, Epoch, PublicKey } from '../../../../../operator/core/ids.ts'
-import type { NetworkState, Pool } from '../../../../../operator/core/network.ts'
-import type { ChainFollower } from '../../../../../operator/core/ports/chain.ts'
 import type { PoolShareInfo, ShareSigner } from '../../../../../operator/core/ports/signer.ts'
 import { publicSharesHash } from '../../../../../operator/protocol/messages/public-shares.ts'
+import type { NetworkState, Pool } from '../../../../../upkeep/core/network.ts'
+import type { ChainFollower } from '../../../../../upkeep/core/ports/chain.ts'
 
 const EPOCH = 10 as Epoch
 const key = (at: number) => `0x${String(at).repeat(96)}` as PublicKey

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { it } from 'node:test'
 import { producerFolder } from '../../../../../operator/app/folders.ts'
 import { openFolder } from '../../../../../operator/app/node/keys.ts'
+import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
 import { createSigner } from '../../../../../operator/signer/open.ts'
-import { createPeerIdentity } from '../../../../../operator/signer/peer-identity.ts'
 import { folderWithPassword } from '../../../../support/passwords.ts'
 
 it('producers go on while the signing records of another one in their folder are damaged', async (t) => {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Address } from '../../../../../client/ids.ts'
+import type { ChainSpec } from '../../../../../ethereum/core/ports/beacon.ts'
 import { assertSameChain, assertSameClock } from '../../../../../operator/app/node/execution.ts'
 import { findRegistered, peersOf, registeredOf } from '../../../../../operator/app/node/producers.ts'
-import type { Address } from '../../../../../operator/core/ids.ts'
-import { type NetworkState, NO_NETWORK } from '../../../../../operator/core/network.ts'
-import type { ChainSpec } from '../../../../../operator/core/ports/beacon.ts'
-import type { ChainFacts } from '../../../../../operator/core/ports/chain.ts'
+import { type NetworkState, NO_NETWORK } from '../../../../../upkeep/core/network.ts'
+import type { ChainFacts } from '../../../../../upkeep/core/ports/chain.ts'
 
 const operator = (id: number) => `0x${String(id).repeat(40)}` as Address
 const producers = [1, 2, 3, 4].map((id) => [

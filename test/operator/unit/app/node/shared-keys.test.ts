@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { openSharedKeys } from '../../../../../operator/app/node/shared-keys.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
 import { WITHOUT_REDIS } from '../../../../support/redis.ts'
 import { assertSound, shareWork } from '../../../../support/shared-work.ts'
 import { NETWORK, startSigner } from '../../../../support/signer-process.ts'
-import { recordingLog } from '../../adapters/support/log.ts'
 import { folderOf } from '../../signer/support.ts'
 
 it('processes that are killed and paused never contradict each other', { skip: WITHOUT_REDIS, timeout: 300_000 }, async () => {
@@ -34,8 +34,8 @@ it('a process without Redis ousts nobody: it stands by until the one that works 
   await first.takeOver(work)
   const taken = second.takeOver(work)
   assert.match(await Promise.race([state.promise, taken.then(() => 'works')]), /^standing by/)
-  assert.equal(first.producers[0]?.isStandstillOver(), false)
+  assert.equal(first.producers[0]?.isClockJumpSettled(), false)
   await first.close()
   await taken
-  assert.equal(second.producers[0]?.isStandstillOver(), false)
+  assert.equal(second.producers[0]?.isClockJumpSettled(), false)
 })

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
+import type { Epoch, PoolId, Slot } from '../../../../../client/ids.ts'
+import { toAddress } from '../../../../../ethereum/core/parse.ts'
 import { DEFAULT_GAS_LIMITS } from '../../../../../operator/app/config.ts'
 import { startOperator } from '../../../../../operator/app/node/wiring.ts'
-import type { Epoch, PoolId, Slot } from '../../../../../operator/core/ids.ts'
-import { toAddress } from '../../../../../operator/core/parse.ts'
+import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
 import { createSigner, openSigner } from '../../../../../operator/signer/open.ts'
-import { createPeerIdentity } from '../../../../../operator/signer/peer-identity.ts'
-import { recordingLog } from '../../adapters/support/log.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
 import { password, rootOf, scryptCost, withShare } from '../../signer/support.ts'
 import { startMainnet } from '../account/support.ts'
 
@@ -41,7 +41,7 @@ it('does not go by the slots of a beacon node before it knows that this is the r
     ...{ httpHost: '127.0.0.1', httpPort: 0, maxExitFee: 0n, logLevel: 'info' as const },
   }
   try {
-    await assert.rejects(startOperator({ config, log, lifecycle }), { name: 'AbortError' })
+    await assert.rejects(startOperator({ config, page: (_, response) => response.end(), log, lifecycle }), { name: 'AbortError' })
   } finally {
     for (const close of closers) await close()
   }

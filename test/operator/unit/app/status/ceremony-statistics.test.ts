@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { PoolId } from '../../../../../client/ids.ts'
+import { silentLog } from '../../../../../ethereum/core/ports/log.ts'
 import { createCeremonyStatistics } from '../../../../../operator/app/status/ceremony-statistics.ts'
-import type { PoolId } from '../../../../../operator/core/ids.ts'
-import { silentLog } from '../../../../../operator/core/ports/log.ts'
 
 const context = (attempt: number) => ({ poolId: 7 as PoolId, round: 1, attempt }) as never
 const progress = { stage: 'publish' } as never

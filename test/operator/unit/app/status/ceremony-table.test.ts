@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { ChainSpec } from '../../../../../ethereum/core/ports/beacon.ts'
 import { ceremonyStatus } from '../../../../../operator/app/status/ceremony-status.ts'
 import { ceremonyTable } from '../../../../../operator/app/status/ceremony-table.ts'
 import type { CeremonyRecord, OperatorStatus } from '../../../../../operator/app/status.ts'
-import type { NetworkState } from '../../../../../operator/core/network.ts'
-import type { ChainSpec } from '../../../../../operator/core/ports/beacon.ts'
+import type { NetworkState } from '../../../../../upkeep/core/network.ts'
 
 const NOW = Date.UTC(2026, 0, 2)
 const textOf = (ceremonies: readonly object[], pools: readonly object[] = []): string =>

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Counter, Histogram, Registry } from 'prom-client'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { allOf, createMetrics } from '../../../../../operator/app/metrics.ts'
 import { createDutyStatistics } from '../../../../../operator/app/status/duty-statistics.ts'
-import { toProducerId } from '../../../../../operator/core/parse.ts'
 
 describe('duty statistics', () => {
   it('count what became of duties, and why they were missed', () => {

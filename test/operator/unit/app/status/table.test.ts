@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { readStatus, statusTable } from '../../../../../operator/app/status/table.ts'
 import type { OperatorStatus } from '../../../../../operator/app/status.ts'
-import { sendJson, TestServer } from '../../adapters/support/http.ts'
+import { sendJson, TestServer } from '../../../../support/adapters/http.ts'
 
 const counts = { due: 0, done: 0, missed: 0, included: 0, notIncluded: 0 }
 const KEY = `0x${'8a'.repeat(24)}${'01'.repeat(24)}`

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { BeaconError } from '../../../../../operator/core/ports/beacon.ts'
+import { BeaconError } from '../../../../../ethereum/core/ports/beacon.ts'
 import { DutyError } from '../../../../../operator/duties/reasons.ts'
 import { broadcasting } from '../../../../../operator/duties/stages/ports.ts'
 import type { SlotClock } from '../../../../../operator/duties/time.ts'

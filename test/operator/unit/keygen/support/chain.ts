@@ -1,8 +1,11 @@
-import { INTERFACES } from '../../../../../operator/adapters/chain/interfaces.ts'
-import { placesIn, thresholdOf } from '../../../../../operator/core/cluster.ts'
-import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root } from '../../../../../operator/core/ids.ts'
-import { type NetworkState, NO_NETWORK, type Pool, type Producer } from '../../../../../operator/core/network.ts'
-import { hexToBytes, toAddress } from '../../../../../operator/core/parse.ts'
+import { placesIn, thresholdOf } from '../../../../../client/cluster.ts'
+import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root } from '../../../../../client/ids.ts'
+import { keccak256 } from '../../../../../ethereum/core/keccak.ts'
+import { hexToBytes, toAddress } from '../../../../../ethereum/core/parse.ts'
+import { publicKeyFromEip2537 } from '../../../../../ethereum/keys/eip2537.ts'
+import { dkgFailureDigest } from '../../../../../operator/protocol/messages/failure.ts'
+import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
+import { type NetworkState, NO_NETWORK, type Pool, type Producer } from '../../../../../upkeep/core/network.ts'
 import type {
   Call,
   ChainFacts,
@@ -12,11 +15,8 @@ import type {
   ContractAddresses,
   Contracts,
   TransactionOutcome,
-} from '../../../../../operator/core/ports/chain.ts'
-import { CONTRACTS } from '../../../../../operator/core/ports/chain.ts'
-import { publicKeyFromEip2537 } from '../../../../../operator/protocol/bls/points.ts'
-import { keccak256 } from '../../../../../operator/protocol/keccak.ts'
-import { dkgFailureDigest } from '../../../../../operator/protocol/messages/failure.ts'
+} from '../../../../../upkeep/core/ports/chain.ts'
+import { CONTRACTS } from '../../../../../upkeep/core/ports/chain.ts'
 import { ChainListeners } from '../../../simulation/listeners.ts'
 import type { Random } from '../../../simulation/random.ts'
 import type { Scheduler } from '../../../simulation/scheduler.ts'

@@ -1,5 +1,5 @@
-import type { Root } from '../../../../../operator/core/ids.ts'
-import type { BeaconNode } from '../../../../../operator/core/ports/beacon.ts'
+import type { Root } from '../../../../../client/ids.ts'
+import type { BeaconNode } from '../../../../../ethereum/core/ports/beacon.ts'
 import { sha } from '../../../simulation/crypto.ts'
 
 /** Signing root of a deposit: stands for the real one, and names all that it must bind. */

@@ -1,6 +1,6 @@
 import type { TestContext } from 'node:test'
-import type { Hex, ProducerId } from '../../../../../operator/core/ids.ts'
-import { hexToBytes } from '../../../../../operator/core/parse.ts'
+import type { Hex, ProducerId } from '../../../../../client/ids.ts'
+import { hexToBytes } from '../../../../../ethereum/core/parse.ts'
 import { addressOf } from '../../../../../operator/protocol/messages/ecdsa.ts'
 import { createSigner } from '../../../../../operator/signer/open.ts'
 import { sha } from '../../../simulation/crypto.ts'

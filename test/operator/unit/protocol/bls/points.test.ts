@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
 import fc from 'fast-check'
-import { bytesToHex, toBlsSignature } from '../../../../../operator/core/parse.ts'
+import { bytesToHex, toBlsSignature } from '../../../../../ethereum/core/parse.ts'
+import { publicKeyFromEip2537 } from '../../../../../ethereum/keys/eip2537.ts'
 import { assertNativeBls, GROUP_ORDER } from '../../../../../operator/protocol/bls/backend.ts'
 import { BlsError } from '../../../../../operator/protocol/bls/errors.ts'
 import { G, H, H_DST, H_MESSAGE } from '../../../../../operator/protocol/bls/generators.ts'
@@ -12,7 +13,6 @@ import {
   g1ToCompressed,
   g1ToEip2537,
   multiply,
-  publicKeyFromEip2537,
   publicKeyToEip2537,
   signatureToEip2537,
 } from '../../../../../operator/protocol/bls/points.ts'

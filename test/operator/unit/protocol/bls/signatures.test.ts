@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
-import type { BlsSignature, Root } from '../../../../../operator/core/ids.ts'
-import { bytesToHex, hexToBytes, toBlsSignature } from '../../../../../operator/core/parse.ts'
+import type { BlsSignature, Root } from '../../../../../client/ids.ts'
+import { bytesToHex, hexToBytes, toBlsSignature } from '../../../../../ethereum/core/parse.ts'
 import { blst } from '../../../../../operator/protocol/bls/backend.ts'
 import {
   aggregateSignatures,

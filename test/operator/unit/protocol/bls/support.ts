@@ -1,7 +1,7 @@
 import { bls12_381 } from '@noble/curves/bls12-381.js'
 import fc from 'fast-check'
-import type { BlsSignature, PublicKey, Root } from '../../../../../operator/core/ids.ts'
-import { bytesToHex, toBlsSignature, toPublicKey, toRoot } from '../../../../../operator/core/parse.ts'
+import type { BlsSignature, PublicKey, Root } from '../../../../../client/ids.ts'
+import { bytesToHex, toBlsSignature, toPublicKey, toRoot } from '../../../../../ethereum/core/parse.ts'
 import { bigIntToBytes } from '../../../../../operator/protocol/bls/scalars.ts'
 
 /** The oracle: an independent implementation on bigints. */

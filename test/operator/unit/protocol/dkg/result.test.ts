@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { MemberIndex } from '../../../../../operator/core/ids.ts'
+import type { MemberIndex } from '../../../../../client/ids.ts'
 import type { Dealing, Reveal } from '../../../../../operator/core/ports/ceremony.ts'
 import { scalarToBytes } from '../../../../../operator/protocol/bls/scalars.ts'
 import { DkgError } from '../../../../../operator/protocol/dkg/errors.ts'

@@ -1,11 +1,11 @@
-import { thresholdOf } from '../../../../../operator/core/cluster.ts'
-import type { Hex, MemberIndex, PublicKey, Root } from '../../../../../operator/core/ids.ts'
-import { toAddress, toPoolId } from '../../../../../operator/core/parse.ts'
+import { thresholdOf } from '../../../../../client/cluster.ts'
+import type { Hex, MemberIndex, PublicKey, Root } from '../../../../../client/ids.ts'
+import { toAddress, toPoolId } from '../../../../../ethereum/core/parse.ts'
 import type { CeremonyContext, Complaint, Dealing, Dleq, Reveal } from '../../../../../operator/core/ports/ceremony.ts'
 import { resultOf } from '../../../../../operator/protocol/dkg/result.ts'
 import { transcriptOf } from '../../../../../operator/protocol/dkg/transcript.ts'
-import { createCeremonySecrets } from '../../../../../operator/signer/ceremony-secrets.ts'
-import type { CeremonyState } from '../../../../../operator/signer/ceremony-state.ts'
+import { createCeremonySecrets } from '../../../../../operator/signer/ceremonies/ceremony-secrets.ts'
+import type { CeremonyState } from '../../../../../operator/signer/ceremonies/ceremony-state.ts'
 import { newCeremonyDisk, seededDraw, sharesOn, statesOn } from '../../../simulation/keygen/disk.ts'
 
 /** A whole key generation, secrets included: what test/vectors/dkg-*.json hold. Member i is at place i − 1 of every list. */

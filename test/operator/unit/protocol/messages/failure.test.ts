@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { TypedDataEncoder } from 'ethers'
-import type { BlsSignature, MemberIndex } from '../../../../../operator/core/ids.ts'
+import type { BlsSignature, MemberIndex } from '../../../../../client/ids.ts'
 import { type AbsenceMessage, decodeCeremony, encodeCeremony } from '../../../../../operator/protocol/messages/ceremony-codec.ts'
 import { dkgFailureDigest, rotationFailureDigest } from '../../../../../operator/protocol/messages/failure.ts'
 import { decodeRotation, encodeRotation } from '../../../../../operator/protocol/messages/rotation-codec.ts'

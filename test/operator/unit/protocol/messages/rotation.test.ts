@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { keccak256, TypedDataEncoder } from 'ethers'
-import type { BlsSignature, EcdsaSignature, Hex, MemberIndex, Root } from '../../../../../operator/core/ids.ts'
+import type { BlsSignature, EcdsaSignature, Hex, MemberIndex, Root } from '../../../../../client/ids.ts'
 import type { Dealing } from '../../../../../operator/core/ports/ceremony.ts'
 import { CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
 import { dealingHash } from '../../../../../operator/protocol/messages/ceremony.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { faultsOf, thresholdOf } from '../../../../../operator/core/cluster.ts'
+import { faultsOf, thresholdOf } from '../../../../../client/cluster.ts'
 import { QbftEngine } from '../../../../../operator/protocol/qbft/engine.ts'
 import { valueRoot } from '../../../../../operator/protocol/qbft/session.ts'
 import type { PreparedCertificate, QbftEffect, QbftMessage } from '../../../../../operator/protocol/qbft/types.ts'
@@ -112,7 +112,7 @@ function run({ seed, size, quorum, mode }: Schedule): ReadonlySet<string> {
   const random = new Random(seed)
   const inFlight: Link[] = []
   const bad = new Set(random.shuffle(Array.from({ length: size }, (_, i) => i + 1)).slice(0, faultsOf(size)))
-  const kind = random.pick(['twins', 'amnesiac', 'usurper', 'silent'])
+  const kind = random.pick(['doppelgangers', 'amnesiac', 'usurper', 'silent'])
   const lossOf = {
     proposal: random.next() * 0.4,
     prepare: random.next() * 0.4,
@@ -123,7 +123,7 @@ function run({ seed, size, quorum, mode }: Schedule): ReadonlySet<string> {
     if (!seat.honest && kind === 'silent') return
     for (let to = 1; to <= size; to++) {
       if (to === seat.self || (only !== undefined && only !== to)) continue
-      if (!seat.honest && kind === 'twins' && random.chance(0.5)) continue
+      if (!seat.honest && kind === 'doppelgangers' && random.chance(0.5)) continue
       const loss =
         message.kind === 'decided'
           ? 0.7
@@ -135,7 +135,7 @@ function run({ seed, size, quorum, mode }: Schedule): ReadonlySet<string> {
   const seats: Seat[] = []
   for (let self = 1; self <= size; self++) {
     const honest = !bad.has(self)
-    const engines = !honest && kind === 'twins' ? 2 : 1
+    const engines = !honest && kind === 'doppelgangers' ? 2 : 1
     for (let i = 0; i < engines; i++) seats.push(new Seat({ self, size, quorum, honest, mode, random, emit }))
   }
   const decisions = new Set<string>()

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { EcdsaSignature, MemberIndex, Milliseconds } from '../../../../../operator/core/ids.ts'
+import type { EcdsaSignature, MemberIndex, Milliseconds } from '../../../../../client/ids.ts'
 import type { QbftIdentity } from '../../../../../operator/protocol/qbft/identity.ts'
 import { QbftSession } from '../../../../../operator/protocol/qbft/session.ts'
 import { ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'

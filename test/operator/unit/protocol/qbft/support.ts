@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { thresholdOf } from '../../../../../operator/core/cluster.ts'
-import type { EcdsaSignature, MemberIndex } from '../../../../../operator/core/ids.ts'
+import { thresholdOf } from '../../../../../client/cluster.ts'
+import type { EcdsaSignature, MemberIndex } from '../../../../../client/ids.ts'
 import { QbftEngine } from '../../../../../operator/protocol/qbft/engine.ts'
 import { valueRoot } from '../../../../../operator/protocol/qbft/session.ts'
 import type {

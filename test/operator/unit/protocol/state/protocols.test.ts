@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch } from '../../../../../operator/core/ids.ts'
+import type { Epoch } from '../../../../../client/ids.ts'
 import { addressIn, announcing, NOTICE_EPOCHS, protocolAt } from '../../../../../operator/protocol/state/protocols.ts'
 
 const ADDRESS = '/ip4/203.0.113.7/tcp/9000/p2p/12D3Koo#proof'

@@ -1,0 +1,89 @@
+import { Command } from 'commander'
+import { columns } from '../../client/text.ts'
+import { connectChain } from '../../deploy/chain.ts'
+import { DeployError } from '../../deploy/errors.ts'
+import { networksOn, readParameters, readParametersFile } from '../../deploy/parameters.ts'
+import { type Differences, differencesOf } from '../../deploy/verify/differences.ts'
+import { fixedRows } from '../../deploy/verify/parameters.ts'
+import { type Verification, type VerifiedContract, verifyDeployment } from '../../deploy/verify/verify.ts'
+import { beaconUrl, directory, json, rpcUrl } from '../support/flags.ts'
+import { print } from '../support/print.ts'
+import { configureOutput } from '../support/run-program.ts'
+import { parametersFile } from './deploy.ts'
+
+type Flags = {
+  readonly rpcUrl: string
+  readonly beaconUrl: string
+  readonly directory: string
+  readonly parameters?: string
+  readonly json?: true
+}
+
+/** `deploy verify`: prints a deployment and compares it with this source. */
+export function verifyProgram(): Command {
+  return configureOutput(new Command('deploy verify'))
+    .description(
+      [
+        'Prints every contract of a deployment and its parameters, and checks that this source makes the same. Each contract must',
+        'have been created by this source’s init code, with the arguments that follow from the directory. Its code must be the',
+        'compiled one, apart from immutables. Its facts of the chain must be those of the beacon node: the deposit contract, genesis',
+        'and presets. The other parameters must be a set of deploy/parameters, which is named, or the set of --parameters.',
+        'Ends with status 1, and says what differs, if any of this does not hold. Needs no key.',
+      ].join('\n'),
+    )
+    .addOption(rpcUrl())
+    .addOption(beaconUrl())
+    .addOption(directory())
+    .addOption(parametersFile())
+    .addOption(json())
+    .addHelpText('after', '\nExample:\n  deploy verify --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 --directory 0x…')
+    .action(verify)
+}
+
+async function verify(flags: Flags): Promise<void> {
+  const own = flags.parameters === undefined ? undefined : new Map([[flags.parameters, readParametersFile(flags.parameters)]])
+  const { provider, chain } = await connectChain(flags)
+  try {
+    const verification = await verifyDeployment(provider, flags.directory)
+    const sets = own ?? new Map(networksOn(chain).map((network) => [network, readParameters(network)]))
+    const differences = differencesOf({ ...verification.chain, ...verification.parameters }, { chain, sets })
+    const faults = [...verification.contracts.flatMap(faultsOf), ...faultsOfParameters(differences)]
+    const origin = own === undefined ? '' : ': a set of its author, not of this project. Trust it as far as you trust who wrote that file'
+    const verdict = `This is what this source deploys on this chain, with the parameters of ${differences.network}${origin}.`
+    print({
+      json: flags.json === true,
+      text: [...tableOf(verification, differences), ...(faults.length === 0 ? ['', verdict] : [])],
+      data: { ...verification, differences },
+    })
+    if (faults.length > 0) throw new DeployError('NOT_VERIFIED', `this is not what this source deploys: ${faults.join('; ')}`)
+  } finally {
+    provider.destroy()
+  }
+}
+
+const faultsOf = ({ name, faults }: VerifiedContract): readonly string[] => faults.map((fault) => `${name}: ${fault}`)
+
+function faultsOfParameters({ network, expected }: Differences): readonly string[] {
+  const names = Object.keys(expected)
+  return names.length === 0 ? [] : [`parameters that are neither the chain’s nor those of ${network}: ${names.join(', ')}`]
+}
+
+function tableOf(
+  { contracts, chain, parameters, chainId, deploymentBlock }: Verification,
+  { network, expected }: Differences,
+): readonly string[] {
+  const rows = contracts.map(({ name, address, codeHash, faults }) => [
+    name,
+    address,
+    codeHash,
+    faults.length === 0 ? 'as compiled' : faults.join('; '),
+  ])
+  const likeness = Object.keys(expected).length === 0 ? 'with' : 'with others than'
+  return [
+    `chain ${chainId}, deployed at block ${deploymentBlock} ${likeness} the parameters of ${network}`,
+    '',
+    ...columns([['contract', 'address', 'code hash', ''], ...rows]),
+    '',
+    ...columns(fixedRows({ ...chain, ...parameters }, expected)),
+  ]
+}

@@ -1,0 +1,5 @@
+#!/usr/bin/env node
+import { createProgram } from './program.ts'
+import { runProgram } from './support/run-program.ts'
+
+await runProgram(createProgram())

@@ -1,0 +1,25 @@
+import { fileURLToPath } from 'node:url'
+import { build, type InlineConfig } from 'vite'
+import type { PageFile } from '../../dapp/server/answer.ts'
+import { sourceOfPage } from './source.ts'
+
+const PAGE = fileURLToPath(new URL('../../dapp', import.meta.url))
+
+const config: InlineConfig = {
+  root: PAGE,
+  configFile: false,
+  logLevel: 'warn',
+  // Any folder of any web host will do.
+  base: './',
+  build: { write: false, target: 'es2022', assetsInlineLimit: 0, modulePreload: { polyfill: false } },
+}
+
+/** Builds the page into static files. It takes some two seconds. */
+export async function buildPage(): Promise<readonly PageFile[]> {
+  const built = await build({ ...config, define: { SOURCE: JSON.stringify(sourceOfPage()) } })
+  if (!('output' in built)) throw new Error('expected one build, got several')
+  return built.output.map((file) => ({
+    name: file.fileName,
+    content: file.type === 'chunk' ? file.code : Buffer.from(file.source).toString(),
+  }))
+}

@@ -1,0 +1,56 @@
+import type { Command } from 'commander'
+import { columns } from '../../client/text.ts'
+import type { Checkup } from '../../operator/app/doctor.ts'
+import { command } from '../support/command.ts'
+import {
+  beaconUrls,
+  dataDir,
+  directory,
+  flag,
+  json,
+  type NodeFlags,
+  operatorUrl,
+  parseDialable,
+  parseRelayUrl,
+  rpcUrls,
+} from '../support/flags.ts'
+import { print } from '../support/print.ts'
+
+type Flags = Omit<Checkup, 'rpcUrls' | 'beaconUrls'> & NodeFlags & { readonly json?: true }
+
+export function doctorCommand(): Command {
+  return command('doctor', {
+    summary: 'check all that an operator needs, and say what to do',
+    description: [
+      'Checks the execution clients, the beacon nodes and the relay, the clock, the ETH for gas, the port for other operators, the disk and the memory.',
+      'Run it before you register, and whenever something is wrong. It needs no password and changes nothing.',
+      'A running operator knows whether others reach its port. Before that, give --address: registered operators are asked to dial it.',
+      'It ends with status 1 if something needs attention.',
+    ],
+    flags: [
+      dataDir(),
+      rpcUrls(),
+      beaconUrls(),
+      flag('--relay-url <url>', 'the relay, or mev-boost, as for "run"').argParser(parseRelayUrl),
+      directory(),
+      flag('--address <multiaddr>', 'where others reach the operator, as for "register"').argParser(parseDialable),
+      operatorUrl(),
+      json(),
+    ],
+    example: [
+      'openpools doctor --data-dir ~/.openpools --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 \\',
+      '  --directory 0x… --address /ip4/203.0.113.7/tcp/8640',
+    ],
+  }).action(async ({ rpcUrl, beaconUrl, ...flags }: Flags) => {
+    const { examine } = await import('../../operator/app/doctor.ts')
+    const findings = await examine({ ...flags, rpcUrls: rpcUrl, beaconUrls: beaconUrl })
+    const rows = findings.map(({ what, found, advice }) => [
+      advice === undefined ? 'ok' : '!!',
+      what,
+      `${found}${advice ? `: ${advice}` : ''}`,
+    ])
+    print({ json: flags.json === true, text: columns(rows), data: findings })
+    // Something may hold a connection open.
+    process.exit(findings.some(({ advice }) => advice !== undefined) ? 1 : 0)
+  })
+}

@@ -1,0 +1,74 @@
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { command } from '../support/command.ts'
+import { json, ownerWallet, type ProducerFlags, printOnly, producerFlags, producerOf } from '../support/flags.ts'
+import { print } from '../support/print.ts'
+
+type Flags = ProducerFlags & {
+  readonly ownerKeyFile?: string
+  readonly ownerPasswordFile?: string
+  readonly status?: true
+  readonly takeBond?: true
+  readonly wait?: true
+  readonly print?: true
+  readonly json?: true
+}
+
+export function leaveCommand(): Command {
+  return command('leave', {
+    summary: 'leave, and take the bond back',
+    description: [
+      'Asks for a producer to leave, by its owner. This is final.',
+      'Rotations then give its seats to other producers. Keep the operator running until it has none: rotations need its shares.',
+      'Its bond answers for them a little longer. Then "--take-bond" gives the bond to the owner, as bETH with all that it earned;',
+      '"npm run stake -- withdraw" turns that into ETH. "--status" shows how far it is.',
+      '',
+      'The command can be called again at any time: what is done is not done again.',
+    ],
+    flags: [
+      ...producerFlags(),
+      ...ownerWallet(),
+      new Option('--status', 'only show how far it is; needs no key').conflicts(['takeBond', 'print']),
+      new Option('--take-bond', 'take the bond; any wallet can pay the gas, the owner gets the bond'),
+      new Option('--wait', 'stay until the bond can be taken, and show what changes'),
+      printOnly().conflicts(['wait', 'json']),
+      json(),
+    ],
+    example: [
+      'openpools leave --data-dir ~/.openpools --rpc-url http://127.0.0.1:8545 --directory 0x… \\',
+      '  --owner-key-file owner.json --owner-password-file owner.password',
+      'openpools leave --status --producer 3 --rpc-url … --directory 0x…',
+      'openpools leave --take-bond --wait --producer 3 --rpc-url … --directory 0x… --owner-key-file … --owner-password-file …',
+    ],
+  }).action(async (flags: Flags) => {
+    const { ownerKeyFile: keyFile, ownerPasswordFile: passwordFile } = flags
+    const producer = producerOf(flags)
+    const { leave, leavingTransaction } = await import('../../operator/app/account/leave.ts')
+    const { leavingText } = await import('../../operator/app/account/leaving-text.ts')
+    const request = {
+      rpcUrl: flags.rpcUrl,
+      directory: flags.directory,
+      producer,
+      takeBond: flags.takeBond === true,
+    }
+    if (flags.print) return print({ json: true, text: [], data: await leavingTransaction(request) })
+    if (flags.status !== true && keyFile === undefined) {
+      const message = 'give --owner-key-file and --owner-password-file, --print for a wallet elsewhere, or --status only to look'
+      throw new InvalidArgumentError(`the owner's key is needed: ${message}`)
+    }
+    const asJson = flags.json === true
+    let told = ''
+    const outcome = await leave(request, {
+      ...(flags.status !== true && keyFile !== undefined && { wallet: { keyFile, passwordFile } }),
+      wait: flags.wait === true,
+      onProgress(leaving) {
+        const text = leavingText(leaving)
+        if (!asJson && text.join() !== told) print({ json: false, text, data: {} })
+        told = text.join()
+      },
+      onTrouble: (reason) => void process.stderr.write(`openpools: ${reason}: asking again until it is answered\n`),
+    })
+    const { transaction } = outcome
+    const sent = transaction === null ? [] : [`${request.takeBond ? 'Took the bond' : 'Asked to leave'} (transaction ${transaction}).`]
+    print({ json: asJson, text: [...sent, ...leavingText(outcome)], data: outcome })
+  })
+}

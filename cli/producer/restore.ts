@@ -1,0 +1,38 @@
+import type { Command } from 'commander'
+import type { RestoreRequest } from '../../operator/app/account/restore.ts'
+import { parsePath } from '../support/arguments.ts'
+import { command } from '../support/command.ts'
+import { beaconUrl, dataDir, flag, json, passwordFile } from '../support/flags.ts'
+import { print } from '../support/print.ts'
+
+export function restoreCommand(): Command {
+  return command('restore', {
+    summary: 'go on after a disk was lost or damaged, or a backup was put back',
+    description: [
+      'Run it once, before the operator runs again. First make sure that no other machine runs this operator.',
+      '"--from" names what "openpools backup" has made. Without it the keys have to be in the data folder already.',
+      'Nobody knows what the operator has signed since the backup. To sign another thing in the same place could get a validator slashed.',
+      'So everything up to now counts as signed: the operator attests from the next epoch on, and stays out of older key ceremonies.',
+      'Shares of keys that were made since the backup are lost. "openpools lost-share" explains what to do.',
+    ],
+    flags: [
+      dataDir(),
+      passwordFile(),
+      beaconUrl(),
+      flag('--from <folder>', 'the backup; the data folder must hold no keys yet').argParser(parsePath),
+      json(),
+    ],
+    example: [
+      'openpools restore --from /mnt/backup --data-dir ~/.openpools --password-file ~/.openpools-password \\',
+      '  --beacon-url http://127.0.0.1:5052',
+    ],
+  }).action(async (flags: RestoreRequest & { readonly json?: true }) => {
+    const { restore } = await import('../../operator/app/account/restore.ts')
+    const present = await restore(flags)
+    const text = [
+      `Everything up to slot ${present.slot} counts as signed now: the operator attests from epoch ${present.targetEpoch + 1} on.`,
+      'Start it with "openpools run".',
+    ]
+    print({ json: flags.json === true, text, data: present })
+  })
+}

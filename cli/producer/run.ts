@@ -1,0 +1,117 @@
+import { setFlagsFromString } from 'node:v8'
+import { type Command, InvalidArgumentError } from 'commander'
+import { exactEth, gweiText } from '../../client/amounts.ts'
+import { DEFAULT_GAS_LIMITS, type OperatorConfig, type SignerPlace } from '../../operator/app/config.ts'
+import { HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
+import { parseHost, parsePath } from '../support/arguments.ts'
+import { command } from '../support/command.ts'
+import {
+  beaconUrls,
+  dataDir,
+  directory,
+  flag,
+  logLevel,
+  type NodeFlags,
+  parseAmount,
+  parseDialable,
+  parseFactor,
+  parseGwei,
+  parseMultiaddr,
+  parsePlace,
+  parsePort,
+  parseRedisUrl,
+  parseRelayUrl,
+  passwordFile,
+  rpcUrls,
+} from '../support/flags.ts'
+
+/** Wei. The fee is one wei while few people ask validators for ETH. */
+const DEFAULT_MAX_EXIT_FEE = 10n ** 16n
+
+type KeyFlags = {
+  readonly passwordFile: string | undefined
+  readonly signer: Pick<SignerPlace, 'host' | 'port'> | undefined
+  readonly signerKeyFile: string | undefined
+  readonly redisUrl: string | undefined
+}
+type Flags = Omit<OperatorConfig, 'rpcUrls' | 'beaconUrls' | 'keys'> & NodeFlags & KeyFlags
+
+/** Returns where the keys are. Throws if the flags do not say it. */
+function keysBy({ passwordFile: own, signer, signerKeyFile: accessKeyFile, redisUrl }: KeyFlags): OperatorConfig['keys'] {
+  if (signer === undefined) {
+    if (own === undefined) throw new InvalidArgumentError('where are the keys? Give --password-file, or --signer for a signer process')
+    if (redisUrl !== undefined) throw new InvalidArgumentError('--redis-url is for several processes with one signer: give --signer too')
+    return { passwordFile: own }
+  }
+  if (accessKeyFile === undefined) throw new InvalidArgumentError('which key opens the signer process? Give --signer-key-file')
+  return { ...signer, accessKeyFile, ...(redisUrl !== undefined && { redisUrl }) }
+}
+
+async function startNode(config: OperatorConfig): Promise<void> {
+  const { run } = await import('./start.ts')
+  await run(config)
+}
+
+/** @param start starts a node. Tests pass another function. */
+export function runCommand(start: (config: OperatorConfig) => Promise<void> = startNode): Command {
+  return command('run', {
+    summary: 'run the operator',
+    description: [
+      'Runs the operator until SIGTERM or SIGINT. Logs JSON lines to stdout.',
+      'Give several beacon nodes and execution clients, the preferred one first: duties go on while one beacon node answers.',
+      'Endpoints that are down are waited for; /status of the HTTP port says what it waits for.',
+      'The signal SIGUSR2 turns the log level "debug" on, and off again, without a restart.',
+      'It ends with status 1 when waiting would not help: a wrong password of the keys, keys in use, not registered, different chains.',
+    ],
+    flags: [
+      dataDir(),
+      passwordFile().makeOptionMandatory(false),
+      flag('--signer <host:port>', 'signer process that has the keys, instead of the data folder').argParser(parsePlace),
+      flag('--signer-key-file <file>', 'copy of "signer-access.key" from the data folder of the signer process').argParser(parsePath),
+      flag(
+        '--redis-url <url>',
+        'Redis that several processes with one signer share for their jobs: one works, the others stand by',
+      ).argParser(parseRedisUrl),
+      rpcUrls(),
+      beaconUrls(),
+      flag(
+        '--relay-url <url>',
+        'a relay, or mev-boost, for blocks of builders; also give your beacon node this operator’s HTTP address as its builder',
+      ).argParser(parseRelayUrl),
+      directory(),
+      flag('--listen <multiaddr>', 'where to listen for other operators').argParser(parseMultiaddr).default('/ip4/0.0.0.0/tcp/8640'),
+      flag('--address <multiaddr>', 'where others reach it from now on, if that is not what was registered').argParser(parseDialable),
+      flag('--http-host <address>', 'address of the HTTP server').argParser(parseHost).default('127.0.0.1'),
+      flag('--http-port <port>', 'port of the web page, and of /health, /ready, /status and /metrics').argParser(parsePort).default(8645),
+      flag(
+        '--max-exit-fee <eth>',
+        'most ETH to pay in fees for one request of ETH from a validator (EIP-7002); above it the operator waits',
+      )
+        .argParser(parseAmount)
+        .default(DEFAULT_MAX_EXIT_FEE, exactEth(DEFAULT_MAX_EXIT_FEE)),
+      flag('--max-gas-price <gwei>', 'most to pay for a unit of gas; above it the operator holds its transactions back')
+        .argParser(parseGwei)
+        .default(DEFAULT_GAS_LIMITS.maxGasPrice, gweiText(DEFAULT_GAS_LIMITS.maxGasPrice)),
+      flag('--daily-gas-budget <eth>', 'most ETH to pay for gas in any 24 hours')
+        .argParser(parseAmount)
+        .default(DEFAULT_GAS_LIMITS.dailyGasBudget, exactEth(DEFAULT_GAS_LIMITS.dailyGasBudget)),
+      flag(
+        '--max-urgency <factor>',
+        `a call with a deadline may take ${HAS_DEADLINE} times these two limits, an overdue count up to this factor; 1 allows no more`,
+      )
+        .argParser(parseFactor)
+        .default(DEFAULT_GAS_LIMITS.maxUrgency),
+      logLevel(),
+    ],
+    example: [
+      'openpools run --data-dir ~/.openpools --password-file ~/.openpools-password --directory 0x… \\',
+      '  --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 --listen /ip4/0.0.0.0/tcp/8640',
+    ],
+  }).action(async ({ rpcUrl, beaconUrl, passwordFile: own, signer, signerKeyFile, redisUrl, ...flags }: Flags) => {
+    const keys = keysBy({ passwordFile: own, signer, signerKeyFile, redisUrl })
+    // On a large machine V8 lets new objects take up to 128 MB. With this setting the whole
+    // process needs a third less memory.
+    setFlagsFromString('--semi-space-growth-factor=1')
+    await start({ ...flags, keys, rpcUrls: rpcUrl, beaconUrls: beaconUrl })
+  })
+}

@@ -1,0 +1,57 @@
+import { Command, type Option } from 'commander'
+import type { RecordsRequest } from '../../operator/app/account/signing-records.ts'
+import { parsePath } from '../support/arguments.ts'
+import { command } from '../support/command.ts'
+import { beaconUrl, dataDir, flag, json, passwordFile } from '../support/flags.ts'
+import { print } from '../support/print.ts'
+
+type Flags = RecordsRequest & { readonly json?: true }
+
+export function slashingProtectionCommand(): Command {
+  const program = new Command('slashing-protection')
+    .summary('export or import what the operator has signed (EIP-3076)')
+    .description(
+      [
+        'Writes what this operator has signed for its pools into a file, or adds the records of such a file.',
+        'The format is EIP-3076, which all validator clients read. Stop the operator first.',
+        'You do not need this to move to another machine: copy the data folder, or use "openpools backup" and "openpools restore".',
+      ].join('\n'),
+    )
+  program.addCommand(exportCommand().copyInheritedSettings(program)).addCommand(importCommand().copyInheritedSettings(program))
+  return program
+}
+
+function exportCommand(): Command {
+  return command('export', {
+    summary: 'write the records into a file',
+    description: ['Writes the votes and blocks that this operator has signed into a file.'],
+    flags: [...sharedFlags(), flag('--to <file>', 'the file to write').argParser(parsePath).makeOptionMandatory()],
+    example: example('export --to records.json'),
+  }).action(async ({ to, json: asJson, ...request }: Flags & { readonly to: string }) => {
+    const { exportRecords } = await import('../../operator/app/account/signing-records.ts')
+    await exportRecords(request, to)
+    print({ json: asJson === true, text: [`The records are in ${to}.`], data: { to } })
+  })
+}
+
+function importCommand(): Command {
+  return command('import', {
+    summary: 'add the records of a file',
+    description: [
+      'Adds the votes and blocks of a file to what this operator has signed. Afterwards it signs nothing that is older, or contradicts them.',
+    ],
+    flags: [...sharedFlags(), flag('--from <file>', 'the file to read').argParser(parsePath).makeOptionMandatory()],
+    example: example('import --from records.json'),
+  }).action(async ({ from, json: asJson, ...request }: Flags & { readonly from: string }) => {
+    const { importRecords } = await import('../../operator/app/account/signing-records.ts')
+    await importRecords(request, from)
+    print({ json: asJson === true, text: [`Added the records of ${from}.`], data: { from } })
+  })
+}
+
+const sharedFlags = (): readonly Option[] => [dataDir(), passwordFile(), beaconUrl(), json()]
+
+const example = (rest: string): readonly string[] => [
+  `openpools slashing-protection ${rest} --data-dir ~/.openpools \\`,
+  '  --password-file ~/.openpools-password --beacon-url http://127.0.0.1:5052',
+]

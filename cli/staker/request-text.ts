@@ -1,0 +1,33 @@
+import { InvalidArgumentError } from 'commander'
+import { ethText } from '../../client/amounts.ts'
+import type { WithdrawalRequest } from '../../client/questions.ts'
+import type { Period } from '../../client/waits.ts'
+import { parseAmount } from '../support/flags.ts'
+
+export const ALL = 'all'
+
+export const parseAmountOrAll = (text: string): bigint | typeof ALL => (text === ALL ? ALL : parseAmount(text))
+
+/** Reads the number of a withdrawal request or a position. */
+export function parseNumber(text: string): bigint {
+  if (/^[1-9]\d{0,18}$/.test(text)) return BigInt(text)
+  throw new InvalidArgumentError('Expected its number, from 1.')
+}
+
+const STAGES: Readonly<Record<WithdrawalRequest['stage'], string>> = {
+  asked: 'waits for the next count',
+  counted: 'is counted, and its ETH comes back from the pools',
+  ready: 'can be claimed',
+}
+
+/** Says where a withdrawal request stands. */
+export function requestText({ id, stage, amount, claimable }: WithdrawalRequest): string {
+  const part = stage !== 'ready' && claimable > 0n ? `; ${ethText(claimable)} can be claimed already` : ''
+  return `request ${id} for ${ethText(stage === 'ready' ? claimable : amount)} ${STAGES[stage]}${part}`
+}
+
+const timeText = (seconds: number): string => `${new Date(seconds * 1_000).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+
+/** Says when something is expected. */
+export const periodText = ({ from, to }: Period): string =>
+  to === undefined ? `after ${timeText(from)}` : `between ${timeText(from)} and ${timeText(to)}`

@@ -1,0 +1,104 @@
+import type { Command } from 'commander'
+import type { TransactionReceipt, Wallet } from 'ethers'
+import type { Network } from '../../client/network.ts'
+import { toAmount, toBytes } from '../../client/rpc/quantity.ts'
+import { isRevert } from '../../client/rpc/revert.ts'
+import { toAddress, toEpoch, toPoolId, toRoot, toSlot } from '../../ethereum/core/parse.ts'
+import { silentLog } from '../../ethereum/core/ports/log.ts'
+import type { Rpc } from '../../ethereum/execution/rpc.ts'
+import { Backoff } from '../../upkeep/backoff.ts'
+import { openClients } from '../../upkeep/clients.ts'
+import { createContracts } from '../../upkeep/contracts/contracts.ts'
+import { decodeRevert } from '../../upkeep/contracts/revert.ts'
+import { readLastIds, readNetwork } from '../../upkeep/contracts/views.ts'
+import type { TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
+import { provableMoment, type Work } from '../../upkeep/task.ts'
+import type { TransactionSender } from '../../upkeep/transactions/sender.ts'
+import { beaconUrl } from '../support/flags.ts'
+import { transactAgain, type WalletFlags, withWallet } from './connection.ts'
+
+export type BeaconFlags = WalletFlags & { readonly beaconUrl: string }
+
+export const withBeacon = (command: Command): Command => withWallet(command).addOption(beaconUrl())
+
+/**
+ * Takes requests to the beacon chain (EIP-7002). A call without data returns the fee of the next
+ * one.
+ */
+const WITHDRAWAL_REQUESTS = '0x00000961Ef480Eb55e80D19ad83579A64c007002'
+/** Most wei for one request. When more is asked, this program waits. */
+const MOST_FEE = 10n ** 16n
+
+/** Called with the name of each call that was included, such as `counts.snapshot`. */
+export type OnSent = (call: string, receipt: TransactionReceipt) => void
+
+type Person = { readonly network: Network; readonly wallet: Wallet; readonly onSent: OnSent }
+
+/**
+ * Prepares one person for what operators do for the network: the same tasks, paid by the person's
+ * wallet. Returns what looks at the network, at the head of that moment. Everything ends with the
+ * signal.
+ */
+export async function openWork(
+  flags: BeaconFlags,
+  { network: { addresses }, wallet, onSent }: Person,
+  signal: AbortSignal,
+): Promise<() => Promise<Work>> {
+  const clients = { rpcUrls: [flags.rpcUrl], beaconUrls: [flags.beaconUrl], directory: toAddress(addresses.directory) }
+  const { rpc, deployment, beacon, proofs } = await openClients(clients, signal)
+  const contracts = createContracts({ rpc, deployment, sender: senderOf(wallet, onSent) })
+  const common = {
+    payer: toAddress(wallet.address),
+    contracts,
+    beacon,
+    proofs,
+    gasPrice: async () => toAmount('eth_gasPrice', await rpc.request('eth_gasPrice', [])),
+    log: silentLog,
+    backoff: new Backoff(),
+    signal,
+    send: contracts.send,
+  }
+  return async () => {
+    const { poolId } = await readLastIds(contracts, 'latest')
+    const pools = Array.from({ length: poolId }, (_, at) => toPoolId(at + 1))
+    const network = await readNetwork(contracts, { producers: [], pools }, 'latest')
+    // A later epoch would make calls due that cannot be proven yet, and those would rest.
+    const moment = (await provableMoment(beacon, network, signal)) ?? { network, slot: toSlot(0), epoch: toEpoch(0) }
+    return { ...common, ...moment, maxExitFee: await exitFee(rpc) }
+  }
+}
+
+/** Returns twice what a request to the beacon chain costs now. What is too much comes back. */
+async function exitFee(rpc: Rpc): Promise<bigint> {
+  const fee = 2n * BigInt(toBytes('eth_call', await rpc.request('eth_call', [{ to: WITHDRAWAL_REQUESTS }, 'latest'])))
+  return fee < MOST_FEE ? fee : MOST_FEE
+}
+
+/**
+ * Sends with the person's wallet. A contract's refusal costs nothing: another was faster, or the
+ * call is not due.
+ */
+export function senderOf(wallet: Wallet, onSent: OnSent): Pick<TransactionSender, 'simulate' | 'send'> {
+  return {
+    async simulate({ to, data, value }) {
+      return wallet.call({ to, data, value }).then(() => undefined, refusalOf)
+    },
+    async send({ to, data, value, label }) {
+      try {
+        const receipt = await transactAgain(wallet, { to, data, value })
+        onSent(label, receipt)
+        return { status: 'included', hash: toRoot(receipt.hash), blockNumber: receipt.blockNumber, gasUsed: receipt.gasUsed }
+      } catch (error) {
+        return refusalOf(error)
+      }
+    },
+  }
+}
+
+/** Returns a contract's refusal as a value, and throws any other error. */
+function refusalOf(error: unknown): Extract<TransactionOutcome, { status: 'refused' }> {
+  if (!isRevert(error)) throw error
+  const { data } = error as { readonly data?: string | null }
+  const custom = data ? decodeRevert(data) : undefined
+  return { status: 'refused', error: custom?.name ?? 'Reverted', args: custom?.args ?? {} }
+}

@@ -1,0 +1,237 @@
+import { isIPv4, isIPv6 } from 'node:net'
+import { InvalidArgumentError, Option } from 'commander'
+import { getAddress } from 'ethers/address'
+import { WEI_PER_GWEI } from '../../client/amounts.ts'
+import type { Address, PoolId, ProducerId } from '../../client/ids.ts'
+import { toAddress, toPoolId, toProducerId } from '../../ethereum/core/parse.ts'
+import { dialersOf } from '../../operator/app/account/dialers.ts'
+import type { ProducerChoice } from '../../operator/app/account/producer.ts'
+import { LOG_LEVELS } from '../../operator/app/config.ts'
+import { assertBare, isHostName, parsePath } from './arguments.ts'
+
+const MULTIADDR = /^\/(ip4|ip6|dns|dns4|dns6)\/([^/\s]+)\/tcp\/(\d{1,5})$/
+const HOSTS: Readonly<Record<string, string>> = { ip4: 'an IPv4 address', ip6: 'an IPv6 address' }
+const MAX_PORT = 65_535
+const ETH_DECIMALS = 18
+/** Digits before the point. There is far less ETH than that. */
+const MOST_DIGITS = 12
+
+function parsed<T>(read: (text: string) => T | undefined, expected: string): (text: string) => T {
+  return (text) => {
+    assertBare(text)
+    const value = read(text)
+    if (value === undefined) throw new InvalidArgumentError(`Expected ${expected}.`)
+    return value
+  }
+}
+
+function httpUrl(text: string): URL | undefined {
+  // Two URLs with a space or a semicolon between them would pass as one.
+  const url = URL.canParse(text) && !/\s|[,;]https?:\/\/|[,;]$/.test(text) ? new URL(text) : undefined
+  return url?.protocol === 'http:' || url?.protocol === 'https:' ? url : undefined
+}
+
+/** Reads an http or https URL. */
+export const parseUrl = parsed((text) => httpUrl(text) && text, 'a URL such as http://127.0.0.1:8545')
+
+/** Returns the URLs of a list with commas. A URL can have commas itself. */
+const listed = (text: string): readonly string[] => text.split(/,(?=\s*https?:)/).map((url) => url.trim())
+
+type Read = (text: string) => string
+
+/** Returns what reads a flag that can be given several times, or with a list. */
+const severalOf =
+  (read: Read) =>
+  (text: string, before: readonly string[] = []): readonly string[] => [...new Set([...before, ...listed(text).map(read)])]
+
+/** Returns what reads the first URL of a list. One environment variable serves all commands. */
+const firstOf =
+  (read: Read): Read =>
+  (text) =>
+    listed(text).map(read)[0] ?? ''
+
+/** Reads a URL without a query or a password, because paths are put behind it. */
+export const parseBeaconUrl = parsed((text) => {
+  const url = httpUrl(text)
+  return url?.search === '' && url.username === '' && url.password === '' ? text : undefined
+}, 'a URL such as http://127.0.0.1:5052, without a query or a password; a token may stand in its path')
+
+/** Reads the URL of a relay, which may have the relay's public key in front of the host. */
+export const parseRelayUrl = parsed((text) => {
+  const url = httpUrl(text)
+  const isKey = url?.username === '' || /^0x[0-9a-f]{96}$/i.test(url?.username ?? '')
+  return isKey && url?.search === '' && url.password === '' ? text : undefined
+}, 'a URL such as http://127.0.0.1:18550, or https://0x…@relay.example with the public key of the relay')
+
+export const parsePort = parsed((text) => {
+  const port = /^\d{1,5}$/.test(text) ? Number(text) : undefined
+  return port !== undefined && port > 0 && port <= MAX_PORT ? port : undefined
+}, `a TCP port from 1 to ${MAX_PORT}`)
+
+/** Reads a host and a port, such as 10.0.0.5:8650. */
+export const parsePlace = parsed((text) => {
+  const url = URL.canParse(`tcp://${text}`) ? new URL(`tcp://${text}`) : undefined
+  const isPlace = url !== undefined && url.port !== '' && url.host === text
+  return isPlace ? { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port) } : undefined
+}, 'a host and a port, such as 10.0.0.5:8650')
+
+/** Reads the URL of a Redis server. */
+export const parseRedisUrl = parsed((text) => {
+  const url = URL.canParse(text) ? new URL(text) : undefined
+  return url?.protocol === 'redis:' || url?.protocol === 'rediss:' ? text : undefined
+}, 'a URL such as redis://127.0.0.1:6379')
+
+/** Reads how many producers one operator is to serve. */
+export const parseCount = parsed((text) => {
+  const count = /^\d{1,3}$/.test(text) ? Number(text) : 0
+  return count > 0 ? count : undefined
+}, 'a number of producers, from 1 to 999')
+
+const parseHexAddress = parsed<Address>((text) => {
+  try {
+    return toAddress(text)
+  } catch {
+    return undefined
+  }
+}, 'an address (0x and 40 hex digits)')
+
+/** Reads an address. If it has upper and lower case, its checksum must be right (EIP-55). */
+export function parseAddress(text: string): Address {
+  const address = parseHexAddress(text)
+  try {
+    getAddress(text)
+  } catch {
+    throw new InvalidArgumentError('Expected an address whose checksum (EIP-55, its upper and lower case) is right: look for a typo.')
+  }
+  return address
+}
+
+/** Reads a TCP multiaddress without a peer id. */
+export function parseMultiaddr(text: string): string {
+  assertBare(text)
+  const match = MULTIADDR.exec(text)
+  if (match === null) throw new InvalidArgumentError('Expected a multiaddr without a peer id, such as /ip4/203.0.113.7/tcp/8640.')
+  const [, kind = '', host = ''] = match
+  const isHost = kind === 'ip4' ? isIPv4 : kind === 'ip6' ? isIPv6 : isHostName
+  if (!isHost(host)) throw new InvalidArgumentError(`Expected ${HOSTS[kind] ?? 'a host name'} after /${kind}/, got ${host}.`)
+  const port = Number(match[3])
+  if (port > 0 && port <= MAX_PORT) return text
+  const why = port === 0 ? ': others dial the port that was registered, so it cannot be left to chance' : ''
+  throw new InvalidArgumentError(`Expected a TCP port from 1 to ${MAX_PORT}, got ${port}${why}.`)
+}
+
+/** Reads a multiaddress that others can dial. Addresses like 0.0.0.0 are only for listening. */
+export function parseDialable(text: string): string {
+  const address = parseMultiaddr(text)
+  if (dialersOf(address) !== 'nobody') return address
+  throw new InvalidArgumentError(
+    'Expected the address that others dial, got one to listen on: give the public IP address or the DNS name of this machine.',
+  )
+}
+
+/** Reads an amount of ETH. Returns wei. */
+function parseEth(allowZero: boolean): (text: string) => bigint {
+  const expected = allowZero ? 'an amount of ETH such as 0.5' : 'an amount of ETH above 0, such as 26 or 10.5'
+  return (text) => {
+    const [, whole = '', fraction = ''] = /^(\d+)(?:\.(\d+))?$/.exec(text) ?? []
+    if (whole === '') throw new InvalidArgumentError(`Expected ${expected}.`)
+    if (fraction.length > ETH_DECIMALS) {
+      throw new InvalidArgumentError(`Expected at most ${ETH_DECIMALS} digits after the point (a wei), got ${fraction.length}.`)
+    }
+    if (whole.replace(/^0+/, '').length > MOST_DIGITS) {
+      throw new InvalidArgumentError('Expected an amount of ETH that can exist: this one is too large.')
+    }
+    const wei = BigInt(whole) * 10n ** BigInt(ETH_DECIMALS) + BigInt(fraction.padEnd(ETH_DECIMALS, '0'))
+    if (wei === 0n && !allowZero) throw new InvalidArgumentError(`Expected ${expected}.`)
+    return wei
+  }
+}
+export const parseAmount = parseEth(false)
+export const parseAmountOrZero = parseEth(true)
+
+/** Reads a price of gas in gwei. Returns wei. */
+export const parseGwei = parsed((text) => {
+  const wei = /^\d{1,6}(\.\d{1,9})?$/.test(text) ? parseAmountOrZero(text) / WEI_PER_GWEI : 0n
+  return wei > 0n ? wei : undefined
+}, 'a price in gwei above 0, such as 30 or 0.5')
+
+/** Reads how many times a limit may be taken. */
+export const parseFactor = parsed((text) => (/^[1-9]\d{0,3}$/.test(text) ? Number(text) : undefined), 'a whole number from 1 to 9999')
+
+const parseId = <T>(convert: (id: number) => T, of: string): ((text: string) => T) =>
+  parsed((text) => {
+    const id = /^[1-9]\d{0,9}$/.test(text) ? Number(text) : undefined
+    return id !== undefined && id < 2 ** 32 ? convert(id) : undefined
+  }, `the number of a ${of}, from 1`)
+export const parseProducerId = parseId<ProducerId>(toProducerId, 'producer')
+export const parsePoolId = parseId<PoolId>(toPoolId, 'pool')
+
+/**
+ * Returns a flag with a value. The environment variable OPENPOOLS_<NAME> can give it too. Flags
+ * without a value cannot have one: commander takes even "false" for yes.
+ */
+export function flag(flags: string, description: string): Option {
+  const option = new Option(flags, description)
+  return option.env(`OPENPOOLS_${(option.long ?? '').slice(2).replaceAll('-', '_').toUpperCase()}`)
+}
+
+const KEY_FILE = 'an encrypted file, as geth and most wallets write it, or for tests a bare private key in hex'
+const KEY_PASSWORD = 'file with its password, if it is encrypted'
+
+// Flags that several commands share.
+export const dataDir = (): Option =>
+  flag('--data-dir <folder>', "folder of the operator's keys and state; no other operator may use it")
+    .argParser(parsePath)
+    .makeOptionMandatory()
+export const passwordFile = (): Option =>
+  flag('--password-file <file>', 'file whose first line is the password of the key files, of at least 8 characters')
+    .argParser(parsePath)
+    .makeOptionMandatory()
+export const rpcUrl = (): Option =>
+  flag('--rpc-url <url>', 'JSON-RPC of an execution client').argParser(firstOf(parseUrl)).makeOptionMandatory()
+export const beaconUrl = (): Option =>
+  flag('--beacon-url <url>', 'Beacon API of a node of the same chain').argParser(firstOf(parseBeaconUrl)).makeOptionMandatory()
+/** The flags of commands that take several nodes. */
+export type NodeFlags = { readonly rpcUrl: readonly string[]; readonly beaconUrl: readonly string[] }
+const AGAIN = 'repeat the flag, or put commas between URLs, for others to fall back on'
+export const rpcUrls = (): Option =>
+  flag('--rpc-url <url>', `JSON-RPC of an execution client; ${AGAIN}`).argParser(severalOf(parseUrl)).makeOptionMandatory()
+export const beaconUrls = (): Option =>
+  flag('--beacon-url <url>', `Beacon API of a node of the same chain; ${AGAIN}`).argParser(severalOf(parseBeaconUrl)).makeOptionMandatory()
+export const directory = (): Option =>
+  flag('--directory <address>', "the deployment's directory contract").argParser(parseAddress).makeOptionMandatory()
+/** The same for stakers. `client/` knows the published networks. */
+export const publishedDirectory = (): Option =>
+  flag('--directory <address>', "the deployment's directory contract, unless one is published for the chain").argParser(parseAddress)
+export const operatorUrl = (): Option =>
+  flag('--url <url>', 'HTTP address of the operator').argParser(parseUrl).default('http://127.0.0.1:8645')
+export const ownerWallet = (): readonly Option[] => [
+  flag('--owner-key-file <file>', `the owner's key: ${KEY_FILE}`).argParser(parsePath),
+  flag('--owner-password-file <file>', KEY_PASSWORD).argParser(parsePath),
+]
+/** Names a producer of a deployment. */
+export type ProducerFlags = {
+  readonly rpcUrl: string
+  readonly directory: Address
+  readonly dataDir?: string
+  readonly producer?: ProducerId
+}
+export const producerFlags = (): readonly Option[] => [
+  rpcUrl(),
+  directory(),
+  flag('--data-dir <folder>', "folder of the operator's keys, to know which producer it is").argParser(parsePath),
+  flag('--producer <id>', 'its number, where the folder is not at hand').argParser(parseProducerId),
+]
+/** Returns the producer that the two flags name. Throws if neither is given. */
+export function producerOf({ dataDir: folder, producer }: Pick<ProducerFlags, 'dataDir' | 'producer'>): ProducerChoice {
+  if (folder === undefined && producer === undefined) throw new InvalidArgumentError('which producer? Give --data-dir or --producer')
+  return { ...(folder !== undefined && { dataDir: folder }), ...(producer !== undefined && { id: producer }) }
+}
+/** The wallet that sends a transaction and pays its gas. */
+export const walletKeyFile = (): Option => flag('--key-file <file>', `key of the account that pays: ${KEY_FILE}`).argParser(parsePath)
+export const walletPasswordFile = (): Option => flag('--password-file <file>', KEY_PASSWORD).argParser(parsePath)
+export const logLevel = (): Option => flag('--log-level <level>', 'least severity to log').choices(LOG_LEVELS).default('info')
+/** For keys that are elsewhere: in a hardware wallet, or in a contract such as Safe. */
+export const printOnly = (): Option =>
+  new Option('--print', 'send nothing: print the transaction as JSON, with value in wei, for a hardware wallet or a Safe to send')
+export const json = (): Option => new Option('--json', 'print one JSON object instead of text')

@@ -1,0 +1,17 @@
+import { OpenPoolsError } from '../errors.ts'
+
+/**
+ * Says why an execution client did not give what this node asked for.
+ * - UNREACHABLE: no connection, or refused with the HTTP status `data.status`
+ * - TIMEOUT: no answer in time
+ * - REFUSED: a JSON-RPC error; `data.revert` has the revert data, if any
+ * - OTHER_CHAIN: another chain id or genesis than before
+ * - BEHIND: the client lacks a block that was final before
+ * - MALFORMED: JSON-RPC does not allow this answer
+ * - WRONG_ENDPOINT: the URL leads to a beacon node, or redirects
+ * - HISTORY_PRUNED: the client no longer has the blocks of the deployment
+ * - HELD_BACK: a transaction was not sent, as it would cost more than `GasLimits` allow
+ */
+export class ChainError extends OpenPoolsError<
+  'UNREACHABLE' | 'TIMEOUT' | 'REFUSED' | 'OTHER_CHAIN' | 'BEHIND' | 'MALFORMED' | 'WRONG_ENDPOINT' | 'HELD_BACK' | 'HISTORY_PRUNED'
+> {}

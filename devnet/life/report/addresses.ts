@@ -1,0 +1,19 @@
+import type { Endpoints, Operator } from '../operators.ts'
+
+/** Returns the addresses of a network, a line each, for a person to copy. */
+export function addressLines({ executionUrl, beaconUrl, directory, pageUrl }: Endpoints): readonly string[] {
+  return [`web page    ${pageUrl}`, `JSON-RPC    ${executionUrl}`, `Beacon API  ${beaconUrl}`, `directory   ${directory}`]
+}
+
+/** Returns the operator that people are told to watch: it never leaves. */
+export function watchedOf<T>(operators: readonly T[]): T {
+  const last = operators.at(-1)
+  if (last === undefined) throw new Error('expected an operator, found none')
+  return last
+}
+
+/** Returns the commands that watch an operator, a line each. */
+export function watchLines({ name, httpPort }: Pick<Operator, 'name' | 'httpPort'>): readonly string[] {
+  const url = `http://127.0.0.1:${httpPort}`
+  return [`${name}  npm run openpools -- status --url ${url}`, `its keys    npm run openpools -- ceremony --url ${url}`]
+}

@@ -1,0 +1,27 @@
+import { dirname } from 'node:path'
+import { quoted } from '../../../cli/support/arguments.ts'
+import type { World } from '../world.ts'
+import { addressLines, watchedOf, watchLines } from './addresses.ts'
+
+/** A network that people can use. */
+export type Standing = Pick<World, 'network' | 'stakers' | 'operators'>
+
+/** Returns how to use a network that stays up, for a person to copy. */
+export function hintsOf({ network, stakers, operators }: Standing): readonly string[] {
+  const [staker] = stakers
+  if (staker === undefined) throw new Error('expected a staker, found none')
+  const operator = watchedOf(operators)
+  const { folder, owner } = operator
+  const deployment = `--rpc-url ${network.executionUrl} --directory ${network.directory}`
+  return [
+    'The network stays up until Ctrl-C. Point any client at it:',
+    ...addressLines(network).map((line) => `  ${line}`),
+    'watch an operator:',
+    ...watchLines(operator).map((line) => `  ${line}`),
+    'and act, for instance:',
+    `  npm run stake -- balance --address ${staker.address} ${deployment}`,
+    `  npm run stake -- deposit --amount 1.5 ${deployment} --key-file ${quoted(staker.keyFile)} --password-file ${quoted(staker.passwordFile)}`,
+    `  npm run openpools -- leave --data-dir ${quoted(folder)} ${deployment} --owner-key-file ${quoted(owner.keyFile)} --owner-password-file ${quoted(owner.passwordFile)}`,
+    `Producer N has its folder in ${dirname(folder)}/operator-N, and its owner's key beside it in owner-N.json.`,
+  ]
+}

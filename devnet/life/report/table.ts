@@ -1,0 +1,59 @@
+import { formatEther } from 'ethers'
+import type { MemoryGrowth } from '../watch/memory.ts'
+import { type ExplainedMiss, missedText } from '../watch/missed.ts'
+import type { Outcome } from './outcome.ts'
+
+/** The short table at the end. */
+export function tableOf(outcome: Outcome): string {
+  const {
+    attestations,
+    proposals,
+    syncMessages,
+    missed,
+    missedWithoutTheMachine: excused,
+    consensusMs,
+    peakRssMb,
+    operatorRssMb,
+  } = outcome as {
+    readonly attestations: { readonly due: number; readonly included: number }
+    readonly proposals: { readonly due: number; readonly included: number }
+    readonly syncMessages: { readonly due: number; readonly included: number }
+    readonly missed: readonly ExplainedMiss[]
+    readonly missedWithoutTheMachine: { readonly attestations: number; readonly proposals: number; readonly syncMessages: number }
+    readonly consensusMs: { readonly p50: number; readonly p95: number }
+    readonly peakRssMb: Readonly<Record<string, number>>
+    readonly operatorRssMb: MemoryGrowth
+  }
+  const eth = (wei: unknown): string => `${formatEther(BigInt(String(wei)))} ETH`
+  const taken = `${excused.attestations} attestations, ${excused.proposals} proposals, ${excused.syncMessages} sync messages`
+  const notJudged = ['not judged', `${taken}, missed while this machine was busy with other work`] as const
+  // The clients of another Ethereum are not measured.
+  const peaks = Object.entries(peakRssMb).flatMap(([name, mb]) => (mb > 0 ? [`${name} ${mb} MB`] : []))
+  const rows: readonly (readonly [string, string])[] = [
+    ['deposited by stakers', eth(outcome.deposited)],
+    ['claimed back', eth(outcome.claimed)],
+    ['still held as bETH', eth(outcome.stakersStillHold)],
+    ['rewards', `bETH grew by ${Number(outcome.growthPpm).toFixed(2)} ppm; ${outcome.counts} counts, each checked by own account`],
+    ['pay sheets', String(outcome.paySheets)],
+    ['attestations', `${attestations.included} of ${attestations.due}`],
+    ['proposals', `${proposals.included} of ${proposals.due}`],
+    ['sync messages', `${syncMessages.included} of ${syncMessages.due}`],
+    ...(missed.length > 0 ? [['missed', missedText(missed)] as const] : []),
+    ...(excused.attestations + excused.proposals + excused.syncMessages > 0 ? [notJudged] : []),
+    ['killed', `${outcome.operatorKilled}; duties decided by round change meanwhile: ${outcome.roundChangesWhileKilled}`],
+    [
+      'leaving',
+      `${outcome.operatorLeaving}; its seats rotated in ${(outcome.rotations as readonly number[]).map((id) => `pool ${id}`).join(', ')}`,
+    ],
+    ['key generation', `${outcome.dkgMs} ms (median)`],
+    ['consensus', `p50 ${consensusMs.p50.toFixed(1)} ms, p95 ${consensusMs.p95.toFixed(1)} ms`],
+    ['slots', String(outcome.slots)],
+    ['peak memory', peaks.join(', ')],
+    [
+      'memory of an operator',
+      `${operatorRssMb.from} MB when all pools were active, ${operatorRssMb.to} MB at the end (${operatorRssMb.perEpoch} MB an epoch)`,
+    ],
+  ]
+  const width = Math.max(...rows.map(([label]) => label.length))
+  return rows.map(([label, value]) => `  ${label.padEnd(width)}  ${value}`).join('\n')
+}

@@ -1,0 +1,100 @@
+import type { JsonRpcProvider } from 'ethers'
+import type { Contracts } from '../contracts.ts'
+import type { BeaconApi, Header } from './beacon-api.ts'
+import { eventsSoFar } from './events.ts'
+
+const WEI_PER_GWEI = 10n ** 9n
+const FIRST_DEPOSIT = 10n ** 18n
+/** Slots for which the local beacon node keeps states, with some to spare. */
+const MOST_BEHIND = 24
+
+/** What the beacon chain said about our validators before a snapshot. Wei. */
+type Reference = { readonly validators: bigint; readonly coming: bigint }
+
+/** A count as the contracts have booked it, and all that the network had by own account. Wei. */
+export type CheckedCount = { readonly snapshotId: number; readonly assets: bigint; readonly own: bigint }
+
+/** An event, with its place on the chain. */
+type Logged<Args> = { readonly blockNumber: number; readonly index: number; readonly args: Args }
+type Events<Args> = () => Promise<readonly Logged<Args>[]>
+
+type Sources = {
+  readonly beacon: BeaconApi
+  readonly provider: JsonRpcProvider
+  readonly contracts: Contracts
+  readonly genesisTime: number
+  readonly slotSeconds: number
+}
+
+/**
+ * Reads the pools' validators from the Beacon API at each snapshot, while the node still has that
+ * state. So every count is checked without the operators' code, and without a proof.
+ */
+export class CountWatch {
+  readonly #sources: Sources
+  readonly #references = new Map<number, Reference>()
+  readonly #snapshots: Events<{ readonly snapshotId: bigint; readonly timestamp: bigint }>
+  readonly #created: Events<{ readonly poolId: bigint; readonly publicKey: string }>
+  readonly #filled: Events<{ readonly amount: bigint }>
+  readonly #closed: Events<{ readonly poolId: bigint }>
+
+  constructor(sources: Sources) {
+    this.#sources = sources
+    const { provider, contracts } = sources
+    const { counts, pools } = contracts
+    this.#snapshots = eventsSoFar(provider, (from) => counts.queryFilter(counts.filters.SnapshotTaken(), from))
+    this.#created = eventsSoFar(provider, (from) => pools.queryFilter(pools.filters.PoolCreated(), from))
+    this.#filled = eventsSoFar(provider, (from) => pools.queryFilter(pools.filters.PoolFilled(), from))
+    this.#closed = eventsSoFar(provider, (from) => pools.queryFilter(pools.filters.PoolClosed(), from))
+  }
+
+  /** Reads the states before new snapshots. */
+  async catchUp(head: Header): Promise<void> {
+    const { beacon, genesisTime, slotSeconds } = this.#sources
+    for (const { args, blockNumber, index } of await this.#snapshots()) {
+      const id = Number(args.snapshotId)
+      const slot = (Number(args.timestamp) - genesisTime) / slotSeconds
+      if (this.#references.has(id) || slot > head.slot || slot < head.slot - MOST_BEHIND) continue
+      const block = await beacon.header(String(slot))
+      const parent = block && (await beacon.header(block.parentRoot))
+      if (parent === undefined) continue
+      const isJustBefore = (event: Logged<unknown>): boolean => event.blockNumber === blockNumber && event.index < index
+      const isBefore = (event: Logged<unknown>): boolean => event.blockNumber < blockNumber || isJustBefore(event)
+      const [created, filled, closed] = await Promise.all([this.#created(), this.#filled(), this.#closed()])
+      // A sync committee may still pay the validator of a closed pool. That counts when it arrives.
+      const gone = new Set(closed.filter(isBefore).map((event) => event.args.poolId))
+      const keys = new Set(created.flatMap((event) => (gone.has(event.args.poolId) ? [] : [event.args.publicKey])))
+      // These deposits have left the contracts, and the state before the block does not know them.
+      const sent = [
+        ...created.filter(isJustBefore).map(() => FIRST_DEPOSIT),
+        ...filled.filter(isJustBefore).map((event) => event.args.amount),
+      ]
+      const validators = await beacon.validators(parent.stateRoot, [...keys])
+      const pending = await beacon.pendingDeposits(parent.stateRoot)
+      const coming = [...pending].reduce((sum, [key, amount]) => (keys.has(key) ? sum + amount : sum), 0n)
+      const balances = validators.reduce((sum, { balance }) => sum + balance, 0n)
+      this.#references.set(id, {
+        validators: balances * WEI_PER_GWEI,
+        coming: sent.reduce((sum, amount) => sum + amount, coming * WEI_PER_GWEI),
+      })
+    }
+  }
+
+  /**
+   * Returns all finished counts whose state was read in time. Throws if a count differs from the
+   * Beacon API.
+   */
+  async check(): Promise<readonly CheckedCount[]> {
+    const { counts } = this.#sources.contracts
+    const checked: CheckedCount[] = []
+    for (const { args } of await counts.queryFilter(counts.filters.CountCompleted(), 0)) {
+      const reference = this.#references.get(Number(args.snapshotId))
+      if (reference === undefined) continue
+      const { balance } = await counts.snapshotOf(args.snapshotId)
+      const count = { snapshotId: Number(args.snapshotId), assets: args.assets, own: balance + reference.validators + reference.coming }
+      if (count.assets !== count.own) throw new Error(`count ${count.snapshotId} found ${count.assets} wei, own account says ${count.own}`)
+      checked.push(count)
+    }
+    return checked
+  }
+}

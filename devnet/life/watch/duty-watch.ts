@@ -1,0 +1,171 @@
+import { Serial } from '../../chain/beacon/serial.ts'
+import type { BeaconApi, Block } from './beacon-api.ts'
+import { setBits } from './bits.ts'
+
+type Committee = { readonly slot: number; readonly index: number; readonly validators: readonly number[] }
+type WatchOptions = {
+  readonly slotsPerEpoch: number
+  /** The first slot whose block it reads. */
+  readonly firstSlot?: number | undefined
+  /** Called for each vote that a block includes. */
+  readonly onVote?: ((validator: number, attestation: Block['attestations'][number]) => void) | undefined
+}
+export type Count = { due: number; included: number }
+/** A duty that no block shows. */
+export type MissedDuty = { readonly type: 'attestation' | 'proposal'; readonly slot: number; readonly validator: number }
+export type DutyCounts = {
+  readonly missed: readonly MissedDuty[]
+  readonly attestations: Count
+  readonly proposals: Count
+  readonly syncMessages: Count
+  readonly attestationsByValidator: ReadonlyMap<number, Count>
+}
+
+/**
+ * Reads from the beacon chain which duties of the watched validators were due, and which were
+ * included. A validator counts from its first to its last counted epoch.
+ */
+export class DutyWatch {
+  readonly #beacon: BeaconApi
+  readonly #onVote: NonNullable<WatchOptions['onVote']>
+  readonly #slotsPerEpoch: number
+  readonly #committees = new Map<number, readonly Committee[]>()
+  readonly #proposers = new Map<number, readonly { readonly slot: number; readonly index: number }[]>()
+  /** The sync committee of each epoch, by places. */
+  readonly #syncCommittees = new Map<number, readonly number[]>()
+  /** For each block, the sync committee, and the members whose signatures it has. */
+  readonly #synced = new Map<number, { readonly signed: ReadonlySet<number>; readonly members: ReadonlySet<number> }>()
+  readonly #attested = new Set<string>()
+  readonly #proposed = new Map<number, number>()
+  readonly #spans = new Map<number, { readonly from: number; until: number }>()
+  /**
+   * The watch and the final count may read at the same time. This way no block is read twice, or
+   * left out.
+   */
+  readonly #serial = new Serial()
+  #nextSlot: number
+
+  constructor(beacon: BeaconApi, { slotsPerEpoch, firstSlot = 0, onVote = () => {} }: WatchOptions) {
+    this.#onVote = onVote
+    this.#beacon = beacon
+    this.#slotsPerEpoch = slotsPerEpoch
+    this.#nextSlot = firstSlot
+  }
+
+  /** Counts a validator's duties from an epoch on. */
+  watch(validatorIndex: number, fromEpoch: number): void {
+    if (!this.#spans.has(validatorIndex)) this.#spans.set(validatorIndex, { from: fromEpoch, until: Infinity })
+  }
+
+  /** Stops counting a validator's duties of this epoch and later ones. */
+  unwatch(validatorIndex: number, epoch: number): void {
+    const span = this.#spans.get(validatorIndex)
+    if (span !== undefined) span.until = Math.min(span.until, epoch)
+  }
+
+  /** Reads all blocks up to the head. */
+  catchUp(headSlot: number): Promise<void> {
+    return this.#serial.run(() => this.#readUntil(headSlot))
+  }
+
+  async #readUntil(headSlot: number): Promise<void> {
+    const epoch = Math.floor(headSlot / this.#slotsPerEpoch)
+    for (const wanted of [epoch, epoch + 1]) {
+      if (!this.#committees.has(wanted)) this.#committees.set(wanted, await this.#beacon.committees(wanted))
+    }
+    if (!this.#syncCommittees.has(epoch)) this.#syncCommittees.set(epoch, await this.#beacon.syncCommittee(epoch))
+    // Only the present epoch's proposers are certain.
+    if (!this.#proposers.has(epoch)) this.#proposers.set(epoch, await this.#beacon.proposers(epoch))
+    for (; this.#nextSlot <= headSlot; this.#nextSlot++) await this.#read(this.#nextSlot)
+  }
+
+  async #read(slot: number): Promise<void> {
+    const block = await this.#beacon.block(String(slot))
+    if (block === undefined) return
+    this.#proposed.set(slot, block.proposerIndex)
+    const members = this.#syncCommittees.get(Math.floor(slot / this.#slotsPerEpoch)) ?? []
+    const signed = setBits(block.syncBits).flatMap((place) => members[place] ?? [])
+    this.#synced.set(slot, { signed: new Set(signed), members: new Set(members) })
+    for (const attestation of block.attestations) {
+      const { slot: attested, aggregationBits, committeeBits } = attestation
+      const committees = (this.#committees.get(Math.floor(attested / this.#slotsPerEpoch)) ?? []).filter((one) => one.slot === attested)
+      const included = setBits(committeeBits)
+      const voters = included.flatMap((index) => committees.find((one) => one.index === index)?.validators ?? [])
+      const set = new Set(setBits(aggregationBits))
+      voters.forEach((validator, place) => {
+        if (!set.has(place)) return
+        this.#attested.add(`${attested}/${validator}`)
+        this.#onVote(validator, attestation)
+      })
+    }
+  }
+
+  /**
+   * Returns a validator's attestations since an epoch: how many were due, and how many were
+   * included.
+   */
+  attestationsSince({ validator, epoch, head }: { readonly validator: number; readonly epoch: number; readonly head: number }): Count {
+    const count: Count = { due: 0, included: 0 }
+    for (const [at, committees] of this.#committees) {
+      for (const { slot, validators } of committees) {
+        if (at < epoch || slot > head - 2 || !validators.includes(validator)) continue
+        count.due += 1
+        count.included += this.#attested.has(`${slot}/${validator}`) ? 1 : 0
+      }
+    }
+    return count
+  }
+
+  /**
+   * Returns the duties due up to two slots before the head: an attestation is included one slot
+   * later at the earliest. Missed duties in excused slots were not due. If `andDone` is set, those
+   * that were done there do not count either.
+   */
+  counts(headSlot: number, isExcused: (slot: number) => boolean = () => false, { andDone = false } = {}): DutyCounts {
+    const isLeftOut = (slot: number, isDone: boolean): boolean => (andDone || !isDone) && isExcused(slot)
+    const byValidator = new Map<number, Count>([...this.#spans.keys()].map((index) => [index, { due: 0, included: 0 }]))
+    const counted = (index: number, epoch: number): boolean => {
+      const span = this.#spans.get(index)
+      return span !== undefined && epoch >= span.from && epoch < span.until
+    }
+    const missed: MissedDuty[] = []
+    const attestations = { due: 0, included: 0 }
+    for (const [epoch, committees] of this.#committees) {
+      for (const { slot, validators } of committees) {
+        if (slot > headSlot - 2) continue
+        for (const index of validators) {
+          const own = byValidator.get(index)
+          if (own === undefined || !counted(index, epoch)) continue
+          const included = this.#attested.has(`${slot}/${index}`) ? 1 : 0
+          if (isLeftOut(slot, included === 1)) continue
+          if (included === 0) missed.push({ type: 'attestation', slot, validator: index })
+          own.due += 1
+          own.included += included
+          attestations.due += 1
+          attestations.included += included
+        }
+      }
+    }
+    const proposals = { due: 0, included: 0 }
+    for (const [epoch, proposers] of this.#proposers) {
+      for (const { slot, index } of proposers) {
+        if (slot > headSlot - 1 || !counted(index, epoch)) continue
+        const included = this.#proposed.get(slot) === index ? 1 : 0
+        if (isLeftOut(slot, included === 1)) continue
+        if (included === 0) missed.push({ type: 'proposal', slot, validator: index })
+        proposals.due += 1
+        proposals.included += included
+      }
+    }
+    // A block has the messages of the slot before. For an empty slot there is nothing to lose.
+    const syncMessages = { due: 0, included: 0 }
+    for (const [slot, { members, signed }] of this.#synced) {
+      for (const index of members) {
+        if (!counted(index, Math.floor((slot - 1) / this.#slotsPerEpoch)) || isLeftOut(slot - 1, signed.has(index))) continue
+        syncMessages.due += 1
+        syncMessages.included += signed.has(index) ? 1 : 0
+      }
+    }
+    return { attestations, proposals, syncMessages, missed, attestationsByValidator: byValidator }
+  }
+}

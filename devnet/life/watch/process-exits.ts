@@ -1,0 +1,43 @@
+import type { Running } from '../processes.ts'
+
+type Watched = {
+  readonly name: string
+  readonly process: Pick<Running, 'ended'>
+  /** Asked when the process has ended. */
+  readonly isExpected: () => boolean
+  /** Returns the last lines that the process printed. */
+  readonly lastWords: () => string
+}
+
+/** Watches processes. If one ends by itself, the stage fails. */
+export class Deaths {
+  readonly #told = new Set<(reason: string) => void>()
+  /** The end of a process between two stages. */
+  #missed: string | undefined
+  #happened = false
+
+  /** Whether a process has ended by itself. */
+  get happened(): boolean {
+    return this.#happened
+  }
+
+  watch({ name, process, isExpected, lastWords }: Watched): void {
+    void process.ended.then((status) => {
+      if (isExpected()) return
+      this.#happened = true
+      const reason = `${name} ended with status ${status}: ${lastWords()}`
+      if (this.#told.size === 0) this.#missed = reason
+      for (const tell of this.#told) tell(reason)
+    })
+  }
+
+  /**
+   * Calls back when a process dies, and for a death that nobody has heard of yet. Returns a
+   * function that ends it.
+   */
+  onDeath(tell: (reason: string) => void): () => void {
+    if (this.#missed !== undefined) tell(this.#missed)
+    this.#told.add(tell)
+    return () => this.#told.delete(tell)
+  }
+}

@@ -1,0 +1,106 @@
+import { type ApiClient, type ApiRequestInit, type ApiResponse, type Endpoint, getClient, HttpClient } from '@lodestar/api'
+import type { BeaconConfig } from '@lodestar/config'
+import { ForkName } from '@lodestar/params'
+import { fetch } from '@lodestar/utils'
+import { NOT_READY } from '../../endpoints/failover.ts'
+import { isJson } from './rest.ts'
+
+export type Route<E extends Endpoint> = Parameters<typeof HttpClient.prototype.request<E>>[0]
+type Json = Readonly<Record<string, unknown>>
+
+const JSON_TYPE = 'application/json'
+const SSZ_TYPE = 'application/octet-stream'
+export const NO_CONTENT = 204
+const NOT_ACCEPTABLE = 406
+/** Nodes without SSZ should answer 415, which Lodestar's client handles. Some use these. */
+const OTHER_REFUSALS_OF_SSZ: ReadonlySet<number> = new Set([400, 500, 501])
+
+/** The offset of the slot in the SSZ of answers that are not asked for by a slot. */
+const SLOT_OFFSETS: Readonly<Record<string, number>> = { getBlockV2: 100, getStateV2: 40 }
+
+/**
+ * Returns a client of the Beacon API that demands only the data of an answer. Lodestar's own
+ * refuses an answer if any header or field beside the data is missing, also one that nobody reads.
+ */
+export function createClient(url: string, config: BeaconConfig): ApiClient {
+  const http = new HttpClient({ baseUrl: url, fetch: fetchWithType as typeof globalThis.fetch })
+  const send = http.request.bind(http)
+  http.request = async <E extends Endpoint>(route: Route<E>, args: E['args'], init: ApiRequestInit = {}) => {
+    let meta: unknown
+    const read = () => meta
+    const lenient = { ...route, resp: { ...route.resp, meta: { ...route.resp.meta, fromJson: read, fromHeaders: read } } } as Route<E>
+    let answer = await send(lenient, args, init)
+    const isSszRefused = route.init?.requestWireFormat === 'ssz' && OTHER_REFUSALS_OF_SSZ.has(answer.status)
+    if (isSszRefused || answer.status === NOT_ACCEPTABLE) {
+      answer = await send(lenient, args, { ...init, requestWireFormat: 'json', headers: { accept: JSON_TYPE } })
+    }
+    if (answer.ok) meta = await metaOf(answer, { route: route.operationId, slot: (args as Json | undefined)?.slot, config })
+    return answer
+  }
+  return getClient({ baseUrl: url }, { config, httpClient: http })
+}
+
+/**
+ * Asks in the first way, and in the second if the node refuses. Nodes have no common status for a
+ * route that they lack. If both are refused, returns the answer of a route that exists.
+ */
+export async function withFallback<A extends Pick<Response, 'ok' | 'status'>>(first: () => Promise<A>, second: () => Promise<A>) {
+  const answer = await first()
+  if (answer.status < 400 || answer.status === NOT_READY) return answer
+  const other = await second()
+  return other.ok || [404, 405, 501].includes(answer.status) ? other : answer
+}
+
+/**
+ * Fetches, and tells JSON from SSZ by the first bytes if the answer does not name its type. Sends a
+ * body with its length, because some proxies refuse one in chunks.
+ */
+async function fetchWithType(url: string, request: Request): Promise<Response> {
+  const { method, headers: asked, redirect, signal } = request
+  const response = await fetch(url, { method, headers: asked, redirect, signal, body: request.body && (await request.arrayBuffer()) })
+  // Some nodes name a type for the body that they do not send.
+  if (response.status === NO_CONTENT) return new Response(null, { status: NO_CONTENT })
+  const type = response.headers.get('content-type') ?? 'text/plain'
+  if (response.status !== 200 || !type.startsWith('text/plain')) return response
+  const body = Buffer.from(await response.arrayBuffer())
+  const headers = new Headers(response.headers)
+  headers.set('content-type', isJson(body) ? JSON_TYPE : SSZ_TYPE)
+  return new Response(body, { headers })
+}
+
+type Asked = { readonly route: string; readonly slot: unknown; readonly config: BeaconConfig }
+
+/**
+ * Returns what the operator reads beside the data of an answer. Takes it from the JSON or from the
+ * headers, and otherwise from the data. A getter throws only for the request that needs it.
+ */
+async function metaOf<E extends Endpoint>(answer: ApiResponse<E>, { route, slot, config }: Asked) {
+  const { value } = await answer.rawBody()
+  const bytes = value instanceof Uint8Array ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : undefined
+  const json = ((bytes === undefined && value) || {}) as Json
+  const data = (json.data ?? {}) as Json
+  const told = (field: string, header: string): string => String(json[field] ?? answer.headers.get(header) ?? '').toLowerCase()
+  // A block begins with its slot. Contents begin with two offsets, which read as a far later slot.
+  const isBlockAlone = (): boolean => (bytes === undefined ? data.block === undefined : bytes.readUInt32LE(4) === 0)
+  const slotOfData = (): unknown => bytes?.readBigUInt64LE(SLOT_OFFSETS[route]) ?? ((data.message ?? data) as Json).slot
+  return {
+    get version(): string {
+      const named = told('version', 'eth-consensus-version')
+      if (named !== '') return named
+      if (route === 'getSignedExecutionPayloadEnvelope') return ForkName.gloas
+      return config.getForkName(Number(slot ?? slotOfData()))
+    },
+    get executionPayloadBlinded(): boolean {
+      return isBlockAlone()
+    },
+    get executionPayloadIncluded(): boolean {
+      return !isBlockAlone()
+    },
+    get executionPayloadValue(): bigint {
+      const wei = told('execution_payload_value', 'eth-execution-payload-value')
+      return /^\d{1,78}$/.test(wei) ? BigInt(wei) : 0n
+    },
+    executionOptimistic: told('execution_optimistic', 'eth-execution-optimistic') === 'true',
+    dependentRoot: told('dependent_root', 'eth-consensus-dependent-root'),
+  }
+}

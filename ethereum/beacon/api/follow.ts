@@ -1,0 +1,140 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { reasonOf } from '../../../client/errors.ts'
+import type { Root } from '../../../client/ids.ts'
+import { logged } from '../../core/background.ts'
+import { toEpoch, toRoot, toSlot } from '../../core/parse.ts'
+import type { BeaconNode, ChainSpec, FinalizedEvent, HeadEvent } from '../../core/ports/beacon.ts'
+import type { Log } from '../../core/ports/log.ts'
+import { createHeadStream, isHead, type ServerEvent } from './event-stream.ts'
+
+const LEAST_RETRY_MS = 250
+const MOST_RETRY_MS = 5_000
+/** The part of a slot between two requests for the head that events cause. */
+const LEAST_POLL_PAUSE = 1 / 12
+
+export type FollowHandlers = Parameters<BeaconNode['follow']>[0]
+
+type Source = {
+  readonly url: string
+  readonly spec: ChainSpec
+  readonly log: Log
+  /** Throws if the node no longer serves this chain. */
+  readonly checkChain: (signal: AbortSignal) => Promise<void>
+  /** Reads the present head. */
+  readonly readHead: (signal: AbortSignal) => Promise<HeadEvent>
+  readonly readFinalized: (signal: AbortSignal) => Promise<FinalizedEvent>
+}
+
+/**
+ * Follows head and finality until the signal aborts. Also reads them after each connection and in
+ * each epoch, so a missed event still arrives. After an outage it tries again with growing pauses.
+ */
+export async function follow(source: Source, handlers: FollowHandlers, signal: AbortSignal): Promise<void> {
+  const deliver = createDelivery(handlers, source, () => poll())
+  const { slotDurationMs, slotsPerEpoch } = source.spec
+  const poll = (): void => {
+    catchUp(source, deliver, signal).catch(logged(source.log, 'reading head and finality', signal))
+  }
+  const polling = setInterval(poll, slotDurationMs * slotsPerEpoch)
+  signal.addEventListener('abort', () => clearInterval(polling), { once: true })
+  let pause = LEAST_RETRY_MS
+  const readHeads = createHeadStream(source.url)
+  while (!signal.aborted) {
+    try {
+      await source.checkChain(signal)
+      // Two slots without a block are usual. A whole epoch is not.
+      const idleMs = Math.max(5_000, slotDurationMs * 4)
+      const onOpen = (): void => {
+        pause = LEAST_RETRY_MS
+        poll()
+      }
+      await readHeads(idleMs, { onOpen, onEvent: (event) => deliver.parse(event) }, signal)
+      source.log.debug('beacon events ended, connecting again')
+    } catch (error) {
+      if (!signal.aborted) source.log.debug('beacon events interrupted', { reason: reasonOf(error), retryInMs: pause })
+    }
+    await delay(pause, undefined, { signal }).catch(() => undefined)
+    pause = Math.min(MOST_RETRY_MS, pause * 2)
+  }
+}
+
+/** Reads head and finality. If that fails, the next event brings them. */
+async function catchUp({ readHead, readFinalized, log }: Source, deliver: Delivery, signal: AbortSignal): Promise<void> {
+  const unread = (what: string) => (error: unknown) => {
+    if (!signal.aborted) log.debug(`cannot poll ${what}`, { reason: reasonOf(error) })
+  }
+  const before = deliver.newest()
+  const head = readHead(signal).then((event) => {
+    // An event that came in between is newer than this answer.
+    if (deliver.newest() === before) deliver.head(event)
+  })
+  const finalized = readFinalized(signal).then((event) => deliver.finalized(event))
+  await Promise.all([head.catch(unread('the head')), finalized.catch(unread('finality'))])
+}
+
+type Delivery = {
+  /** Returns the head that was delivered last. */
+  newest(): Root | undefined
+  head(event: HeadEvent): void
+  finalized(event: FinalizedEvent): void
+  parse(event: ServerEvent): void
+}
+
+/**
+ * Drops repeated events, and finality of an epoch that is not over: after that, all true events
+ * would look old. A handler's error does not end the stream.
+ */
+function createDelivery(handlers: FollowHandlers, { spec, log }: Pick<Source, 'spec' | 'log'>, poll: () => void): Delivery {
+  const { genesisTimeMs, slotDurationMs, slotsPerEpoch } = spec
+  const isOver = (epoch: number): boolean => genesisTimeMs + (epoch + 1) * slotsPerEpoch * slotDurationMs <= Date.now()
+  let head: Root | undefined
+  let finalized = -1
+  let polledAt = 0
+  const delivery: Delivery = {
+    newest: () => head,
+    head(event) {
+      if (event.block === head) return
+      head = event.block
+      handlers.onHead(event)
+    },
+    finalized(event) {
+      if (event.epoch <= finalized || (event.epoch > 0 && !isOver(event.epoch))) return
+      finalized = event.epoch
+      handlers.onFinalized(event)
+    },
+    parse({ type, data }) {
+      try {
+        if (isHead(type)) {
+          const event = parseHead(JSON.parse(data))
+          if (event !== undefined) delivery.head(event)
+          else if (Date.now() - polledAt >= slotDurationMs * LEAST_POLL_PAUSE) {
+            polledAt = Date.now()
+            poll()
+          }
+        }
+        if (type === 'finalized_checkpoint') delivery.finalized(parseFinalized(JSON.parse(data)))
+      } catch (error) {
+        log.warn('beacon event not handled', { type, reason: reasonOf(error), event: data.slice(0, 200) })
+      }
+    },
+  }
+  return delivery
+}
+
+/**
+ * Reads the event `head_v2` or `head` of the Beacon API. Undefined if it names no dependent roots.
+ * Throws `ParseError`.
+ */
+export function parseHead(event: Readonly<Record<string, unknown>>): HeadEvent | undefined {
+  const json = (event.data ?? event) as typeof event
+  const head = { slot: toSlot(json.slot), block: toRoot(json.block) }
+  const previous = json.current_epoch_dependent_root ?? json.previous_duty_dependent_root
+  const current = json.next_epoch_dependent_root ?? json.current_duty_dependent_root
+  if (!previous || !current) return undefined
+  return { ...head, previousDutyDependentRoot: toRoot(previous), currentDutyDependentRoot: toRoot(current) }
+}
+
+/** Reads the `finalized_checkpoint` event of the Beacon API. Throws `ParseError`. */
+export function parseFinalized(json: Readonly<Record<string, unknown>>): FinalizedEvent {
+  return { epoch: toEpoch(json.epoch), block: toRoot(json.block) }
+}

@@ -1,0 +1,85 @@
+import { fetchReasonOf } from '../../../client/errors.ts'
+import { BeaconError } from '../../core/ports/beacon.ts'
+import { isMovedForGood, redirectSentence } from '../../endpoints/http-status.ts'
+import { readText } from '../../endpoints/read-text.ts'
+
+export type RestRequest = { readonly url: string; readonly path: string; readonly timeoutMs: number }
+
+/** The beginning of every path of the Beacon API. */
+const API_PATH = /\/eth\/v\d+(\/|$)/
+
+/**
+ * Returns the URL of a path. The base URL may have a path too, such as a token. Throws
+ * `BeaconError` MALFORMED or WRONG_ENDPOINT.
+ */
+export function endpoint(url: string, path: string): URL {
+  if (!URL.canParse(url)) throw new BeaconError('MALFORMED', `expected the beacon node's URL, got ${url}`, { url })
+  const joined = new URL(url)
+  const superfluous = API_PATH.exec(joined.pathname)
+  if (superfluous !== null) {
+    const extra = joined.pathname.slice(superfluous.index)
+    throw new BeaconError('WRONG_ENDPOINT', `leave ${extra} off the beacon node's URL: the operator adds the paths of the API itself`)
+  }
+  const [pathname = '', query] = path.split('?')
+  joined.pathname = `${joined.pathname.replace(/\/$/, '')}${pathname}`
+  if (query !== undefined) joined.search = query
+  return joined
+}
+
+/**
+ * Returns the `data` of a JSON answer. Does not use Lodestar, because its preset may not be set.
+ * Throws `BeaconError`, or the signal's reason.
+ */
+export async function getData({ url, path, timeoutMs }: RestRequest, signal?: AbortSignal): Promise<unknown> {
+  const timeout = AbortSignal.timeout(timeoutMs)
+  try {
+    const response = await fetch(endpoint(url, path), {
+      headers: { accept: 'application/json' },
+      redirect: 'manual',
+      signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+    })
+    const text = await readText(response)
+    if (!response.ok) throw refusal({ path, response, detail: text })
+    return dataOf(path, text)
+  } catch (error) {
+    if (error instanceof BeaconError) throw error
+    signal?.throwIfAborted()
+    if (timeout.aborted)
+      throw new BeaconError('TIMEOUT', `${path}: no answer within ${timeoutMs} ms`, { path, timeoutMs }, { cause: error })
+    throw unreachable(path, error)
+  }
+}
+
+/** Tells JSON from SSZ by the first bytes, because content types are missing or spelled freely. */
+export const isJson = (body: Buffer): boolean => /^\s*\{\s*"/.test(body.toString('latin1', 0, 64))
+
+type Refused = { readonly path: string; readonly response: Pick<Response, 'status' | 'headers'>; readonly detail: string }
+
+/**
+ * Returns the error for an HTTP status. Redirects are not followed, because `fetch` turns a
+ * redirected POST into a GET.
+ */
+export function refusal({ path, response: { status, headers }, detail }: Refused): BeaconError {
+  const location = headers.get('location')
+  if (location !== null && status >= 300 && status < 400) {
+    const message = `${path}: ${redirectSentence("the beacon node's URL", status, location)}`
+    return new BeaconError(isMovedForGood(status) ? 'WRONG_ENDPOINT' : 'REFUSED', message, { path, status })
+  }
+  const code = status === 404 ? 'NOT_FOUND' : 'REFUSED'
+  return new BeaconError(code, `${path}: the beacon node answered ${status}: ${detail.slice(0, 300)}`, { path, status })
+}
+
+/** Returns the error for a request that failed below HTTP. */
+export function unreachable(path: string, error: unknown): BeaconError {
+  return new BeaconError('UNREACHABLE', `${path}: the beacon node does not answer: ${fetchReasonOf(error)}`, { path }, { cause: error })
+}
+
+function dataOf(path: string, text: string): unknown {
+  try {
+    const body: unknown = JSON.parse(text)
+    if (typeof body === 'object' && body !== null && 'data' in body) return body.data
+  } catch {
+    // The answer is not the expected JSON.
+  }
+  throw new BeaconError('MALFORMED', `${path}: expected JSON with a data field, got ${text.slice(0, 120)}`, { path })
+}

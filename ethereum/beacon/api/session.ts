@@ -1,0 +1,203 @@
+import type { ApiClient } from '@lodestar/api'
+import type { BeaconConfig } from '@lodestar/config'
+import { isErrorAborted, isFetchError, TimeoutError } from '@lodestar/utils'
+import { reasonOf } from '../../../client/errors.ts'
+import { BeaconError, type ChainSpec } from '../../core/ports/beacon.ts'
+import type { Log } from '../../core/ports/log.ts'
+import { HealthMonitor } from '../../endpoints/health.ts'
+import { shownUrl } from '../../endpoints/url.ts'
+import { beaconConfigOf } from './chain-config.ts'
+import { createClient, NO_CONTENT } from './client.ts'
+import { refusal, unreachable } from './rest.ts'
+import { loadForks, loadGenesis } from './spec.ts'
+
+/** The part of Lodestar's ApiResponse that is needed here. */
+type Answer = Pick<Response, 'ok' | 'status' | 'headers'> & { error(): Error | null; rawBody(): Promise<{ readonly value?: unknown }> }
+type Init = { readonly timeoutMs: number; readonly redirect: 'manual'; readonly signal?: AbortSignal }
+
+export type BeaconRequest<A extends Answer, T> = {
+  /** The name of the request, for errors. */
+  readonly name: string
+  readonly request: (client: ApiClient, init: Init) => Promise<A>
+  readonly read: (answer: A) => T
+  /**
+   * A healthy node may refuse this request, with any status: it may lack the thing, or have the
+   * message from another member. So a refusal says nothing about the node.
+   */
+  readonly mayRefuse?: boolean
+  /** A good answer has no body. */
+  readonly isEmpty?: boolean
+  readonly timeoutMs?: number
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * Kinds of requests that get bad answers in a row before the node counts as `down`. One kind may
+ * have reasons of its own.
+ */
+const BAD_KINDS = 2
+
+/**
+ * Sends requests to one beacon node. Every failure is a `BeaconError`. After the node was down, it
+ * is first asked whether it still serves the same chain.
+ */
+export class BeaconSession {
+  readonly url: string
+  readonly health: HealthMonitor
+  readonly #log: Log
+  #spec: ChainSpec
+  #config: BeaconConfig
+  #client: ApiClient
+  readonly #timeoutMs: number
+  #checking: Promise<void> | undefined
+  /** The kinds of requests with bad answers since the last good one. */
+  readonly #bad = new Set<string>()
+
+  constructor({ url, spec, log }: { readonly url: string; readonly spec: ChainSpec; readonly log: Log }) {
+    this.url = url
+    this.health = new HealthMonitor({ name: shownUrl(url), state: 'up', reason: 'its chain was read' })
+    this.#log = log
+    this.#spec = spec
+    this.#config = beaconConfigOf(spec)
+    // A duty cannot use an answer that takes longer than a slot. With very short slots a busy
+    // machine still needs some time.
+    this.#timeoutMs = Math.min(12_000, Math.max(4_000, spec.slotDurationMs))
+    this.#client = createClient(url, this.#config)
+  }
+
+  /** The chain's configuration, with the fork schedule that the node served last. */
+  get config(): BeaconConfig {
+    return this.#config
+  }
+
+  /** Sends a request. Throws `BeaconError`, or the signal's reason. */
+  async call<A extends Answer, T>(call: BeaconRequest<A, T>): Promise<T> {
+    if (this.health.current.state !== 'up') await this.checkChain(call.signal)
+    try {
+      const answer = await this.#sendTwice(call)
+      if (!answer.ok) throw refusal({ path: call.name, response: answer, detail: answer.error()?.message ?? '' })
+      if (!call.isEmpty && (await isNone(answer))) throw new BeaconError('NOT_FOUND', `${call.name}: the beacon node has none`)
+      const value = read(call, answer)
+      if (this.#bad.size >= BAD_KINDS) this.health.set('up', 'it gives good answers again')
+      this.#bad.clear()
+      return value
+    } catch (error) {
+      if (error instanceof BeaconError) this.#fail(call, error)
+      throw error
+    }
+  }
+
+  /** Sends something that the node only has to take. Throws like `call`. */
+  send(name: string, request: BeaconRequest<Answer, void>['request'], signal?: AbortSignal): Promise<void> {
+    return this.call({ name, request, read: () => undefined, isEmpty: true, mayRefuse: true, signal })
+  }
+
+  /**
+   * Sends a request. Undefined if the node does not have the answer, such as the block of an empty
+   * slot. Otherwise throws like `call`.
+   */
+  find<A extends Answer, T>(call: BeaconRequest<A, T>): Promise<T | undefined> {
+    return this.call({ ...call, mayRefuse: true }).catch((error: unknown) => {
+      if (error instanceof BeaconError && error.code === 'NOT_FOUND') return undefined
+      throw error
+    })
+  }
+
+  #fail({ name, mayRefuse = false }: Pick<BeaconRequest<Answer, void>, 'name' | 'mayRefuse'>, { code, message }: BeaconError): void {
+    if (code === 'UNREACHABLE' || code === 'TIMEOUT') return
+    if (mayRefuse && (code === 'REFUSED' || code === 'NOT_FOUND')) return
+    this.#bad.add(name.split(' ', 1).join())
+    if (code === 'WRONG_ENDPOINT' || this.#bad.size >= BAD_KINDS) this.health.set('down', message)
+  }
+
+  /**
+   * Compares the node's genesis with that of this process, and reads its fork schedule again.
+   * Callers at the same time share one request. Throws `BeaconError`.
+   */
+  async checkChain(signal?: AbortSignal): Promise<void> {
+    this.#checking ??= this.#compare().finally(() => {
+      this.#checking = undefined
+    })
+    await this.#checking
+    signal?.throwIfAborted()
+  }
+
+  async #compare(): Promise<void> {
+    const { genesisTimeMs, genesisValidatorsRoot, genesisForkVersion } = this.#spec
+    const source = { url: this.url, timeoutMs: this.#timeoutMs }
+    // A node that does not tell its forks now has told them before.
+    const [served, forks] = await Promise.all([loadGenesis(source), loadForks(source).catch(() => ({}))]).catch((error: unknown) => {
+      this.health.set('down', reasonOf(error))
+      throw error
+    })
+    const same =
+      served.validatorsRoot === genesisValidatorsRoot &&
+      served.forkVersion === genesisForkVersion &&
+      Number(served.time) * 1000 === genesisTimeMs
+    if (!same) {
+      const reason = `expected the chain of genesis validators root ${genesisValidatorsRoot} at ${genesisTimeMs / 1000}, got ${served.validatorsRoot} at ${served.time}`
+      this.health.set('otherChain', reason)
+      throw new BeaconError('OTHER_CHAIN', reason, { served })
+    }
+    this.#takeOver(forks)
+    if (this.#bad.size < BAD_KINDS) this.health.set('up', 'it answers for our chain')
+  }
+
+  #takeOver(forks: Readonly<Record<string, string>>): void {
+    const changed = Object.entries(forks).filter(([key, value]) => this.#spec.values[key] !== value)
+    if (changed.length === 0) return
+    try {
+      const spec = { ...this.#spec, values: { ...this.#spec.values, ...forks } }
+      this.#config = beaconConfigOf(spec)
+      this.#client = createClient(this.url, this.#config)
+      this.#spec = spec
+      this.#log.info('the beacon node has another fork schedule than before', Object.fromEntries(changed))
+    } catch (error) {
+      this.#log.warn('cannot read the fork schedule that the beacon node has now', { reason: reasonOf(error) })
+    }
+  }
+
+  // A connection that the server has just closed fails once. All requests here can be sent twice.
+  async #sendTwice<A extends Answer, T>(call: BeaconRequest<A, T>): Promise<A> {
+    try {
+      return await this.#attempt(call)
+    } catch (error) {
+      if (!(error instanceof BeaconError) || error.code !== 'UNREACHABLE') throw error
+    }
+    try {
+      return await this.#attempt(call)
+    } catch (error) {
+      if (error instanceof BeaconError) this.health.set('down', error.message)
+      throw error
+    }
+  }
+
+  async #attempt<A extends Answer, T>({ name, request, timeoutMs = this.#timeoutMs, signal }: BeaconRequest<A, T>): Promise<A> {
+    try {
+      return await request(this.#client, { timeoutMs, redirect: 'manual', ...(signal === undefined ? {} : { signal }) })
+    } catch (error) {
+      signal?.throwIfAborted()
+      const aborted = isErrorAborted(error) || (error instanceof DOMException && error.name === 'AbortError')
+      if (error instanceof TimeoutError || aborted) {
+        this.health.set('down', `${name}: no answer within ${timeoutMs} ms`)
+        throw new BeaconError('TIMEOUT', `${name}: no answer within ${timeoutMs} ms`, { timeoutMs }, { cause: error })
+      }
+      if (isFetchError(error) || error instanceof TypeError) throw unreachable(name, error)
+      throw new BeaconError('MALFORMED', `${name}: cannot read the answer: ${reasonOf(error)}`, {}, { cause: error })
+    }
+  }
+}
+
+/** Returns whether a good answer says that the node has nothing. */
+async function isNone(answer: Answer): Promise<boolean> {
+  return answer.status === NO_CONTENT || ((await answer.rawBody()).value as { readonly data?: unknown } | null)?.data === null
+}
+
+function read<A extends Answer, T>({ name, read }: BeaconRequest<A, T>, answer: A): T {
+  try {
+    return read(answer)
+  } catch (error) {
+    if (error instanceof BeaconError) throw error
+    throw new BeaconError('MALFORMED', `${name}: cannot read the answer: ${reasonOf(error)}`, {}, { cause: error })
+  }
+}

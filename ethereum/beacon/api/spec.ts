@@ -1,0 +1,82 @@
+import type { Hex } from '../../../client/ids.ts'
+import { toRoot } from '../../core/parse.ts'
+import { BeaconError, type ChainSpec } from '../../core/ports/beacon.ts'
+import { notABeaconNode, servesJsonRpc } from '../../endpoints/kinds.ts'
+import { getData } from './rest.ts'
+
+const TIMEOUT_MS = 10_000
+/** Codes of errors after which the server has answered. */
+const ANSWERED: ReadonlySet<string> = new Set(['REFUSED', 'NOT_FOUND', 'MALFORMED'])
+
+/** What distinguishes one chain from another: /eth/v1/beacon/genesis. */
+export type Genesis = { readonly time: string; readonly validatorsRoot: string; readonly forkVersion: string }
+
+/**
+ * Reads the chain's parameters from a beacon node. Uses no Lodestar module, because the preset
+ * follows from the result. Throws `BeaconError`.
+ */
+export async function loadBeaconSpec(url: string, signal?: AbortSignal): Promise<ChainSpec> {
+  const [served, genesis] = await Promise.all([
+    getData({ url, path: '/eth/v1/config/spec', timeoutMs: TIMEOUT_MS }, signal),
+    loadGenesis({ url, timeoutMs: TIMEOUT_MS }, signal),
+  ]).catch(async (error: unknown) => {
+    const answered = error instanceof BeaconError && ANSWERED.has(error.code)
+    if (answered && (await servesJsonRpc(url))) throw new BeaconError('WRONG_ENDPOINT', notABeaconNode(url), {}, { cause: error })
+    throw error
+  })
+  const values = plainValues(served)
+  const slotMs = values.SLOT_DURATION_MS
+  return {
+    // A chain with a name of its own may use any preset. Mainnet's is the default.
+    presetBase: values.PRESET_BASE ?? 'mainnet',
+    genesisTimeMs: numberOf('genesis_time', genesis.time) * 1000,
+    genesisValidatorsRoot: toRoot(genesis.validatorsRoot),
+    genesisForkVersion: genesis.forkVersion as Hex,
+    slotDurationMs: slotMs === undefined ? required(values, 'SECONDS_PER_SLOT') * 1000 : numberOf('SLOT_DURATION_MS', slotMs),
+    slotsPerEpoch: required(values, 'SLOTS_PER_EPOCH'),
+    epochsPerHistoricalVector: required(values, 'EPOCHS_PER_HISTORICAL_VECTOR'),
+    depositChainId: BigInt(required(values, 'DEPOSIT_CHAIN_ID')),
+    values,
+  }
+}
+
+const FORK = /_FORK_(EPOCH|VERSION)$/
+
+/**
+ * Reads the fork schedule, which a newer release of the node may know better. Throws `BeaconError`.
+ */
+export async function loadForks(source: { readonly url: string; readonly timeoutMs: number }): Promise<Readonly<Record<string, string>>> {
+  const values = plainValues(await getData({ ...source, path: '/eth/v1/config/spec' }))
+  return Object.fromEntries(Object.entries(values).filter(([key]) => FORK.test(key)))
+}
+
+export async function loadGenesis(
+  { url, timeoutMs }: { readonly url: string; readonly timeoutMs: number },
+  signal?: AbortSignal,
+): Promise<Genesis> {
+  const data = plainValues(await getData({ url, path: '/eth/v1/beacon/genesis', timeoutMs }, signal))
+  const { genesis_time: time, genesis_validators_root: validatorsRoot, genesis_fork_version: forkVersion } = data
+  if (time === undefined || !/^0x[0-9a-f]{64}$/i.test(validatorsRoot ?? '') || !/^0x[0-9a-f]{8}$/i.test(forkVersion ?? '')) {
+    throw new BeaconError('MALFORMED', `expected genesis time, validators root and fork version, got ${JSON.stringify(data)}`)
+  }
+  return { time, validatorsRoot: String(validatorsRoot).toLowerCase(), forkVersion: String(forkVersion).toLowerCase() }
+}
+
+function plainValues(served: unknown): Record<string, string> {
+  if (typeof served !== 'object' || served === null) {
+    throw new BeaconError('MALFORMED', `expected an object of values, got ${String(served).slice(0, 80)}`)
+  }
+  const plain = Object.entries(served).filter(([, value]) => typeof value === 'string' || typeof value === 'number')
+  return Object.fromEntries(plain.map(([key, value]) => [key, String(value)]))
+}
+
+function required(values: Readonly<Record<string, string>>, key: string): number {
+  return numberOf(key, values[key])
+}
+
+function numberOf(key: string, text: string | undefined): number {
+  const value = /^\d+$/.test(text ?? '') ? Number(text) : 0
+  // None of these values is ever 0. Starting nodes and proxies may say so.
+  if (value > 0 && Number.isSafeInteger(value)) return value
+  throw new BeaconError('MALFORMED', `expected ${key} as a decimal number above 0, got ${text ?? 'nothing'}`, { key })
+}

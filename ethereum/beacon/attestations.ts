@@ -1,0 +1,54 @@
+import type { electra, phase0 } from '@lodestar/types'
+import type { Slot } from '../../client/ids.ts'
+import { bytesToHex, hexToBytes, toEpoch, toRoot, toSlot } from '../core/parse.ts'
+import { type AttestationDataValue, BeaconError, type IncludedCommittee } from '../core/ports/beacon.ts'
+import { ssz } from '../ssz.ts'
+
+export function attestationDataToSsz(data: AttestationDataValue): phase0.AttestationData {
+  return {
+    slot: data.slot,
+    index: data.index,
+    beaconBlockRoot: hexToBytes(data.beaconBlockRoot),
+    source: { epoch: data.source.epoch, root: hexToBytes(data.source.root) },
+    target: { epoch: data.target.epoch, root: hexToBytes(data.target.root) },
+  }
+}
+
+export function attestationDataFromSsz(data: phase0.AttestationData): AttestationDataValue {
+  const { index } = data
+  if (index !== 0 && index !== 1) throw new BeaconError('MALFORMED', `expected an index of 0 or 1, got ${index}`)
+  return {
+    slot: toSlot(data.slot),
+    index,
+    source: { epoch: toEpoch(data.source.epoch), root: toRoot(bytesToHex(data.source.root)) },
+    target: { epoch: toEpoch(data.target.epoch), root: toRoot(bytesToHex(data.target.root)) },
+    beaconBlockRoot: toRoot(bytesToHex(data.beaconBlockRoot)),
+  }
+}
+
+/**
+ * Splits an attestation into its committees. Since EIP-7549 one list of bits stands for several.
+ * `sizesOf` is called only if there is more than one.
+ */
+export async function includedCommittees(
+  attestation: electra.Attestation,
+  sizesOf: (slot: Slot) => Promise<readonly number[]>,
+): Promise<readonly IncludedCommittee[]> {
+  const slot = toSlot(attestation.data.slot)
+  const root = toRoot(bytesToHex(ssz.phase0.AttestationData.hashTreeRoot(attestation.data)))
+  const committees = attestation.committeeBits.getTrueBitIndexes()
+  const { aggregationBits: bits } = attestation
+  const voters = bits.getTrueBitIndexes()
+  const sizes = committees.length === 1 ? undefined : await sizesOf(slot)
+  const included: IncludedCommittee[] = []
+  let [offset, next] = [0, 0]
+  for (const committeeIndex of committees) {
+    const size = sizes === undefined ? bits.bitLen : sizes[committeeIndex]
+    if (size === undefined) throw new BeaconError('MALFORMED', `slot ${slot} has no committee ${committeeIndex}`, { slot, committeeIndex })
+    const positions: number[] = []
+    for (let voter = voters[next]; voter !== undefined && voter < offset + size; voter = voters[++next]) positions.push(voter - offset)
+    included.push({ slot, committeeIndex, positions, root })
+    offset += size
+  }
+  return included
+}

@@ -1,0 +1,52 @@
+// Blocks are read in a thread. It starts faster without the other library of `protocol/bls`.
+import blst from '@chainsafe/blst'
+import type { electra } from '@lodestar/types'
+import { bytesToHex, hexToBytes, toPublicKey } from '../../core/parse.ts'
+import type { Bid, ChainSpec } from '../../core/ports/beacon.ts'
+import { ssz } from '../../ssz.ts'
+import { isJson } from '../api/rest.ts'
+import { builderDomain, signingRoot } from '../signing-roots.ts'
+
+// A relay signs the header of a payload, its value, and the relay's own key. The header is in the
+// blinded block. So the rest goes in front of the block: value, key, signature.
+const VALUE_BYTES = 32
+const KEY_BYTES = 48
+const SIGNATURE_BYTES = 96
+const HEAD_BYTES = VALUE_BYTES + KEY_BYTES + SIGNATURE_BYTES
+
+/** Electra's bids have not changed in Fulu. */
+const { SignedBuilderBid, BuilderBid } = ssz.electra
+
+/** Returns a blinded block with the relay's bid for its payload in front. */
+export function attachBid(block: Uint8Array, { message, signature }: electra.SignedBuilderBid): Uint8Array {
+  return Buffer.concat([ssz.UintBn256.serialize(message.value), message.pubkey, signature, block])
+}
+
+/** Returns the block behind a bid. */
+export const blockBehind = (bytes: Uint8Array): Uint8Array => bytes.subarray(HEAD_BYTES)
+
+/** Reads the bid in front of a blinded block. Throws if the relay has not signed it. */
+export function readBid(bytes: Uint8Array, { body }: electra.BlindedBeaconBlock, spec: Pick<ChainSpec, 'genesisForkVersion'>): Bid {
+  const value = ssz.UintBn256.deserialize(bytes.subarray(0, VALUE_BYTES))
+  const pubkey = bytes.subarray(VALUE_BYTES, VALUE_BYTES + KEY_BYTES)
+  const signature = blst.Signature.fromBytes(bytes.subarray(VALUE_BYTES + KEY_BYTES, HEAD_BYTES), true)
+  const { executionPayloadHeader: header, blobKzgCommitments, executionRequests } = body
+  const root = BuilderBid.hashTreeRoot({ header, blobKzgCommitments, executionRequests, value, pubkey })
+  const relay = toPublicKey(bytesToHex(pubkey))
+  const signed = hexToBytes(signingRoot(root, builderDomain(spec)))
+  if (!blst.verify(signed, blst.PublicKey.fromBytes(pubkey, true), signature)) throw new Error(`relay ${relay} has not signed the bid`)
+  return { relay, value }
+}
+
+/** Returns the bid for a payload among a relay's answers. Undefined if there is none. */
+export function findBid(answers: readonly Buffer[], blockHash: Uint8Array): electra.SignedBuilderBid | undefined {
+  for (const body of answers) {
+    try {
+      const bid = isJson(body) ? SignedBuilderBid.fromJson(JSON.parse(body.toString()).data) : SignedBuilderBid.deserialize(body)
+      if (Buffer.compare(bid.message.header.blockHash, blockHash) === 0) return bid
+    } catch {
+      // It is an answer of another fork, or no bid. The beacon node has not used it.
+    }
+  }
+  return undefined
+}

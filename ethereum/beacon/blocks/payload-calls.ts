@@ -1,0 +1,130 @@
+import { type ApiClient, type ApiRequestInit, type Endpoints, routes } from '@lodestar/api'
+import type { BeaconConfig } from '@lodestar/config'
+import type { gloas } from '@lodestar/types'
+import type { BlsSignature, Slot } from '../../../client/ids.ts'
+import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
+import { BeaconError, type BeaconNode, type PayloadStatus, type ProducedBlock, type ProposerPreferences } from '../../core/ports/beacon.ts'
+import { type Route, withFallback } from '../api/client.ts'
+import type { BeaconSession } from '../api/session.ts'
+import { detachBlobs } from './contents.ts'
+import type { BlockReading } from './read-block.ts'
+import { signPayload } from './separate-payloads.ts'
+
+type PayloadCalls = Pick<
+  BeaconNode,
+  'payloadCommitteeDuties' | 'payloadStatus' | 'publishPayloadAttestation' | 'publishPayload' | 'publishPreferences'
+>
+
+export function payloadStatusToSsz({ beaconBlockRoot, ...status }: PayloadStatus): gloas.PayloadAttestationData {
+  return { ...status, beaconBlockRoot: hexToBytes(beaconBlockRoot) }
+}
+
+export function preferencesToSsz({ dependentRoot, slot, validatorIndex, feeRecipient, gasLimit }: ProposerPreferences) {
+  const [root, address] = [hexToBytes(dependentRoot), hexToBytes(feeRecipient)]
+  return { dependentRoot: root, proposalSlot: slot, validatorIndex, feeRecipient: address, targetGasLimit: gasLimit }
+}
+
+type Produce = Endpoints['validator']['produceBlockV4']
+
+/** The `BuilderConfig` of a proposer that names no builder, and prefers its own payload. */
+const OWN_PAYLOAD = { min_bid: '0', builder_boost_factor: '0', builders: [] }
+
+/**
+ * Asks for a block by POST, as the Beacon API wants it. Lodestar 1.46 has only the draft, which
+ * asks by GET (docs/decisions/0035-payloads-apart-from-blocks.md).
+ */
+function postForBlock({ httpClient }: ApiClient, config: BeaconConfig, wish: Produce['args'], init: ApiRequestInit) {
+  const draft = routes.validator.getDefinitions(config).produceBlockV4
+  const request = { ...draft.req.writeReq(wish), body: OWN_PAYLOAD, headers: { 'Eth-Consensus-Version': config.getForkName(wish.slot) } }
+  const route = {
+    ...{ ...draft, method: 'POST', operationId: 'produceBlockV4', req: { writeReqJson: () => request, schema: { body: 'object' } } },
+    urlFormatter: () => `/eth/v4/validator/blocks/${wish.slot}`,
+  }
+  return httpClient.request(route as unknown as Route<Produce>, wish, init)
+}
+
+/** Has the node build a block and its payload, from Gloas on. Throws `BeaconError`. */
+export async function produceSeparate(
+  { session, reading }: { readonly session: BeaconSession; readonly reading: BlockReading },
+  { slot, randaoReveal }: { readonly slot: Slot; readonly randaoReveal: BlsSignature },
+  signal?: AbortSignal,
+): Promise<ProducedBlock> {
+  // Other members' nodes publish the payload too, so it has to come with the block.
+  const wish = { slot, randaoReveal: hexToBytes(randaoReveal), graffiti: 'Open Pools', includePayload: true }
+  const { blobs, ...encoded } = await session.call({
+    name: 'produce block',
+    request: (client, init) =>
+      withFallback(
+        () => postForBlock(client, session.config, wish, init),
+        () => client.validator.produceBlockV4({ ...wish, builderBoostFactor: 0n }, init),
+      ),
+    read(answer) {
+      const { version: fork, executionPayloadIncluded } = answer.meta()
+      if (!executionPayloadIncluded) throw new BeaconError('MALFORMED', 'expected a block with its payload, got a block without it')
+      return { fork, blinded: false, ...detachBlobs(answer.ssz()) }
+    },
+    signal,
+  })
+  return { ...(await reading.readBlock(encoded)), ...(blobs !== undefined && { blobs }) }
+}
+
+/** Returns what a beacon node does about payloads that come apart from blocks (EIP-7732). */
+export function payloadCalls(session: BeaconSession): PayloadCalls {
+  return {
+    publishPayload(block, signature, signal) {
+      const signedEnvelopeOrContents = signPayload(block, signature)
+      return session.send(
+        'publish payload',
+        (client, init) => client.beacon.publishExecutionPayloadEnvelope({ signedEnvelopeOrContents }, init),
+        signal,
+      )
+    },
+
+    publishPreferences(preferences, signature, signal) {
+      const signedProposerPreferences = [{ message: preferencesToSsz(preferences), signature: hexToBytes(signature) }]
+      return session.send(
+        'publish preferences',
+        (client, init) => client.validator.submitProposerPreferences({ signedProposerPreferences }, init),
+        signal,
+      )
+    },
+
+    payloadCommitteeDuties(epoch, indices, signal) {
+      return session.call({
+        name: 'payload duties',
+        request: (client, init) => client.validator.getPtcDuties({ epoch, indices: [...indices] }, { ...init, responseWireFormat: 'json' }),
+        read: (answer) => ({
+          dependentRoot: toRoot(answer.meta().dependentRoot),
+          duties: answer
+            .value()
+            .map(({ validatorIndex, slot }) => ({ validatorIndex: toValidatorIndex(validatorIndex), slot: toSlot(slot) })),
+        }),
+        signal,
+      })
+    },
+
+    payloadStatus(slot, signal) {
+      // A slot without a block has the status 204, and 404 on older nodes.
+      return session.find({
+        name: 'payload status',
+        request: (client, init) => client.validator.producePayloadAttestationData({ slot }, { ...init, responseWireFormat: 'json' }),
+        read(answer) {
+          const data = answer.value()
+          if (!data) return undefined
+          const { beaconBlockRoot, slot: of, payloadPresent, blobDataAvailable } = data
+          return { beaconBlockRoot: toRoot(bytesToHex(beaconBlockRoot)), slot: toSlot(of), payloadPresent, blobDataAvailable }
+        },
+        signal,
+      })
+    },
+
+    publishPayloadAttestation({ status, validatorIndex, signature }, signal) {
+      const message = { validatorIndex, data: payloadStatusToSsz(status), signature: hexToBytes(signature) }
+      return session.send(
+        'publish payload status',
+        (client, init) => client.beacon.submitPayloadAttestationMessages({ payloadAttestationMessages: [message] }, init),
+        signal,
+      )
+    },
+  }
+}

@@ -1,0 +1,23 @@
+// This thread reads blocks. To hash a full one takes longer than a duty can wait.
+import { parentPort, workerData } from 'node:worker_threads'
+import { reasonOf } from '../../../client/errors.ts'
+import { applyPreset } from '../api/preset.ts'
+import type { BlockAnswer, EncodedBlock } from './read-block.ts'
+
+if (parentPort === null) throw new Error('this module runs as a worker thread only')
+const port = parentPort
+
+applyPreset(workerData)
+const { decodeBlock } = await import('./blocks.ts')
+
+function answer(encoded: EncodedBlock): BlockAnswer {
+  try {
+    const { ssz: _, ...facts } = decodeBlock(encoded, workerData)
+    return { facts }
+  } catch (error) {
+    return { reason: reasonOf(error) }
+  }
+}
+
+port.on('message', (encoded: EncodedBlock) => port.postMessage(answer(encoded)))
+port.postMessage('ready')

@@ -1,0 +1,37 @@
+import { BeaconError, type ChainSpec, type ProducedBlock } from '../../core/ports/beacon.ts'
+import { openThread } from '../../worker-thread.ts'
+
+/** A block as SSZ that a peer has chosen. */
+export type EncodedBlock = Pick<ProducedBlock, 'fork' | 'blinded' | 'ssz'>
+/** The facts of a block, or why the bytes are none. */
+export type BlockAnswer = { readonly facts: Omit<ProducedBlock, 'ssz'> } | { readonly reason: string }
+
+const HEAP_MB = 512
+/** Milliseconds. A block of 10 MiB takes 100. */
+const LIMIT_MS = 2_000
+/** Longer than the time between a RANDAO reveal, which starts the thread, and its block. */
+const IDLE_MS = 15 * 60_000
+
+export type BlockReading = ReturnType<typeof readBlocksInThread>
+
+/** Reads blocks in a thread, within a time limit. A peer may have made them slow to read. */
+export function readBlocksInThread(spec: ChainSpec) {
+  const module = new URL('./read-block-thread.ts', import.meta.url)
+  const thread = openThread<EncodedBlock, BlockAnswer>({
+    ...{ task: 'read a block', module, data: spec },
+    ...{ heapMb: HEAP_MB, idleMs: IDLE_MS, limitMs: LIMIT_MS },
+  })
+  return {
+    /**
+     * Rejects with `BeaconError` MALFORMED if it is no block, and with `ThreadError` if it takes
+     * too long.
+     */
+    async readBlock({ fork, blinded, ssz }: EncodedBlock): Promise<ProducedBlock> {
+      const answer = await thread.ask({ fork, blinded, ssz })
+      if ('reason' in answer) throw new BeaconError('MALFORMED', answer.reason)
+      return { ...answer.facts, ssz }
+    },
+    /** Starts the thread, so that the next block need not wait for it. */
+    expectBlock: (): void => thread.prepare(),
+  }
+}

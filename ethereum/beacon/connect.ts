@@ -1,0 +1,66 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { BeaconError, type ChainSpec } from '../core/ports/beacon.ts'
+import type { Log } from '../core/ports/log.ts'
+import { withFailover } from '../endpoints/failover.ts'
+import { applyPreset } from './api/preset.ts'
+import { loadBeaconSpec } from './api/spec.ts'
+import { readBlocksInThread } from './blocks/read-block.ts'
+import type { Relay } from './blocks/relay.ts'
+import { type BeaconNodes, joinBeaconNodes } from './multi-node/multi-node.ts'
+import type { BeaconNodeClient } from './node.ts'
+
+/** Milliseconds after which the parameters are read from the next node too. */
+const PATIENCE_MS = 2_000
+/** Milliseconds in which a node can say at the start that it is of another chain. */
+const CHECK_MS = 3_000
+
+/**
+ * Reads the chain's parameters, sets Lodestar's preset, and then loads the code that needs it. No
+ * other code may import Lodestar before. Throws `BeaconError`.
+ */
+export async function connectBeaconNode(
+  { url, log, relay }: { readonly url: string; readonly log: Log; readonly relay?: Relay },
+  signal?: AbortSignal,
+): Promise<BeaconNodeClient> {
+  const spec = await loadBeaconSpec(url, signal)
+  applyPreset(spec)
+  const { createBeaconNode } = await import('./node.ts')
+  return createBeaconNode({ url, spec, log, ...(relay && { relay }) })
+}
+
+/** Reads the chain's parameters from the first node that answers. Throws `BeaconError`. */
+export function loadFirstSpec(urls: readonly string[], signal?: AbortSignal): Promise<ChainSpec> {
+  return withFailover({ servers: urls, ask: (url) => loadBeaconSpec(url, signal), patienceMs: PATIENCE_MS })
+}
+
+export type NodesOptions = {
+  /** The URLs in the order of preference. */
+  readonly urls: readonly string[]
+  /** The parameters of the chain, as one of the nodes gave them. */
+  readonly spec: ChainSpec
+  readonly log: Log
+  /** The way from the nodes to their relay, if they have one. */
+  readonly relay?: Relay | undefined
+}
+
+/**
+ * Makes one beacon node out of several, with parameters that were read before. Throws `BeaconError`
+ * OTHER_CHAIN if one of them is of another chain.
+ */
+export async function openBeaconNodes({ urls, spec, log, relay }: NodesOptions): Promise<BeaconNodes> {
+  applyPreset(spec)
+  const { createBeaconNode } = await import('./node.ts')
+  const reading = readBlocksInThread(spec)
+  const nodes = urls.map((url) => createBeaconNode({ url, spec, log, reading, ...(relay && { relay }) }))
+  if (nodes.length > 1) await Promise.race([Promise.all(nodes.map(assertSameChain)), sleep(CHECK_MS, undefined, { ref: false })])
+  return joinBeaconNodes({ nodes, spec, log })
+}
+
+/** Throws only if the node answers for another chain. It may be down. */
+async function assertSameChain(node: BeaconNodeClient): Promise<void> {
+  await node.checkChain().catch((error: unknown) => {
+    if (!(error instanceof BeaconError) || error.code !== 'OTHER_CHAIN') return
+    const message = `the beacon node ${node.health().name} is of another chain than the others: ${error.message}`
+    throw new BeaconError('OTHER_CHAIN', message, error.data, { cause: error })
+  })
+}

@@ -1,0 +1,112 @@
+import type { Slot } from '../../../client/ids.ts'
+import { type AttestationDataValue, BeaconError, type ChainSpec } from '../../core/ports/beacon.ts'
+import { isSilent, mostTelling } from '../../endpoints/failover.ts'
+import type { BeaconNodeClient } from '../node.ts'
+import { type Answer, byCheckpoints, type Dispute, majorityOf } from './majority.ts'
+import type { NodeRanking } from './ranking.ts'
+
+/** The part of a slot in which other nodes may still give a newer head, after the first answer. */
+const GRACE = 1 / 48
+/** The part of a slot in which they may still contradict it. */
+const PATIENCE = 1 / 12
+
+type Request = (node: BeaconNodeClient) => Promise<AttestationDataValue>
+
+/**
+ * Returns a function that asks all nodes for the vote of a slot. Source and target go by majority.
+ * Among the votes that have them, the newest head wins. It keeps `disputes` up to date. It throws
+ * `BeaconError` if no node gives a vote, and CHAIN_SPLIT if no chain has a majority.
+ */
+export function createBestAttestation(
+  ranking: NodeRanking,
+  spec: ChainSpec,
+  disputes = new Map<BeaconNodeClient, Dispute>(),
+): (slot: Slot, request: Request) => Promise<AttestationDataValue> {
+  /** Nodes whose last request has failed. Nobody waits for them. */
+  const failing = new Set<BeaconNodeClient>()
+  const patienceMs = Math.ceil(spec.slotDurationMs * PATIENCE)
+
+  /** Returns −1 if no node has shown the block, or if it is too young for the vote. */
+  const headSlotOf = ({ slot, beaconBlockRoot }: AttestationDataValue): number => {
+    const found = ranking.slotOf(beaconBlockRoot) ?? -1
+    return found <= slot ? found : -1
+  }
+  const bestOf = (answers: readonly Answer[]): AttestationDataValue | undefined =>
+    answers.map(({ vote }) => vote).toSorted((a, b) => headSlotOf(b) - headSlotOf(a))[0]
+  const isNewest = ({ vote }: Answer): boolean => headSlotOf(vote) >= Math.min(vote.slot, ranking.newestSlot())
+
+  /**
+   * Returns the vote that wins, and notes the nodes that contradict it. A node in a dispute does
+   * not win because the others give no vote. Only a tie ends if they are gone.
+   */
+  async function judge(answers: readonly Answer[], areOthersGone: boolean): Promise<AttestationDataValue | undefined> {
+    const isDoubted = ({ node }: Answer): boolean => disputes.get(node) === 'outvoted' || (disputes.has(node) && !areOthersGone)
+    if (answers.length < ranking.order().length && answers.every(isDoubted)) return undefined
+    const { winners, losers } = await majorityOf(answers, patienceMs)
+    for (const { node } of answers) {
+      if (!losers.includes(node)) disputes.delete(node)
+      else if (winners.length > 0 || !disputes.has(node)) disputes.set(node, winners.length > 0 ? 'outvoted' : 'tied')
+    }
+    return bestOf(winners)
+  }
+
+  return async (slot, request) => {
+    const nodes = ranking.order()
+    const busy = new Set(nodes)
+    const votes = new Map<BeaconNodeClient, AttestationDataValue>()
+    const errors: unknown[] = []
+    const answers = (): readonly Answer[] =>
+      [...votes].map(([node, vote]) => ({ node, vote })).sort((a, b) => nodes.indexOf(a.node) - nodes.indexOf(b.node))
+    const enough = Promise.withResolvers<void>()
+    const timers: NodeJS.Timeout[] = []
+    let isGraceOver = false
+
+    /** Stops waiting if the other nodes cannot outvote a group, and have no newer head. */
+    const look = (): void => {
+      const voters = votes.size + [...busy].filter((node) => !failing.has(node)).length
+      const most = byCheckpoints(answers()).find((group) => 2 * group.length > voters)
+      if (most !== undefined && (isGraceOver || most.some(isNewest))) enough.resolve()
+    }
+    const endGrace = (): void => {
+      isGraceOver = true
+      look()
+    }
+    const askOne = async (node: BeaconNodeClient): Promise<void> => {
+      try {
+        const vote = await request(node)
+        assertPossible(vote, slot, Math.floor(slot / spec.slotsPerEpoch))
+        if (votes.size === 0) timers.push(setTimeout(endGrace, spec.slotDurationMs * GRACE), setTimeout(enough.resolve, patienceMs))
+        votes.set(node, vote)
+        failing.delete(node)
+      } catch (error) {
+        errors.push(error)
+        failing.add(node)
+      }
+      busy.delete(node)
+      look()
+      const vote = votes.get(node)
+      if (vote === undefined || headSlotOf(vote) >= 0) return
+      // The event of this block has not come yet, but the node can show the block.
+      const header = await node.header(vote.beaconBlockRoot).catch(() => undefined)
+      if (header !== undefined) ranking.learn(header.root, header.slot)
+      look()
+    }
+    // Late answers are judged too. So a slow node on another chain is known the next time.
+    const all = Promise.all(nodes.map(askOne))
+    const isEarly = await Promise.race([all.then(() => false), enough.promise.then(() => true)])
+    for (const timer of timers) clearTimeout(timer)
+    const early = isEarly ? await judge(answers(), false) : undefined
+    const last = all.then(() => judge(answers(), errors.every(isSilent)))
+    const vote = early ?? (await last)
+    if (vote !== undefined) return vote
+    if (votes.size === 0) throw mostTelling(errors)
+    throw new BeaconError('CHAIN_SPLIT', `expected most of the ${nodes.length} beacon nodes on one chain, got no majority`)
+  }
+}
+
+/** Throws `BeaconError` MALFORMED if no validator could cast this vote in this slot. */
+function assertPossible({ slot, source, target }: AttestationDataValue, asked: Slot, epoch: number): void {
+  if (slot === asked && target.epoch === epoch && (source.epoch < epoch || epoch === 0)) return
+  const got = `slot ${slot}, source ${source.epoch}, target ${target.epoch}`
+  throw new BeaconError('MALFORMED', `expected a vote for slot ${asked} of epoch ${epoch}, got ${got}`)
+}

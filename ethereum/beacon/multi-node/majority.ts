@@ -1,0 +1,48 @@
+import { isCanonical } from '../../core/canonical.ts'
+import type { AttestationDataValue } from '../../core/ports/beacon.ts'
+import type { BeaconNodeClient } from '../node.ts'
+
+export type Answer = { readonly node: BeaconNodeClient; readonly vote: AttestationDataValue }
+
+/** Says how a node stands in a split: most nodes are on another chain, or no chain has most. */
+export type Dispute = 'outvoted' | 'tied'
+
+export type Majority = {
+  /** The answers with the source and target that won. None in a tie. */
+  readonly winners: readonly Answer[]
+  /** The nodes on other chains. */
+  readonly losers: readonly BeaconNodeClient[]
+}
+
+/** Returns the answers in groups. Those of a group have the same source and target. */
+export function byCheckpoints(answers: readonly Answer[]): readonly (readonly Answer[])[] {
+  const nameOf = ({ vote: { source, target } }: Answer): string => [source.epoch, source.root, target.root].join()
+  return [...Map.groupBy(answers, nameOf).values()]
+}
+
+/**
+ * Finds the chain of more than half of the nodes (docs/decisions/0042-chain-splits.md). A node that
+ * is only behind counts for each chain that has its head. A node that cannot show that within
+ * `patienceMs` counts as being on another chain. Asks nothing if all agree.
+ */
+export async function majorityOf(answers: readonly Answer[], patienceMs: number): Promise<Majority> {
+  const groups = byCheckpoints(answers)
+  const signal = AbortSignal.timeout(patienceMs)
+  const isOn = async (group: readonly Answer[], answer: Answer): Promise<boolean> => {
+    if (group.includes(answer)) return true
+    const head = answer.vote.beaconBlockRoot
+    if (group.some(({ vote }) => vote.beaconBlockRoot === head)) return false
+    const shown = group.map(({ node }) => isCanonical(node, head, signal).catch(() => false))
+    return (await Promise.all(shown)).includes(true)
+  }
+  const chains = await Promise.all(
+    groups.map(async (group) => {
+      const found = await Promise.all(answers.map((answer) => isOn(group, answer)))
+      return { group, backers: answers.filter((_, at) => found[at]) }
+    }),
+  )
+  const [most, next] = chains.toSorted((a, b) => b.backers.length - a.backers.length)
+  const hasWon = most !== undefined && 2 * most.backers.length > answers.length && most.backers.length > (next?.backers.length ?? 0)
+  const losers = answers.filter((answer) => !hasWon || !most.backers.includes(answer)).map(({ node }) => node)
+  return { winners: hasWon ? most.group : [], losers }
+}

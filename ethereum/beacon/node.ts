@@ -1,0 +1,315 @@
+import { ForkSeq } from '@lodestar/params'
+import type { electra, phase0 } from '@lodestar/types'
+import type { Gwei, Root, Slot } from '../../client/ids.ts'
+import { logged } from '../core/background.ts'
+import { hasProposerLookahead } from '../core/forks.ts'
+import { bytesToHex, hexToBytes, toEpoch, toPublicKey, toRoot, toSlot, toValidatorIndex } from '../core/parse.ts'
+import {
+  BeaconError,
+  type BeaconNode,
+  type ChainSpec,
+  type Checkpoint,
+  type Duties,
+  type HeadEvent,
+  type ValidatorInfo,
+} from '../core/ports/beacon.ts'
+import type { EndpointHealth } from '../core/ports/health.ts'
+import type { Log } from '../core/ports/log.ts'
+import { isSilent } from '../endpoints/failover.ts'
+import { attestationAggregates, syncContributions } from './aggregation.ts'
+import { withFallback } from './api/client.ts'
+import { follow } from './api/follow.ts'
+import { BeaconSession } from './api/session.ts'
+import { attestationDataFromSsz, attestationDataToSsz } from './attestations.ts'
+import { signBlinded, signContents, withBid } from './blocks/blocks.ts'
+import { BlockReader } from './blocks/cache.ts'
+import { detachBlobs } from './blocks/contents.ts'
+import { payloadCalls, produceSeparate } from './blocks/payload-calls.ts'
+import { type BlockReading, readBlocksInThread } from './blocks/read-block.ts'
+import type { Relay } from './blocks/relay.ts'
+import { isSeparate, signSeparate } from './blocks/separate-payloads.ts'
+import { createSigningRoots, registrationToSsz } from './signing-roots.ts'
+import { syncCommitteeCalls } from './sync-committee.ts'
+
+/** A state of a large network takes long to serve. */
+const STATE_TIMEOUT_MS = 120_000
+/** A validator that exists on every chain. */
+const FIRST_VALIDATOR = toValidatorIndex(0)
+
+/** The beacon node, with the state of its connection. */
+export type BeaconNodeClient = BeaconNode & {
+  health(): EndpointHealth
+  onHealthChange(listener: (health: EndpointHealth) => void): () => void
+  /**
+   * Throws `BeaconError` if the node does not answer, or answers for another chain. Sets `health`.
+   */
+  checkChain(signal?: AbortSignal): Promise<void>
+}
+
+type NodeOptions = {
+  readonly url: string
+  readonly spec: ChainSpec
+  readonly log: Log
+  /** Reads blocks. Nodes that work together share it. */
+  readonly reading?: BlockReading
+  /** The way from the node to its relay, if it has one. */
+  readonly relay?: Relay
+}
+
+/**
+ * Returns the beacon node at a URL. Lodestar's preset must be set before this module is imported
+ * (`connect.ts`).
+ */
+export function createBeaconNode({ url, spec, log, reading = readBlocksInThread(spec), relay }: NodeOptions): BeaconNodeClient {
+  const session = new BeaconSession({ url, spec, log })
+  const blocks = new BlockReader(session)
+  const hasSeparatePayloads = (slot: Slot): boolean => session.config.getForkSeq(slot) >= ForkSeq.gloas
+
+  const node: BeaconNodeClient = {
+    spec,
+    signingRoots: createSigningRoots(spec, () => session.config),
+    ...reading,
+    ...syncCommitteeCalls(session, blocks),
+    ...payloadCalls(session),
+    hasSeparatePayloads,
+    aggregates: attestationAggregates(session),
+    contributions: syncContributions(session),
+    health: () => session.health.current,
+    onHealthChange: (listener) => session.health.onChange(listener),
+    checkChain: (signal) => session.checkChain(signal),
+
+    attesterDuties(epoch, indices, signal) {
+      return session.call({
+        name: 'attester duties',
+        request: (client, init) => client.validator.getAttesterDuties({ epoch, indices: [...indices] }, { ...init, ...JSON_ANSWER }),
+        read: (answer) =>
+          duties(answer.meta().dependentRoot, answer.value(), (duty) => ({
+            validatorIndex: toValidatorIndex(duty.validatorIndex),
+            slot: toSlot(duty.slot),
+            committeeIndex: duty.committeeIndex,
+            committeeLength: duty.committeeLength,
+            committeesAtSlot: duty.committeesAtSlot,
+            validatorCommitteeIndex: duty.validatorCommitteeIndex,
+          })),
+        signal,
+      })
+    },
+
+    async proposerDuties(epoch, signal) {
+      const ask = (
+        route: 'getProposerDuties' | 'getProposerDutiesV2',
+        { dependentRoot, mayRefuse = false }: { dependentRoot?: Root; mayRefuse?: boolean },
+      ) =>
+        session.call({
+          name: 'proposer duties',
+          request: (client, init) => client.validator[route]({ epoch }, { ...init, ...JSON_ANSWER }),
+          read: (answer) =>
+            duties(dependentRoot ?? answer.meta().dependentRoot, answer.value(), (duty) => ({
+              validatorIndex: toValidatorIndex(duty.validatorIndex),
+              slot: toSlot(duty.slot),
+            })),
+          mayRefuse,
+          signal,
+        })
+      // The second version names the right block only where proposers are fixed ahead.
+      const isAhead = hasProposerLookahead(node, epoch)
+      return ask(isAhead ? 'getProposerDutiesV2' : 'getProposerDuties', { mayRefuse: true }).catch(async (error: unknown) => {
+        if (!(error instanceof BeaconError) || isSilent(error) || error.data.status === undefined) throw error
+        if (!isAhead) return ask('getProposerDutiesV2', {})
+        // In the deprecated route nodes differ in the block that they name. Attesters depend on the
+        // right one.
+        return ask('getProposerDuties', await node.attesterDuties(epoch, [FIRST_VALIDATOR], signal).catch(() => ({})))
+      })
+    },
+
+    attestationData(slot, signal) {
+      return session.call({
+        name: 'attestation data',
+        request({ validator }, init) {
+          const ask = (index: { readonly committeeIndex?: 0 }) => () =>
+            validator.produceAttestationData({ slot, ...index }, { ...init, ...JSON_ANSWER })
+          // Since Electra all committees of a slot have the same data. Gloas deprecates the index.
+          const [withIndex, without] = [ask({ committeeIndex: 0 }), ask({})]
+          return hasSeparatePayloads(slot) ? withFallback(without, withIndex) : withIndex()
+        },
+        read: (answer) => attestationDataFromSsz(answer.value()),
+        signal,
+      })
+    },
+
+    async produceBlock(slot, randaoReveal, fromBuilders = false, signal) {
+      if (hasSeparatePayloads(slot)) return produceSeparate({ session, reading }, { slot, randaoReveal }, signal)
+      const mayBlind = fromBuilders && relay !== undefined
+      const encoded = await session.call({
+        name: 'produce block',
+        request: (client, init) =>
+          client.validator.produceBlockV3(
+            { slot, randaoReveal: hexToBytes(randaoReveal), graffiti: 'Open Pools', builderBoostFactor: mayBlind ? 100n : 0n },
+            init,
+          ),
+        read: (answer) => {
+          const { version: fork, executionPayloadBlinded: blinded, executionPayloadValue: value } = answer.meta()
+          return { fork, blinded, value, ssz: answer.ssz() }
+        },
+        signal,
+      })
+      if (encoded.blinded) {
+        const proven = relay && withBid(encoded, relay)
+        if (proven !== undefined) return { ...(await reading.readBlock(proven)), value: encoded.value }
+        // The other members would refuse it.
+        const advice = 'give the beacon node the HTTP address of this operator as its builder'
+        if (!mayBlind) throw new BeaconError('REFUSED', `the beacon node has only a builder's block: ${advice}`, { slot })
+        log.warn(`builder's block not used: ${advice}`, { slot })
+        return node.produceBlock(slot, randaoReveal, false, signal)
+      }
+      const { ssz, blobs } = detachBlobs(encoded.ssz)
+      return { ...(await reading.readBlock({ ...encoded, ssz })), value: encoded.value, ...(blobs !== undefined && { blobs }) }
+    },
+
+    async registerWithBuilders(signed, signal) {
+      if (relay === undefined) return
+      const registrations = signed.map(({ signature, ...one }) => ({ message: registrationToSsz(one), signature: hexToBytes(signature) }))
+      return session.send('register with builders', (client, init) => client.validator.registerValidator({ registrations }, init), signal)
+    },
+
+    prepareProposers(entries, signal) {
+      const proposers = entries.map(({ validatorIndex, feeRecipient }) => ({ validatorIndex, feeRecipient }))
+      return session.send('prepare proposers', (client, init) => client.validator.prepareBeaconProposer({ proposers }, init), signal)
+    },
+
+    subscribeToCommittees(duties, signal) {
+      const subscriptions = duties.map(({ validatorIndex, committeeIndex, committeesAtSlot, slot, isAggregator }) => ({
+        ...{ validatorIndex, committeeIndex, committeesAtSlot, slot, isAggregator },
+      }))
+      return session.send(
+        'committee subscriptions',
+        (client, init) => client.validator.prepareBeaconCommitteeSubnet({ subscriptions }, init),
+        signal,
+      )
+    },
+
+    publishAttestation({ data, duty, signature }, signal) {
+      const attestation: electra.SingleAttestation = {
+        committeeIndex: duty.committeeIndex,
+        attesterIndex: duty.validatorIndex,
+        data: attestationDataToSsz(data),
+        signature: hexToBytes(signature),
+      }
+      return session.send(
+        'publish attestation',
+        (client, init) => client.beacon.submitPoolAttestationsV2({ signedAttestations: [attestation] }, init),
+        signal,
+      )
+    },
+
+    publishBlock(block, signature, signal) {
+      if (block.blinded) {
+        const signedBlindedBlock = signBlinded(block, signature)
+        return session.send(
+          'publish blinded block',
+          (client, init) => client.beacon.publishBlindedBlockV2({ signedBlindedBlock }, init),
+          signal,
+        )
+      }
+      const signedBlockContents = (isSeparate(block.fork) ? signSeparate : signContents)(block, signature)
+      return session.send('publish block', (client, init) => client.beacon.publishBlockV2({ signedBlockContents }, init), signal)
+    },
+
+    async validators(ids, stateId, signal) {
+      // With an empty list the node would return all validators.
+      if (ids.length === 0) return []
+      return session.call({
+        name: 'validators',
+        request: (client, init) => client.beacon.postStateValidators({ stateId, validatorIds: [...ids] }, init),
+        read: (answer) => answer.value().map(validatorInfo),
+        signal,
+      })
+    },
+
+    header: (blockId, signal) => blocks.header(blockId, signal),
+
+    hasParentPayload: (blockId) => blocks.hasParentPayload(blockId),
+    gasLimit: (blockId) => blocks.gasLimit(blockId),
+    executionPayload: (blockId, signal) => blocks.payload(blockId, signal),
+
+    stateSsz(stateId, signal) {
+      return session.find({
+        name: `state ${stateId}`,
+        request: (client, init) => client.debug.getStateV2({ stateId }, init),
+        read: (answer) => ({ fork: answer.meta().version, bytes: answer.ssz() }),
+        timeoutMs: STATE_TIMEOUT_MS,
+        signal,
+      })
+    },
+
+    includedAttesters: (root) => blocks.attesters(root),
+
+    finality(signal) {
+      return session.call({
+        name: 'finality',
+        request: (client, init) => client.beacon.getStateFinalityCheckpoints({ stateId: 'head' }, { ...init, ...JSON_ANSWER }),
+        read: (answer) => ({
+          previousJustified: checkpoint(answer.value().previousJustified),
+          justified: checkpoint(answer.value().currentJustified),
+          finalized: checkpoint(answer.value().finalized),
+          isOptimistic: answer.meta().executionOptimistic,
+        }),
+        signal,
+      })
+    },
+
+    follow(handlers, signal) {
+      const readHead = (abort: AbortSignal): Promise<HeadEvent> => headNow(node, abort)
+      const readFinalized = async (abort: AbortSignal) => {
+        const { finalized } = await node.finality(abort)
+        return { epoch: finalized.epoch, block: finalized.root }
+      }
+      const source = { url, spec, log, readHead, readFinalized, checkChain: (abort: AbortSignal) => session.checkChain(abort) }
+      follow(source, handlers, signal).catch(logged(log, 'following the beacon node', signal))
+    },
+  }
+  return node
+}
+
+const JSON_ANSWER = { responseWireFormat: 'json' } as const
+
+function duties<From, To>(dependentRoot: string, from: readonly From[], convert: (duty: From) => To): Duties<To> {
+  return { dependentRoot: toRoot(dependentRoot), duties: from.map(convert) }
+}
+
+function checkpoint({ epoch, root }: phase0.Checkpoint): Checkpoint {
+  return { epoch: toEpoch(epoch), root: toRoot(bytesToHex(root)) }
+}
+
+type ServedValidator = { readonly index: number; readonly balance: number; readonly status: string; readonly validator: phase0.Validator }
+
+function validatorInfo({ index, balance, status, validator }: ServedValidator): ValidatorInfo {
+  return {
+    index: toValidatorIndex(index),
+    publicKey: toPublicKey(bytesToHex(validator.pubkey)),
+    status,
+    balance: BigInt(balance) as Gwei,
+    slashed: validator.slashed,
+    activationEpoch: validator.activationEpoch,
+    exitEpoch: validator.exitEpoch,
+    withdrawableEpoch: validator.withdrawableEpoch,
+  }
+}
+
+/** Returns the head as an event. Attester duties give its dependent roots on every node. */
+async function headNow(node: BeaconNode, signal: AbortSignal): Promise<HeadEvent> {
+  const header = await node.header('head', signal)
+  if (header === undefined) throw new Error('the beacon node has no head yet')
+  const { slotsPerEpoch } = node.spec
+  const epoch = toEpoch(Math.floor(header.slot / slotsPerEpoch))
+  const [previous, current] = await Promise.all([
+    node.attesterDuties(epoch, [FIRST_VALIDATOR], signal),
+    node.attesterDuties(toEpoch(epoch + 1), [FIRST_VALIDATOR], signal),
+  ])
+  return {
+    slot: header.slot,
+    block: header.root,
+    previousDutyDependentRoot: previous.dependentRoot,
+    currentDutyDependentRoot: current.dependentRoot,
+  }
+}

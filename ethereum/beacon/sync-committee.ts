@@ -1,0 +1,63 @@
+import { EPOCHS_PER_SYNC_COMMITTEE_PERIOD, SYNC_COMMITTEE_SIZE } from '@lodestar/params'
+import { hexToBytes, toEpoch, toValidatorIndex } from '../core/parse.ts'
+import { BeaconError, type BeaconNode } from '../core/ports/beacon.ts'
+import type { BeaconSession } from './api/session.ts'
+import type { BlockReader } from './blocks/cache.ts'
+
+type SyncCalls = Pick<BeaconNode, 'syncPeriod' | 'subscribeToSyncCommittee' | 'publishSyncMessage' | 'includedSyncPositions'>
+
+function checkedPositions(positions: readonly number[]): readonly number[] {
+  const isPosition = (one: number): boolean => Number.isSafeInteger(one) && one >= 0 && one < SYNC_COMMITTEE_SIZE
+  if (positions.length > 0 && positions.every(isPosition)) return positions
+  throw new BeaconError('MALFORMED', `expected positions below ${SYNC_COMMITTEE_SIZE}, got ${positions.join(', ') || 'none'}`)
+}
+
+/** Returns what a beacon node does for members of the sync committee. */
+export function syncCommitteeCalls(session: BeaconSession, blocks: BlockReader): SyncCalls {
+  return {
+    syncPeriod(epoch, indices, signal) {
+      const from = epoch - (epoch % EPOCHS_PER_SYNC_COMMITTEE_PERIOD)
+      return session.call({
+        name: 'sync duties',
+        request: (client, init) =>
+          client.validator.getSyncCommitteeDuties({ epoch, indices: [...indices] }, { ...init, responseWireFormat: 'json' }),
+        read: (answer) => ({
+          from: toEpoch(from),
+          until: toEpoch(from + EPOCHS_PER_SYNC_COMMITTEE_PERIOD - 1),
+          duties: answer.value().map(({ validatorIndex, validatorSyncCommitteeIndices }) => ({
+            validatorIndex: toValidatorIndex(validatorIndex),
+            positions: checkedPositions([...validatorSyncCommitteeIndices]),
+          })),
+        }),
+        signal,
+      })
+    },
+
+    subscribeToSyncCommittee({ until, duties }, signal) {
+      const subscriptions = duties.map(({ validatorIndex, positions }) => ({
+        validatorIndex,
+        syncCommitteeIndices: [...positions],
+        untilEpoch: until + 1,
+      }))
+      return session.send(
+        'sync subscriptions',
+        (client, init) => client.validator.prepareSyncCommitteeSubnets({ subscriptions }, init),
+        signal,
+      )
+    },
+
+    publishSyncMessage({ slot, head, validatorIndex, signature }, signal) {
+      const message = { slot, beaconBlockRoot: hexToBytes(head), validatorIndex, signature: hexToBytes(signature) }
+      return session.send(
+        'publish sync message',
+        (client, init) => client.beacon.submitPoolSyncCommitteeSignatures({ signatures: [message] }, init),
+        signal,
+      )
+    },
+
+    async includedSyncPositions(blockId) {
+      const block = await blocks.body(blockId)
+      return block?.syncAggregate.syncCommitteeBits.getTrueBitIndexes() ?? []
+    },
+  }
+}

@@ -1,0 +1,33 @@
+import type { Epoch, Milliseconds, Slot } from '../../client/ids.ts'
+import type { BeaconNode, ChainSpec } from './ports/beacon.ts'
+
+/** The forks whose duties this release can do. */
+const KNOWN: ReadonlySet<string> = new Set(['ALTAIR', 'BELLATRIX', 'CAPELLA', 'DENEB', 'ELECTRA', 'FULU', 'GLOAS'])
+/** The epoch of a fork that has no date. */
+const NEVER = String(2n ** 64n - 1n)
+
+export type UnknownFork = { readonly name: string; readonly at: Milliseconds }
+
+type Schedule = Pick<ChainSpec, 'values' | 'genesisTimeMs' | 'slotsPerEpoch' | 'slotDurationMs'>
+
+/**
+ * Returns the first fork of a schedule that this release does not know, with its time. Undefined if
+ * there is none.
+ */
+export function unknownFork({ values, genesisTimeMs, slotsPerEpoch, slotDurationMs }: Schedule): UnknownFork | undefined {
+  const forks = Object.entries(values).flatMap(([key, epoch]) => {
+    const name = /^([A-Z]+)_FORK_EPOCH$/.exec(key)?.[1]
+    if (name === undefined || KNOWN.has(name) || epoch === NEVER || !/^\d+$/.test(epoch)) return []
+    return [{ name: name.toLowerCase(), at: (genesisTimeMs + Number(epoch) * slotsPerEpoch * slotDurationMs) as Milliseconds }]
+  })
+  return forks.toSorted((one, other) => one.at - other.at)[0]
+}
+
+/**
+ * Returns whether the proposers of an epoch are fixed an epoch ahead, as its attesters are. That
+ * holds after the first epoch of Fulu (EIP-7917).
+ */
+export function hasProposerLookahead(beacon: Pick<BeaconNode, 'spec' | 'hasSeparatePayloads'>, epoch: Epoch): boolean {
+  const { values, slotsPerEpoch } = beacon.spec
+  return epoch > Number(values.FULU_FORK_EPOCH) || beacon.hasSeparatePayloads((epoch * slotsPerEpoch) as Slot)
+}

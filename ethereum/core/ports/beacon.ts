@@ -1,0 +1,304 @@
+import { OpenPoolsError } from '../../../client/errors.ts'
+import type { BlsSignature, Epoch, Gwei, Hex, PublicKey, Root, Slot, ValidatorIndex } from '../../../client/ids.ts'
+
+/**
+ * Says why a beacon node did not give what this node asked for.
+ * - UNREACHABLE: no connection
+ * - TIMEOUT: no answer in time
+ * - NOT_FOUND: the beacon node does not have it
+ * - REFUSED: the beacon node answered with an error; `data.status` is the HTTP status
+ * - OTHER_CHAIN: the genesis is not the one that this node started with
+ * - MALFORMED: the specification does not allow this answer, or this block of a peer
+ * - CHAIN_SPLIT: this node's beacon nodes are on different chains, and none has a majority
+ * - WRONG_ENDPOINT: the URL is not the base URL of a beacon node; the message names the right one
+ */
+export class BeaconError extends OpenPoolsError<
+  'UNREACHABLE' | 'TIMEOUT' | 'NOT_FOUND' | 'REFUSED' | 'OTHER_CHAIN' | 'MALFORMED' | 'CHAIN_SPLIT' | 'WRONG_ENDPOINT'
+> {}
+
+/** A slot in which a validator proposes a block, or is in the payload committee. */
+export type SlotDuty = { readonly validatorIndex: ValidatorIndex; readonly slot: Slot }
+export type AttesterDuty = SlotDuty & {
+  readonly committeeIndex: number
+  readonly committeeLength: number
+  readonly committeesAtSlot: number
+  readonly validatorCommitteeIndex: number
+}
+
+/** The positions of a validator in the sync committee. It may have several. */
+export type SyncDuty = { readonly validatorIndex: ValidatorIndex; readonly positions: readonly number[] }
+/** The sync committee from one epoch to another, both included, as far as it was asked for. */
+export type SyncPeriod = { readonly from: Epoch; readonly until: Epoch; readonly duties: readonly SyncDuty[] }
+
+/** The signature of a validator of the sync committee for the block that is the head in a slot. */
+export type SyncMessage = SlotDuty & { readonly head: Root; readonly signature: BlsSignature }
+
+/**
+ * The work of aggregators. They sum up the signatures of their committee and publish the sum. A
+ * validator's signature of the slot decides whether it is an aggregator.
+ */
+export type Aggregation<Task, Subject> = {
+  /** Returns the signing root of the selection proof. */
+  selectionRoot(task: Task): Root
+  isSelected(task: Task, proof: BlsSignature): boolean
+  /** Returns the sum of all signatures for the subject that the beacon node has, as SSZ. */
+  collect(task: Task, subject: Subject, signal?: AbortSignal): Promise<Uint8Array>
+  /** Returns whether a peer's sum is for this task and subject. False for other bytes. */
+  fits(task: Task, subject: Subject, sum: Uint8Array): boolean
+  /** Returns the signing root of the sum with its selection proof. */
+  signingRoot(task: Task, selected: Selected): Root
+  publish(task: Task, selected: Selected & { readonly signature: BlsSignature }, signal?: AbortSignal): Promise<void>
+}
+export type Selected = { readonly sum: Uint8Array; readonly proof: BlsSignature }
+
+/** The duties of an epoch. They are valid as long as the block `dependentRoot` is on the chain. */
+export type Duties<D> = { readonly dependentRoot: Root; readonly duties: readonly D[] }
+
+export type Checkpoint = { readonly epoch: Epoch; readonly root: Root }
+
+/** The payload status of a block, as members of the payload committee see it (EIP-7732). */
+export type PayloadStatus = {
+  readonly beaconBlockRoot: Root
+  readonly slot: Slot
+  readonly payloadPresent: boolean
+  readonly blobDataAvailable: boolean
+}
+/** Tells nodes and builders whom the payload of a coming proposal has to pay (EIP-7732). */
+export type ProposerPreferences = {
+  /** The block that decided the epoch's proposers. */
+  readonly dependentRoot: Root
+  readonly slot: Slot
+  readonly validatorIndex: ValidatorIndex
+  readonly feeRecipient: Hex
+  readonly gasLimit: bigint
+}
+
+/** The fields of AttestationData, in the order of the consensus specification. */
+export type AttestationDataValue = {
+  readonly slot: Slot
+  /**
+   * 1 if the block is older than the slot, and its payload came (EIP-7732). Otherwise 0, also
+   * before Gloas.
+   */
+  readonly index: 0 | 1
+  readonly source: Checkpoint
+  readonly target: Checkpoint
+  readonly beaconBlockRoot: Root
+}
+
+/**
+ * A relay's promise about a builder's payload: it pays `value` wei to the fee recipient that the
+ * validator has registered. The relay has signed it.
+ */
+export type Bid = { readonly relay: PublicKey; readonly value: bigint }
+
+/** Tells builders whom their payloads have to pay. */
+export type BuilderRegistration = {
+  readonly publicKey: PublicKey
+  readonly feeRecipient: Hex
+  readonly gasLimit: number
+  /** Unix seconds. Builders take the latest registration of a validator. */
+  readonly timestamp: number
+}
+
+/**
+ * A block to agree on. `ssz` holds the BlockContents without blobs. If the block is blinded, `ssz`
+ * holds a relay's bid and the BlindedBeaconBlock. From Gloas on, BlockContents have the payload
+ * beside the block.
+ */
+export type ProducedBlock = {
+  readonly fork: string
+  readonly blinded: boolean
+  readonly slot: Slot
+  readonly proposerIndex: ValidatorIndex
+  readonly parentRoot: Root
+  /** The root of the BeaconBlock. A blinded block has the same root. */
+  readonly blockRoot: Root
+  readonly feeRecipient: Hex
+  /** Blinded blocks alone have it. */
+  readonly bid?: Bid
+  /** The root of the ExecutionPayloadEnvelope, which is signed and published on its own (Gloas). */
+  readonly payloadRoot?: Root
+  readonly ssz: Uint8Array
+  /** The block names blobs. Nobody can publish it, or its separate payload, without them. */
+  readonly hasBlobs: boolean
+  /** Wei that the block pays. Only a block that this node's beacon node gave has it. */
+  readonly value?: bigint
+  /** The blobs with their proofs. Undefined if this node does not have them, or there are none. */
+  readonly blobs?: Uint8Array
+}
+
+export type HeadEvent = {
+  readonly slot: Slot
+  readonly block: Root
+  readonly previousDutyDependentRoot: Root
+  readonly currentDutyDependentRoot: Root
+}
+export type FinalizedEvent = { readonly epoch: Epoch; readonly block: Root }
+
+export type ValidatorInfo = {
+  readonly index: ValidatorIndex
+  readonly publicKey: PublicKey
+  readonly status: string
+  readonly balance: Gwei
+  readonly slashed: boolean
+  /** Epochs; Infinity stands for FAR_FUTURE_EPOCH. */
+  readonly activationEpoch: number
+  readonly exitEpoch: number
+  readonly withdrawableEpoch: number
+}
+
+export type BeaconHeaderInfo = {
+  readonly root: Root
+  readonly slot: Slot
+  readonly proposerIndex: ValidatorIndex
+  readonly parentRoot: Root
+  readonly stateRoot: Root
+  readonly bodyRoot: Root
+}
+
+export type ChainSpec = {
+  readonly presetBase: string
+  readonly genesisTimeMs: number
+  readonly genesisValidatorsRoot: Root
+  readonly genesisForkVersion: Hex
+  readonly slotDurationMs: number
+  readonly slotsPerEpoch: number
+  readonly epochsPerHistoricalVector: number
+  readonly depositChainId: bigint
+  /**
+   * All plain values of /eth/v1/config/spec, as the node gives them: numbers decimal, bytes as hex.
+   */
+  readonly values: Readonly<Record<string, string>>
+}
+
+/**
+ * The votes for `root` (of the AttestationData) that a block includes of one committee, by their
+ * positions.
+ */
+export type IncludedCommittee = {
+  readonly slot: Slot
+  readonly committeeIndex: number
+  readonly positions: readonly number[]
+  readonly root: Root
+}
+
+/** The standard Beacon API, as far as the operator uses it. Every call may throw `BeaconError`. */
+export type BeaconNode = {
+  readonly spec: ChainSpec
+  /** Returns whether blocks of this slot come without their payloads: from Gloas on (EIP-7732). */
+  hasSeparatePayloads(slot: Slot): boolean
+  attesterDuties(epoch: Epoch, indices: readonly ValidatorIndex[], signal?: AbortSignal): Promise<Duties<AttesterDuty>>
+  proposerDuties(epoch: Epoch, signal?: AbortSignal): Promise<Duties<SlotDuty>>
+  /** Returns the slots of an epoch in which validators are in the payload committee. */
+  payloadCommitteeDuties(epoch: Epoch, indices: readonly ValidatorIndex[], signal?: AbortSignal): Promise<Duties<SlotDuty>>
+  /** Returns the period of the sync committee that an epoch belongs to. */
+  syncPeriod(epoch: Epoch, indices: readonly ValidatorIndex[], signal?: AbortSignal): Promise<SyncPeriod>
+  /** Returns the data to attest to. Beacon nodes give it only during the slot itself. */
+  attestationData(slot: Slot, signal?: AbortSignal): Promise<AttestationDataValue>
+  /**
+   * Has each of several beacon nodes put a vote together, and chooses as `attestationData` does.
+   * Undefined if there is one beacon node.
+   */
+  byMajority?(slot: Slot, voteOf: (node: BeaconNode) => Promise<AttestationDataValue>): Promise<AttestationDataValue>
+  /** Returns the status of a slot's payload. Undefined if the slot has no block. */
+  payloadStatus(slot: Slot, signal?: AbortSignal): Promise<PayloadStatus | undefined>
+  publishPayloadAttestation(
+    vote: { readonly status: PayloadStatus; readonly validatorIndex: ValidatorIndex; readonly signature: BlsSignature },
+    signal?: AbortSignal,
+  ): Promise<void>
+  /**
+   * Has the node build a block. With `fromBuilders` it may return a blinded one, if the node is
+   * connected to a relay and a builder pays more.
+   */
+  produceBlock(slot: Slot, randaoReveal: BlsSignature, fromBuilders?: boolean, signal?: AbortSignal): Promise<ProducedBlock>
+  /** Passes registrations on to builders, if the node is connected to a relay. */
+  registerWithBuilders(
+    registrations: readonly (BuilderRegistration & { readonly signature: BlsSignature })[],
+    signal?: AbortSignal,
+  ): Promise<void>
+  /** Returns whether a block builds on the payload of its parent. Otherwise that came too late. */
+  hasParentPayload(blockId: string, signal?: AbortSignal): Promise<boolean>
+  /** Returns the gas limit of the payload that a block has or names. Undefined if it has none. */
+  gasLimit(blockId: string, signal?: AbortSignal): Promise<bigint | undefined>
+  publishPreferences(preferences: ProposerPreferences, signature: BlsSignature, signal?: AbortSignal): Promise<void>
+  /**
+   * Names the fee recipient of the blocks that the node builds for these validators. From Gloas on
+   * the signed preferences do that.
+   */
+  prepareProposers(
+    entries: readonly { readonly validatorIndex: ValidatorIndex; readonly feeRecipient: Hex }[],
+    signal?: AbortSignal,
+  ): Promise<void>
+  /**
+   * Announces attestations, so that the node finds peers on the subnets in time. For an aggregator
+   * it also collects the signatures of the committee.
+   */
+  subscribeToCommittees(duties: readonly (AttesterDuty & { readonly isAggregator: boolean })[], signal?: AbortSignal): Promise<void>
+  /** Announces members of the sync committee, so that the node finds peers on their subnets. */
+  subscribeToSyncCommittee(period: SyncPeriod, signal?: AbortSignal): Promise<void>
+  publishSyncMessage(message: SyncMessage, signal?: AbortSignal): Promise<void>
+  /** Attestations of a committee with the same data. */
+  readonly aggregates: Aggregation<AttesterDuty, AttestationDataValue>
+  /**
+   * Signatures of a subcommittee for a head. A validator in several subcommittees works for the
+   * first.
+   */
+  readonly contributions: Aggregation<SyncDuty & { readonly slot: Slot }, Root>
+  publishAttestation(
+    attestation: { readonly data: AttestationDataValue; readonly duty: AttesterDuty; readonly signature: BlsSignature },
+    signal?: AbortSignal,
+  ): Promise<void>
+  publishBlock(block: ProducedBlock, signature: BlsSignature, signal?: AbortSignal): Promise<void>
+  /** Publishes the separate payload of a block, with its blobs. */
+  publishPayload(block: ProducedBlock, signature: BlsSignature, signal?: AbortSignal): Promise<void>
+  /** Returns signing roots by the fork schedule of this chain. */
+  signingRoots: {
+    attestation(data: AttestationDataValue): Root
+    block(slot: Slot, blockRoot: Root): Root
+    payload(slot: Slot, payloadRoot: Root): Root
+    payloadAttestation(status: PayloadStatus): Root
+    preferences(preferences: ProposerPreferences): Root
+    randao(epoch: Epoch): Root
+    syncMessage(slot: Slot, head: Root): Root
+    registration(registration: BuilderRegistration): Root
+    /** Deposits are signed for the genesis fork version and a genesis validators root of zeros. */
+    deposit(message: { readonly publicKey: PublicKey; readonly withdrawalCredentials: Root; readonly amount: Gwei }): Root
+  }
+  /**
+   * Reads a block that a peer proposed, in a thread and within a time limit. Rejects if the bytes
+   * are no block of that fork.
+   */
+  readBlock(block: { readonly fork: string; readonly blinded: boolean; readonly ssz: Uint8Array }): Promise<ProducedBlock>
+  /** Prepares the thread that reads blocks, because a proposal is near. */
+  expectBlock(): void
+  validators(ids: readonly (PublicKey | ValidatorIndex)[], stateId: string, signal?: AbortSignal): Promise<readonly ValidatorInfo[]>
+  header(blockId: string, signal?: AbortSignal): Promise<BeaconHeaderInfo | undefined>
+  /**
+   * Returns the newest payload that is on the chain if this block is. Before Gloas that is its own,
+   * and from then on the one that it builds on.
+   */
+  executionPayload(
+    blockId: string,
+    signal?: AbortSignal,
+  ): Promise<{ readonly number: number; readonly hash: Root; readonly timestamp: number } | undefined>
+  /** Returns a whole beacon state as SSZ, with the name of its fork. */
+  stateSsz(stateId: string, signal?: AbortSignal): Promise<{ readonly fork: string; readonly bytes: Uint8Array } | undefined>
+  /** Returns the votes that a block includes. */
+  includedAttesters(blockId: string, signal?: AbortSignal): Promise<readonly IncludedCommittee[]>
+  /** Returns the positions of the sync committee whose signatures a block includes. */
+  includedSyncPositions(blockId: string, signal?: AbortSignal): Promise<readonly number[]>
+  /** Returns the finality checkpoints of the head's state. */
+  finality(signal?: AbortSignal): Promise<{
+    readonly previousJustified: Checkpoint
+    readonly justified: Checkpoint
+    readonly finalized: Checkpoint
+    /** The execution client has not verified the head yet. */
+    readonly isOptimistic: boolean
+  }>
+  /** Follows head and finality until the signal aborts. Reconnects when the connection breaks. */
+  follow(
+    handlers: { readonly onHead: (event: HeadEvent) => void; readonly onFinalized: (event: FinalizedEvent) => void },
+    signal: AbortSignal,
+  ): void
+}

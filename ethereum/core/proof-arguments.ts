@@ -1,0 +1,28 @@
+import type { Hex } from '../../client/ids.ts'
+import type { BeaconHeaderInfo } from './ports/beacon.ts'
+
+// Arguments of calls, as contracts/types/Proofs.sol declares them. An epoch that can be
+// FAR_FUTURE_EPOCH is a bigint.
+export type BeaconHeaderArgs = Omit<BeaconHeaderInfo, 'root'>
+export type StateArgs = { readonly header: BeaconHeaderArgs; readonly genesisBranch: readonly Hex[] }
+export type RandaoProofArgs = { readonly mix: Hex; readonly branch: readonly Hex[] }
+export type ValidatorArgs = {
+  readonly pubkeyRoot: Hex
+  readonly withdrawalCredentials: Hex
+  readonly effectiveBalance: bigint
+  readonly slashed: boolean
+  readonly activationEligibilityEpoch: bigint
+  readonly activationEpoch: bigint
+  readonly exitEpoch: bigint
+  readonly withdrawableEpoch: bigint
+}
+export type ValidatorProofArgs = { readonly index: number; readonly validator: ValidatorArgs; readonly branch: readonly Hex[] }
+export type BalancesProofArgs = { readonly leaves: readonly Hex[]; readonly siblings: readonly Hex[] }
+
+/** The balance of one validator: `Balance` in contracts/interfaces/IPaySheets.sol. */
+export type BalanceProof = {
+  /** The timestamp of the block after the proven state, in seconds since 1970. */
+  readonly timestamp: number
+  readonly state: StateArgs
+  readonly proof: BalancesProofArgs
+}

@@ -1,0 +1,36 @@
+import type { Milliseconds } from '../../client/ids.ts'
+import type { Clock } from './ports/clock.ts'
+
+/** Resolves after `afterMs` milliseconds. Rejects with the signal's reason when it aborts. */
+export function sleep(clock: Clock, afterMs: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    if (signal.aborted) {
+      reject(signal.reason)
+      return
+    }
+    const abort = (): void => {
+      cancel()
+      reject(signal.reason)
+    }
+    const cancel = clock.at((clock.now() + afterMs) as Milliseconds, () => {
+      signal.removeEventListener('abort', abort)
+      resolve()
+    })
+    signal.addEventListener('abort', abort, { once: true })
+  })
+}
+
+/** Settles like the promise, or rejects with `failure()` or the reason when the signal aborts. */
+export function orAbort<T>(promise: Promise<T>, signal: AbortSignal | undefined, failure = (): Error => signal?.reason): Promise<T> {
+  if (signal === undefined) return promise
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(failure())
+    if (signal.aborted) {
+      // Nobody waits for the promise any more, so its failure is ignored.
+      promise.catch(() => undefined)
+      return onAbort()
+    }
+    signal.addEventListener('abort', onAbort, { once: true })
+    void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
+  })
+}

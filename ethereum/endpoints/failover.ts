@@ -1,0 +1,92 @@
+import { OpenPoolsError } from '../../client/errors.ts'
+
+export type Turns<Server, Answer> = {
+  /** The servers in the order in which they are asked. */
+  readonly servers: readonly Server[]
+  readonly ask: (server: Server) => Promise<Answer>
+  /** Milliseconds after which the next server is asked too. */
+  readonly patienceMs: number
+  /** Returns whether the other servers need not be asked. */
+  readonly isEnough?: (answer: Answer) => boolean
+  /** Returns whether every other server would fail in the same way. */
+  readonly isFinal?: (error: unknown) => boolean
+  /** Is called with a server that did not answer in time. */
+  readonly onLate?: (server: Server) => void
+}
+
+/** Codes of errors after which nobody knows what the server would have said. */
+const SILENT: ReadonlySet<string> = new Set(['UNREACHABLE', 'TIMEOUT'])
+/** The HTTP status of a server that starts or syncs. */
+export const NOT_READY = 503
+
+export const isSilent = (error: unknown): boolean =>
+  error instanceof OpenPoolsError && (SILENT.has(error.code) || error.data.status === NOT_READY)
+
+/** Returns the error that says most: an answer rather than a silence. */
+export const mostTelling = (errors: readonly unknown[]): unknown => errors.find((error) => !isSilent(error)) ?? errors[0]
+
+/**
+ * Asks the first server. Asks the next too when a server fails or is late. Returns the first answer
+ * that is enough. Otherwise returns the first answer, or throws the error that says most.
+ */
+export function withFailover<Server, Answer>(turns: Turns<Server, Answer>): Promise<Answer> {
+  const { servers, ask, patienceMs, isEnough = () => true, isFinal = () => false, onLate } = turns
+  const { promise, resolve, reject } = Promise.withResolvers<Answer>()
+  const answers: Answer[] = []
+  const errors: unknown[] = []
+  let asked = 0
+  let isOver = false
+  let timer: NodeJS.Timeout | undefined
+
+  const end = (settle: () => void): void => {
+    isOver = true
+    clearTimeout(timer)
+    settle()
+  }
+  const goOn = (): void => {
+    if (isOver) return
+    if (asked < servers.length) next()
+    else if (answers.length > 0 && answers.length + errors.length === servers.length) end(() => resolve(answers[0] as Answer))
+    else if (errors.length === servers.length) end(() => reject(mostTelling(errors)))
+  }
+  function next(): void {
+    clearTimeout(timer)
+    const server = servers[asked++] as Server
+    if (asked < servers.length) {
+      timer = setTimeout(() => {
+        onLate?.(server)
+        next()
+      }, patienceMs)
+    }
+    ask(server).then(
+      (answer) => {
+        if (!isOver && isEnough(answer)) return end(() => resolve(answer))
+        answers.push(answer)
+        goOn()
+      },
+      (error: unknown) => {
+        if (!isOver && isFinal(error)) return end(() => reject(error))
+        errors.push(error)
+        goOn()
+      },
+    )
+  }
+  next()
+  return promise
+}
+
+/**
+ * Sends to all servers. Resolves when the first takes it. If none does, throws the error that
+ * `choose` returns: otherwise that of the first server.
+ */
+export async function toAll<Server, Answer>(
+  servers: readonly Server[],
+  send: (server: Server) => Promise<Answer>,
+  choose: (errors: readonly unknown[]) => unknown = ([first]) => first,
+): Promise<Answer> {
+  try {
+    return await Promise.any(servers.map(send))
+  } catch (thrown) {
+    throw choose((thrown as AggregateError).errors)
+  }
+}

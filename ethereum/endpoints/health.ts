@@ -1,0 +1,60 @@
+import type { Milliseconds } from '../../client/ids.ts'
+import type { EndpointHealth, EndpointState } from '../core/ports/health.ts'
+import type { Log } from '../core/ports/log.ts'
+
+/** Keeps the state of one endpoint, and tells listeners about changes. */
+export class HealthMonitor {
+  #current: EndpointHealth
+  readonly #listeners = new Set<(health: EndpointHealth) => void>()
+
+  constructor({ name, state, reason }: Omit<EndpointHealth, 'since'>) {
+    this.#current = { name, state, reason, since: Date.now() as Milliseconds }
+  }
+
+  get current(): EndpointHealth {
+    return this.#current
+  }
+
+  set(state: EndpointState, reason: string): void {
+    if (state === this.#current.state) {
+      // People read the newest reason.
+      this.#current = { ...this.#current, reason }
+      return
+    }
+    this.#current = { name: this.#current.name, state, reason, since: Date.now() as Milliseconds }
+    for (const listener of this.#listeners) listener(this.#current)
+  }
+
+  /** Returns a function that removes the listener. */
+  onChange(listener: (health: EndpointHealth) => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+}
+
+/** Why a server is behind others of its kind, and since when. */
+export type Behind = Pick<EndpointHealth, 'since' | 'reason'>
+
+/** Returns the news about a server that may be behind. Keeps the time at which that began. */
+export const behindFor = (reason: string | undefined, before: Behind | undefined): Behind | undefined =>
+  reason === undefined ? undefined : { reason, since: before?.since ?? (Date.now() as Milliseconds) }
+
+/** Returns the state of a server that may be behind. */
+export const withBehind = (health: EndpointHealth, behind: Behind | undefined): EndpointHealth =>
+  behind === undefined || health.state !== 'up' ? health : { ...health, ...behind, state: 'behind' }
+
+/** Milliseconds that trouble has to last before it is logged. A busy machine reads events late. */
+const LASTING_MS = 10_000
+
+/** Returns what logs lasting changes of the states of several servers. */
+export function createHealthReport(kind: string, log: Log): (servers: readonly EndpointHealth[]) => void {
+  const said = new Map<number, EndpointState>()
+  return (servers) => {
+    for (const [at, { name, state, since, reason }] of servers.entries()) {
+      if ((said.get(at) ?? 'up') === state || (state !== 'up' && Date.now() - since < LASTING_MS)) continue
+      said.set(at, state)
+      if (state === 'up') log.info(`${kind} is well again`, { name })
+      else log.warn(`${kind} has trouble`, { name, state, reason })
+    }
+  }
+}

@@ -1,0 +1,32 @@
+import { STATUS_CODES } from 'node:http'
+import { shownUrl } from './url.ts'
+
+const ADVICE: Readonly<Record<number, string>> = {
+  401: 'its key, user or password is missing or wrong: check the URL',
+  402: 'its plan is used up: pay for more, or use another endpoint',
+  403: 'it does not allow this: check the key in the URL, and which methods and addresses it is for',
+  404: 'it serves nothing at this path: check the end of the URL',
+  429: 'it wants fewer requests: use an endpoint with a higher limit, or run your own client',
+}
+const SERVER_TROUBLE = 'it is down or busy: wait, or use another endpoint'
+
+/**
+ * Returns a sentence about an HTTP status, with what to do about it. `said` has the server's own
+ * words.
+ */
+export function statusSentence(endpoint: string, status: number, said: string): string {
+  const advice = ADVICE[status] ?? (status >= 500 ? SERVER_TROUBLE : 'check the URL')
+  // Some servers repeat the path, which can have a key in it.
+  const { pathname } = new URL(endpoint)
+  const words = (pathname === '/' ? said : said.replaceAll(pathname, '…')).replace(/\s+/g, ' ').trim().slice(0, 120)
+  return `${shownUrl(endpoint)} answers with status ${status} ${STATUS_CODES[status] ?? ''}: ${advice}${words && ` (${words})`}`
+}
+
+/** Returns whether a redirect is permanent. */
+export const isMovedForGood = (status: number): boolean => status === 301 || status === 308
+
+/** Returns a sentence about a redirect, with what to do about it. `what` names the URL. */
+export function redirectSentence(what: string, status: number, location: string): string {
+  const target = URL.canParse(location) ? shownUrl(location) : location
+  return `${what} redirects to ${target} (HTTP ${status}): give the new address instead`
+}

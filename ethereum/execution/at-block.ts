@@ -1,0 +1,32 @@
+import { ChainError } from '../../client/rpc/errors.ts'
+import { toQuantity } from '../../client/rpc/quantity.ts'
+import { isRevert } from '../../client/rpc/revert.ts'
+import type { BlockId } from '../core/block-id.ts'
+import type { Rpc } from './rpc.ts'
+
+/** A block in JSON-RPC: a number, a tag, or a hash (EIP-1898). */
+export type BlockParameter = string | { readonly blockHash: string }
+
+/**
+ * Asks about exactly one block, by its hash (EIP-1898). If a client refuses that, asks by number,
+ * and checks before and after that the number means the same block. Throws `ChainError`.
+ */
+export async function atBlock<T>(rpc: Rpc, block: BlockId, ask: (block: BlockParameter) => Promise<T>): Promise<T> {
+  if (typeof block === 'string') return ask(block)
+  if (typeof block === 'number') return ask(toQuantity(block))
+  try {
+    return await ask({ blockHash: block.hash })
+  } catch (error) {
+    if (!(error instanceof ChainError) || error.code !== 'REFUSED' || isRevert(error)) throw error
+  }
+  await assertCanonical(rpc, block)
+  const answer = await ask(toQuantity(block.number))
+  await assertCanonical(rpc, block)
+  return answer
+}
+
+async function assertCanonical(rpc: Rpc, { number, hash }: Exclude<BlockId, number | string>): Promise<void> {
+  const served = await rpc.block(number)
+  if (served?.hash === hash) return
+  throw new ChainError('BEHIND', `expected block ${number} to be ${hash}, the client has ${served?.hash ?? 'none'}`, { number, hash })
+}

@@ -1,0 +1,56 @@
+import type { Address, Hex, Root } from '../../client/ids.ts'
+import { ChainError } from '../../client/rpc/errors.ts'
+import { toAmount, toBytes, toCount } from '../../client/rpc/quantity.ts'
+import { toAddress, toRoot } from '../core/parse.ts'
+import { mapInSlices } from '../core/slices.ts'
+
+/** Logs that are read before a pause. */
+export const LOGS_A_TURN = 64
+
+/** The fields of a block that are needed. `timestamp` is in seconds. */
+export type BlockRef = {
+  readonly number: number
+  readonly hash: Root
+  readonly parentHash: Root
+  readonly timestamp: number
+  readonly baseFeePerGas: bigint
+  readonly gasLimit: bigint
+  /** Undefined if the client leaves it out. */
+  readonly logsBloom: Hex | undefined
+}
+
+/** The fields of a log that are needed. */
+export type ServedLog = { readonly address: Address; readonly topics: readonly Root[]; readonly blockNumber: number }
+
+/** Reads a block. Throws `ChainError` MALFORMED. */
+export function parseBlock(answer: unknown): BlockRef {
+  return parse('block', answer, (json) => ({
+    number: toCount('block number', json.number),
+    hash: toRoot(json.hash),
+    parentHash: toRoot(json.parentHash),
+    timestamp: toCount('block timestamp', json.timestamp),
+    baseFeePerGas: toAmount('base fee', json.baseFeePerGas ?? '0x0'),
+    gasLimit: toAmount('gas limit', json.gasLimit),
+    logsBloom: json.logsBloom === undefined ? undefined : toBytes('logs bloom', json.logsBloom),
+  }))
+}
+
+/** Reads logs, with pauses, because a block may have thousands. Throws `ChainError` MALFORMED. */
+export async function parseLogs(answer: unknown): Promise<readonly ServedLog[]> {
+  if (!Array.isArray(answer)) throw new ChainError('MALFORMED', `expected a list of logs, got ${JSON.stringify(answer)?.slice(0, 120)}`)
+  return mapInSlices(answer, LOGS_A_TURN, (entry) =>
+    parse('log', entry, (json) => ({
+      address: toAddress(json.address),
+      topics: (json.topics as unknown[]).map(toRoot),
+      blockNumber: toCount('block number', json.blockNumber),
+    })),
+  )
+}
+
+function parse<T>(what: string, answer: unknown, read: (json: Readonly<Record<string, unknown>>) => T): T {
+  try {
+    return read(answer as Readonly<Record<string, unknown>>)
+  } catch (cause) {
+    throw new ChainError('MALFORMED', `expected a ${what}, got ${JSON.stringify(answer)?.slice(0, 200)}`, {}, { cause })
+  }
+}

@@ -1,0 +1,145 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ChainError } from '../../client/rpc/errors.ts'
+import { isRevert } from '../../client/rpc/revert.ts'
+import { logged } from '../core/background.ts'
+import type { EndpointHealth } from '../core/ports/health.ts'
+import type { Log } from '../core/ports/log.ts'
+import { isSilent, toAll, withFailover } from '../endpoints/failover.ts'
+import { type Behind, behindFor, createHealthReport, withBehind } from '../endpoints/health.ts'
+import type { BlockRef } from './blocks.ts'
+import { type ChainIdentity, ChainRpc, type Rpc, readBlock } from './rpc.ts'
+
+/** Milliseconds after which the next client is asked too. No duty waits for these answers. */
+const PATIENCE_MS = 4_000
+/** Milliseconds in which a client can say at the start that it is of another chain. */
+const CHECK_MS = 3_000
+/** Blocks by which a client may be behind. */
+const BLOCKS_BEHIND = 1
+
+export type ClientsOptions = {
+  /** The URLs in the order of preference. */
+  readonly urls: readonly string[]
+  /** The chain, if it is known from an earlier run. Then no client needs to answer. */
+  readonly known?: ChainIdentity | undefined
+  readonly log: Log
+}
+
+type Standing = {
+  readonly client: ChainRpc
+  head: number
+  behind: Behind | undefined
+}
+
+/**
+ * Works as one execution client, with one or several behind it. Reads from the first healthy one,
+ * and from the next if that fails. Sends transactions to all.
+ */
+export class ExecutionClients implements Rpc {
+  readonly identity: ChainIdentity
+  readonly #all: readonly Standing[]
+  readonly #log: Log
+
+  private constructor(clients: readonly ChainRpc[], { identity, log }: { readonly identity: ChainIdentity; readonly log: Log }) {
+    this.identity = identity
+    this.#log = log
+    this.#all = clients.map((client) => ({ client, head: -1, behind: undefined }))
+  }
+
+  /**
+   * Connects to all clients. Throws `ChainError` if none answers and the chain is not known, or if
+   * one is of another chain.
+   */
+  static async connect({ urls, known, log }: ClientsOptions, signal: AbortSignal): Promise<ExecutionClients> {
+    const first = await firstClient({ urls, known }, signal)
+    const identity = first?.client.identity ?? (known as ChainIdentity)
+    if (first === undefined) log.warn('no execution client answers: going on with what is stored')
+    const clients = urls.map((url) => (url === first?.url ? first.client : ChainRpc.of({ url, identity })))
+    const others = first === undefined ? [] : clients.filter((client) => client !== first.client)
+    if (others.length > 0) await Promise.race([Promise.all(others.map(assertSameChain)), sleep(CHECK_MS, undefined, { ref: false })])
+    return new ExecutionClients(clients, { identity, log })
+  }
+
+  async request(method: string, params: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
+    const ask = (client: ChainRpc): Promise<unknown> => client.request(method, params, signal)
+    const servers = this.#order()
+    if (method === 'eth_sendRawTransaction') return this.#send(servers, ask)
+    // All clients would refuse a call that reverts.
+    return withFailover({ servers, ask, patienceMs: PATIENCE_MS, isFinal: isRevert })
+  }
+
+  /** Sends a transaction. Throws a refusal only if no client can have taken it. */
+  #send(servers: readonly ChainRpc[], ask: (client: ChainRpc) => Promise<unknown>): Promise<unknown> {
+    const up = servers.filter(({ health }) => health.current.state === 'up')
+    return toAll(up.length > 0 ? up : servers, ask, (errors) => errors.find(isSilent) ?? errors[0])
+  }
+
+  block(id: number | string, signal?: AbortSignal): Promise<BlockRef | undefined> {
+    return readBlock(this, id, signal)
+  }
+
+  /** Returns the state of each client, in the order of preference. */
+  health(): readonly EndpointHealth[] {
+    return this.#all.map(({ client, behind }) => withBehind(client.health.current, behind))
+  }
+
+  /** Compares the heads of several clients at regular times, until the signal aborts. */
+  watch(pauseMs: number, signal: AbortSignal): void {
+    if (this.#all.length === 1) return
+    const report = createHealthReport('an execution client', this.#log)
+    const look = async (): Promise<void> => {
+      while (!signal.aborted) {
+        await Promise.all(this.#all.map((standing) => this.#look(standing, signal)))
+        this.#compare()
+        if (!signal.aborted) report(this.health())
+        await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined)
+      }
+    }
+    look().catch(logged(this.#log, 'comparing the execution clients', signal))
+  }
+
+  #order(): readonly ChainRpc[] {
+    const rank = ({ client, behind }: Standing): number => (client.health.current.state !== 'up' ? 2 : behind === undefined ? 0 : 1)
+    return this.#all.toSorted((a, b) => rank(a) - rank(b)).map(({ client }) => client)
+  }
+
+  async #look(standing: Standing, signal: AbortSignal): Promise<void> {
+    const head = await standing.client.block('latest', signal).catch(() => undefined)
+    if (head !== undefined) standing.head = head.number
+  }
+
+  #compare(): void {
+    const newest = Math.max(...this.#all.map(({ client, head }) => (client.health.current.state === 'up' ? head : -1)))
+    for (const standing of this.#all) {
+      const blocks = newest - standing.head
+      const reason = blocks > BLOCKS_BEHIND ? `its head is ${blocks} blocks older than that of another client` : undefined
+      standing.behind = behindFor(reason, standing.behind)
+    }
+  }
+}
+
+type First = { readonly url: string; readonly client: ChainRpc }
+
+/**
+ * Returns the first client that answers. Undefined if none does, and the chain is known. Throws
+ * `ChainError`.
+ */
+async function firstClient({ urls, known }: Omit<ClientsOptions, 'log'>, signal: AbortSignal): Promise<First | undefined> {
+  const patience = known === undefined ? signal : AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])
+  const ask = async (url: string): Promise<First> => ({ url, client: await ChainRpc.connect({ url }, patience) })
+  try {
+    return await withFailover({ servers: urls, ask, patienceMs: PATIENCE_MS / 2 })
+  } catch (error) {
+    signal.throwIfAborted()
+    if (known === undefined || (error instanceof ChainError && error.code === 'WRONG_ENDPOINT')) throw error
+    return undefined
+  }
+}
+
+/** Throws only if a client answers for another chain. It may be down. */
+async function assertSameChain(client: ChainRpc): Promise<void> {
+  await client.checkChain().catch((error: unknown) => {
+    if (!(error instanceof ChainError) || error.code !== 'OTHER_CHAIN') return
+    const message = `the execution client ${client.health.current.name} is of another chain than the others: ${error.message}`
+    throw new ChainError('OTHER_CHAIN', message, {}, { cause: error })
+  })
+}

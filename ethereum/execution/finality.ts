@@ -1,0 +1,31 @@
+import type { Root } from '../../client/ids.ts'
+import { ChainError } from '../../client/rpc/errors.ts'
+import type { BlockRef } from './blocks.ts'
+import { orPruned, type Rpc } from './rpc.ts'
+
+/**
+ * Returns the last finalized execution block by the beacon chain. Undefined before the first.
+ * Throws if the beacon node has not told it yet.
+ */
+export type FinalPayload = (signal?: AbortSignal) => Promise<{ readonly number: number; readonly hash: Root } | undefined>
+
+/**
+ * Returns the last block that both clients call final
+ * (docs/decisions/0020-final-by-both-clients.md). Throws `ChainError` BEHIND if the client is on
+ * another branch, or does not have it yet.
+ */
+export async function finalBlock(
+  { rpc, finalPayload }: { readonly rpc: Pick<Rpc, 'block'>; readonly finalPayload: FinalPayload },
+  signal?: AbortSignal,
+): Promise<BlockRef | undefined> {
+  const payload = await finalPayload(signal)
+  if (payload === undefined) return undefined
+  const ask = (id: number | 'finalized'): Promise<BlockRef | undefined> => rpc.block(id, signal).catch(orPruned)
+  const [named, served] = [await ask('finalized'), await ask(payload.number)]
+  const last = named !== undefined && named.number <= payload.number ? named : served
+  // A client that has not got so far may name an older block. On another branch all that it says is
+  // of that branch.
+  if (last !== undefined && (served === undefined || served.hash === payload.hash)) return last
+  const expected = `expected block ${payload.number} to be ${payload.hash}, which is final`
+  throw new ChainError('BEHIND', `${expected}, the execution client has ${served?.hash ?? 'none'}`, { payload })
+}

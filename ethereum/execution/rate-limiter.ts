@@ -1,0 +1,42 @@
+import { setTimeout as delay } from 'node:timers/promises'
+
+const LEAST_GAP_MS = 20
+const MOST_GAP_MS = 1_000
+/** The part of the gap that stays after each accepted request. */
+const RECOVERY = 0.95
+
+/**
+ * Adds a gap between requests if a server limits them. Each refusal doubles the gap. It shrinks
+ * slowly while nothing is refused.
+ */
+export class RateLimiter {
+  #gapMs = 0
+  #nextAt = 0
+  #slowedAt = Number.NEGATIVE_INFINITY
+
+  /**
+   * Waits for this request's turn. Returns when it was sent, for `slowDown`. Throws the signal's
+   * reason.
+   */
+  async turn(signal?: AbortSignal): Promise<number> {
+    const now = performance.now()
+    const at = Math.max(now, this.#nextAt)
+    this.#nextAt = at + this.#gapMs
+    if (at > now) await delay(at - now, undefined, signal === undefined ? {} : { signal })
+    return performance.now()
+  }
+
+  speedUp(): void {
+    this.#gapMs = this.#gapMs < 1 ? 0 : this.#gapMs * RECOVERY
+  }
+
+  /** Doubles the gap. Requests that were under way together do that only once. */
+  slowDown(sentAt: number, waitMs: number): void {
+    const now = performance.now()
+    this.#nextAt = Math.max(this.#nextAt, now + waitMs)
+    if (sentAt < this.#slowedAt) return
+    this.#slowedAt = now
+    this.#gapMs = Math.min(MOST_GAP_MS, Math.max(LEAST_GAP_MS, 2 * this.#gapMs))
+    this.#nextAt = Math.max(this.#nextAt, now + this.#gapMs)
+  }
+}

@@ -1,0 +1,35 @@
+import { readFileSync } from 'node:fs'
+import { reasonOf } from '../../client/errors.ts'
+
+const MEANINGS: Readonly<Record<string, (path: string, what?: string) => string>> = {
+  ENOENT: (path, what = 'a file or folder') => `expected ${what} at ${path}, there is none`,
+  EEXIST: (path) => `expected nothing at ${path} yet, something is there`,
+  ENOTDIR: (path) => `expected a folder on the way to ${path}, there is a file`,
+  EISDIR: (path, what = 'a file') => `expected ${what} at ${path}, there is a folder`,
+  EACCES: (path) => `no permission for ${path}: check who owns it`,
+  EPERM: (path) => `no permission for ${path}: check who owns it`,
+  EROFS: (path) => `${path} cannot be written: its file system is read-only`,
+  ELOOP: (path) => `the links on the way to ${path} lead in a circle`,
+  ENOSPC: () => 'the disk is full',
+}
+
+/** Returns a sentence for an error of the file system. Undefined for any other error. */
+export function fileErrorSentence(thrown: unknown, what?: string, place?: string): string | undefined {
+  if (!(thrown instanceof Error) || !('code' in thrown)) return undefined
+  const path = place ?? ('path' in thrown ? String(thrown.path) : 'a path that was given')
+  return MEANINGS[String(thrown.code)]?.(path === '' ? 'an empty path' : path, what)
+}
+
+/** Returns a sentence about a file that could not be read. */
+export const unreadable = (what: string, path: string, cause: unknown): string =>
+  fileErrorSentence(cause, what, path) ?? `cannot read ${what} at ${path}: ${reasonOf(cause)}`
+
+/** Reads a file. An error always names the path. */
+export function readNamed(path: string): Buffer {
+  try {
+    return readFileSync(path)
+  } catch (error) {
+    // A folder can be opened. Reading it fails, and that error has no path.
+    throw error instanceof Error && !('path' in error) ? Object.assign(error, { path }) : error
+  }
+}

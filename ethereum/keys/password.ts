@@ -1,0 +1,39 @@
+import { KeyFileError } from './errors.ts'
+import { readNamed, unreadable } from './file-errors.ts'
+
+const LEAST_LENGTH = 8
+
+/**
+ * Reads a password: the first line of a file, with all its characters. Each format of key files has
+ * its own rule for them. Throws `KeyFileError` BAD_PASSWORD if there is no such file, or it is not
+ * UTF-8.
+ */
+export function readPassword(path: string): string {
+  const [line = ''] = textOf(path).split(/\r?\n/, 1)
+  return line
+}
+
+/**
+ * Reads the password of an operator's own keys. Throws `KeyFileError` BAD_PASSWORD like
+ * `readPassword`, and if the password has less than 8 characters.
+ */
+export function readOperatorPassword(path: string): string {
+  const password = readPassword(path)
+  if (password.length >= LEAST_LENGTH) return password
+  const message = `expected a password of at least ${LEAST_LENGTH} characters in the first line of ${path}, got ${password.length}`
+  throw new KeyFileError('BAD_PASSWORD', message, { path })
+}
+
+function textOf(path: string): string {
+  let bytes: Buffer
+  try {
+    bytes = readNamed(path)
+  } catch (cause) {
+    throw new KeyFileError('BAD_PASSWORD', unreadable('a password file', path, cause), { path }, { cause })
+  }
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+  } catch {
+    throw new KeyFileError('BAD_PASSWORD', `expected UTF-8 text in the password file ${path}: save it again in that encoding`, { path })
+  }
+}

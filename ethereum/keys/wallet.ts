@@ -1,0 +1,47 @@
+import { type JsonRpcProvider, SigningKey, Wallet } from 'ethers'
+import { KeyFileError } from './errors.ts'
+import { readNamed, unreadable } from './file-errors.ts'
+import { readPassword } from './password.ts'
+import { unsealWallet } from './wallet-file.ts'
+
+export type KeyFiles = { readonly keyFile: string; readonly passwordFile?: string | undefined }
+
+/**
+ * Opens the wallet of a person, such as a staker or a producer's owner. The file is encrypted (Web3
+ * Secret Storage), or has a bare private key in hex. Throws `KeyFileError` BAD_FILE, BAD_PASSWORD
+ * or WRONG_PASSWORD.
+ */
+export function openWallet({ keyFile, passwordFile }: KeyFiles, provider?: JsonRpcProvider): Wallet {
+  const text = readKeyFile(keyFile)
+  if (!text.startsWith('{')) return new Wallet(bareKeyIn(text, keyFile), provider)
+  if (passwordFile === undefined) {
+    const message = `${keyFile} is encrypted: give the file with its password too (--password-file, for an owner’s key --owner-password-file)`
+    throw new KeyFileError('BAD_PASSWORD', message, { keyFile })
+  }
+  const password = readPassword(passwordFile)
+  try {
+    return new Wallet(new SigningKey(unsealWallet({ text, password, path: keyFile })), provider)
+  } catch (cause) {
+    if (!(cause instanceof KeyFileError && cause.code === 'WRONG_PASSWORD')) throw cause
+    const given = password === '' ? `the first line of ${passwordFile} is empty: an empty password` : `the password in ${passwordFile}`
+    throw new KeyFileError('WRONG_PASSWORD', `${given} does not open ${keyFile}`, { keyFile, passwordFile }, { cause })
+  }
+}
+
+function readKeyFile(path: string): string {
+  try {
+    return readNamed(path).toString('utf8').trim()
+  } catch (cause) {
+    throw new KeyFileError('BAD_FILE', unreadable('a key file', path, cause), { path }, { cause })
+  }
+}
+
+function bareKeyIn(text: string, keyFile: string): SigningKey {
+  try {
+    return new SigningKey(text.startsWith('0x') ? text : `0x${text}`)
+  } catch {
+    // The cause is left out, because it could put a mistyped key into logs.
+    const expected = 'an encrypted key file (JSON, as geth and most wallets write it) or a private key of 32 bytes in hex'
+    throw new KeyFileError('BAD_FILE', `expected ${expected} at ${keyFile}, found neither`, { keyFile })
+  }
+}

@@ -1,0 +1,209 @@
+import type { CompositeTypeAny, Type } from '@chainsafe/ssz'
+import { OpenPoolsError } from '../../client/errors.ts'
+import type { Epoch, Hex, PublicKey, Root, ValidatorIndex } from '../../client/ids.ts'
+import { bytesToHex, toRoot, toValidatorIndex } from '../core/parse.ts'
+import type { BalancesProofArgs, RandaoProofArgs, ValidatorProofArgs } from '../core/proof-arguments.ts'
+import { ssz } from '../ssz.ts'
+import { BYTES_PER_CHUNK, branchNode, flatTree, leafNode, progressiveOf, progressiveTree, type TreeNode, treeOf } from './flat-tree.ts'
+import { proveNodes } from './multiproof.ts'
+import { placeOf, RECORD_BYTES, recordAt, recordRoots } from './registry.ts'
+
+/**
+ * Says why a beacon state cannot prove something.
+ * - UNKNOWN_FORK: this version of the program is older than the state’s fork
+ * - DAMAGED_STATE: the bytes are no beacon state
+ * - INDEX_OUT_OF_RANGE: the state has no such validator, field or entry
+ * - EPOCH_OUT_OF_VECTOR: the state does not hold the RANDAO mix of that epoch any more
+ */
+export class ProofError extends OpenPoolsError<'UNKNOWN_FORK' | 'DAMAGED_STATE' | 'INDEX_OUT_OF_RANGE' | 'EPOCH_OUT_OF_VECTOR'> {}
+
+const FORKS = ['electra', 'fulu', 'gloas'] as const
+
+/** An entry of `pending_partial_withdrawals`. The amount is in gwei. */
+export type PendingWithdrawal = { readonly validatorIndex: bigint; readonly amount: bigint; readonly withdrawableEpoch: bigint }
+
+/**
+ * The state of a beacon block, and proofs of what it says in the shape of the contracts' arguments.
+ */
+export type ProvableState = {
+  readonly root: Root
+  readonly slot: number
+  readonly slotsPerEpoch: number
+  readonly validatorCount: number
+  /** The branch of `genesis_validators_root`. It tells the contracts where everything else is. */
+  readonly genesisBranch: readonly Hex[]
+  /**
+   * Proves `randao_mixes`. Throws `ProofError` unless the state holds that epoch's mix, and the mix
+   * is final.
+   */
+  randaoMix(epoch: Epoch): RandaoProofArgs
+  /** Returns the validator with this key. Undefined when the state has none. */
+  indexOf(publicKey: PublicKey): ValidatorIndex | undefined
+  /** Proves a validator's record. */
+  validator(index: ValidatorIndex): ValidatorProofArgs
+  /** Proves the balances of validators together, and the length of the list. */
+  balances(indices: readonly ValidatorIndex[]): BalancesProofArgs
+  /** Balance in gwei. */
+  balanceOf(index: ValidatorIndex): bigint
+  /** Undefined before Gloas. */
+  latestBlockHash(): { readonly blockHash: Hex; readonly branch: readonly Hex[] } | undefined
+  readonly pendingWithdrawals: readonly PendingWithdrawal[]
+  pendingWithdrawal(position: number): {
+    readonly position: number
+    readonly withdrawal: PendingWithdrawal
+    readonly branch: readonly Hex[]
+  }
+}
+
+type StateSource = { readonly fork: string; readonly bytes: Uint8Array; readonly slotsPerEpoch: number }
+
+/**
+ * Opens the SSZ of a beacon state. The registry and other long lists stay bytes, so a state of
+ * millions of validators needs a few hundred megabytes beside its own size.
+ * @param fork The state's fork in lower case, as beacon nodes name it in `Eth-Consensus-Version`.
+ * @param slotsPerEpoch The chain's.
+ */
+export function openState({ fork, bytes, slotsPerEpoch }: StateSource): ProvableState {
+  const known = FORKS.find((name) => name === fork)
+  if (known === undefined) {
+    throw new ProofError('UNKNOWN_FORK', `expected a state of ${FORKS.join(', ')}, got ${fork}: this release is too old`, { fork })
+  }
+  const type = ssz[known].BeaconState
+  const isProgressive = known === 'gloas'
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  const ranges = rangesOf(type, view)
+  const names = Object.keys(type.fields)
+  const sliceOf = (name: string): Uint8Array => {
+    const range = ranges[names.indexOf(name)]
+    if (range === undefined) throw new ProofError('INDEX_OUT_OF_RANGE', `expected a field of a ${known} state, got ${name}`, { name })
+    return bytes.subarray(range.start, range.end)
+  }
+
+  const nodeOf = (name: string): TreeNode => {
+    const slice = sliceOf(name)
+    const field = (type.fields as unknown as Readonly<Record<string, Type<unknown>>>)[name] as Type<unknown> & {
+      readonly chunkDepth: number
+    }
+    const listOf = (chunks: Uint8Array, length: number) =>
+      branchNode(isProgressive ? progressiveTree(chunks) : flatTree(chunks, field.chunkDepth), leafNode(lengthChunk(length)))
+    if (name === 'validators') return listOf(recordRoots(slice), slice.length / RECORD_BYTES)
+    if (name === 'balances' || name === 'inactivityScores') return listOf(padded(slice), slice.length / 8)
+    if (name.endsWith('EpochParticipation')) return listOf(padded(slice), slice.length)
+    if (name === 'randaoMixes') return flatTree(slice, field.chunkDepth)
+    if (name === 'pendingPartialWithdrawals')
+      return ((field as unknown as CompositeTypeAny).deserializeToViewDU(slice) as { readonly node: TreeNode }).node
+    return leafNode(field.hashTreeRoot(field.deserialize(slice)))
+  }
+
+  const fields = names.map(nodeOf)
+  const tree = isProgressive ? branchNode(progressiveOf(fields), leafNode(activeFields(fields.length))) : treeOf(fields, 6)
+  const gindexOf = (...path: (string | number)[]): bigint => type.getPathInfo(path).gindex
+  const branchOf = (...path: (string | number)[]) => {
+    const { leaves, siblings } = proveNodes(tree, [gindexOf(...path)])
+    return { leaf: bytesToHex(leaves[0] ?? new Uint8Array()), branch: siblings.map(bytesToHex) }
+  }
+
+  const slot = Number(view.getBigUint64(ranges[names.indexOf('slot')]?.start ?? 0, true))
+  const registry = sliceOf('validators')
+  const balanceBytes = sliceOf('balances')
+  const balanceView = new DataView(balanceBytes.buffer, balanceBytes.byteOffset, balanceBytes.byteLength)
+  const validatorCount = registry.length / RECORD_BYTES
+  const checkIndex = (index: number): void => {
+    if (!Number.isInteger(index) || index < 0 || index >= validatorCount) {
+      throw new ProofError('INDEX_OUT_OF_RANGE', `expected a validator index below ${validatorCount}, got ${index}`, { index })
+    }
+  }
+  const mixes = sliceOf('randaoMixes').length / BYTES_PER_CHUNK
+  const pendingWithdrawals = pendingOf(sliceOf('pendingPartialWithdrawals'))
+
+  return {
+    root: toRoot(bytesToHex(tree.root)),
+    slot,
+    slotsPerEpoch,
+    genesisBranch: branchOf('genesisValidatorsRoot').branch,
+    validatorCount,
+    balanceOf(index) {
+      checkIndex(index)
+      return balanceView.getBigUint64(index * 8, true)
+    },
+    indexOf(publicKey) {
+      const place = placeOf(registry, publicKey)
+      return place === undefined ? undefined : toValidatorIndex(place)
+    },
+    validator(index) {
+      checkIndex(index)
+      return { index, validator: recordAt(registry, index), branch: branchOf('validators', index).branch }
+    },
+    balances(indices) {
+      for (const index of indices) checkIndex(index)
+      const gindices = new Set(indices.map((index) => gindexOf('balances', index)))
+      const length = gindexOf('balances') * 2n + 1n
+      const { leaves, siblings } = proveNodes(tree, [...gindices, length])
+      return { leaves: leaves.map(bytesToHex), siblings: siblings.map(bytesToHex) }
+    },
+    randaoMix(epoch) {
+      const now = Math.floor(slot / slotsPerEpoch)
+      if (epoch >= now || epoch + mixes <= now) {
+        const held = `${Math.max(0, now - mixes + 1)} to ${now - 1}`
+        const message = `expected an epoch whose mix a state of epoch ${now} holds (${held}), got ${epoch}`
+        throw new ProofError('EPOCH_OUT_OF_VECTOR', message, { epoch, now })
+      }
+      const { leaf, branch } = branchOf('randaoMixes', epoch % mixes)
+      return { mix: leaf, branch }
+    },
+    latestBlockHash() {
+      if (!isProgressive) return undefined
+      const { leaf, branch } = branchOf('latestBlockHash')
+      return { blockHash: leaf, branch }
+    },
+    pendingWithdrawals,
+    pendingWithdrawal(position) {
+      const withdrawal = pendingWithdrawals[position]
+      if (withdrawal === undefined) {
+        throw new ProofError('INDEX_OUT_OF_RANGE', `expected a place below ${pendingWithdrawals.length}, got ${position}`, { position })
+      }
+      return { position, withdrawal, branch: branchOf('pendingPartialWithdrawals', position).branch }
+    },
+  }
+}
+
+type Ranges = readonly { readonly start: number; readonly end: number }[]
+
+function rangesOf(type: { getFieldRanges(data: DataView, start: number, end: number): Ranges }, view: DataView): Ranges {
+  try {
+    return type.getFieldRanges(view, 0, view.byteLength)
+  } catch (cause) {
+    throw new ProofError('DAMAGED_STATE', `expected the SSZ of a beacon state, got ${view.byteLength} bytes that are none`, {}, { cause })
+  }
+}
+
+/** Returns the bytes with zeros up to a whole chunk. */
+function padded(slice: Uint8Array): Uint8Array {
+  const length = Math.ceil(slice.length / BYTES_PER_CHUNK) * BYTES_PER_CHUNK
+  if (length === slice.length) return slice
+  const whole = new Uint8Array(length)
+  whole.set(slice)
+  return whole
+}
+
+function lengthChunk(length: number): Uint8Array {
+  const chunk = new Uint8Array(BYTES_PER_CHUNK)
+  new DataView(chunk.buffer).setBigUint64(0, BigInt(length), true)
+  return chunk
+}
+
+/** The chunk that says which fields of a progressive container are in use (EIP-7495): all. */
+function activeFields(count: number): Uint8Array {
+  const chunk = new Uint8Array(BYTES_PER_CHUNK)
+  for (let i = 0; i < count; i++) chunk[i >> 3] = (chunk[i >> 3] ?? 0) | (1 << (i & 7))
+  return chunk
+}
+
+function pendingOf(slice: Uint8Array): readonly PendingWithdrawal[] {
+  const view = new DataView(slice.buffer, slice.byteOffset, slice.byteLength)
+  return Array.from({ length: slice.length / 24 }, (_, i) => ({
+    validatorIndex: view.getBigUint64(i * 24, true),
+    amount: view.getBigUint64(i * 24 + 8, true),
+    withdrawableEpoch: view.getBigUint64(i * 24 + 16, true),
+  }))
+}

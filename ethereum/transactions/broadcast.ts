@@ -1,0 +1,50 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type BaseWallet, isError, type JsonRpcProvider, Transaction, type TransactionRequest } from 'ethers'
+import { stuckError } from '../execution/provider.ts'
+import { isOutbid } from './fees.ts'
+
+/**
+ * Errors of ethers which mean that the client has refused a transaction. After any other error the
+ * client may have taken it.
+ */
+const REFUSALS = ['INSUFFICIENT_FUNDS', 'NONCE_EXPIRED', 'REPLACEMENT_UNDERPRICED', 'UNSUPPORTED_OPERATION', 'UNKNOWN_ERROR'] as const
+
+const ATTEMPTS = 3
+const PAUSE_MS = 1_000
+
+/** Returns a signed transaction, with all that the request leaves out. */
+export async function sign(wallet: BaseWallet, request: TransactionRequest): Promise<string> {
+  return wallet.signTransaction(await wallet.populateTransaction(request))
+}
+
+/**
+ * Sends a signed transaction, and returns its hash. Sends it again after an error, which does no
+ * harm. Throws only if the client refuses it each time, or `WalletError` STUCK if it keeps another
+ * transaction of the same nonce.
+ */
+export async function broadcast(provider: JsonRpcProvider, signed: string): Promise<string> {
+  const hash = String(Transaction.from(signed).hash)
+  const { from, nonce } = Transaction.from(signed)
+  let isRefused = true
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await provider.send('eth_sendRawTransaction', [signed])
+      return hash
+    } catch (error) {
+      // A repeated transaction is refused as "already known", or for its nonce.
+      if (await isKnown(provider, hash)) return hash
+      isRefused &&= REFUSALS.some((code) => isError(error, code))
+      if (isRefused && isOutbid(String(error))) throw stuckError(String(from), nonce)
+      if (attempt === ATTEMPTS && isRefused) throw error
+      if (attempt === ATTEMPTS) return hash
+    }
+    await sleep(PAUSE_MS)
+  }
+}
+
+async function isKnown(provider: JsonRpcProvider, hash: string): Promise<boolean> {
+  return provider.getTransaction(hash).then(
+    (transaction) => transaction !== null,
+    () => false,
+  )
+}

@@ -1,0 +1,76 @@
+import { ChainError } from '../../client/rpc/errors.ts'
+import { toAmount } from '../../client/rpc/quantity.ts'
+import type { BlockRef } from '../execution/blocks.ts'
+import type { Rpc } from '../execution/rpc.ts'
+
+/** Fees of EIP-1559, in wei per gas. */
+export type Fees = { readonly maxFeePerGas: bigint; readonly maxPriorityFeePerGas: bigint }
+
+const GWEI = 10n ** 9n
+const DEFAULT_TIP = GWEI
+const MAX_TIP = 50n * GWEI
+/**
+ * The highest tip after an increase. Otherwise a client that hides blocks could make transactions
+ * dear without end.
+ */
+const MAX_BUMPED_TIP = 4n * MAX_TIP
+// Clients replace a transaction only for at least a tenth more.
+const BUMP_PERCENT = 125n
+
+/**
+ * Returns fees for the next block. Twice the present base fee is enough for six full blocks in a
+ * row.
+ */
+export async function suggestFees(rpc: Rpc, head: BlockRef, signal?: AbortSignal): Promise<Fees> {
+  const tip = await suggestedTip(rpc, signal)
+  return { maxFeePerGas: head.baseFeePerGas * 2n + tip, maxPriorityFeePerGas: tip }
+}
+
+/**
+ * Returns higher fees that clients accept as a replacement. Undefined if the tip would be too high.
+ */
+export function bumpFees(before: Fees, suggested: Fees): Fees | undefined {
+  const bumped = (fee: bigint): bigint => (fee * BUMP_PERCENT) / 100n + 1n
+  const larger = (a: bigint, b: bigint): bigint => (a > b ? a : b)
+  const maxPriorityFeePerGas = larger(bumped(before.maxPriorityFeePerGas), suggested.maxPriorityFeePerGas)
+  if (maxPriorityFeePerGas > MAX_BUMPED_TIP) return undefined
+  return { maxFeePerGas: larger(bumped(before.maxFeePerGas), suggested.maxFeePerGas), maxPriorityFeePerGas }
+}
+
+/** Returns fees that stay within a ceiling (wei per gas). The tip takes a quarter of it at most. */
+export function capFees({ maxFeePerGas, maxPriorityFeePerGas }: Fees, ceiling: bigint): Fees {
+  return { maxFeePerGas: smaller(maxFeePerGas, ceiling), maxPriorityFeePerGas: smaller(maxPriorityFeePerGas, ceiling / 4n) }
+}
+
+/**
+ * Returns the least `maxFeePerGas` with which the next block can take a transaction. The base fee
+ * rises by an eighth at most (EIP-1559).
+ */
+export const leastFee = (head: BlockRef, { maxPriorityFeePerGas }: Fees): bigint => (head.baseFeePerGas * 9n) / 8n + maxPriorityFeePerGas
+
+/**
+ * Returns the next fees to try against a transaction whose fees are unknown. Undefined if they
+ * would be no higher than before.
+ */
+export function outbiddingFees(before: Fees, ceiling: bigint): Fees | undefined {
+  const tip = smaller(2n * before.maxPriorityFeePerGas + DEFAULT_TIP, MAX_BUMPED_TIP)
+  const fees = capFees({ maxFeePerGas: ceiling, maxPriorityFeePerGas: tip }, ceiling)
+  return fees.maxFeePerGas > before.maxFeePerGas || fees.maxPriorityFeePerGas > before.maxPriorityFeePerGas ? fees : undefined
+}
+
+/** Returns whether a client refuses a transaction because another one of its nonce pays more. */
+export const isOutbid = (message: string): boolean =>
+  /replace.*(underpriced|not allowed|too low)|ReplacementNotAllowed|could not replace|replacement fee/i.test(message)
+
+const smaller = (a: bigint, b: bigint): bigint => (a < b ? a : b)
+
+async function suggestedTip(rpc: Rpc, signal?: AbortSignal): Promise<bigint> {
+  try {
+    const tip = toAmount('eth_maxPriorityFeePerGas', await rpc.request('eth_maxPriorityFeePerGas', [], signal))
+    return tip < 1n ? 1n : tip > MAX_TIP ? MAX_TIP : tip
+  } catch (error) {
+    // Some clients do not have this method.
+    if (error instanceof ChainError && error.code === 'REFUSED') return DEFAULT_TIP
+    throw error
+  }
+}

@@ -1,0 +1,105 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { BaseWallet, JsonRpcProvider, TransactionReceipt } from 'ethers'
+import { ethText, gweiText } from '../../client/amounts.ts'
+import { toQuantity } from '../../client/rpc/quantity.ts'
+import { stuckError, WalletError } from '../execution/provider.ts'
+import { broadcast, sign } from './broadcast.ts'
+import type { Fees } from './fees.ts'
+import { waitForReceipt } from './receipt.ts'
+
+/** Blocks that may leave an older transaction out before it counts as stuck. */
+const BLOCKS = 4
+/** Milliseconds after which it counts as stuck, also if there are no blocks. */
+const PATIENCE_MS = 60_000
+const POLL_MS = 250
+/** How often the fees of a replacement are doubled, if the client does not tell the old ones. */
+const DOUBLINGS = 7
+
+/** A transaction in the client's pool. */
+type Waiting = Fees & { readonly hash: string; readonly to: string | undefined; readonly value: bigint }
+
+/**
+ * Waits until all earlier transactions of an account are included, because a new one would only
+ * wait behind them. Throws `WalletError` STUCK, which names the oldest and how to replace it.
+ */
+export async function untilNoneWaits(wallet: BaseWallet): Promise<void> {
+  const next = await wallet.getNonce('pending')
+  for (;;) {
+    const nonce = await wallet.getNonce('latest')
+    // Some clients do not count a transaction as pending while it pays too little.
+    const waiting = nonce > next ? undefined : await findWaiting(wallet, nonce)
+    if (nonce >= next && waiting === undefined) return
+    if (await isIncludedSoon(wallet, nonce, waiting)) continue
+    const known = waiting && [
+      waiting.hash,
+      `${ethText(waiting.value)} to ${waiting.to ?? 'a new contract'}`,
+      `at up to ${gweiText(waiting.maxFeePerGas)}`,
+    ]
+    throw stuckError(wallet.address, nonce, [...(known ?? []), ...(next - nonce > 1 ? [`${next - nonce - 1} more behind it`] : [])])
+  }
+}
+
+async function isIncludedSoon(wallet: BaseWallet, nonce: number, waiting: Waiting | undefined): Promise<boolean> {
+  const deadline = Date.now() + PATIENCE_MS
+  for (let first: number | undefined; ; await sleep(POLL_MS)) {
+    const head = await wallet.provider?.getBlock('latest')
+    if ((await wallet.getNonce('latest')) > nonce) return true
+    first ??= head?.number
+    const isTooCheap = waiting !== undefined && waiting.maxFeePerGas < (head?.baseFeePerGas ?? 0n)
+    if (isTooCheap || (head?.number ?? 0) - (first ?? 0) >= BLOCKS || Date.now() > deadline) return false
+  }
+}
+
+/** Returns a waiting transaction. Undefined if the client does not tell: no standard makes it. */
+async function findWaiting({ provider, address }: BaseWallet, nonce: number): Promise<Waiting | undefined> {
+  const client = provider as JsonRpcProvider
+  const ways = [
+    async () => {
+      const { pending, queued } = await client.send('txpool_contentFrom', [address])
+      return pending?.[nonce] ?? queued[nonce]
+    },
+    () => client.send('eth_getTransactionBySenderAndNonce', [address, toQuantity(nonce)]),
+  ]
+  for (const ask of ways) {
+    try {
+      const { hash, to, value, gasPrice, maxFeePerGas = gasPrice, maxPriorityFeePerGas = gasPrice } = await ask()
+      const hex = (text: unknown): string | undefined => /^0x[0-9a-f]{40,64}$/i.exec(String(text))?.[0]
+      const fees = { maxFeePerGas: BigInt(maxFeePerGas), maxPriorityFeePerGas: BigInt(maxPriorityFeePerGas) }
+      return { hash: hex(hash) ?? 'without a hash', to: hex(to), value: BigInt(value), ...fees }
+    } catch {
+      // The client lacks this method, or the transaction.
+    }
+  }
+  return undefined
+}
+
+/**
+ * Replaces the oldest waiting transaction of an account with an empty transfer to the account, and
+ * waits for that. Throws `WalletError` NOT_STUCK for any other nonce, or like `transact`.
+ */
+export async function cancel(wallet: BaseWallet, nonce: number): Promise<TransactionReceipt> {
+  const provider = wallet.provider as JsonRpcProvider
+  const used = await wallet.getNonce('latest')
+  if (nonce !== used) {
+    const found = nonce < used ? 'is in a block already' : `is not the next: that has nonce ${used}`
+    throw new WalletError('NOT_STUCK', `the transaction of ${wallet.address} with nonce ${nonce} ${found}. Nothing was sent`, { nonce })
+  }
+  const [market, old] = await Promise.all([provider.getFeeData(), findWaiting(wallet, nonce)])
+  // Clients want a tenth more of both fees.
+  const above = (fee: keyof Fees): bigint => {
+    const [wanted, least] = [market[fee] ?? 0n, ((old?.[fee] ?? 0n) * 9n) / 8n + 1n]
+    return wanted > least ? wanted : least
+  }
+  let fees = { maxFeePerGas: above('maxFeePerGas'), maxPriorityFeePerGas: above('maxPriorityFeePerGas') }
+  const gasLimit = await wallet.estimateGas({ to: wallet.address })
+  for (let doublings = 0; ; doublings++) {
+    try {
+      return await waitForReceipt(provider, await broadcast(provider, await sign(wallet, { to: wallet.address, nonce, gasLimit, ...fees })))
+    } catch (error) {
+      if (doublings === DOUBLINGS || !(error instanceof WalletError && error.code === 'STUCK')) throw error
+    }
+    // Tips can be as low as a wei.
+    const tip = 2n * fees.maxPriorityFeePerGas + 10n ** 9n
+    fees = { maxFeePerGas: 2n * fees.maxFeePerGas + tip, maxPriorityFeePerGas: tip }
+  }
+}

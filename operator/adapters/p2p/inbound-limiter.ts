@@ -1,0 +1,102 @@
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+
+/** Milliseconds in which a new connection must prove whose it is. */
+export const HANDSHAKE_MS = 2_000
+/** Handshakes at a time from the address of a registered producer. Many nodes may share one. */
+const PLACES_OF_KNOWN = 64
+/** Handshakes within `HANDSHAKE_MS` from any other address, and from all of them together. */
+const PLACES_OF_STRANGER = 8
+const PLACES_OF_STRANGERS = 128
+/** Addresses that are remembered for a producer. */
+const SOURCES_KEPT = 4
+
+/** What is known of a connection before its handshake. */
+export type Arrival = {
+  readonly remoteAddr: Multiaddr
+  abort(reason: Error): void
+  addEventListener(type: 'close', listener: () => void): void
+}
+
+/**
+ * Decides which new connections may begin a handshake. Places are given by source address. So
+ * strangers who hold connections open take no place of a registered producer.
+ */
+export class InboundLimiter {
+  readonly #sourcesOf = new Map<string, Set<string>>()
+  /** Unfinished handshakes by source address, the oldest first. */
+  readonly #unfinished = new Map<string, Set<Arrival>>()
+  /**
+   * The places of strangers, the oldest first. Each is taken for `HANDSHAKE_MS`, even if the
+   * handshake ends earlier.
+   */
+  readonly #strangers: { readonly source: string; readonly at: number }[] = []
+
+  /** Gives places to the addresses of a registered producer. */
+  know(peerId: string, addresses: readonly Multiaddr[]): void {
+    const sources = this.#sourcesOf.get(peerId) ?? new Set<string>()
+    this.#sourcesOf.set(peerId, sources)
+    for (const source of addresses.flatMap((address) => sourceOf(address) ?? [])) {
+      sources.delete(source)
+      sources.add(source)
+    }
+    for (const oldest of sources) {
+      if (sources.size <= SOURCES_KEPT) break
+      sources.delete(oldest)
+    }
+  }
+
+  /** Takes the places of a producer's addresses back. */
+  forget(peerId: string): void {
+    this.#sourcesOf.delete(peerId)
+  }
+
+  /** Returns whether a connection may begin its handshake, and takes its place. */
+  admits(arrival: Arrival, now: number): boolean {
+    const source = sourceOf(arrival.remoteAddr)
+    if (source === undefined) return false
+    const isKnown = [...this.#sourcesOf.values()].some((sources) => sources.has(source))
+    if (!isKnown) return this.#admitsStranger(source, now)
+    const unfinished = this.#unfinished.get(source) ?? new Set<Arrival>()
+    this.#unfinished.set(source, unfinished)
+    const [oldest] = unfinished
+    if (oldest !== undefined && unfinished.size >= PLACES_OF_KNOWN) {
+      this.identified(oldest)
+      oldest.abort(new Error('a newer connection took the place of this silent one'))
+    }
+    unfinished.add(arrival)
+    arrival.addEventListener('close', () => this.identified(arrival))
+    return true
+  }
+
+  /** Frees the place of a connection after its handshake. */
+  identified(arrival: Arrival): void {
+    const source = sourceOf(arrival.remoteAddr) ?? ''
+    const unfinished = this.#unfinished.get(source)
+    unfinished?.delete(arrival)
+    if (unfinished?.size === 0) this.#unfinished.delete(source)
+  }
+
+  #admitsStranger(source: string, now: number): boolean {
+    while (this.#strangers[0] !== undefined && this.#strangers[0].at <= now - HANDSHAKE_MS) this.#strangers.shift()
+    const ofSource = this.#strangers.filter((taken) => taken.source === source).length
+    if (ofSource >= PLACES_OF_STRANGER || this.#strangers.length >= PLACES_OF_STRANGERS) return false
+    this.#strangers.push({ source, at: now })
+    return true
+  }
+}
+
+const IP4_BYTES = 4
+/** Bytes of an IPv6 network. One customer has all addresses in it. */
+const IP6_NETWORK_BYTES = 8
+/** The bytes before an IPv4 address that is written as IPv6. */
+const MAPPED = '00000000000000000000ffff'
+
+/** Returns the IPv4 address, or the IPv6 network. Undefined if there is none. */
+function sourceOf(address: Multiaddr): string | undefined {
+  const ip = address.getComponents().find(({ name }) => name === 'ip4' || name === 'ip6')
+  if (ip === undefined) return undefined
+  // The first byte is the code of the protocol.
+  const hex = Buffer.from(multiaddr(`/${ip.name}/${ip.value}`).bytes.subarray(1)).toString('hex')
+  if (hex.startsWith(MAPPED)) return hex.slice(-2 * IP4_BYTES)
+  return ip.name === 'ip4' ? hex : hex.slice(0, 2 * IP6_NETWORK_BYTES)
+}

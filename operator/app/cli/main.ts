@@ -1,5 +1,0 @@
-#!/usr/bin/env node
-import { createProgram } from './program.ts'
-import { runProgram } from './voice.ts'
-
-await runProgram(createProgram())

@@ -1,0 +1,106 @@
+// Finds a doppelganger: another operator that runs with the same keys and signing records of its
+// own (docs/decisions/0030-old-copies.md).
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Slot } from '../../../client/ids.ts'
+import { logged } from '../../../ethereum/core/background.ts'
+import type { Clock } from '../../../ethereum/core/ports/clock.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { sleep } from '../../../ethereum/core/time.ts'
+import { ownPlacesOf } from '../../adapters/p2p/address-book.ts'
+import type { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
+import type { P2pNetwork } from '../../adapters/p2p/network.ts'
+import { askPeers, isAnswering, type Question } from '../../adapters/p2p/probe.ts'
+import type { ProducerKeys } from '../../core/ports/keys.ts'
+import { SlotClock } from '../../duties/time.ts'
+import { AppError } from '../errors.ts'
+import type { BeaconHub } from './beacon-hub.ts'
+import { FEW_MS } from './sync-status.ts'
+
+/** Milliseconds. A node on the other side of the world answers within 1,000. */
+const PATIENCE_MS = 3_000
+/** Milliseconds in which a process ends that has lost its work to this one. */
+const ENDING_MS = 2_000
+/** Milliseconds between two heartbeats. */
+export const HEARTBEAT_MS = 5_000
+const WHY = 'as two at once can get validators slashed'
+
+/**
+ * Looks for a doppelganger before this operator listens: at its registered addresses, and through
+ * its peers. Returns the latest slot in which they heard this node, or −1. Throws `AppError`
+ * DOPPELGANGER.
+ */
+export async function assertAlone({ heartbeats, selves, peers, listen, log }: Question & { readonly log: Log }): Promise<number> {
+  const places = ownPlacesOf(selves, peers)
+  const look = async () => {
+    const [heard, ...answers] = await Promise.all([
+      askPeers({ heartbeats, selves, peers, listen }, PATIENCE_MS),
+      ...places.map((place) => isAnswering(place, PATIENCE_MS, [place.address])),
+    ])
+    const address = places.find((_, at) => answers[at])?.address.toString()
+    if (address !== undefined) return { heard, doppelganger: `answers at ${address}` }
+    return { heard, doppelganger: heard.doppelgangerSince === undefined ? undefined : connectedSince(heard.doppelgangerSince) }
+  }
+  const first = await look()
+  const { heard, doppelganger } = first.doppelganger === undefined ? first : await delay(ENDING_MS).then(look)
+  if (doppelganger !== undefined)
+    throw new AppError('DOPPELGANGER', `another operator with the same keys ${doppelganger}: stop it first, ${WHY}`)
+  const slot = Math.max(first.heard.slot, heard.slot)
+  log.info('no other operator with the same keys found', { peersAnswered: heard.answers, lastHeardInSlot: slot < 0 ? undefined : slot })
+  return slot
+}
+
+const connectedSince = (ms: number): string => `is connected to peers since ${new Date(ms).toISOString()}`
+
+type Running = {
+  readonly network: Pick<P2pNetwork, 'beat'>
+  readonly heartbeats: { readonly owner: Pick<Heartbeats['owner'], 'since'> }
+  readonly beacon: Pick<BeaconHub, 'spec' | 'latest'>
+  readonly clock: Clock
+  readonly log: Log
+  readonly signers: readonly Pick<ProducerKeys, 'noteHeartbeat'>[]
+  /** Lets everything up to now count as signed. */
+  readonly distrust: () => Promise<void>
+  /** Ends this process. */
+  readonly end: (reason: string) => void
+}
+
+/**
+ * Leaves heartbeats with peers until the signal aborts. Ends this process if they prove a
+ * doppelganger that began no later, or a heartbeat of a time that is still to come here. Distrusts
+ * the records if another process has run. `heardAtStart` is what `assertAlone` has returned.
+ */
+export async function watchDoppelgangers(running: Running, heardAtStart: number, signal: AbortSignal): Promise<void> {
+  const { network, heartbeats, beacon, clock, log, signers, distrust, end } = running
+  const time = new SlotClock(clock, beacon.spec)
+  const few = Math.ceil(FEW_MS / time.slotMs)
+  /** Heartbeats up to this slot are of this process or of one before, or were dealt with. */
+  let known = Math.max(heardAtStart, time.now() + 1)
+  let isInDoubt = false
+
+  const beat = async (): Promise<void> => {
+    // Otherwise a clock that is years ahead would keep this node from starting for years.
+    const slot = Math.max(0, Math.min(time.now(), (beacon.latest().head?.slot ?? 0) + 1)) as Slot
+    for (const signer of signers) signer.noteHeartbeat(slot)
+    const { doppelgangerSince, slot: heard = -1 } = (await network.beat(slot, AbortSignal.timeout(PATIENCE_MS))) ?? {}
+    const isOfAnother = heard > known
+    known = Math.max(known, slot, heard)
+    if (doppelgangerSince !== undefined && doppelgangerSince <= heartbeats.owner.since) {
+      return end(`DOPPELGANGER: another operator with the same keys ${connectedSince(doppelgangerSince)}: stop it first, ${WHY}`)
+    }
+    if (isOfAnother && heard > time.now() + few) {
+      return end(`peers have heard this operator in slot ${heard}, which is still to come here: this machine may be an old copy`)
+    }
+    if (isOfAnother || doppelgangerSince !== undefined) {
+      log.error(`DOPPELGANGER: another operator with the same keys has run beside this one: stop it, ${WHY}`, { heardInSlot: heard })
+      isInDoubt = true
+    }
+    if (!isInDoubt) return
+    await distrust()
+    isInDoubt = false
+    log.info('everything up to now counts as signed', { reason: 'a doppelganger may have signed what the records do not show' })
+  }
+  for (;;) {
+    await sleep(clock, HEARTBEAT_MS, signal)
+    await beat().catch(logged(log, 'looking for doppelgangers', signal))
+  }
+}

@@ -1,0 +1,115 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { reasonOf } from '../../../client/errors.ts'
+import type { Epoch, Slot } from '../../../client/ids.ts'
+import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
+import type { Clock } from '../../../ethereum/core/ports/clock.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { sleep } from '../../../ethereum/core/time.ts'
+import type { Signer } from '../../signer/open.ts'
+import { AppError } from '../errors.ts'
+
+/** The present slot, and the epochs that a vote can have now. */
+export type Present = { readonly slot: Slot; readonly sourceEpoch: Epoch; readonly targetEpoch: Epoch }
+
+/**
+ * Epochs. If the clock is further ahead of the beacon node's head, it is wrong, the node is not
+ * synced, or the chain has halted. Only in a halt does the head stand still.
+ */
+const EPOCHS_AHEAD = 8
+/** Slots for which an old head has to stand still. */
+const STILL_SLOTS = 3
+/**
+ * Milliseconds: two weeks, about the weak subjectivity period. A wrong clock beside a node without
+ * peers looks like a halt, and must not silence the operator for longer.
+ */
+const LONGEST_HALT_MS = 14 * 86_400_000
+/**
+ * Epochs. If the beacon node's head is further ahead of the clock, the clock is wrong, or the node
+ * lies. Everything up to the present may count as signed for good, so neither is believed.
+ */
+const EPOCHS_BEHIND = 1
+/** Milliseconds. An operator that starts again on this machine within this time has its records. */
+export const FEW_MS = 60_000
+const LOOK_MS = 1_000
+
+type Chain = Pick<BeaconNode, 'spec' | 'header' | 'finality'>
+
+/**
+ * Returns the present by the clock, or by the beacon node's head if that is later. Throws
+ * `BeaconError`, or `AppError` SYNCING if the two are far apart and the chain has not halted. It
+ * takes some slots to tell that.
+ */
+export async function presentOf(beacon: Chain, now: number, signal?: AbortSignal): Promise<Present> {
+  const { genesisTimeMs, slotDurationMs, slotsPerEpoch } = beacon.spec
+  const head = (await beacon.header('head', signal))?.slot ?? 0
+  const byClock = Math.floor((now - genesisTimeMs) / slotDurationMs)
+  const hasHalted = async (): Promise<boolean> => {
+    if ((byClock - head) * slotDurationMs > LONGEST_HALT_MS) return false
+    await delay(STILL_SLOTS * slotDurationMs, undefined, signal && { signal })
+    return ((await beacon.header('head', signal))?.slot ?? 0) === head
+  }
+  if (byClock > head + EPOCHS_AHEAD * slotsPerEpoch && !(await hasHalted())) {
+    const message = `the beacon node's head is ${byClock - head} slots old: wait until the node is synced, or set this clock if it is ahead`
+    throw new AppError('SYNCING', message, { head, byClock })
+  }
+  if (head > Math.max(0, byClock) + EPOCHS_BEHIND * slotsPerEpoch) {
+    const message = `the beacon node's head is ${head - byClock} slots ahead of this clock: set the clock, or check the node`
+    throw new AppError('SYNCING', message, { head, byClock })
+  }
+  const slot = Math.max(0, byClock, head) as Slot
+  const targetEpoch = Math.floor(slot / slotsPerEpoch) as Epoch
+  const { justified } = await beacon.finality(signal)
+  return { slot, sourceEpoch: Math.min(justified.epoch, targetEpoch) as Epoch, targetEpoch }
+}
+
+type Records = {
+  readonly signers: readonly Pick<Signer, 'resume' | 'isClockJumpSettled'>[]
+  readonly beacon: Chain
+  readonly clock: Clock
+  readonly log: Log
+}
+
+/**
+ * Lets each signer compare its records with the present, and with the latest slot in which peers
+ * have `heard` this node. Throws what `presentOf` throws, also if that slot is still to come.
+ */
+export async function resume({ signers, beacon, clock, log }: Records, signal: AbortSignal, heard = -1): Promise<void> {
+  const { slot, ...vote } = await presentOf(beacon, clock.now(), signal)
+  if (heard > slot) {
+    const message = `peers have heard this operator in slot ${heard}, but its clock and beacon node are at slot ${slot}: set the clock`
+    throw new AppError('SYNCING', message, { heard, slot })
+  }
+  const recent = slot - Math.ceil(FEW_MS / beacon.spec.slotDurationMs)
+  // Each of them has to be told.
+  const old = signers.filter((signer) => signer.resume({ slot, vote }, { announced: recent, heartbeat: heard }))
+  if (old.length === 0) return
+  const missing = heard > Math.max(recent, 0) ? `slot ${heard}, in which peers heard this operator` : 'the last minute'
+  const reason = `no record of ${missing}, or the machine has started again: the data folder may be an old copy`
+  log.info('everything up to now counts as signed', { reason, slot, attestsFromEpoch: vote.targetEpoch + 1 })
+}
+
+/**
+ * Lets everything up to now count as signed, whatever the records say. Throws the same errors as
+ * `presentOf`.
+ */
+export async function distrust({ signers, beacon, clock }: Records, signal: AbortSignal): Promise<void> {
+  const { slot, ...vote } = await presentOf(beacon, clock.now(), signal)
+  const never = Number.MAX_SAFE_INTEGER
+  for (const signer of signers) signer.resume({ slot, vote }, { announced: never, heartbeat: never })
+}
+
+/**
+ * Calls `resume` after each jump of the clock, until the signal aborts. The machine may have slept,
+ * or be a copy.
+ */
+export async function resumeAfterJumps(records: Records, signal: AbortSignal): Promise<void> {
+  const { signers, clock, log } = records
+  for (;;) {
+    await sleep(clock, LOOK_MS, signal)
+    try {
+      if (signers.some((signer) => signer.isClockJumpSettled())) await resume(records, signal)
+    } catch (error) {
+      log.warn('if the clock has jumped, no duty is signed until the beacon node tells the present', { reason: reasonOf(error) })
+    }
+  }
+}

@@ -1,0 +1,128 @@
+import { performance } from 'node:perf_hooks'
+import type { Clock } from '../../../ethereum/core/ports/clock.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import type { ChainFollower } from '../../../upkeep/core/ports/chain.ts'
+import type { Proofs } from '../../../upkeep/core/ports/proofs.ts'
+import { createProofs, proveInThread } from '../../../upkeep/proofs/prover.ts'
+import { startUpkeep } from '../../../upkeep/service.ts'
+import type { P2pNetwork } from '../../adapters/p2p/network.ts'
+import type { JobQueue } from '../../core/ports/queue.ts'
+import { startDisputes } from '../../disputes/service.ts'
+import { DutyService } from '../../duties/service.ts'
+import { startKeygen } from '../../keygen/service.ts'
+import { Attendance } from '../../pay/attendance.ts'
+import { startPay } from '../../pay/service.ts'
+import { aggregateSignatures, verifyEach, verifySignature } from '../../protocol/bls/signatures.ts'
+import { combinePartials } from '../../protocol/bls/threshold.ts'
+import { verifyEcdsa } from '../../protocol/messages/ecdsa.ts'
+import { domainSeparatorOf } from '../../protocol/messages/eip712.ts'
+import { startRotations } from '../../rotation/service.ts'
+import { readBond } from '../account/bond.ts'
+import { followed, readEarnings } from '../account/earnings.ts'
+import type { OperatorConfig } from '../config.ts'
+import { allOf, type NodeMetrics } from '../metrics.ts'
+import { relaysOf } from '../relays.ts'
+import type { ProducerSources } from '../status/board.ts'
+import { createCeremonyStatistics } from '../status/ceremony-statistics.ts'
+import type { DutyStatistics } from '../status/duty-statistics.ts'
+import type { BeaconHub } from './beacon-hub.ts'
+import { splitCeremonies } from './ceremony-channel.ts'
+import { createDutyPools } from './duty-pools.ts'
+import type { Lifecycle } from './lifecycle.ts'
+import type { Payer } from './payer.ts'
+import type { OwnProducer } from './producers.ts'
+import { keepToTerms } from './share-terms.ts'
+
+/** The BLS functions that workflows need. */
+const bls = {
+  combine: combinePartials,
+  verify: verifySignature,
+  verifyEach,
+  aggregate: aggregateSignatures,
+}
+
+/** Milliseconds of QBFT's first round: 2,000, or an eighth of a short slot. */
+const firstRoundMs = (slotMs: number): number => (slotMs < 12_000 ? slotMs / 8 : 2_000)
+
+/** Everything that a node has before it starts to work. All its producers share it. */
+export type Ground = {
+  readonly clock: Clock
+  readonly beacon: BeaconHub
+  readonly chain: ChainFollower
+  readonly network: P2pNetwork
+  readonly queue: JobQueue
+  readonly log: Log
+  readonly config: OperatorConfig
+  readonly payer: Payer
+  readonly statistics: DutyStatistics
+  readonly metrics: NodeMetrics
+  readonly lifecycle: Lifecycle
+}
+
+/** Starts all workflows of all producers. Returns what the status shows of each. */
+export function startWork(ground: Ground, producers: readonly OwnProducer[]): readonly ProducerSources[] {
+  const { log, config, beacon, chain, clock, payer, metrics, lifecycle } = ground
+  const { signal } = lifecycle
+  const proofs = createProofs({ beacon, ask: proveInThread({ urls: config.beaconUrls, spec: beacon.spec }, signal) })
+  const working = producers.map((producer) => startProducer({ ...ground, proofs }, producer))
+  const { contracts, gasPrice } = payer
+  const upkeep = { clock, beacon, chain, contracts, proofs, gasPrice, log, maxExitFee: config.maxExitFee, onSent: metrics.upkeepSent }
+  startUpkeep({ ...upkeep, selves: producers.map(({ self }) => self), payer: payer.address }, signal)
+  return working
+}
+
+/** Starts what a producer does with its own keys. */
+function startProducer(ground: Ground & { readonly proofs: Proofs }, { self, operator, signer, store }: OwnProducer): ProducerSources {
+  const { clock, beacon, chain, payer, proofs, statistics, metrics, lifecycle } = ground
+  const { contracts } = payer
+  const { spec } = beacon
+  const { signal } = lifecycle
+  const log = ground.log.child({ ownProducer: self })
+  const network = ground.network.of(self)
+  const queue = queueOf(ground.queue, self)
+
+  // Shares must know their terms before anything signs.
+  keepToTerms({ self, shares: signer.shares, chain, spec, log }, signal)
+
+  const everyone = { self, clock, beacon, chain, contracts, network, queue, log }
+  const attendance = new Attendance({ store, slotsPerEpoch: spec.slotsPerEpoch, payPeriod: contracts.parameters.payPeriod })
+  const { operatorKey, signingKey, shares } = signer
+  const keys = { operatorKey, signingKey, verifyEcdsa, scheme: bls }
+
+  const duties = new DutyService({
+    ...everyone,
+    ...keys,
+    stopwatch: () => performance.now(),
+    signer: shares,
+    pools: createDutyPools({ chain, shares, addresses: contracts.addresses }),
+    witness: attendance,
+    metrics: allOf([metrics.dutiesOf(self), statistics.observe]),
+    settings: {
+      domainSeparator: domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.keyGeneration }),
+      firstRoundMs: firstRoundMs(spec.slotDurationMs),
+      relays: relaysOf(contracts.chainId, ground.config.relayUrl),
+    },
+  })
+  duties.start(signal)
+
+  const ceremonies = createCeremonyStatistics(log)
+  const channel = splitCeremonies(network)
+  const disputes = startDisputes(everyone)
+  const members = { ...everyone, ...keys, disputes, restoredIn: signer.restoredIn, observer: ceremonies.observer }
+  startKeygen({ ...members, network: channel.keys, secrets: signer.ceremony }, signal)
+  startRotations({ ...members, network: channel.rotations, secrets: signer.rotation }, signal)
+  startPay({ ...everyone, ...keys, proofs, attendance }, signal)
+  const read = () => readEarnings({ contracts, chain, self })
+  const earnings = followed({ what: 'what this producer has earned', read, log }, signal)
+  const bond = followed({ what: 'the bond', read: () => readBond({ contracts, store, self }), log }, signal)
+  return { self, operator, shares, ceremonies, earnings, bond, dutyRecords: () => duties.records() }
+}
+
+/** Returns the queue of one producer. Several of them can take part in one ceremony. */
+function queueOf(queue: JobQueue, self: OwnProducer['self']): JobQueue {
+  return {
+    add: (name, id, data) => queue.add(`${name}-${self}`, id, data),
+    process: (name, concurrency, handler) => queue.process(`${name}-${self}`, concurrency, handler),
+    close: () => queue.close(),
+  }
+}

@@ -1,0 +1,101 @@
+import { reasonOf } from '../../client/errors.ts'
+import type { ProducerId } from '../../client/ids.ts'
+import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
+import type { Call, ChainFollower, Contracts } from '../../upkeep/core/ports/chain.ts'
+import { HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
+import { rankOf, TURN_BLOCKS, untilTurn } from '../../upkeep/core/turns.ts'
+import { concatenated, type DealingDispute, type Disputes, disputeId } from '../core/ports/disputes.ts'
+import type { JobQueue } from '../core/ports/queue.ts'
+import { wordsOf } from '../protocol/bls/words.ts'
+import { G1, SCALAR } from '../protocol/messages/lengths.ts'
+
+export type DisputePorts = {
+  readonly self: ProducerId
+  readonly chain: ChainFollower
+  readonly contracts: Contracts
+  readonly beacon: BeaconNode
+  readonly queue: JobQueue
+  readonly log: Log
+}
+
+const QUEUE = 'dispute'
+const CONCURRENCY = 4
+/**
+ * Refusals that leave nothing to do: another member was quicker, a producer accuses itself, or the
+ * ceremony is over.
+ */
+const SETTLED = ['AlreadyJudged', 'OwnDealing', 'NoCeremony', 'NoSuchMember', 'WrongSigner']
+/** Attempts after which any refusal is accepted. By then the facts are final. */
+const MAX_ATTEMPTS = 100
+
+/**
+ * A call that convicts a producer, and the producers that take turns at sending it. Kept as JSON:
+ * its arguments are plain.
+ */
+type Charge = { readonly guilty: ProducerId; readonly others: readonly ProducerId[]; readonly call: Call }
+
+/**
+ * Has the contract judge members that dealt badly or complained falsely. The evidence is a job
+ * before `raise` resolves. The other members take turns at sending it.
+ */
+export function startDisputes({ self, chain, contracts, beacon, queue, log }: DisputePorts): Disputes {
+  const slotMs = beacon.spec.slotDurationMs
+  queue.process(QUEUE, CONCURRENCY, async ({ id, data, attempt }, signal) => {
+    // Written by `raise` below, into this node's own store.
+    const { guilty, others, call }: Charge = JSON.parse(String(data.charge))
+    if (guilty === self) return { done: true }
+    const rank = rankOf({ taskId: id, self, producers: others })
+    const blocks = untilTurn({ rank, count: others.length }, chain.view().headBlock - Number(data.raisedIn))
+    if (blocks > 0) return { done: false, retryInMs: blocks * slotMs, reason: "another member's turn" }
+    const outcome = await contracts.send({ ...call, urgency: HAS_DEADLINE }, signal)
+    if (outcome.status === 'included') {
+      log.info('dispute sent', { dispute: id, gasUsed: outcome.gasUsed.toString(), hash: outcome.hash })
+      return { done: true }
+    }
+    if (SETTLED.includes(outcome.error)) return { done: true }
+    if (attempt >= MAX_ATTEMPTS) {
+      log.warn('dispute given up', { dispute: id, error: outcome.error })
+      return { done: true }
+    }
+    return { done: false, retryInMs: TURN_BLOCKS * slotMs, reason: outcome.error }
+  })
+  return {
+    async raise(dispute) {
+      const { guilty, members, presentMembers } = dispute
+      const id = disputeId(dispute)
+      const others = [...new Set([...members, ...presentMembers])].filter((member) => member !== guilty)
+      const charge: Charge = { guilty, others, call: disputeCall(dispute) }
+      try {
+        await queue.add(QUEUE, id, { charge: JSON.stringify(charge), raisedIn: chain.view().headBlock })
+      } catch (error) {
+        log.error('evidence not kept', { dispute: id, reason: reasonOf(error) })
+      }
+    },
+  }
+}
+
+/** Returns the transaction that has a dealing judged. */
+export function disputeCall(dispute: DealingDispute): Call {
+  const { poolId, dealing, against } = dispute
+  const signed = {
+    dealer: dealing.dealer,
+    joinKeys: concatenated(dealing.joinKeys, G1),
+    commitments: concatenated(dealing.commitments, G1),
+    ciphertexts: concatenated(dealing.ciphertexts, SCALAR),
+    signature: dispute.dealingSignature,
+    joinSignature: dispute.dealerJoin,
+  }
+  const call = (method: string, evidence: unknown): Call => ({ contract: 'dkgDisputes', method, args: [poolId, signed, evidence] })
+  if ('place' in against) return call('disputeCommitment', against.place)
+  if ('publicShares' in against) return call('disputeConstantTerm', against.publicShares)
+  const { member, sharedPoint, proof } = against.complaint
+  return call('disputeDealing', {
+    member,
+    sharedPoint: wordsOf(sharedPoint),
+    challenge: proof.challenge,
+    response: proof.response,
+    signature: against.signature,
+    joinSignature: against.memberJoin,
+  })
+}

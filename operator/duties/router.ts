@@ -1,0 +1,65 @@
+import type { Epoch, ProducerId, Slot } from '../../client/ids.ts'
+import { CodecError } from '../protocol/messages/bytes.ts'
+import type { DutyFrame } from '../protocol/messages/duty.ts'
+import { openDutyFrame, readBlobsBody, readPartialBody } from '../protocol/messages/duty.ts'
+import type { Blobs } from './blobs.ts'
+import type { Consensus, ConsensusType } from './consensus.ts'
+import { MAX_VALUE_BYTES } from './consensus.ts'
+import type { UnusedMessages } from './dropped-messages.ts'
+import type { HeadChoice } from './head-choice.ts'
+import type { DropReason } from './metrics.ts'
+import type { Partials } from './partials.ts'
+import type { DutyPool, DutyPools, DutyType } from './types.ts'
+import { DUTY_CODES } from './types.ts'
+
+const TYPES = new Map<number, DutyType>(Object.entries(DUTY_CODES).map(([type, code]) => [code, type as DutyType]))
+
+const isAgreed = (type: DutyType): type is ConsensusType => type in MAX_VALUE_BYTES
+
+export type RouterPorts = {
+  readonly pools: DutyPools
+  readonly consensus: Consensus
+  readonly partials: Partials
+  readonly blobs: Blobs
+  readonly heads: HeadChoice
+  readonly unused: UnusedMessages
+  /** Returns whether any member can be at work on a duty of this slot now. */
+  readonly isCurrent: (type: DutyType, slot: Slot) => boolean
+  readonly epochOf: (slot: Slot) => Epoch
+}
+
+/**
+ * Returns the handler of the duty channel. It passes on what members of a pool's cluster say about
+ * present duties. It drops everything else, and throws nothing.
+ */
+export function dutyRouter({ pools, consensus, partials, heads, blobs, unused, isCurrent, epochOf }: RouterPorts) {
+  return (from: ProducerId, bytes: Uint8Array): void => {
+    try {
+      const dropped = deliver(from, openDutyFrame(bytes))
+      if (dropped !== undefined) unused.note(from, dropped)
+    } catch (failure) {
+      if (!(failure instanceof CodecError)) throw failure
+      unused.note(from, 'malformed')
+    }
+  }
+
+  function deliver(from: ProducerId, { kind, instance, body }: DutyFrame): DropReason | undefined {
+    const type = TYPES.get(instance.duty)
+    if (type === undefined) return 'malformed'
+    const slot = instance.height as Slot
+    // The pools of an epoch take long to find. They are known for present epochs alone.
+    if (!isCurrent(type, slot)) return 'not-now'
+    const pool: DutyPool | undefined = pools.at(epochOf(slot)).find(({ poolId }) => poolId === instance.poolId)
+    if (pool === undefined) return 'unknown-pool'
+    const index = pool.members.indexOf(from) + 1
+    if (index === 0 || index === pool.self) return 'not-a-member'
+    if (instance.protocol !== pool.protocol) return 'other-protocol'
+    const member = index as DutyPool['self']
+    const signatures = type === 'sync-message' ? heads : partials
+    if (kind === 'partial') signatures.receive({ type, pool, slot }, member, readPartialBody(body))
+    else if (kind === 'blobs') blobs.receive({ type, pool, slot }, member, readBlobsBody(body))
+    else if (isAgreed(type)) consensus.receive({ type, pool, slot }, member, body)
+    else return 'malformed'
+    return undefined
+  }
+}

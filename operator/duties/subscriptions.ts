@@ -1,0 +1,54 @@
+import { reasonOf } from '../../client/errors.ts'
+import type { BeaconNode, SyncPeriod } from '../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
+import type { AttestationDuty, DutyPool } from './types.ts'
+
+type Ports = { readonly beacon: BeaconNode; readonly log: Log }
+
+// A beacon node forgets these requests when it restarts. So they are repeated in each slot.
+
+/**
+ * Names the fee recipient of the blocks that the beacon node builds for these pools. Never rejects.
+ */
+export async function nameFeeRecipients({ beacon, log }: Ports, pools: readonly DutyPool[], signal: AbortSignal): Promise<void> {
+  const recipients = new Map(pools.map(({ validatorIndex, feeRecipient }) => [validatorIndex, feeRecipient]))
+  const entries = [...recipients].map(([validatorIndex, feeRecipient]) => ({ validatorIndex, feeRecipient }))
+  if (entries.length === 0) return
+  try {
+    await beacon.prepareProposers(entries, signal)
+  } catch (failure) {
+    if (!signal.aborted) log.warn('cannot name the fee recipients', { reason: reasonOf(failure) })
+  }
+}
+
+/**
+ * Has the beacon node find peers for the subnets of these attestations. Otherwise it may accept one
+ * and send it to nobody. Never rejects.
+ */
+export async function findSubnetPeers(
+  { beacon, log }: Ports,
+  duties: readonly (Pick<AttestationDuty, 'attester'> & { readonly isAggregator: boolean })[],
+  signal: AbortSignal,
+): Promise<void> {
+  if (duties.length === 0) return
+  try {
+    await beacon.subscribeToCommittees(
+      duties.map(({ attester, isAggregator }) => ({ ...attester, isAggregator })),
+      signal,
+    )
+  } catch (failure) {
+    if (!signal.aborted) log.warn('cannot ask for peers of the attestation subnets', { reason: reasonOf(failure) })
+  }
+}
+
+/**
+ * Has the beacon node find peers for the subnets of these members of the sync committee. Never
+ * rejects.
+ */
+export async function findSyncPeers({ beacon, log }: Ports, periods: readonly SyncPeriod[], signal: AbortSignal): Promise<void> {
+  try {
+    for (const period of periods) await beacon.subscribeToSyncCommittee(period, signal)
+  } catch (failure) {
+    if (!signal.aborted) log.warn('cannot ask for peers of the sync committee subnets', { reason: reasonOf(failure) })
+  }
+}

@@ -1,0 +1,66 @@
+import type { MemberIndex } from '../../../client/ids.ts'
+import type { RoundChange } from './round-changes.ts'
+import type { PreparedCertificate, QbftEffect, QbftMessage, QbftSettings, SignedStatement, Statement } from './types.ts'
+import { LONGEST_ROUND, ZERO_ROOT } from './types.ts'
+
+type Settings = Pick<QbftSettings, 'self' | 'sign' | 'firstRoundMs' | 'evenRounds' | 'leaderOf' | 'isAway'>
+
+/** Collects what a member says, and what it asks of its caller, in order. */
+export class Effects {
+  readonly #settings: Settings
+  #effects: QbftEffect[] = []
+
+  constructor(settings: Settings) {
+    this.#settings = settings
+  }
+
+  /** Signs a statement. Undefined if that is refused. Then nothing is said. */
+  sign(
+    statement: Pick<Statement, 'type' | 'round' | 'value'> & Partial<Statement>,
+    certificate?: PreparedCertificate,
+  ): SignedStatement | undefined {
+    const full = { preparedRound: 0, preparedValue: ZERO_ROOT, ...statement }
+    const signature = this.#settings.sign(full, certificate)
+    return signature === undefined ? undefined : { ...full, sender: this.#settings.self, signature }
+  }
+
+  ask(effect: QbftEffect): void {
+    this.#effects.push(effect)
+  }
+
+  askForTimer(round: number): void {
+    const { firstRoundMs, evenRounds = 1 } = this.#settings
+    this.ask({ kind: 'timer', round, afterMs: firstRoundMs * Math.min(2 ** Math.max(0, round - evenRounds), LONGEST_ROUND) })
+  }
+
+  /** Asks for a timer that ends the round at once if its leader is away. */
+  askForTimerOfLeader(round: number): void {
+    const { isAway, leaderOf } = this.#settings
+    if (isAway?.(leaderOf(round))) this.ask({ kind: 'timer', round, afterMs: 0 })
+    else this.askForTimer(round)
+  }
+
+  broadcast(message: QbftMessage): void {
+    this.ask({ kind: 'broadcast', message })
+  }
+
+  /** Sends a prepare or a commit without a value. */
+  broadcastBare(signed: SignedStatement): void {
+    this.broadcast({ kind: 'statement', signed, roundChanges: [], prepares: [], value: undefined })
+  }
+
+  broadcastChange(change: RoundChange): void {
+    this.broadcast({ kind: 'statement', ...change, roundChanges: [] })
+  }
+
+  send(to: MemberIndex, message: QbftMessage): void {
+    this.ask({ kind: 'send', to, message })
+  }
+
+  /** Returns everything since the last call. */
+  take(): readonly QbftEffect[] {
+    const effects = this.#effects
+    this.#effects = []
+    return effects
+  }
+}

@@ -1,0 +1,24 @@
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import { KeyFileError } from '../../../ethereum/keys/errors.ts'
+import { readIfPresent, writeDurably } from '../files.ts'
+
+/** Name of the file in the data folder. */
+export const ACCESS_KEY = 'signer-access.key'
+
+/** Returns the key that work processes need for the signer process. Makes it at the first call. */
+export async function openAccessKey(dataDir: string): Promise<Uint8Array> {
+  const path = join(dataDir, ACCESS_KEY)
+  if (readIfPresent(path) === undefined) await writeDurably(path, `${randomBytes(32).toString('hex')}\n`)
+  return readAccessKey(path)
+}
+
+/** Reads the file. Throws `KeyFileError` NO_KEYS or BAD_FILE. */
+export function readAccessKey(path: string): Uint8Array {
+  const text = readIfPresent(path)?.toString('utf8').trim()
+  if (text === undefined) {
+    throw new KeyFileError('NO_KEYS', `expected the access key at ${path}, found none: copy ${ACCESS_KEY} from the signer's data folder`)
+  }
+  if (!/^[0-9a-f]{64}$/.test(text)) throw new KeyFileError('BAD_FILE', `expected an access key of 64 hex digits in ${path}`, { path })
+  return Buffer.from(text, 'hex')
+}

@@ -1,0 +1,59 @@
+import { randomBytes } from 'node:crypto'
+import { Signature, Transaction } from 'ethers'
+import secp256k1 from 'secp256k1'
+import type { Hex } from '../../../client/ids.ts'
+import { toRoot } from '../../../ethereum/core/parse.ts'
+import type { TransactionSigner } from '../../../ethereum/core/ports/transaction-signer.ts'
+import { KeyFileError } from '../../../ethereum/keys/errors.ts'
+import type { OperatorKey } from '../../core/ports/signer.ts'
+import { addressOf, signEcdsa } from '../../protocol/messages/ecdsa.ts'
+import type { Announcements } from '../protection/announcements.ts'
+import type { ProtectionDatabase } from '../protection/database.ts'
+import type { Gate } from '../protection/gate.ts'
+
+/** Returns a new secp256k1 private key. */
+export function randomOperatorKey(): Buffer {
+  for (;;) {
+    const key = randomBytes(32)
+    if (secp256k1.privateKeyVerify(key)) return key
+  }
+}
+
+/** Throws `KeyFileError` if the bytes are no secp256k1 private key. */
+export function assertPrivateKey(privateKey: Uint8Array): void {
+  if (privateKey.length !== 32 || !secp256k1.privateKeyVerify(privateKey)) {
+    throw new KeyFileError('BAD_FILE', 'expected a secp256k1 private key of 32 bytes')
+  }
+}
+
+/** Returns the operator key. It signs one digest in each place, and never another. */
+export function createOperatorKey(
+  privateKey: Uint8Array,
+  { database, announcements, gate }: { readonly database: ProtectionDatabase; readonly announcements: Announcements; readonly gate: Gate },
+): OperatorKey {
+  return {
+    address: addressOf(privateKey),
+    signOnce(key, digest, body) {
+      const checked = toRoot(digest)
+      gate.pass(key, checked, body)
+      // The same digest always gets the same signature (RFC 6979).
+      return signEcdsa(checked, privateKey)
+    },
+    together: (work) => database.together(work),
+    announce: (upTo) => announcements.announce(upTo),
+    settled: () => database.settled(),
+    recall: (instance) => gate.recall(instance),
+  }
+}
+
+/** Returns a signer for transactions, which uses the operator key. */
+export function createTransactionSigner(privateKey: Uint8Array): TransactionSigner {
+  return {
+    address: addressOf(privateKey),
+    signTransaction: (unsigned) => {
+      const transaction = Transaction.from(unsigned)
+      transaction.signature = Signature.from(signEcdsa(toRoot(transaction.unsignedHash), privateKey))
+      return transaction.serialized as Hex
+    },
+  }
+}

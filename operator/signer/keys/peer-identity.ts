@@ -1,0 +1,39 @@
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import { KeyFileError } from '../../../ethereum/keys/errors.ts'
+import { sealWallet, unsealWallet } from '../../../ethereum/keys/wallet-file.ts'
+import { makePrivateFolder, readIfPresent, writeDurably } from '../files.ts'
+
+/** Name of the file in the data folder. */
+export const PEER_IDENTITY = 'peer-identity.json'
+// The cost of scrypt is low, because this key only proves a connection. All messages are signed
+// with other keys.
+const SCRYPT_COST = 2 ** 14
+
+/**
+ * Makes the 32-byte ed25519 seed of the node's peer id, and writes it encrypted. Replaces an
+ * existing one.
+ */
+export async function createPeerIdentity({
+  dataDir,
+  password,
+  scryptCost = SCRYPT_COST,
+}: {
+  readonly dataDir: string
+  readonly password: string
+  readonly scryptCost?: number
+}): Promise<Uint8Array> {
+  const seed = randomBytes(32)
+  makePrivateFolder(dataDir)
+  await writeDurably(join(dataDir, PEER_IDENTITY), sealWallet({ privateKey: seed, password, cost: scryptCost }))
+  return seed
+}
+
+/** Returns the seed. Throws `KeyFileError` NO_KEYS, BAD_FILE or WRONG_PASSWORD. */
+export function openPeerIdentity({ dataDir, password }: { readonly dataDir: string; readonly password: string }): Uint8Array {
+  const path = join(dataDir, PEER_IDENTITY)
+  const text = readIfPresent(path)?.toString('utf8')
+  if (text === undefined)
+    throw new KeyFileError('NO_KEYS', `expected a peer identity at ${path}, found none; create the keys first`, { path })
+  return unsealWallet({ text, password, path })
+}

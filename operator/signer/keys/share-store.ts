@@ -1,0 +1,143 @@
+import { mkdirSync, readdirSync, renameSync, unlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { z } from 'zod'
+import type { PoolId, PublicKey } from '../../../client/ids.ts'
+import { bytesToHex, toMemberIndex, toPoolId, toProducerId, toPublicKey } from '../../../ethereum/core/parse.ts'
+import { KeyFileError } from '../../../ethereum/keys/errors.ts'
+import type { PoolShareInfo } from '../../core/ports/signer.ts'
+import { ProtectionLostError } from '../errors.ts'
+import { readIfPresent, shred, shredUnfinished, syncFolder, writeDurably } from '../files.ts'
+import {
+  type NativeSecretKey,
+  readKeystore,
+  type StretchedKeys,
+  type StretchedPassword,
+  stretchPassword,
+  writeKeystore,
+} from './keystore.ts'
+
+const publicKey = z.string().transform(toPublicKey)
+const shareFile = z.object({
+  version: z.literal(1),
+  poolId: z.number().transform(toPoolId),
+  round: z.int().min(0),
+  attempt: z.int().min(0),
+  members: z.array(z.number().transform(toProducerId)).min(1).max(1024),
+  origin: z.enum(['generated', 'rotated']),
+  memberIndex: z.number().transform(toMemberIndex),
+  groupKey: publicKey,
+  publicShares: z.array(publicKey).min(1).max(1024),
+  /** The id of the database without which this share must not sign. */
+  databaseId: z.string(),
+  keystore: z.string().regex(/^pool-\d+-round-\d+\.keystore\.json$/),
+})
+
+/** A share of a pool's key. `origin` tells whether a key generation or a rotation gave it. */
+export type Share = { readonly info: PoolShareInfo; readonly origin: 'generated' | 'rotated'; readonly secret: NativeSecretKey }
+
+export type ShareStore = Awaited<ReturnType<typeof openShareStore>>
+
+/** Ending of the description of a share that is being erased. */
+const OVER = '.over'
+
+const nameOf = ({ poolId, round }: Pick<PoolShareInfo, 'poolId' | 'round'>): string => `pool-${poolId}-round-${round}`
+
+/** Keeps the shares of this node. Each is an EIP-2335 keystore, and a file that describes it. */
+export async function openShareStore(options: { readonly folder: string; readonly password: string; readonly databaseId: string }) {
+  const { folder, password, databaseId } = options
+  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  shredUnfinished(folder)
+  const shares = new Map<string, Share>()
+  // All shares have one password. It is turned into a key once, because that takes time.
+  let stretched: Promise<StretchedPassword> | undefined
+  const known: StretchedKeys = new Map()
+  for (const name of readdirSync(folder).filter((file) => /^pool-\d+-round-\d+\.json$/.test(file))) {
+    const share = await readShare(join(folder, name), { ...options, known })
+    shares.set(nameOf(share.info), share)
+  }
+  const finishErasing = (name: string): void => {
+    shred(join(folder, `${name}.keystore.json`))
+    unlinkSync(join(folder, `${name}${OVER}`))
+    syncFolder(folder)
+  }
+  /** Overwrites a share, then removes it. */
+  const remove = (poolId: PoolId, round: number): void => {
+    const name = nameOf({ poolId, round })
+    if (!shares.delete(name)) return
+    // From here on the share is erased, even if a crash comes before its secret is gone.
+    renameSync(join(folder, `${name}.json`), join(folder, `${name}${OVER}`))
+    syncFolder(folder)
+    finishErasing(name)
+  }
+  for (const file of readdirSync(folder)) if (file.endsWith(OVER)) finishErasing(file.slice(0, -OVER.length))
+
+  return {
+    list: (): readonly Share[] => [...shares.values()],
+    get: (poolId: PoolId, round: number): Share | undefined => shares.get(nameOf({ poolId, round })),
+    remove,
+    /**
+     * Stores a share on disk. The share of a later key generation replaces an earlier one, because
+     * that has failed. The share of a rotation is kept beside the others, which sign until the
+     * takeover.
+     */
+    async add(share: Share): Promise<void> {
+      const { info, origin } = share
+      const { poolId, round } = info
+      const rivals = [...shares.values()].filter(
+        (held) => held.info.poolId === poolId && (held.info.round === round || held.origin === origin),
+      )
+      const later = rivals.find((held) => held.info.round >= round)
+      // A later attempt gives the same cluster other shares.
+      const isNextAttempt = later?.info.round === round && later.info.attempt < info.attempt
+      if (isNextAttempt) {
+        remove(poolId, round)
+      } else if (later !== undefined && (origin === 'generated' || later.info.round === round)) {
+        const isSame =
+          later.info.round === round && later.info.groupKey === info.groupKey && later.info.publicShares.join() === info.publicShares.join()
+        if (isSame) return
+        throw new KeyFileError(
+          'KEYS_EXIST',
+          `pool ${poolId} already has a share of round ${later.info.round}, refused one of round ${round}`,
+        )
+      }
+      const name = nameOf(info)
+      const keystore = `${name}.keystore.json`
+      const description = `Open Pools share ${info.memberIndex} of pool ${poolId}`
+      stretched ??= stretchPassword(password, { kind: 'pbkdf2' })
+      await writeKeystore({ path: join(folder, keystore), secret: share.secret, password: await stretched, description })
+      const file = { version: 1, ...info, origin, databaseId, keystore }
+      await writeDurably(join(folder, `${name}.json`), `${JSON.stringify(file, null, 2)}\n`)
+      if (origin === 'generated') for (const rival of rivals) remove(poolId, rival.info.round)
+      shares.set(name, share)
+    },
+  }
+}
+
+async function readShare(
+  path: string,
+  options: { readonly folder: string; readonly password: string; readonly databaseId: string; readonly known: StretchedKeys },
+): Promise<Share> {
+  const file = parseShareFile(path)
+  if (file.databaseId !== options.databaseId) {
+    throw new ProtectionLostError(
+      'PROTECTION_LOST',
+      `the share in ${path} was used with database ${file.databaseId}, this node's is ${options.databaseId}`,
+      { path },
+    )
+  }
+  const { poolId, round, attempt, members, origin, memberIndex, groupKey, publicShares } = file
+  const secret = await readKeystore(join(options.folder, file.keystore), options.password, options.known)
+  const found = bytesToHex(secret.toPublicKey().toBytes()) as PublicKey
+  if (publicShares[memberIndex - 1] !== found) {
+    throw new KeyFileError('BAD_FILE', `expected ${path} to name ${found} as the public share of member ${memberIndex}`, { path })
+  }
+  return { info: { poolId, round, attempt, members, memberIndex, groupKey, publicShares }, origin, secret }
+}
+
+function parseShareFile(path: string): z.infer<typeof shareFile> {
+  try {
+    return shareFile.parse(JSON.parse(readIfPresent(path)?.toString('utf8') ?? ''))
+  } catch (cause) {
+    throw new KeyFileError('BAD_FILE', `expected the description of a pool share in ${path}`, { path }, { cause })
+  }
+}

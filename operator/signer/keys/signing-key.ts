@@ -1,0 +1,19 @@
+import type { BlsSignature, PartialSignature } from '../../../client/ids.ts'
+import { bytesToHex, hexToBytes, toPublicKey } from '../../../ethereum/core/parse.ts'
+import type { SigningKey } from '../../core/ports/signer.ts'
+import type { NativeSecretKey } from './keystore.ts'
+
+/** Signs a 32-byte root. Returns a compressed signature. */
+export function signRootWith(secret: NativeSecretKey, root: string): BlsSignature {
+  return bytesToHex(secret.sign(hexToBytes(root)).toBytes()) as BlsSignature
+}
+
+/** Signs a duty with a share. Returns an uncompressed signature. */
+export function signDutyWith(share: NativeSecretKey, root: string): PartialSignature {
+  return bytesToHex(share.sign(hexToBytes(root)).toBytes(false)) as PartialSignature
+}
+
+/** Returns the producer's BLS key. No slashing rule covers what it signs. */
+export function createSigningKey(secret: NativeSecretKey): SigningKey {
+  return { publicKey: toPublicKey(bytesToHex(secret.toPublicKey().toBytes())), sign: (digest) => signRootWith(secret, digest) }
+}

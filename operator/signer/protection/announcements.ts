@@ -1,0 +1,132 @@
+import { readFileSync } from 'node:fs'
+import type { Slot } from '../../../client/ids.ts'
+import type { AttestationEpochs, Occasion } from '../../core/ports/signer.ts'
+import type { ProtectionDatabase } from './database.ts'
+import { assertIntegers } from './integers.ts'
+
+const BOOT_ID = '/proc/sys/kernel/random/boot_id'
+
+/** The highest slot and epochs that were announced. −1 for none. */
+export type Announced = { readonly slot: number; readonly sourceEpoch: number; readonly targetEpoch: number }
+
+/**
+ * Stands for a machine that does not tell its boot id. No record is missing there, because each one
+ * was synced.
+ */
+const UNKNOWN_BOOT = ''
+
+const NOTHING: Announced = { slot: -1, sourceEpoch: -1, targetEpoch: -1 }
+
+export type Announcements = ReturnType<typeof openAnnouncements>
+
+/**
+ * Keeps up to where this node may have spoken and voted (docs/decisions/0008-announced-slots.md).
+ * `boot` is the machine's boot id. Without it, nothing is covered and every record is synced.
+ */
+export function openAnnouncements(database: ProtectionDatabase, boot: string | undefined) {
+  const read = database.prepare('SELECT value FROM meta WHERE key = ?')
+  const write = database.prepare('INSERT INTO meta VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET value = excluded.value')
+  const recall = (key: string): Announced => {
+    const text = read.get(key)?.value
+    return text === undefined ? NOTHING : JSON.parse(String(text))
+  }
+  const lastBoot = read.get('boot')?.value
+  const isSameBoot = lastBoot === (boot ?? UNKNOWN_BOOT)
+  const last = recall('announced')
+  let lost = isSameBoot || lastBoot === UNKNOWN_BOOT ? recall('lost') : greatest(recall('lost'), last)
+  const restored = recall('restored')
+  let heartbeat = Number(read.get('heartbeat')?.value ?? -1)
+  let announced = isSameBoot ? last : NOTHING
+  /** Notes that records may be missing. Everything up to here counts as signed, for good. */
+  const lose = ({ slot, vote }: Occasion): void => {
+    const next = greatest(lost, { ...NOTHING, ...vote, slot })
+    assertIntegers(next.slot, next.sourceEpoch, next.targetEpoch)
+    database.record(() => write.run('lost', JSON.stringify(next)))
+    lost = next
+  }
+  return {
+    /** Up to here something may have been signed that no record shows. */
+    get lost(): Announced {
+      return lost
+    },
+    /**
+     * The last slot announced since the machine started. −1 before the first. A copy of the records
+     * on another machine, or from before its last start, has none.
+     */
+    get last(): number {
+      return announced.slot
+    },
+    /** The highest slot of a heartbeat. −1 before the first. */
+    get heartbeat(): number {
+      return heartbeat
+    },
+    /** Records a heartbeat. If a power cut loses the record, the records only look old. */
+    noteHeartbeat(slot: Slot): void {
+      assertIntegers(slot)
+      if (slot > heartbeat) database.record(() => write.run('heartbeat', String(slot)), 'written')
+      heartbeat = Math.max(heartbeat, slot)
+    },
+    /** The slot in which the records were found to come from a backup. −1 if they never did. */
+    restored: restored.slot,
+    /** Returns whether the slot is announced. Then a record of it need not be synced. */
+    covers: (slot: Slot): boolean => boot !== undefined && slot > lost.slot && slot <= announced.slot,
+    /** Returns whether the vote is announced. Then a record of it need not be synced. */
+    coversAttestation: ({ sourceEpoch, targetEpoch }: AttestationEpochs): boolean =>
+      boot !== undefined && sourceEpoch <= announced.sourceEpoch && targetEpoch <= announced.targetEpoch,
+    lose,
+    /** Does the same as `lose`, and marks the records as an old copy. */
+    restore(upTo: Occasion): void {
+      database.record(() => {
+        lose(upTo)
+        write.run('restored', JSON.stringify(greatest(restored, { ...NOTHING, slot: upTo.slot })))
+      })
+    },
+    /**
+     * Announces slots and epochs, and writes that to the disk with all earlier records. Without a
+     * vote, the last epochs stay.
+     */
+    announce({ slot, vote }: Occasion): void {
+      const { sourceEpoch, targetEpoch } = vote ?? announced
+      const next = { slot, sourceEpoch, targetEpoch }
+      assertIntegers(slot, sourceEpoch, targetEpoch)
+      if (isSame(next, announced)) return
+      database.record(() => {
+        write.run('boot', boot ?? UNKNOWN_BOOT)
+        write.run('lost', JSON.stringify(lost))
+        write.run('announced', JSON.stringify(next))
+      })
+      announced = next
+    },
+  }
+}
+
+/** Returns what `restore` writes into empty records. */
+export const restoredMarks = ({ slot, vote }: Occasion) => ({
+  lost: JSON.stringify({ ...NOTHING, ...vote, slot }),
+  restored: JSON.stringify({ ...NOTHING, slot }),
+})
+
+function greatest(a: Announced, b: Announced): Announced {
+  return {
+    slot: Math.max(a.slot, b.slot),
+    sourceEpoch: Math.max(a.sourceEpoch, b.sourceEpoch),
+    targetEpoch: Math.max(a.targetEpoch, b.targetEpoch),
+  }
+}
+
+function isSame(a: Announced, b: Announced): boolean {
+  return a.slot === b.slot && a.sourceEpoch === b.sourceEpoch && a.targetEpoch === b.targetEpoch
+}
+
+/**
+ * Returns an id that differs after each start of the machine. Undefined on systems other than
+ * Linux.
+ */
+export function bootId(): string | undefined {
+  try {
+    const id = readFileSync(BOOT_ID, 'utf8').trim()
+    return id === '' ? undefined : id
+  } catch {
+    return undefined
+  }
+}

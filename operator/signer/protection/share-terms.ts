@@ -1,0 +1,131 @@
+import type { Epoch, PoolId } from '../../../client/ids.ts'
+import type { Term } from '../../../upkeep/core/network.ts'
+import type { KnownTerms } from '../../core/ports/signer.ts'
+import { publicSharesHash } from '../../protocol/messages/public-shares.ts'
+import { lastCertainEpoch, signingTerm, standingOf } from '../../protocol/state/terms.ts'
+import type { SlashingRule } from '../errors.ts'
+import type { Share, ShareStore } from '../keys/share-store.ts'
+import type { SlashingProtection } from './slashing-protection.ts'
+
+/** A rotation whose result this node may have signed for the present cluster. */
+export type Pledge = { readonly poolId: PoolId; readonly round: number; readonly attempt: number }
+
+export type Refusal = { readonly rule: SlashingRule; readonly reason: string }
+
+export type ShareTerms = ReturnType<typeof createShareTerms>
+
+const otherTerm = (reason: string): Refusal => ({ rule: 'OTHER_TERM', reason })
+
+/**
+ * Decides which share may sign for which epoch (protocol, section 13). `pledges` returns those that
+ * this node has not forgotten.
+ */
+export function createShareTerms(sources: {
+  readonly shares: ShareStore
+  readonly protection: SlashingProtection
+  readonly pledges: () => readonly Pledge[]
+  /**
+   * The slot in which the records came back from a backup, which has no pledges. Below 0 if they
+   * never did.
+   */
+  readonly restoredIn: number
+}) {
+  const { shares, protection, pledges, restoredIn } = sources
+  let known: KnownTerms | undefined
+
+  const finalTerms = (poolId: PoolId): readonly Term[] => known?.finalized.get(poolId)?.terms ?? []
+  const termOf = ({ info }: Share): Term | undefined => finalTerms(info.poolId).find(({ round }) => round === info.round)
+
+  /** Returns whether it is final that an attempt has ended. */
+  const isSettled = ({ poolId, ...attempt }: Pledge): boolean => {
+    const pool = known?.finalized.get(poolId)
+    return pool !== undefined && standingOf(pool, attempt) === 'over'
+  }
+
+  /** Returns whether this node may have signed a result before its records came back. */
+  const mayHaveForgotten = ({ info }: Share): boolean => {
+    if (restoredIn < 0) return false
+    // A member signs a result only after its draw is final. So every later head has that draw.
+    const lastDraw = known?.head.get(info.poolId)?.replacement.lastDraw
+    if ((known?.headSlot ?? -1) > restoredIn && lastDraw === info.round) return false
+    if (known === undefined || known.finalizedEpoch * known.slotsPerEpoch <= restoredIn) return true
+    const ceremony = known.finalized.get(info.poolId)?.ceremony
+    return ceremony !== undefined && ceremony.since * known.slotsPerEpoch <= restoredIn
+  }
+
+  /**
+   * A member that has signed a result may have lost its seat without knowing it. So it signs only
+   * for epochs whose cluster is certain.
+   */
+  const waitsForFinality = (share: Share, epoch: Epoch): Refusal | undefined => {
+    const { info } = share
+    const binding = pledges().filter((one) => one.poolId === info.poolId && one.round > info.round && !isSettled(one))
+    if (binding.length === 0 && !mayHaveForgotten(share)) return undefined
+    if (known !== undefined && epoch <= lastCertainEpoch(known.finalizedEpoch)) return undefined
+    const reason = `may have agreed to a rotation: the chain is final up to epoch ${known?.finalizedEpoch ?? 'none'}, too little to sign for epoch ${epoch}`
+    return { rule: 'FINALITY_BEHIND', reason }
+  }
+
+  /** Returns why a share must not sign for an epoch. Undefined if it may. */
+  const refusal = (share: Share, epoch: Epoch): Refusal | undefined => {
+    const { poolId, round } = share.info
+    const head = known?.head.get(poolId)
+    if (head === undefined || head.terms.length === 0) {
+      if (share.origin === 'rotated') return otherTerm(`nothing is known of the clusters of pool ${poolId}`)
+      return waitsForFinality(share, epoch)
+    }
+    const term = signingTerm({ head, finalized: known?.finalized.get(poolId) }, epoch)
+    if (term === undefined) return otherTerm(`the rotation that epoch ${epoch} falls to is not final`)
+    if (term.round !== round)
+      return otherTerm(`epoch ${epoch} is that of the cluster of round ${term.round}, the share is of round ${round}`)
+    return waitsForFinality(share, epoch)
+  }
+
+  /** Returns whether a share's term is over for good, or never comes. */
+  const isOver = (share: Share, finalizedEpoch: Epoch): boolean => {
+    const { info } = share
+    const terms = finalTerms(info.poolId)
+    const [first, last] = [terms[0], terms.at(-1)]
+    if (first === undefined || last === undefined) return false
+    if (info.round < first.round) return true
+    if (info.round < last.round) return finalizedEpoch >= last.from
+    if (info.round > last.round) return isSettled(info)
+    // Another attempt gave the cluster its shares.
+    const finalHash = known?.finalized.get(info.poolId)?.publicSharesHash
+    return finalHash !== undefined && finalHash !== publicSharesHash(info.publicShares)
+  }
+
+  const floored = new Set<Share>()
+  /**
+   * Lifts the records of a new share to its takeover. If an earlier share may still have duties,
+   * that waits.
+   */
+  const raiseFloors = (slotsPerEpoch: number): void => {
+    for (const share of shares.list()) {
+      const { poolId, round, groupKey } = share.info
+      const from = termOf(share)?.from ?? 0
+      if (from === 0 || floored.has(share)) continue
+      const hasEarlier = shares.list().some(({ info }) => info.poolId === poolId && info.round < round)
+      if (hasEarlier) continue
+      protection.raiseFloor(groupKey, { sourceEpoch: from - 2, targetEpoch: from - 1, slot: from * slotsPerEpoch - 1 })
+      floored.add(share)
+    }
+  }
+
+  return {
+    learn(terms: KnownTerms): void {
+      known = terms
+      for (const { info } of shares.list().filter((share) => isOver(share, terms.finalizedEpoch))) shares.remove(info.poolId, info.round)
+      raiseFloors(terms.slotsPerEpoch)
+    },
+    refusal,
+    /**
+     * Returns the first epoch of a rotated share. It signs no vote with a source more than two
+     * epochs before.
+     */
+    takeoverOf(share: Share): Epoch | undefined {
+      const from = termOf(share)?.from ?? 0
+      return from === 0 ? undefined : (from as Epoch)
+    },
+  }
+}

@@ -1,0 +1,57 @@
+import { thresholdOf } from '../../client/cluster.ts'
+
+/** An exact chance. */
+export type Chance = { readonly ways: bigint; readonly of: bigint }
+
+/** Producers among which clusters are drawn. With more of them the odds hardly change. */
+export const PRODUCERS = 1_000
+export const CLUSTER_SIZES = [7, 10, 13, 16, 19, 24] as const
+
+export interface Odds {
+  /** t members are one owner's: they sign alone. */
+  readonly captured: Chance
+  /** More than n − t members are one owner's: nobody signs without them. */
+  readonly blocked: Chance
+}
+
+/** The odds of one draw of a cluster when one owner has `share` of all producers. */
+export function oddsOf(clusterSize: number, share: number): Odds {
+  const threshold = thresholdOf(clusterSize)
+  const draw = { all: PRODUCERS, bad: Math.round(PRODUCERS * share), drawn: clusterSize }
+  return {
+    captured: chanceOf({ ...draw, least: threshold }),
+    blocked: chanceOf({ ...draw, least: clusterSize - threshold + 1 }),
+  }
+}
+
+function choose(from: number, count: number): bigint {
+  let ways = 1n
+  for (let i = 0; i < count; i++) ways = (ways * BigInt(from - i)) / BigInt(i + 1)
+  return ways
+}
+
+/**
+ * Returns the chance that at least `least` of `drawn`, taken without replacement from `all`, are
+ * among the `bad`.
+ */
+export function chanceOf(draw: { readonly all: number; readonly bad: number; readonly drawn: number; readonly least: number }): Chance {
+  const { all, bad, drawn, least } = draw
+  let ways = 0n
+  for (let hit = least; hit <= Math.min(drawn, bad); hit++) ways += choose(bad, hit) * choose(all - bad, drawn - hit)
+  return { ways, of: choose(all, drawn) }
+}
+
+/** Returns the chance that it happens at least once in a number of independent tries. */
+export function atLeastOnce({ ways, of }: Chance, tries: number): Chance {
+  const all = of ** BigInt(tries)
+  return { ways: all - (of - ways) ** BigInt(tries), of: all }
+}
+
+const DIGITS = 10n ** 30n
+
+/** An exact chance as a number. */
+export const numberOf = ({ ways, of }: Chance): number => Number((ways * DIGITS) / of) / Number(DIGITS)
+
+/** The odds that at least one of several draws is captured. */
+export const everCaptured = (clusterSize: number, share: number, draws: number): number =>
+  numberOf(atLeastOnce(oddsOf(clusterSize, share).captured, draws))

@@ -1,0 +1,31 @@
+import { readFileSync } from 'node:fs'
+import { reasonOf } from '../../client/errors.ts'
+import { parseParameters, readParameters } from '../../deploy/parameters.ts'
+import { readFlags, refuse } from '../support/flags.ts'
+import { networkOf } from './network.ts'
+import { PAGE } from './page.ts'
+import { terminalTables } from './tables.ts'
+
+const HELP = `What a producer earns, what a slashing costs, and how hard it is to capture a cluster.
+
+  npm run economics                                what the shipped parameters of mainnet lead to
+  npm run economics -- --parameters my.json        what other parameters would lead to
+
+To try other parameters, copy deploy/parameters/mainnet.json, change a number and name the copy.
+The assumptions stand in scripts/economics/assumptions.ts and gas.ts, the sources in ${PAGE}.
+`
+const { values } = readFlags({
+  name: 'economics',
+  help: HELP,
+  options: { parameters: { type: 'string' } },
+})
+
+console.log(terminalTables(networkOf(values.parameters === undefined ? readParameters('mainnet') : parametersIn(values.parameters))))
+
+function parametersIn(path: string) {
+  try {
+    return parseParameters(JSON.parse(readFileSync(path, 'utf8')), path)
+  } catch (error) {
+    return refuse('economics', `--parameters: ${reasonOf(error)}`)
+  }
+}

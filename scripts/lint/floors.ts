@@ -1,0 +1,88 @@
+import { posix } from 'node:path'
+
+/** The top folders, from the lowest floor on (docs/architecture.md). */
+const FLOORS: readonly (readonly string[])[] = [
+  ['typechain-types'],
+  ['client'],
+  ['ethereum'],
+  ['upkeep'],
+  ['operator', 'deploy', 'dapp'],
+  ['cli'],
+  ['devnet', 'bench', 'scripts'],
+]
+
+/** The folders that lint checks. */
+export const SOURCE_FOLDERS: readonly string[] = FLOORS.slice(1).flat()
+
+/** Types, ports and pure functions. Code that runs in simulation imports nothing but these. */
+const CORE = [/^client\/(?!rpc\/(?!errors\.ts))/, 'ethereum/core/', 'upkeep/core/']
+const PROTOCOL = [...CORE, 'operator/core/', 'operator/protocol/']
+const LOWER = ['client/', 'ethereum/', 'upkeep/']
+
+type Place = string | RegExp
+
+/** Rooms that may import less than their floor allows: themselves, and what is listed. */
+const ROOMS: Readonly<Record<string, readonly Place[]>> = {
+  'client/': [],
+  'ethereum/core/': CORE,
+  'upkeep/core/': CORE,
+  'upkeep/tasks/': [...CORE, 'upkeep/task.ts', 'upkeep/backoff.ts'],
+  'operator/core/': CORE,
+  'operator/protocol/': PROTOCOL,
+  'operator/signer/': [...PROTOCOL, 'ethereum/keys/'],
+  'operator/adapters/': [...PROTOCOL, ...LOWER],
+  'operator/ceremonies/': PROTOCOL,
+  'operator/disputes/': PROTOCOL,
+  'operator/duties/': PROTOCOL,
+  'operator/pay/': PROTOCOL,
+  'operator/keygen/': [...PROTOCOL, 'operator/ceremonies/'],
+  'operator/rotation/': [...PROTOCOL, 'operator/ceremonies/'],
+  'dapp/src/': ['client/'],
+  // The local chain is a stand-in for other teams' clients, so it shares no code that talks to
+  // them.
+  'devnet/chain/': ['ethereum/endpoints/free-ports.ts', 'cli/support/arguments.ts'],
+  // The life judges operators from outside.
+  'devnet/life/': [...LOWER, 'typechain-types/', 'deploy/', 'dapp/server/', 'cli/', 'devnet/chain/'],
+}
+
+/** Packages that a room must not import, by the beginning of their names. */
+const REFUSED_PACKAGES: Readonly<Record<string, readonly string[]>> = {
+  'client/': ['node:'],
+  'dapp/src/': ['node:'],
+  'ethereum/core/': ['@lodestar/'],
+  'upkeep/core/': ['@lodestar/'],
+  'operator/core/': ['@lodestar/'],
+}
+
+/** Finds imports, re-exports, and the modules of threads and child processes. */
+const IMPORT = /(?:\bfrom |\bimport ?\(?|\bimport\.meta\.resolve\()'([^'\s]+)'|\bnew URL\('(\.[^']+\.(?:ts|mjs))'/g
+
+/** Returns what a source imports: names of packages, and paths from the repository's root. */
+export function importsOf(path: string, text: string): readonly string[] {
+  return [...text.matchAll(IMPORT)]
+    .map(([, imported, loaded]) => imported ?? loaded ?? '')
+    .map((name) => (name.startsWith('.') ? `./${posix.join(posix.dirname(path), name)}` : name))
+}
+
+const topOf = (path: string): string => path.split('/', 1)[0] ?? ''
+const floorOf = (path: string): number => FLOORS.findIndex((floor) => floor.includes(topOf(path)))
+const isIn = (path: string, place: Place): boolean => (typeof place === 'string' ? path.startsWith(place) : place.test(path))
+
+/** Returns why a source must not import something of `importsOf`. Undefined if it may. */
+export function faultOf(path: string, imported: string): string | undefined {
+  if (!imported.startsWith('./')) {
+    const refusing = Object.entries(REFUSED_PACKAGES).find(
+      ([room, names]) => isIn(path, room) && names.some((name) => isIn(imported, name)),
+    )
+    return refusing && `${refusing[0]} must work without this package`
+  }
+  const target = imported.slice(2)
+  const [room, allowed] = Object.entries(ROOMS).find(([name]) => isIn(path, name)) ?? []
+  if (room !== undefined && allowed !== undefined) {
+    return [room, ...allowed].some((place) => isIn(target, place)) ? undefined : `${room} may not import from there`
+  }
+  if (topOf(target) === topOf(path)) return undefined
+  // Benchmarks and scripts use the simulations and stand-ins of the tests.
+  if (topOf(target) === 'test' && ['bench', 'scripts'].includes(topOf(path))) return undefined
+  return floorOf(target) >= 0 && floorOf(target) < floorOf(path) ? undefined : `${topOf(path)}/ may import only from lower floors`
+}

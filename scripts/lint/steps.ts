@@ -1,0 +1,10 @@
+import type { Step } from '../support/steps.ts'
+
+/** The checks of `npm run lint`. `npm test` runs them too. */
+export const LINT_STEPS: readonly Step[] = [
+  { name: 'types', command: ['tsc', '--noEmit'] },
+  { name: 'types of the page', command: ['tsc', '--noEmit', '--project', 'dapp'] },
+  { name: 'floors', command: [process.execPath, '--disable-warning=ExperimentalWarning', 'scripts/lint/check-floors.ts'] },
+  { name: 'format and lint', command: ['biome', 'check', '--error-on-warnings'] },
+  { name: 'floating promises', command: ['oxlint', '--type-aware', '--deny-warnings'] },
+]

@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { type JsonRpcProvider, makeError, Wallet } from 'ethers'
+import { StakerError } from '../../../cli/staker/connection.ts'
+import { completeCount } from '../../../cli/staker/count.ts'
+import { isFinal } from '../../../cli/staker/rescue.ts'
+import { senderOf } from '../../../cli/staker/work.ts'
+import { toAddress } from '../../../ethereum/core/parse.ts'
+import { ReceiptError } from '../../../ethereum/transactions/receipt.ts'
+import { Backoff } from '../../../upkeep/backoff.ts'
+import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
+import type { Call, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
+import type { Work } from '../../../upkeep/task.ts'
+
+const REQUEST = { to: toAddress(`0x${'aa'.repeat(20)}`), data: '0x', value: 0n, label: 'counts.count' } as const
+
+/** A refusal as execution clients tell it. */
+const nothingToProve = () =>
+  makeError('reverted', 'CALL_EXCEPTION', {
+    ...{ action: 'call', reason: null, invocation: null, revert: null, transaction: { to: null, data: '' } },
+    data: INTERFACES.counts.encodeErrorResult('NothingToProve', [3n]),
+  })
+
+describe('a step that reverts in its block', () => {
+  /** Sends a step. `statuses` are those of its receipts. */
+  async function send(statuses: readonly number[], isRefusedThen: boolean) {
+    let sent = 0
+    const provider = {
+      getBalance: async () => 0n,
+      getBlock: async () => ({ gasLimit: 60_000_000n }),
+      getFeeData: async () => ({ maxFeePerGas: 1n, maxPriorityFeePerGas: 1n }),
+      getNetwork: async () => ({ chainId: 1n }),
+      getTransactionCount: async () => sent,
+      getTransactionReceipt: async () => ({ status: statuses[sent - 1], hash: `0x${'11'.repeat(32)}`, blockNumber: 1, gasUsed: 1n }),
+      call: async () => {
+        if (sent > 0 && isRefusedThen) throw nothingToProve()
+        return '0x'
+      },
+      estimateGas: async () => 21_000n,
+      send: async (method: string) => {
+        if (method === 'eth_sendRawTransaction') sent += 1
+      },
+    }
+    const wallet = Wallet.createRandom(provider as unknown as JsonRpcProvider) as unknown as Wallet
+    const noted: string[] = []
+    const outcome = await senderOf(wallet, (label) => noted.push(label))
+      .send(REQUEST)
+      .catch((error: { readonly code: string }) => error.code)
+    return { outcome: typeof outcome === 'string' ? outcome : outcome.status, sent, noted }
+  }
+
+  it('was done by somebody else if the contract refuses it now', async () => {
+    assert.deepEqual(await send([0], true), { outcome: 'refused', sent: 1, noted: [] })
+  })
+
+  it('is sent once more if the contract still takes it', async () => {
+    assert.deepEqual(await send([0, 1], false), { outcome: 'included', sent: 2, noted: ['counts.count'] })
+  })
+
+  it('ends the command if it reverts again', async () => {
+    assert.deepEqual(await send([0, 0], false), { outcome: 'REVERTED', sent: 2, noted: [] })
+  })
+})
+
+it('ends a rescue if a contract refuses the same step twice in a row, not if a client is silent', () => {
+  const refusal = new StakerError('REFUSED', 'The ETH of this request is not here yet.')
+  assert.equal(isFinal(refusal, ''), false)
+  assert.equal(isFinal(refusal, refusal.message), true)
+  assert.equal(isFinal(new Error('no answer'), 'no answer'), false)
+  assert.equal(isFinal(new ReceiptError('REVERTED', 'reverted'), ''), true)
+})
+
+describe('a count by a staker', () => {
+  const POOLS = 600n
+
+  /** Contracts with a snapshot of many pools. An operator may have proven the first ones meanwhile. */
+  function workWith(onSend: (chain: { nextPoolId: bigint }) => TransactionOutcome['status']) {
+    const chain = { nextPoolId: 1n }
+    const sent: Call[] = []
+    const answers: Readonly<Record<string, (...args: readonly bigint[]) => unknown>> = {
+      lastCounted: () => (chain.nextPoolId > POOLS ? 6n : 5n),
+      snapshot: () => 7n,
+      snapshotOf: (id) => ({ timestamp: id === 6n ? 384_012n : 12n, lastRequestId: 0n, lastPoolId: POOLS, nextPoolId: chain.nextPoolId }),
+      provable: () => ({ poolIds: [], validators: [] }),
+      pools: () => [],
+    }
+    const work = {
+      ...{ epoch: 1_000, slot: 32_001, backoff: new Backoff(), signal: new AbortController().signal },
+      beacon: { spec: { slotsPerEpoch: 32, genesisTimeMs: 0, slotDurationMs: 12_000 } },
+      contracts: {
+        read: async ({ method, args }: Call) => answers[method]?.(...(args as bigint[])),
+        bytesOf: () => 1,
+        estimate: async () => 1n,
+      },
+      proofs: {
+        prove: async ({ snapshotId, first, size }: Readonly<Record<string, number>>) => ({
+          ...{ contract: 'counts', method: 'count', args: [snapshotId, first, size] },
+        }),
+      },
+      send: async (call: Call) => {
+        sent.push(call)
+        return { status: onSend(chain), error: 'NothingToProve', args: { nextPoolId: chain.nextPoolId } }
+      },
+    } as unknown as Work
+    return { work, firstPools: () => sent.map(({ args }) => Number(args[1])) }
+  }
+  const need = { since: 1_000, request: 0n }
+
+  it('goes on behind what an operator has proven first', async () => {
+    const { work, firstPools } = workWith((chain) => {
+      const isFirst = chain.nextPoolId === 1n
+      chain.nextPoolId = isFirst ? 301n : POOLS + 1n
+      return isFirst ? 'refused' : 'included'
+    })
+    await completeCount(work, need)
+    assert.deepEqual(firstPools(), [1, 301])
+  })
+
+  it('gives up if the chain refuses a step that it still needs', async () => {
+    const { work, firstPools } = workWith(() => 'refused')
+    await assert.rejects(completeCount(work, need), { code: 'REFUSED', message: /^the contract refused/ })
+    assert.deepEqual(firstPools(), [1, 1])
+  })
+})

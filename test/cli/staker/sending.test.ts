@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import { BrowserProvider, type Eip1193Provider, parseEther, parseUnits, toQuantity, Wallet } from 'ethers'
+import { network } from 'hardhat'
+import { seeThrough } from '../../../cli/staker/sending.ts'
+import { until } from '../../support/adapters/wait.ts'
+
+const value = parseEther('1')
+
+/** Sends ETH on a chain that makes blocks only when it is told to. Returns when the transaction has waited once in vain. */
+async function waitingTransfer(t: TestContext) {
+  const chain = await network.create()
+  const provider = new BrowserProvider(chain.provider as Eip1193Provider, undefined, { cacheTimeout: -1 })
+  const [wallet, to] = [new Wallet(Wallet.createRandom().privateKey, provider), Wallet.createRandom().address]
+  t.after(() => chain.close())
+  await provider.send('hardhat_setBalance', [wallet.address, toQuantity(10n * value)])
+  await provider.send('evm_setAutomine', [false])
+  const told: string[] = []
+  const sending = seeThrough(wallet, { to, value }, { patienceMs: 1, tell: (sentence) => told.push(sentence) })
+  sending.catch(() => undefined)
+  await until('a wait in vain', () => told.length > 0, 60_000)
+  const mine = () => provider.send('evm_mine', [])
+  return { provider, wallet, to, told, sending, mine }
+}
+
+describe('a staker’s transaction that no block takes', { timeout: 120_000 }, () => {
+  it('is waited for at the same fee while gas costs the same', async (t) => {
+    const { told, sending, mine } = await waitingTransfer(t)
+    await until('more waits', () => told.length > 2, 60_000)
+    await mine()
+    const { hash } = await sending
+    assert.ok(told.every((sentence) => sentence.startsWith(`transaction ${hash} is in no block yet`)))
+  })
+
+  it('follows a rising fee, and is made once', async (t) => {
+    const { provider, to, told, sending, mine } = await waitingTransfer(t)
+    await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(parseUnits('500', 'gwei'))])
+    await mine()
+    assert.equal(await provider.getBalance(to), 0n)
+    await until('another version', () => new Set(told).size > 1, 60_000)
+    await mine()
+    assert.equal((await sending).status, 1)
+    await mine()
+    assert.equal(await provider.getBalance(to), value)
+  })
+
+  it('is given up when another transaction of the account takes its place', async (t) => {
+    const { provider, wallet, to, sending, mine } = await waitingTransfer(t)
+    const fee = parseUnits('100', 'gwei')
+    await wallet.sendTransaction({ to: wallet.address, nonce: 0, gasLimit: 21_000, maxFeePerGas: fee, maxPriorityFeePerGas: fee })
+    await mine()
+    await assert.rejects(sending, { code: 'NOT_INCLUDED' })
+    assert.equal(await provider.getBalance(to), 0n)
+  })
+})

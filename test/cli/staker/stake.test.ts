@@ -1,0 +1,196 @@
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { encryptKeystoreJson, HDNodeWallet, type JsonRpcProvider } from 'ethers'
+import { readChainFacts } from '../../../deploy/chain.ts'
+import { deployNetwork } from '../../../deploy/deploy.ts'
+import { readParameters } from '../../../deploy/parameters.ts'
+import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
+import { connectProvider } from '../../../ethereum/execution/provider.ts'
+import { badLine } from '../../support/adapters/bad-line.ts'
+
+const PASSWORD = 'correct horse battery staple'
+const NOWHERE = 'http://127.0.0.1:9'
+const SOMEBODY = `0x${'ab'.repeat(20)}`
+
+type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
+
+function stake(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
+  return new Promise((resolve) => {
+    const options = { env: { ...process.env, ...env } }
+    execFile(process.execPath, ['cli/staker/main.ts', ...args], options, (error, stdout, stderr) =>
+      resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
+    )
+  })
+}
+
+async function refuses(args: readonly string[], expected: RegExp, env: Readonly<Record<string, string>> = {}): Promise<void> {
+  const { code, stdout, stderr } = await stake(args, env)
+  assert.equal(code, 1, `${args.join(' ')} ended with ${code}`)
+  assert.match(stderr, expected)
+  assert.equal(stdout, '')
+  assert.doesNotMatch(stderr, /\n\s+at |\d{19}/)
+}
+
+describe('stake, wrongly used', { concurrency: 2 }, () => {
+  const network = ['--rpc-url', NOWHERE, '--directory', SOMEBODY]
+  const cases: readonly (readonly [args: readonly string[], expected: RegExp])[] = [
+    [['dance'], /^stake: unknown command 'dance'/],
+    [['deposit'], /^stake: required option '--rpc-url <url>' not specified/],
+    [['deposit', '--amount', '0'], /^stake: option '--amount <eth>' argument '0' is invalid\. Expected an amount of ETH above 0/],
+    [['withdraw', '--amount', 'much'], /^stake: option '--amount <eth>' argument 'much' is invalid/],
+    [['claim', '--request', '0'], /^stake: .*Expected its number, from 1\./],
+    [['cdt', 'lock', '--amount', 'x'], /^stake: option '--amount <cdt>' argument 'x' is invalid/],
+    [['rescue', ...network, '--key-file', 'key'], /^stake: required option '--beacon-url <url>' not specified/],
+    [['balance', ...network], /^stake: whose account\? Give --address, or --key-file/],
+    [['balance', ...network, '--address', '0x12'], /^stake: .*Expected an address \(0x and 40 hex digits\)/],
+    [['balance', ...network, '--address', SOMEBODY], /^stake: no execution client answers at http:\/\/127\.0\.0\.1:9/],
+  ]
+  for (const [args, expected] of cases) it(`says what is wrong with "${args.join(' ')}"`, () => refuses(args, expected))
+})
+
+it('says that "--" is missing when npm has kept the flags, before anything is sent', async () => {
+  const run = (command: string, args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<string> =>
+    new Promise((resolve) => {
+      execFile(command, args, { timeout: 60_000, env: { ...process.env, ...env } }, (_error, stdout, stderr) => resolve(stdout + stderr))
+    })
+  const said = (program: string, flag: string) =>
+    `${program}: npm took ${flag} for itself, as "--" is missing: write "npm run ${program} -- " and then the rest`
+  const byNpm = await run('npm', ['run', '--silent', 'stake', 'deposit', '--amount', '1'])
+  assert.ok(byNpm.includes(said('stake', '--amount')), byNpm)
+  // As npm starts them: the flags are in the environment.
+  for (const [program, script, flag] of [
+    ['start', 'devnet/life/main.ts', 'once'],
+    ['simulate', 'test/operator/simulation/main.ts', 'seeds'],
+  ] as const) {
+    const env = { npm_lifecycle_event: program, [`npm_config_${flag.replace('-', '_')}`]: 'true' }
+    const output = await run(process.execPath, [script], env)
+    assert.ok(output.startsWith(said(program, `--${flag}`)), output)
+  }
+})
+
+describe('stake on a real chain', { timeout: 600_000 }, () => {
+  const folder = mkdtempSync(join(tmpdir(), 'open-pools-stake-'))
+  let chain: RunningChain
+  let provider: JsonRpcProvider
+  let env: Readonly<Record<string, string>>
+  let address: string
+
+  before(async () => {
+    chain = await startChain()
+    provider = await connectProvider(chain.executionUrl)
+    const wallet = (place: number) => HDNodeWallet.fromPhrase(chain.mnemonic, undefined, `m/44'/60'/0'/0/${place}`)
+    const facts = await readChainFacts(chain.beaconUrl)
+    const { addresses } = await deployNetwork({
+      signer: wallet(0).connect(provider),
+      chain: facts,
+      parameters: readParameters('devnet'),
+    })
+    const [keyFile, passwordFile] = [join(folder, 'key.json'), join(folder, 'password')]
+    const { privateKey } = wallet(1)
+    address = wallet(1).address
+    writeFileSync(keyFile, await encryptKeystoreJson({ address, privateKey }, PASSWORD, { scrypt: { N: 1_024 } }))
+    writeFileSync(passwordFile, PASSWORD)
+    env = {
+      OPENPOOLS_RPC_URL: chain.executionUrl,
+      OPENPOOLS_BEACON_URL: chain.beaconUrl,
+      OPENPOOLS_DIRECTORY: addresses.directory,
+      OPENPOOLS_KEY_FILE: keyFile,
+      OPENPOOLS_PASSWORD_FILE: passwordFile,
+    }
+  })
+  after(async () => {
+    provider?.destroy()
+    await chain?.stop()
+    rmSync(folder, { recursive: true, force: true })
+  })
+
+  it('is refused in sentences with amounts in ETH', async () => {
+    await refuses(['withdraw', '--amount', 'all'], /^stake: 0x\w{40} holds no bETH: deposit first/, env)
+    await refuses(['deposit', '--amount', '0.001'], /^stake: The smallest deposit is 0\.01 ETH\.\n/, env)
+    await refuses(['deposit', '--amount', '40'], /^stake: Only 31\.99 ETH fit in now\./, env)
+    await refuses(['deposit', '--amount', '99999999999'], /^stake: 0x\w{40} holds \S+ ETH, less than the 99999999999 ETH to send/, env)
+    writeFileSync(join(folder, 'empty'), '')
+    await refuses(
+      ['deposit', '--amount', '1', '--password-file', join(folder, 'empty')],
+      /^stake: the first line of \S+empty is empty: an empty password does not open \S+key\.json/,
+      env,
+    )
+    await refuses(['claim'], /^stake: 0x\w{40} has nothing to claim now\n/, env)
+    await refuses(['cdt', 'lock', '--amount', '1'], /^stake: 0x\w{40} holds 0 CDT: that is all it can lock\n/, env)
+    const elsewhere = ['balance', '--address', SOMEBODY, '--directory', SOMEBODY]
+    await refuses(elsewhere, /^stake: There is no Open Pools network at 0x\w{40} on chain \d+\.\n/, env)
+    const { OPENPOOLS_DIRECTORY: _, ...others } = env
+    await refuses(['balance', '--address', SOMEBODY], /^stake: No Open Pools network is published for chain \d+\. To use another, /, others)
+    await refuses(['balance', '--address', SOMEBODY, '--rpc-url', chain.beaconUrl], /^stake: .* is the API of a beacon node; expected/, env)
+  })
+
+  const json = async (...args: readonly string[]) => {
+    const { code, stdout, stderr } = await stake([...args, '--json'], env)
+    assert.equal(code, 0, stderr)
+    return JSON.parse(stdout) as Readonly<Record<string, unknown>>
+  }
+
+  it('takes a deposit; people see round amounts, programs exact ones', async () => {
+    const deposited = await stake(['deposit', '--amount', '0.5'], env)
+    assert.match(deposited.stdout, /^deposited 0\.5 ETH; 0x\w{40} now holds 0\.5 ETH as bETH \(gas: \S+ \w+\)\n$/, deposited.stderr)
+    assert.match(String((await json('balance')).balance), /^(5|4)\d{17}$/)
+  })
+
+  it('wraps bETH and unwraps it', async () => {
+    const { wrapped } = await json('wrap', '--amount', '0.2')
+    assert.equal((await json('balance')).wrapped, wrapped)
+    assert.match((await stake(['balance'], env)).stdout, /holds 0\.3 ETH as bETH, and 0\.\d+ wbETH worth 0\.2 ETH\n/)
+    await json('wrap', '--amount', 'all')
+    await refuses(['withdraw', '--amount', 'all'], /holds no bETH, only 0\.\d+ wbETH: call "stake unwrap --amount all" first\n/, env)
+    await json('unwrap', '--amount', 'all')
+    assert.equal((await json('balance')).wrapped, '0')
+  })
+
+  it('queues a request, and pays it after a count that the staker makes', async () => {
+    await refuses(['withdraw', '--amount', '0.6'], /^stake: You have 0\.5 ETH staked, less than 0\.6 ETH\.\n/, env)
+    await refuses(['withdraw', '--amount', '0.000000000000000001'], /^stake: The smallest withdrawal is 0\.000000001 ETH\.\n/, env)
+    const requested = await stake(['withdraw', '--amount', 'all'], env)
+    assert.match(requested.stdout, /^request 1 for 0\.5 ETH is queued; "stake requests" tells how far it is/, requested.stderr)
+    const expected = /^request 1 for 0\.5 ETH waits for the next count, ready between 20\S+ \d\d:\d\d UTC and 20\S+ \d\d:\d\d UTC\n$/
+    assert.match((await stake(['requests'], env)).stdout, expected)
+    await refuses(['claim'], /^stake: 0x\w{40} has nothing to claim now: request 1 for 0\.5 ETH waits for the next count\n/, env)
+    await refuses(['claim', '--request', '1'], /^stake: The ETH of this request is not here yet\.\n/, env)
+
+    const counted = await stake(['count'], env)
+    assert.match(counted.stdout, /^counted all pools in 2 transactions, for \S+ ETH of gas\n/, counted.stderr)
+    const [request] = (await json('requests')).requests as readonly { readonly stage: string }[]
+    assert.equal(request?.stage, 'ready')
+    assert.match((await stake(['claim'], env)).stdout, /^0\.5 ETH paid to 0x\w{40} \(gas: /)
+    assert.deepEqual((await json('requests')).requests, [])
+  })
+
+  it('rescues all that the account holds, also beside an open request', async () => {
+    await json('deposit', '--amount', '0.5')
+    await json('withdraw', '--amount', '0.1')
+    await json('wrap', '--amount', '0.2')
+    const { paid } = await json('rescue')
+    assert.match(String(paid), /^(5|4)\d{17}$/)
+    const { balance, wrapped } = await json('balance')
+    assert.deepEqual([balance, wrapped], ['0', '0'])
+  })
+
+  it('tells of a deposit that was made, though the client falls silent after it', async () => {
+    let isSilent = false
+    const line = badLine(chain.executionUrl, (method) => {
+      isSilent ||= method === 'eth_sendRawTransaction'
+      return isSilent && method === 'eth_call' ? 'unheard' : undefined
+    })
+    await line.start()
+    try {
+      const { code, stdout, stderr } = await stake(['deposit', '--amount', '0.1', '--rpc-url', line.url], env)
+      assert.equal(code, 0, stderr)
+      assert.match(stdout, /^deposited 0\.1 ETH; "stake balance" tells what it came to \(gas: /)
+    } finally {
+      await line.stop()
+    }
+  })
+})

@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { Operator } from '../../../../devnet/life/operators.ts'
+import { hintsOf } from '../../../../devnet/life/report/hints.ts'
+import { leaverOf } from '../../../../devnet/life/stages/departure.ts'
+
+const person = (name: string) => ({ name, address: '0xaa', keyFile: `/life/${name}.json`, passwordFile: '/life/password.txt' })
+const operator = (id: number): Operator => ({
+  name: `operator-${id}`,
+  owner: person(`owner-${id}`),
+  folder: `/life/operator-${id}`,
+  p2pPort: 9000 + id,
+  httpPort: 8000 + id,
+  producerId: id,
+  process: undefined,
+  state: 'running',
+})
+
+it('a network that stays up says how to watch an operator and to have it leave: one that has not left', () => {
+  const operators = [operator(1), operator(2)]
+  // The other has more seats.
+  const { leaver, held } = leaverOf({ operators, pools: [{ members: [1, 2] }, { members: [1] }] })
+  assert.deepEqual([leaver.name, held], ['operator-1', 2])
+  const network = { executionUrl: 'http://execution', beaconUrl: 'http://beacon', directory: '0xdd', pageUrl: 'http://page' }
+  const hints = hintsOf({ network, stakers: [person('staker-1')], operators })
+  const commands = hints.flatMap((line) => line.match(/npm run openpools -- .*/) ?? [])
+  assert.deepEqual(commands, [
+    'npm run openpools -- status --url http://127.0.0.1:8002',
+    'npm run openpools -- ceremony --url http://127.0.0.1:8002',
+    'npm run openpools -- leave --data-dir /life/operator-2 --rpc-url http://execution --directory 0xdd --owner-key-file /life/owner-2.json --owner-password-file /life/password.txt',
+  ])
+  assert.match(hints.at(-1) ?? '', /\/life\/operator-N, .* owner-N\.json/)
+})

@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { Header } from '../../../../devnet/life/watch/beacon-api.ts'
+import { CountWatch } from '../../../../devnet/life/watch/count-watch.ts'
+
+const ETH = 10n ** 18n
+const SLOT = 10
+const SNAPSHOT = { blockNumber: SLOT, index: 5, args: { snapshotId: 1n, timestamp: BigInt(SLOT) } }
+
+/** Checks a count that found `assets`. Pool 1 had 1 ETH before the snapshot's block, and the contracts 100 ETH at the snapshot. */
+async function check(assets: bigint, more: Record<string, readonly object[]>): Promise<number> {
+  const first = { blockNumber: 2, index: 9, args: { poolId: 1n, publicKey: '0x01' } }
+  const events: Record<string, readonly object[]> = {
+    ...more,
+    PoolCreated: [first, ...(more.PoolCreated ?? [])],
+    SnapshotTaken: [SNAPSHOT],
+    CountCompleted: [{ args: { snapshotId: 1n, assets } }],
+  }
+  const contract = {
+    filters: new Proxy({}, { get: (_, name) => () => name }),
+    queryFilter: async (name: string) => events[name] ?? [],
+    snapshotOf: async () => ({ balance: 100n * ETH }),
+  }
+  const beacon = {
+    header: async () => ({}),
+    validators: async (_: string, keys: readonly string[]) => (keys.includes('0x01') ? [{ balance: 10n ** 9n }] : []),
+    pendingDeposits: async () => new Map(),
+  }
+  const sources = { beacon, provider: { getBlockNumber: async () => 0 }, contracts: { counts: contract, pools: contract } }
+  const watch = new CountWatch({ ...sources, genesisTime: 0, slotSeconds: 1 } as unknown as ConstructorParameters<typeof CountWatch>[0])
+  await watch.catchUp({ slot: SLOT } as Header)
+  return (await watch.check()).length
+}
+
+it('counts what has happened to pools in a snapshot’s own block, up to the snapshot', async () => {
+  for (const [name, args, change] of [
+    ['PoolFilled', { amount: 40n * ETH }, 40n * ETH],
+    ['PoolCreated', { poolId: 2n, publicKey: '0x02' }, ETH],
+    ['PoolClosed', { poolId: 1n }, -ETH],
+  ] as const) {
+    const [before, after] = [4, 6].map((index) => ({ [name]: [{ blockNumber: SLOT, index, args }] }))
+    assert.equal(await check(101n * ETH + change, before ?? {}), 1, name)
+    assert.equal(await check(101n * ETH, after ?? {}), 1, name)
+    await assert.rejects(check(101n * ETH, before ?? {}), /own account says/)
+  }
+})

@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { eventsSoFar } from '../../../../devnet/life/watch/events.ts'
+
+test('events are found once each, late ones and those of other branches too, and old blocks are not asked for again', async () => {
+  let head = 0
+  let logs: { readonly blockNumber: number; readonly name: string }[] = []
+  const asked: number[] = []
+  const events = eventsSoFar({ getBlockNumber: async () => head }, async (from) => {
+    asked.push(from)
+    return logs.filter(({ blockNumber }) => blockNumber >= from)
+  })
+  const names = async () => (await events()).map(({ name }) => name)
+  logs = [{ blockNumber: 3, name: 'a' }]
+  head = 5
+  assert.deepEqual(await names(), ['a'])
+  logs = [
+    { blockNumber: 3, name: 'b' },
+    { blockNumber: 19, name: 'c' },
+  ]
+  head = 20
+  assert.deepEqual(await names(), ['b', 'c'])
+  logs.push({ blockNumber: 20, name: 'late' })
+  head = 21
+  assert.deepEqual(await names(), ['b', 'c', 'late'])
+  assert.deepEqual(asked, [0, 0, 13])
+})

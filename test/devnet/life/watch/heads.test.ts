@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { BeaconApi } from '../../../../devnet/life/watch/beacon-api.ts'
+import { Heads } from '../../../../devnet/life/watch/heads.ts'
+
+it('knows since when the chain is where it is', async () => {
+  const slots = [7, 7, 8]
+  const beacon: Partial<BeaconApi> = {
+    header: async () => ({ root: '0x', slot: slots.shift() ?? 8, proposerIndex: 0, parentRoot: '0x', stateRoot: '0x' }),
+    finalizedEpoch: async () => 1,
+  }
+  const heads = new Heads(beacon as BeaconApi)
+  const seen: number[] = []
+  const over = new AbortController()
+  heads.each(async () => {
+    seen.push(heads.latest?.since ?? 0)
+    if (seen.length === 3) over.abort()
+  })
+  await heads.follow(over.signal)
+  const [first = 0, second = 0, moved = 0] = seen
+  assert.ok(first > 0)
+  assert.equal(second, first)
+  assert.ok(moved > first)
+})

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { leadersOfBlocks } from '../../../../devnet/life/watch/leaders.ts'
+import { leaderOf } from '../../../../operator/protocol/qbft/identity.ts'
+import { INSTANCE_CODES } from '../../../../operator/protocol/qbft/types.ts'
+
+describe('leaders of blocks', () => {
+  it('are those that the operators follow, soonest first, of our pools alone', () => {
+    const pools = [
+      { poolId: 3, validatorIndex: 17, members: [4, 2, 7, 1] },
+      { poolId: 5, validatorIndex: 20, members: [6, 5, 3, 2] },
+    ]
+    const proposers = [
+      { slot: 90, index: 20 },
+      { slot: 88, index: 2 },
+      ...Array.from({ length: 8 }, (_, i) => ({ slot: 80 + i, index: i % 2 === 0 ? 17 : 20 })),
+    ]
+    const expected = proposers
+      .toSorted((a, b) => a.slot - b.slot)
+      .flatMap(({ slot, index }) => {
+        const pool = pools.find(({ validatorIndex }) => validatorIndex === index)
+        if (pool === undefined) return []
+        const leader = leaderOf({ poolId: pool.poolId, height: slot, duty: INSTANCE_CODES.proposal }, pool.members.length)
+        return [pool.members[leader(1) - 1]]
+      })
+    assert.equal(expected.length, 9)
+    assert.deepEqual(leadersOfBlocks(pools, proposers), expected)
+  })
+})

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { OperatorStatus } from '../../../../devnet/life/operators.ts'
+import { explainMissed, missedText } from '../../../../devnet/life/watch/missed.ts'
+
+const POOLS = [{ poolId: 3, validatorIndex: 18 }]
+const saying = (slot: number, detail: string): OperatorStatus =>
+  ({ duties: { lastMissed: [{ type: 'proposal', poolId: 3, slot, detail }] } }) as unknown as OperatorStatus
+
+it('tells of each missed duty what the members of its cluster said, each reason once', () => {
+  const statuses = [
+    saying(7, 'known too late'),
+    undefined,
+    saying(7, 'known too late'),
+    saying(7, 'no decision in time'),
+    saying(8, 'other'),
+  ]
+  const missed = explainMissed([{ type: 'proposal', slot: 7, validator: 18 }], POOLS, statuses)
+  assert.deepEqual(missed, [{ type: 'proposal', slot: 7, poolId: 3, reasons: ['known too late', 'no decision in time'] }])
+  assert.equal(missedText(missed), 'proposal of pool 3 in slot 7 (known too late; no decision in time)')
+})
+
+it('names a few, and counts the others', () => {
+  const missed = explainMissed(
+    Array.from({ length: 6 }, (_, slot) => ({ type: 'attestation' as const, slot, validator: 18 })),
+    POOLS,
+    [],
+  )
+  assert.match(missedText(missed), /^attestation of pool 3 in slot 0, .* slot 3, 2 more$/)
+})

@@ -1,0 +1,157 @@
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import type { BeaconNodeClient } from '../../../../ethereum/beacon/node.ts'
+import { bytesToHex, hexToBytes, toBlsSignature, toEpoch, toRoot, toSlot, toValidatorIndex } from '../../../../ethereum/core/parse.ts'
+import { sendJson } from '../../../support/adapters/http.ts'
+import { GENESIS, root, ServedNode, SPEC } from '../../../support/adapters/served-node.ts'
+
+const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
+/** The first slot of Gloas on the served chain. */
+const SLOT = toSlot(Number(SPEC.GLOAS_FORK_EPOCH) * Number(SPEC.SLOTS_PER_EPOCH))
+
+describe('payloads that come apart from blocks', () => {
+  const served = new ServedNode()
+  const { routes, server } = served
+  let node: BeaconNodeClient
+  let ssz: typeof import('@lodestar/types')['ssz']
+
+  before(async () => {
+    node = await served.connect()
+    ;({ ssz } = await import('@lodestar/types'))
+  })
+  after(() => server.stop())
+
+  /** A block of Gloas that names its payload as the consensus specification wants it. */
+  function contentsOf() {
+    const contents = ssz.gloas.BlockContents.defaultValue()
+    const { block, executionPayloadEnvelope: envelope } = contents
+    const { payload } = envelope
+    const bid = block.body.signedExecutionPayloadBid.message
+    Object.assign(block, { slot: SLOT, proposerIndex: 5, parentRoot: hexToBytes(root('77')) })
+    Object.assign(payload, { slotNumber: SLOT, blockHash: hexToBytes(root('12')), gasLimit: 60_000_000 })
+    payload.feeRecipient = new Uint8Array(20).fill(0xfe)
+    Object.assign(bid, { builderIndex: Infinity, blockHash: payload.blockHash, gasLimit: 60_000_000n })
+    bid.executionRequestsRoot = ssz.gloas.ExecutionRequests.hashTreeRoot(envelope.executionRequests)
+    bid.blobKzgCommitments = [new Uint8Array(48).fill(1)]
+    contents.blobs = [new Uint8Array(131_072).fill(3)]
+    contents.kzgProofs = [new Uint8Array(48).fill(2)]
+    Object.assign(envelope, { builderIndex: Infinity, parentBeaconBlockRoot: block.parentRoot })
+    envelope.beaconBlockRoot = ssz.gloas.BeaconBlock.hashTreeRoot(block)
+    return contents
+  }
+  const read = (contents: ReturnType<typeof contentsOf>) =>
+    node.readBlock({ fork: 'gloas', blinded: false, ssz: ssz.gloas.BlockContents.serialize(contents) })
+
+  it('are built with their block, agreed on without blobs, and published after it with them', async () => {
+    const contents = contentsOf()
+    const meta = { version: 'gloas', execution_payload_value: '12', consensus_block_value: '34', execution_payload_included: true }
+    routes.set(`POST /eth/v4/validator/blocks/${SLOT}`, (response) =>
+      sendJson(response, { ...meta, data: ssz.gloas.BlockContents.toJson(contents) }),
+    )
+    const block = await node.produceBlock(SLOT, SIGNATURE)
+    assert.equal(block.blockRoot, bytesToHex(ssz.gloas.BeaconBlock.hashTreeRoot(contents.block)))
+    assert.equal(block.payloadRoot, bytesToHex(ssz.gloas.ExecutionPayloadEnvelope.hashTreeRoot(contents.executionPayloadEnvelope)))
+    assert.equal(block.feeRecipient, `0x${'fe'.repeat(20)}`)
+    assert.ok(block.hasBlobs && block.blobs !== undefined && block.ssz.length < block.blobs.length)
+    // Another member reads the same from what the cluster agrees on.
+    const { blobs: _, ...agreed } = block
+    assert.deepEqual(await node.readBlock(block), agreed)
+
+    const published = new Map<string, unknown>()
+    for (const path of ['/eth/v2/beacon/blocks', '/eth/v1/beacon/execution_payload_envelopes']) {
+      routes.set(`POST ${path}`, (response, body) => {
+        if (!body.startsWith('{')) return sendJson(response, { code: 415, message: 'JSON only' }, 415)
+        published.set(path, JSON.parse(body))
+        response.writeHead(200).end()
+      })
+    }
+    await node.publishBlock(block, SIGNATURE)
+    await node.publishPayload(block, SIGNATURE)
+    const signature = hexToBytes(SIGNATURE)
+    assert.deepEqual(
+      [...published.values()],
+      [
+        ssz.gloas.SignedBeaconBlock.toJson({ message: contents.block, signature }),
+        ssz.gloas.SignedExecutionPayloadEnvelopeContents.toJson({
+          signedExecutionPayloadEnvelope: { message: contents.executionPayloadEnvelope, signature },
+          kzgProofs: contents.kzgProofs,
+          blobs: contents.blobs,
+        }),
+      ],
+    )
+  })
+
+  it('are refused if the block names another payload, or a builder’s', async () => {
+    const changes: readonly ((contents: ReturnType<typeof contentsOf>) => void)[] = [
+      ({ executionPayloadEnvelope }) => executionPayloadEnvelope.beaconBlockRoot.fill(9),
+      ({ executionPayloadEnvelope }) => executionPayloadEnvelope.payload.blockHash.fill(9),
+      ({ executionPayloadEnvelope: { payload } }) => Object.assign(payload, { slotNumber: SLOT + 1 }),
+      ({ executionPayloadEnvelope: { payload } }) => Object.assign(payload, { gasLimit: 1 }),
+      ({ executionPayloadEnvelope }) => Object.assign(executionPayloadEnvelope, { builderIndex: 3 }),
+      ({ executionPayloadEnvelope: { executionRequests } }) => {
+        executionRequests.withdrawals = [ssz.electra.WithdrawalRequest.defaultValue()]
+      },
+    ]
+    assert.equal((await read(contentsOf())).slot, SLOT)
+    for (const change of changes) {
+      const contents = contentsOf()
+      // The block hash is one array in both places.
+      contents.executionPayloadEnvelope.payload.blockHash = hexToBytes(root('12'))
+      change(contents)
+      await assert.rejects(read(contents), { code: 'MALFORMED', message: /the payload is of another block/ })
+    }
+  })
+
+  it('may have many cheap transactions, but not more than gossip carries', async () => {
+    const withTransactions = (length: number, bytes: number) => {
+      const contents = contentsOf()
+      contents.executionPayloadEnvelope.payload.transactions = Array.from({ length }, () => new Uint8Array(bytes))
+      return read(contents)
+    }
+    for (const length of [2_858, 5_000]) assert.equal((await withTransactions(length, 110)).slot, SLOT)
+    await assert.rejects(withTransactions(2 ** 17 + 1, 1), { code: 'MALFORMED', message: /expected at most \d+ transactions/ })
+  })
+
+  it('have a committee, which the node names, informs and hears', async () => {
+    routes.set('POST /eth/v1/validator/duties/ptc/100', (response, body) => {
+      assert.deepEqual(JSON.parse(body), ['5'])
+      const duty = { pubkey: `0x${'0a'.repeat(48)}`, validator_index: '5', slot: String(SLOT) }
+      sendJson(response, { dependent_root: root('dd'), execution_optimistic: false, data: [duty] })
+    })
+    const duties = { dependentRoot: root('dd'), duties: [{ validatorIndex: 5, slot: SLOT }] }
+    assert.deepEqual(await node.payloadCommitteeDuties(toEpoch(100), [toValidatorIndex(5)]), duties)
+
+    const path = '/eth/v1/validator/payload_attestation_data'
+    routes.set(`GET ${path}`, (response) => response.writeHead(204).end())
+    assert.equal(await node.payloadStatus(SLOT), undefined)
+    const data = { beacon_block_root: root('01'), slot: String(SLOT), payload_present: true, blob_data_available: false }
+    routes.set(`GET ${path}`, (response) => sendJson(response, { version: 'gloas', data }))
+    const status = await node.payloadStatus(SLOT)
+    assert.deepEqual(status, { beaconBlockRoot: root('01'), slot: SLOT, payloadPresent: true, blobDataAvailable: false })
+
+    let published: unknown
+    routes.set('POST /eth/v1/beacon/pool/payload_attestations', (response, body) => {
+      published = JSON.parse(body)
+      response.writeHead(200).end()
+    })
+    await node.publishPayloadAttestation({ status: status ?? assert.fail(), validatorIndex: toValidatorIndex(5), signature: SIGNATURE })
+    assert.deepEqual(published, [{ validator_index: '5', data, signature: SIGNATURE }])
+  })
+
+  it('are signed in domains of their own, as the state transition wants them', async () => {
+    const { createBeaconConfig, chainConfigFromJson } = await import('@lodestar/config')
+    const { getExecutionPayloadEnvelopeSigningRoot, getPayloadAttestationDataSigningRoot } = await import('@lodestar/state-transition')
+    const { BLOB_SCHEDULE: _, SOME_CLIENTS_OWN_KEY: __, ...plain } = SPEC
+    const config = createBeaconConfig(chainConfigFromJson(plain), hexToBytes(GENESIS.genesis_validators_root))
+    const { executionPayloadEnvelope: envelope } = contentsOf()
+    assert.equal(
+      node.signingRoots.payload(SLOT, toRoot(bytesToHex(ssz.gloas.ExecutionPayloadEnvelope.hashTreeRoot(envelope)))),
+      bytesToHex(getExecutionPayloadEnvelopeSigningRoot(config, envelope)),
+    )
+    const status = { slot: SLOT, payloadPresent: true, blobDataAvailable: true }
+    assert.equal(
+      node.signingRoots.payloadAttestation({ ...status, beaconBlockRoot: toRoot(root('01')) }),
+      bytesToHex(getPayloadAttestationDataSigningRoot(config, { ...status, beaconBlockRoot: hexToBytes(root('01')) })),
+    )
+  })
+})

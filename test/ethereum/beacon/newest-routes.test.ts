@@ -1,0 +1,109 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { fastify } from 'fastify'
+import { connectBeaconNode } from '../../../ethereum/beacon/connect.ts'
+import { toBlsSignature, toEpoch, toPublicKey, toRoot, toSlot, toValidatorIndex } from '../../../ethereum/core/parse.ts'
+import { recordingLog } from '../../support/adapters/log.ts'
+import { GENESIS, root, SPEC } from '../../support/adapters/served-node.ts'
+import { until } from '../../support/adapters/wait.ts'
+
+const signature = toBlsSignature(`0xc0${'00'.repeat(95)}`)
+/** The newest routes have mainnet's preset. */
+const MAINNET = { PRESET_BASE: 'mainnet', SLOTS_PER_EPOCH: '32', EPOCHS_PER_HISTORICAL_VECTOR: '65536', SECONDS_PER_SLOT: '12' }
+
+it('the newest routes of Lodestar read each request of the operator, at the first attempt', async (test) => {
+  const { registerRoutes } = await import('lodestar-api-newest/beacon/server')
+  const { addSszContentTypeParser } = await import('lodestar-api-newest/server')
+  const { createChainForkConfig } = await import(
+    new URL('../node_modules/@lodestar/config/lib/index.js', import.meta.resolve('lodestar-api-newest')).href
+  )
+  const forks = Object.entries(SPEC).filter(([name]) => name.includes('_FORK_'))
+  const config = createChainForkConfig(
+    Object.fromEntries(forks.filter(([name]) => name.endsWith('EPOCH')).map(([name, at]) => [name, Number(at)])),
+  )
+
+  // A method is called only with a request that its route has read. Then it refuses as a node that
+  // syncs, for which the operator has no fallback.
+  const reached: string[] = []
+  const method = (name: string) => async (args: { readonly topics?: readonly string[] }) => {
+    if (name === 'getSpec') return { data: { ...MAINNET, ...Object.fromEntries(forks), DEPOSIT_CHAIN_ID: '1' } }
+    reached.push(name === 'eventstream' ? String(args.topics) : name)
+    if (name === 'eventstream') return undefined
+    throw Object.assign(new Error('syncing'), { statusCode: 503 })
+  }
+  const methods = new Proxy({}, { get: () => new Proxy({}, { get: (_, name) => method(String(name)) }) })
+  const server = fastify({ ajv: { customOptions: { coerceTypes: 'array' } }, forceCloseConnections: true })
+  addSszContentTypeParser(server)
+  server.addHook('onRequest', async (request, reply) => {
+    if (request.url.endsWith('/genesis')) return reply.send({ data: GENESIS })
+    // Lodestar's server splits lists at commas.
+    const query = request.query as { topics?: unknown }
+    if (typeof query.topics === 'string') query.topics = query.topics.split(',')
+    return undefined
+  })
+  registerRoutes(server, config, methods as never, ['beacon', 'config', 'debug', 'events', 'validator'])
+  const url = await server.listen({ host: '127.0.0.1', port: 0 })
+  test.after(() => server.close())
+
+  const relay = { bids: () => [], pass() {} }
+  const node = await connectBeaconNode({ url, log: recordingLog(), relay })
+  const { ssz } = await import('@lodestar/types')
+  const [fulu, slot, epoch] = [toSlot(32 * 99), toSlot(32 * 100), toEpoch(100)]
+  const [validatorIndex, head, feeRecipient] = [toValidatorIndex(1), toRoot(root('01')), `0x${'fe'.repeat(20)}` as const]
+  const duty = { validatorIndex, slot, committeeIndex: 0, committeeLength: 4, committeesAtSlot: 1, validatorCommitteeIndex: 0 }
+  const member = { validatorIndex, slot, positions: [0] }
+  const data = { slot, index: 0, source: { epoch, root: head }, target: { epoch, root: head }, beaconBlockRoot: head } as const
+  const status = { beaconBlockRoot: head, slot, payloadPresent: true, blobDataAvailable: true }
+  const selected = (sum: Uint8Array) => ({ sum, proof: signature, signature })
+  const aggregate = ssz.electra.Attestation.defaultValue()
+  aggregate.data.slot = slot
+  const contribution = ssz.altair.SyncCommitteeContribution.serialize(ssz.altair.SyncCommitteeContribution.defaultValue())
+  const [separate, whole] = [ssz.gloas.BlockContents.defaultValue(), ssz.fulu.BlockContents.defaultValue()]
+  separate.block.slot = separate.executionPayloadEnvelope.payload.slotNumber = slot
+  whole.block.slot = fulu
+  const blinded = ssz.fulu.BlindedBeaconBlock.serialize({ ...ssz.fulu.BlindedBeaconBlock.defaultValue(), slot: fulu })
+  const blockOf = (fork: string, bytes: Uint8Array, isBlinded = false) => ({ fork, blinded: isBlinded, ssz: bytes }) as never
+  const gloasBlock = blockOf('gloas', ssz.gloas.BlockContents.serialize(separate))
+  const registration = { publicKey: toPublicKey(`0x${'0a'.repeat(48)}`), feeRecipient, gasLimit: 1, timestamp: 1, signature }
+
+  const requests: readonly (readonly [string, () => Promise<unknown>])[] = [
+    ['getAttesterDuties', () => node.attesterDuties(epoch, [validatorIndex])],
+    ['getProposerDutiesV2', () => node.proposerDuties(epoch)],
+    ['getPtcDuties', () => node.payloadCommitteeDuties(epoch, [validatorIndex])],
+    ['getSyncCommitteeDuties', () => node.syncPeriod(epoch, [validatorIndex])],
+    ['produceAttestationData', () => node.attestationData(fulu)],
+    ['produceAttestationData', () => node.attestationData(slot)],
+    ['producePayloadAttestationData', () => node.payloadStatus(slot)],
+    ['produceBlockV3', () => node.produceBlock(fulu, signature)],
+    ['produceBlockV4', () => node.produceBlock(slot, signature)],
+    ['getAggregatedAttestationV2', () => node.aggregates.collect(duty, data)],
+    ['produceSyncCommitteeContribution', () => node.contributions.collect(member, head)],
+    ['publishAggregateAndProofsV2', () => node.aggregates.publish(duty, selected(ssz.electra.Attestation.serialize(aggregate)))],
+    ['publishContributionAndProofs', () => node.contributions.publish(member, selected(contribution))],
+    ['submitPoolAttestationsV2', () => node.publishAttestation({ data, duty, signature })],
+    ['submitPoolSyncCommitteeSignatures', () => node.publishSyncMessage({ ...member, head, signature })],
+    ['submitPayloadAttestationMessages', () => node.publishPayloadAttestation({ status, validatorIndex, signature })],
+    ['publishBlockV2', () => node.publishBlock(blockOf('fulu', ssz.fulu.BlockContents.serialize(whole)), signature)],
+    ['publishBlockV2', () => node.publishBlock(gloasBlock, signature)],
+    // A bid of 176 bytes is in front of a blinded block.
+    ['publishBlindedBlockV2', () => node.publishBlock(blockOf('fulu', Buffer.concat([Buffer.alloc(176), blinded]), true), signature)],
+    ['publishExecutionPayloadEnvelope', () => node.publishPayload(gloasBlock, signature)],
+    ['submitProposerPreferences', () => node.publishPreferences({ ...member, dependentRoot: head, feeRecipient, gasLimit: 1n }, signature)],
+    ['prepareBeaconProposer', () => node.prepareProposers([{ validatorIndex, feeRecipient }])],
+    ['registerValidator', () => node.registerWithBuilders([registration])],
+    ['prepareBeaconCommitteeSubnet', () => node.subscribeToCommittees([{ ...duty, isAggregator: true }])],
+    ['prepareSyncCommitteeSubnets', () => node.subscribeToSyncCommittee({ from: epoch, until: epoch, duties: [member] })],
+    ['postStateValidators', () => node.validators([validatorIndex, registration.publicKey], 'head')],
+    ['getBlockHeader', () => node.header('head')],
+    ['getBlockV2', () => node.gasLimit('head')],
+    ['getStateV2', () => node.stateSsz(head)],
+    ['getStateFinalityCheckpoints', () => node.finality()],
+  ]
+  for (const [name, ask] of requests) {
+    reached.length = 0
+    await assert.rejects(ask(), /answered 503/, name)
+    assert.deepEqual(reached, [name])
+  }
+  node.follow({ onHead() {}, onFinalized() {} }, test.signal)
+  await until('the event stream', () => reached.includes('head_v2,finalized_checkpoint'))
+})

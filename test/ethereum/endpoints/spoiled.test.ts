@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { attack } from '../../operator/fuzz/target.ts'
+import { TARGETS } from '../../operator/fuzz/targets.ts'
+
+/** Inputs that must reach each decoder. */
+const INPUTS = 40
+
+describe('spoiled inputs do no harm, and an honest one is read afterwards', { timeout: 600_000 }, () => {
+  for (const target of TARGETS) {
+    it(target.name, { skip: target.skip ?? false }, async () => {
+      const { read, refused, faults } = await attack(target, 0, (tally) => tally.read + tally.refused >= INPUTS || tally.lost > 10 * INPUTS)
+      assert.deepEqual(faults, [])
+      assert.ok(read + refused >= INPUTS && refused > 0, `${read} read, ${refused} refused`)
+    })
+  }
+})

@@ -1,0 +1,88 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, it } from 'node:test'
+import { inspect } from 'node:util'
+import { encryptKeystoreJson, Wallet } from 'ethers'
+import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
+import { type KeyFiles, openWallet } from '../../../ethereum/keys/wallet.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'open-pools-wallet-'))
+after(() => rmSync(folder, { recursive: true }))
+
+const { address, privateKey } = Wallet.createRandom()
+const fileWith = (name: string, content: string | Uint8Array): string => {
+  writeFileSync(join(folder, name), content)
+  return join(folder, name)
+}
+/** A key file of an account. Geth takes a password's bytes as they are; ethers normalizes a string first. */
+const keyFileOf = async (name: string, password: string | Uint8Array): Promise<string> =>
+  fileWith(name, await encryptKeystoreJson({ address, privateKey }, password, { scrypt: { N: 1_024 } }))
+
+it('says what is in the place of a key or password file', () => {
+  const file = fileWith('braces', '{}')
+  const absent = join(folder, 'absent')
+  const cases: readonly (readonly [files: KeyFiles, code: string, message: string])[] = [
+    [{ keyFile: folder, passwordFile: file }, 'BAD_FILE', `expected a key file at ${folder}, there is a folder`],
+    [{ keyFile: absent, passwordFile: file }, 'BAD_FILE', `expected a key file at ${absent}, there is none`],
+    [{ keyFile: file, passwordFile: folder }, 'BAD_PASSWORD', `expected a password file at ${folder}, there is a folder`],
+  ]
+  for (const [files, code, message] of cases) assert.throws(() => openWallet(files), { code, message })
+  assert.throws(() => readOperatorPassword(absent), {
+    code: 'BAD_PASSWORD',
+    message: `expected a password file at ${absent}, there is none`,
+  })
+})
+
+it('opens a wallet from an encrypted file with its password, and from a bare key; what is neither is not repeated', async () => {
+  const passwordFile = fileWith('password', 'a password\n')
+  const encrypted = await keyFileOf('key.json', 'a password')
+  const files: readonly KeyFiles[] = [
+    { keyFile: encrypted, passwordFile },
+    { keyFile: fileWith('bare', `${privateKey}\n`) },
+    { keyFile: fileWith('bare-without-0x', privateKey.slice(2)), passwordFile },
+  ]
+  for (const one of files) assert.equal(openWallet(one).address, address)
+  assert.throws(() => openWallet({ keyFile: encrypted }), {
+    code: 'BAD_PASSWORD',
+    message: /is encrypted: give the file with its password/,
+  })
+  const mistyped = fileWith('mistyped', privateKey.slice(0, -1))
+  assert.throws(
+    () => openWallet({ keyFile: mistyped }),
+    (error: Error) => {
+      assert.match(error.message, /^expected an encrypted key file .* or a private key of 32 bytes in hex at \S+mistyped, found neither$/)
+      assert.ok(!inspect(error).includes(privateKey.slice(2, 20)))
+      return true
+    },
+  )
+})
+
+it('takes the first line of a password file, whatever follows it', async () => {
+  const keyFile = await keyFileOf('lines.json', 'a password')
+  const contents = ['a password', 'a password\n', 'a password\r\n', 'a password\n\n', 'a password\nanother\n', '\uFEFFa password\n']
+  for (const content of contents) {
+    const passwordFile = fileWith('lines', content)
+    assert.equal(openWallet({ keyFile, passwordFile }).address, address, JSON.stringify(content))
+    assert.equal(readOperatorPassword(passwordFile), 'a password')
+  }
+  const empty = fileWith('empty', '\na password')
+  assert.throws(() => openWallet({ keyFile, passwordFile: empty }), {
+    code: 'WRONG_PASSWORD',
+    message: /^the first line of \S+empty is empty/,
+  })
+  const latin = fileWith('latin', Buffer.from('größer als alles', 'latin1'))
+  assert.throws(() => openWallet({ keyFile, passwordFile: latin }), {
+    code: 'BAD_PASSWORD',
+    message: /^expected UTF-8 text in the password file/,
+  })
+})
+
+it('opens what geth and ethers write with a password beyond ASCII', async () => {
+  const password = 'Preis² ½'
+  const passwordFile = fileWith('price', password)
+  for (const written of [Buffer.from(password, 'utf8'), password]) {
+    assert.equal(openWallet({ keyFile: await keyFileOf('price.json', written), passwordFile }).address, address)
+  }
+})

@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { Tree } from '@chainsafe/persistent-merkle-tree'
+import { toEpoch, toPublicKey, toValidatorIndex } from '../../../ethereum/core/parse.ts'
+import { openState, ProofError } from '../../../ethereum/proofs/provable-state.ts'
+import { placeOf, RECORD_BYTES } from '../../../ethereum/proofs/registry.ts'
+import { ssz } from '../../../ethereum/ssz.ts'
+
+const toHex = (bytes: Uint8Array) => `0x${Buffer.from(bytes).toString('hex')}`
+const VALIDATORS = 1_003
+const NEVER = Number.POSITIVE_INFINITY
+
+/** A state whose long lists end within a chunk, a subtree and a batch. */
+function makeState(fork: 'fulu' | 'gloas') {
+  const type = ssz[fork].BeaconState as typeof ssz.fulu.BeaconState
+  const view = type.defaultViewDU()
+  view.slot = 12_345
+  view.genesisValidatorsRoot = new Uint8Array(32).fill(0x67)
+  for (let i = 0; i < VALIDATORS; i++) {
+    view.validators.push(
+      ssz.phase0.Validator.toViewDU({
+        pubkey: new Uint8Array(48).fill(i & 255),
+        withdrawalCredentials: new Uint8Array(32).fill(i & 127),
+        effectiveBalance: 32e9,
+        slashed: i % 7 === 0,
+        activationEligibilityEpoch: i,
+        activationEpoch: i + 1,
+        exitEpoch: i % 5 === 0 ? 99 : NEVER,
+        withdrawableEpoch: i % 5 === 0 ? 355 : NEVER,
+      }),
+    )
+    view.balances.push(32e9 + i)
+    view.inactivityScores.push(i)
+    view.previousEpochParticipation.push(i & 7)
+    view.currentEpochParticipation.push(i & 3)
+  }
+  for (let i = 0; i < 5; i++) {
+    view.pendingPartialWithdrawals.push(
+      ssz.electra.PendingPartialWithdrawal.toViewDU({ validatorIndex: i * 3, amount: BigInt(i) * 10n ** 9n, withdrawableEpoch: 400 + i }),
+    )
+  }
+  view.randaoMixes.set(77, new Uint8Array(32).fill(0x77))
+  view.commit()
+  return { type, view, bytes: type.serialize(view.toValue()) }
+}
+
+for (const fork of ['fulu', 'gloas'] as const) {
+  describe(`A beacon state as bytes (${fork})`, () => {
+    const { type, view, bytes } = makeState(fork)
+    const state = openState({ fork, bytes, slotsPerEpoch: 32 })
+    const tree = new Tree(view.node)
+    const branchOf = (...path: (string | number)[]) => tree.getSingleProof(type.getPathInfo(path).gindex).map(toHex)
+
+    it('has the root that Lodestar computes', () => {
+      assert.equal(state.root, toHex(tree.root))
+      assert.equal(state.slot, 12_345)
+      assert.equal(state.validatorCount, VALIDATORS)
+    })
+
+    it('proves records, mixes and withdrawals by the same branches', () => {
+      assert.deepEqual(state.genesisBranch, branchOf('genesisValidatorsRoot'))
+      for (const index of [0, 1, 4, 5, 84, 85, 341, VALIDATORS - 1].map(toValidatorIndex)) {
+        const { validator, branch } = state.validator(index)
+        assert.deepEqual(branch, branchOf('validators', index))
+        const record = view.validators.getReadonly(index)
+        assert.equal(validator.pubkeyRoot, toHex(ssz.BLSPubkey.hashTreeRoot(record.pubkey)))
+        assert.equal(validator.withdrawalCredentials, toHex(record.withdrawalCredentials))
+        assert.equal(validator.slashed, record.slashed)
+        assert.equal(validator.exitEpoch, Number.isFinite(record.exitEpoch) ? BigInt(record.exitEpoch) : 2n ** 64n - 1n)
+        assert.equal(state.balanceOf(index), 32_000_000_000n + BigInt(index))
+      }
+      assert.deepEqual(state.randaoMix(toEpoch(77)), { mix: `0x${'77'.repeat(32)}`, branch: branchOf('randaoMixes', 77) })
+      assert.deepEqual(state.pendingWithdrawal(3).branch, branchOf('pendingPartialWithdrawals', 3))
+      assert.equal(state.pendingWithdrawals[3]?.amount, 3_000_000_000n)
+      assert.equal(state.latestBlockHash() === undefined, fork === 'fulu')
+    })
+
+    it('proves many balances together, with the length of the list', () => {
+      const indices = [0, 2, 3, 400, 401, VALIDATORS - 1].map(toValidatorIndex)
+      const { leaves, siblings } = state.balances(indices)
+      const gindices = [...new Set(indices.map((index) => type.getPathInfo(['balances', index]).gindex))]
+      assert.deepEqual(
+        leaves.slice(0, -1),
+        gindices.map((gindex) => toHex(tree.getRoot(gindex))),
+      )
+      assert.equal(Buffer.from(leaves.at(-1)?.slice(2, 10) ?? '', 'hex').readUInt32LE(), VALIDATORS)
+      assert.ok(siblings.length > gindices.length)
+    })
+
+    it('names what is not in it', () => {
+      assert.throws(() => state.validator(toValidatorIndex(VALIDATORS)), { code: 'INDEX_OUT_OF_RANGE' })
+      assert.throws(() => state.balances([toValidatorIndex(VALIDATORS)]), ProofError)
+      assert.throws(() => state.randaoMix(toEpoch(385)), { code: 'EPOCH_OUT_OF_VECTOR' })
+      assert.throws(() => state.pendingWithdrawal(5), { code: 'INDEX_OUT_OF_RANGE' })
+    })
+  })
+}
+
+describe('The place of a public key', () => {
+  it('is that of a whole record, not of the same bytes across others', () => {
+    const registry = new Uint8Array(3 * RECORD_BYTES)
+    registry.fill(7, 30, 130)
+    registry.fill(7, 2 * RECORD_BYTES, 2 * RECORD_BYTES + 48)
+    assert.equal(placeOf(registry, toPublicKey(`0x${'07'.repeat(48)}`)), 2)
+    assert.equal(placeOf(registry, toPublicKey(`0x${'08'.repeat(48)}`)), undefined)
+  })
+})
+
+describe('Bytes that are no state', () => {
+  it('are refused', () => {
+    assert.throws(() => openState({ fork: 'heze', slotsPerEpoch: 32, bytes: new Uint8Array(10) }), { code: 'UNKNOWN_FORK' })
+    assert.throws(() => openState({ fork: 'fulu', slotsPerEpoch: 32, bytes: new Uint8Array(10) }), { code: 'DAMAGED_STATE' })
+    assert.throws(() => openState({ fork: 'fulu', slotsPerEpoch: 32, bytes: new Uint8Array(3_000_000) }), { code: 'DAMAGED_STATE' })
+  })
+})

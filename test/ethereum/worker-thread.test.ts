@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { openThread } from '../../ethereum/worker-thread.ts'
+
+/** Doubles numbers, and takes for ever over the number 0. */
+const DOUBLING = `
+  import { parentPort } from 'node:worker_threads'
+  parentPort.on('message', (number) => {
+    while (number === 0);
+    parentPort.postMessage(2 * number)
+  })
+  parentPort.postMessage('ready')`
+
+describe('a thread for long work', () => {
+  const thread = openThread<number, number>({
+    task: 'double a number',
+    module: new URL(`data:text/javascript,${encodeURIComponent(DOUBLING)}`),
+    ...{ data: undefined, heapMb: 64, idleMs: 60_000, limitMs: 300 },
+  })
+
+  it('answers one request after another, and gives up one that takes too long', async () => {
+    thread.prepare()
+    const [first, endless, last] = await Promise.allSettled([1, 0, 2].map((number) => thread.ask(number)))
+    assert.deepEqual(
+      [first, last],
+      [
+        { status: 'fulfilled', value: 2 },
+        { status: 'fulfilled', value: 4 },
+      ],
+    )
+    assert.ok(endless?.status === 'rejected')
+    assert.equal(endless.reason.code, 'THREAD_TOO_SLOW')
+    assert.equal(endless.reason.message, 'cannot double a number within 300 ms')
+  })
+
+  it('starts no other once it is closed', async () => {
+    thread.close()
+    await assert.rejects(thread.ask(1), { code: 'THREAD_ENDED' })
+  })
+})

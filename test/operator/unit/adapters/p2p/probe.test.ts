@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict'
+import { createServer } from 'node:net'
+import { it } from 'node:test'
+import { multiaddr } from '@multiformats/multiaddr'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { parsePeerAddress } from '../../../../../operator/adapters/p2p/identity.ts'
+import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
+import { isAnswering } from '../../../../../operator/adapters/p2p/probe.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { operatorOf, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+
+it('a peer answers where it listens, also to its own doppelganger, and nobody else passes for it', async (t) => {
+  const network = await startNetwork({
+    ...{ selves: [toProducerId(1)], seed: seedOf(1), log: recordingLog() },
+    listen: ['/ip4/127.0.0.1/tcp/0'],
+  })
+  const place = String(network.addresses()[0]).replace(/\/p2p\/.*/, '')
+  const at = async (producer: number, address: string, own = [multiaddr(address)]) => {
+    const registered = await registeredAt(producer, address)
+    return isAnswering(parsePeerAddress(registered.address, operatorOf(producer)), 2_000, own)
+  }
+  assert.equal(await at(1, place), true)
+  assert.equal(await at(2, place), false)
+  assert.equal(await at(1, place, []), false, 'a node with public addresses alone dials no internal one')
+  await network.close()
+  assert.equal(await at(1, place), false)
+  // Somebody takes the connection and says nothing.
+  const silent = createServer().listen(Number(place.split('/').at(-1)), '127.0.0.1')
+  t.after(() => silent.close())
+  assert.equal(await at(1, place), false)
+})

@@ -1,0 +1,100 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { type Heard, Heartbeats } from '../../../../../operator/adapters/p2p/heartbeats.ts'
+import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
+import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
+import { assertAlone, HEARTBEAT_MS, watchDoppelgangers } from '../../../../../operator/app/node/doppelganger.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { until } from '../../../../support/adapters/wait.ts'
+import { recordingLog as dutyLog, settle, slot, TestClock } from '../../duties/support.ts'
+
+const LISTEN = '/ip4/127.0.0.1/tcp/0'
+const heartbeatsOf = async (producer: number, since: number) =>
+  new Heartbeats({ key: await privateKeyFromSeed(seedOf(producer)), network: 'test', since })
+
+async function start(t: TestContext, producer: number) {
+  const options = { selves: [toProducerId(producer)], seed: seedOf(producer), listen: [LISTEN], log: recordingLog() }
+  const node = await startNetwork({ ...options, heartbeats: await heartbeatsOf(producer, 0) })
+  t.after(() => node.close())
+  return { node, card: await registeredAt(producer, String(node.addresses()[0]).replace(/\/p2p\/.*/, '')) }
+}
+
+describe('an operator that starts', { concurrency: true }, () => {
+  const look = async (peers: Parameters<typeof assertAlone>[0]['peers']) =>
+    assertAlone({ heartbeats: await heartbeatsOf(1, 1), selves: [toProducerId(1)], peers, listen: LISTEN, log: recordingLog() })
+
+  it('finds a doppelganger at its registered address, without any peer', async (t) => {
+    const { node, card } = await start(t, 1)
+    await assert.rejects(look([card]), { code: 'DOPPELGANGER', message: /answers at .*: stop it first/ })
+    // A process that has just lost its work to this one needs a moment to end.
+    const alone = look([card])
+    setTimeout(() => void node.close(), 1_000)
+    assert.equal(await alone, -1)
+  })
+
+  it('finds a doppelganger through a peer if it cannot reach that address, and later learns when the doppelganger was last heard', async (t) => {
+    const [{ node: doppelganger }, { node: peer, card }] = await Promise.all([start(t, 1), start(t, 2)])
+    // Nobody listens at the addresses of producers 1 and 3.
+    const peers = [await registeredAt(1), card, await registeredAt(3)]
+    for (const node of [doppelganger, peer]) node.setPeers(peers)
+    await until('connected', () => [doppelganger, peer].every((node) => node.status()[0]?.connected))
+    await doppelganger.beat(slot(77), AbortSignal.timeout(10_000))
+    await assert.rejects(look(peers), { code: 'DOPPELGANGER', message: /is connected to peers since 1970-.*: stop it first/ })
+    await doppelganger.close()
+    assert.equal(await look(peers), 77)
+  })
+})
+
+describe('an operator that runs', () => {
+  const SLOT_MS = 12_000
+  const SINCE = 1_000 * SLOT_MS
+
+  /** Lets the peers give these answers, one for each heartbeat. The first `failures` tries to distrust the records fail. */
+  async function watch(answers: readonly Partial<Heard>[], { head = 1_000, now = SINCE, failures = 0 } = {}) {
+    const clock = new TestClock()
+    await clock.advanceTo(now)
+    const [told, noted, ends]: [number[], number[], string[]] = [[], [], []]
+    const network = { beat: async (at: number) => ({ answers: 1, slot: -1, doppelgangerSince: undefined, ...answers[told.push(at) - 1] }) }
+    const beacon = { spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 }, latest: () => ({ head: { slot: head } }) }
+    let doubts = 0 - failures
+    const distrust = async (): Promise<void> => assert.ok(++doubts > 0, 'the beacon node is down')
+    const signers = [{ noteHeartbeat: (at: number) => void noted.push(at) }]
+    const abort = new AbortController()
+    const running = { network, clock, signers, distrust, heartbeats: { owner: { since: SINCE } }, log: dutyLog().log }
+    watchDoppelgangers({ ...running, beacon: beacon as never, end: (why) => ends.push(why) }, -1, abort.signal).catch(() => undefined)
+    for (const _ of answers) {
+      await clock.advanceTo(clock.now() + HEARTBEAT_MS)
+      await settle()
+    }
+    abort.abort()
+    assert.deepEqual(noted, told)
+    return { told, doubts, end: ends.join() }
+  }
+
+  it('ends for a doppelganger that began no later, and distrusts its records for one that began later: that one ends', async () => {
+    for (const doppelgangerSince of [SINCE - 1, SINCE]) assert.match((await watch([{}, { doppelgangerSince }])).end, /^DOPPELGANGER: /)
+    const { end, doubts } = await watch([{ doppelgangerSince: SINCE + 1 }, { doppelgangerSince: SINCE + 1 }, {}])
+    assert.deepEqual([end, doubts], ['', 2])
+  })
+
+  it('distrusts its records once for a heartbeat that it has not sent, however often a peer shows that', async () => {
+    assert.equal((await watch([{ slot: 1_000 }, { slot: 1_001 }])).doubts, 0)
+    assert.equal((await watch([{ slot: 1_003 }, { slot: 1_003 }, { slot: 1_002 }])).doubts, 1)
+  })
+
+  it('tries that again until it works', async () => {
+    assert.equal((await watch([{ slot: 1_003 }, {}, {}, {}], { failures: 2 })).doubts, 1)
+  })
+
+  it('ends if peers have heard it at a time that is still to come, as after a machine was resumed', async () => {
+    assert.equal((await watch([{ slot: 1_005 }])).end, '')
+    assert.match((await watch([{ slot: 1_006 }])).end, /heard this operator in slot 1006/)
+  })
+
+  it('signs no heartbeat far beyond the head, whatever its clock says', async () => {
+    assert.deepEqual((await watch([{}], { now: 5_000_000 * SLOT_MS })).told, [1_001])
+    assert.deepEqual((await watch([{}], { head: 5_000_000 })).told, [1_000])
+  })
+})

@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { toAddress } from '../../../../../ethereum/core/parse.ts'
+import { connectExecution } from '../../../../../operator/app/node/execution.ts'
+import { waitFor } from '../../../../../operator/app/node/retry.ts'
+import type { StatusBoard } from '../../../../../operator/app/status/board.ts'
+import { rpcServer } from '../../../../support/adapters/json-rpc.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { memoryStore } from '../../pay/support.ts'
+
+const genesis = { number: '0x0', hash: `0x${'aa'.repeat(32)}`, parentHash: `0x${'00'.repeat(32)}`, timestamp: '0x0', gasLimit: '0x1' }
+const directory = toAddress(`0x${'11'.repeat(20)}`)
+
+test('an operator that starts outlives odd answers, and ends only for what the right server says', async (t) => {
+  // A proxy first, then a client with nothing at the directory's address.
+  const answers: Record<string, unknown[]> = {
+    eth_chainId: ['0x', null, '0x1'],
+    eth_getBlockByNumber: [genesis, genesis, null, genesis],
+    eth_call: [null, {}, '0x'],
+    eth_syncing: [false],
+  }
+  const next = (method: string) => (): unknown => {
+    const left = answers[method] ?? []
+    return left.length > 1 ? left.shift() : left[0]
+  }
+  const server = rpcServer(Object.fromEntries(Object.keys(answers).map((method) => [method, next(method)])))
+  await server.start()
+  t.after(() => server.stop())
+  const { signal } = new AbortController()
+  const entered: string[] = []
+  const board = { enter: (state: string) => void entered.push(state) } as unknown as StatusBoard
+  const spec = { depositChainId: 1n } as never
+  const connect = () => connectExecution({ urls: [server.url], directory, spec, store: memoryStore(), log: recordingLog() }, signal)
+  await assert.rejects(waitFor({ what: 'the execution client', board, log: recordingLog() }, connect, signal), { code: 'NOT_A_DIRECTORY' })
+  assert.equal(entered.filter((state) => state.includes('from the execution client, got')).length, 4)
+})

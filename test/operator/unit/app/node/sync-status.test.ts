@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { BeaconNode } from '../../../../../ethereum/core/ports/beacon.ts'
+import { distrust, presentOf, resume, resumeAfterJumps } from '../../../../../operator/app/node/sync-status.ts'
+import type { Expected } from '../../../../../operator/core/ports/keys.ts'
+import type { Occasion } from '../../../../../operator/core/ports/signer.ts'
+import { recordingLog, settle, slot, TestClock } from '../../duties/support.ts'
+
+const SLOT_MS = 12_000
+
+/** A chain of mainnet's times whose head is at a slot. */
+const beaconAt = (head: number, justified = 30): BeaconNode =>
+  ({
+    spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 },
+    header: async () => ({ slot: slot(head) }),
+    finality: async () => ({ justified: { epoch: justified } }),
+  }) as unknown as BeaconNode
+
+describe('the present', () => {
+  it('is that of the clock, or of the head if that is later', async () => {
+    assert.deepEqual(await presentOf(beaconAt(1_000), 1_003 * SLOT_MS), { slot: 1_003, sourceEpoch: 30, targetEpoch: 31 })
+    assert.equal((await presentOf(beaconAt(1_000), 968 * SLOT_MS)).slot, 1_000)
+  })
+
+  it('is not told by a beacon node that names slots and epochs to come: all of them would count as signed', async () => {
+    await assert.rejects(presentOf(beaconAt(1_000), 967 * SLOT_MS), { code: 'SYNCING' })
+    await assert.rejects(presentOf(beaconAt(1_000_000_000), 1_000 * SLOT_MS), { code: 'SYNCING' })
+    assert.equal((await presentOf(beaconAt(1_000, 1_000_000), 1_000 * SLOT_MS)).sourceEpoch, 31)
+  })
+
+  it('is not known by a clock that is far ahead: it would silence the operator for as long', async () => {
+    assert.equal((await presentOf(beaconAt(1_000), 1_256 * SLOT_MS)).slot, 1_256)
+    await assert.rejects(presentOf(beaconAt(1_000), 1_000_000 * SLOT_MS), { code: 'SYNCING' })
+  })
+
+  it('is that of the clock while the chain has halted, but not while an old head moves', async () => {
+    const halted = { ...beaconAt(1_000), spec: { ...beaconAt(0).spec, slotDurationMs: 1 } }
+    assert.deepEqual(await presentOf(halted, 3_200), { slot: 3_200, sourceEpoch: 30, targetEpoch: 100 })
+    let head = 1_000
+    const moving = { ...halted, header: () => beaconAt(head++).header('head') }
+    await assert.rejects(presentOf(moving, 1_257), { code: 'SYNCING' })
+  })
+
+  it('is not before the slot in which peers have heard this node, and the records must reach that slot', async () => {
+    const told: number[] = []
+    const signers = [{ isClockJumpSettled: () => false, resume: (_: Occasion, { heartbeat }: Expected) => told.push(heartbeat) > 0 }]
+    const clock = new TestClock()
+    await clock.advanceTo(1_000 * SLOT_MS)
+    const resumeWith = (heard: number) =>
+      resume({ signers, clock, beacon: beaconAt(1_000), log: recordingLog().log }, new AbortController().signal, heard)
+    for (const heard of [-1, 900, 998, 1_000]) await resumeWith(heard)
+    await assert.rejects(resumeWith(1_001), { code: 'SYNCING', message: /peers have heard this operator in slot 1001/ })
+    await distrust({ signers, clock, beacon: beaconAt(1_000), log: recordingLog().log }, new AbortController().signal)
+    assert.deepEqual(told, [-1, 900, 998, 1_000, Number.MAX_SAFE_INTEGER])
+  })
+
+  it('is told to the signer at the start, and again after each jump of the clock until the chain has told it', async () => {
+    const told: Occasion[] = []
+    let isOver = false
+    let isSilent = false
+    const signer = {
+      isClockJumpSettled() {
+        if (isSilent) throw new Error('the signer process has not answered')
+        return isOver
+      },
+      resume(present: Occasion, expected: Expected) {
+        assert.deepEqual(expected, { announced: present.slot - 5, heartbeat: -1 })
+        told.push(present)
+        isOver = false
+        return true
+      },
+    }
+    const clock = new TestClock()
+    await clock.advanceTo(1_000 * SLOT_MS)
+    const records = { signers: [signer], clock, beacon: beaconAt(1_000), log: recordingLog().log }
+    const abort = new AbortController()
+    await resume(records, abort.signal)
+    const watching = resumeAfterJumps(records, abort.signal)
+    await clock.advanceTo(clock.now() + 5_000)
+    assert.equal(told.length, 1)
+    isSilent = true
+    await clock.advanceTo(clock.now() + 2_000)
+    isSilent = false
+    isOver = true
+    await clock.jumpTo(200_000 * SLOT_MS)
+    await clock.advanceTo(clock.now() + 1_000)
+    assert.equal(told.length, 1, 'the head is still that of before')
+    records.beacon.header = async () => ({ slot: slot(200_000) }) as Awaited<ReturnType<BeaconNode['header']>>
+    await clock.advanceTo(clock.now() + 2_000)
+    await settle()
+    assert.deepEqual(
+      told.map(({ slot: at }) => at),
+      [1_000, 200_000],
+    )
+    abort.abort(new Error('stop'))
+    await assert.rejects(watching, /stop/)
+  })
+})

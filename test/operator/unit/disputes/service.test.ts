@@ -1,0 +1,178 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { EcdsaSignature, Hex, MemberIndex, Milliseconds, PoolId, ProducerId, Root } from '../../../../client/ids.ts'
+import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../../../ethereum/core/ports/log.ts'
+import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
+import { disputeCall, startDisputes } from '../../../../operator/disputes/service.ts'
+import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
+import type { Call, ChainFollower, Contracts, TransactionOutcome } from '../../../../upkeep/core/ports/chain.ts'
+import { Scheduler } from '../../simulation/scheduler.ts'
+import { type JobDisk, jobQueue } from '../keygen/support/queue.ts'
+
+const SLOT_MS = 1_000
+const MEMBERS = [7, 3, 9, 5].map((id) => id as ProducerId)
+const [, GUILTY = 3 as ProducerId] = MEMBERS
+const OTHERS = MEMBERS.filter((id) => id !== GUILTY)
+const signature = `0x${'11'.repeat(65)}` as EcdsaSignature
+const point = (digit: string): Hex => `0x${digit.repeat(256)}`
+
+const dispute: DealingDispute = {
+  poolId: 4 as PoolId,
+  round: 2,
+  attempt: 0,
+  members: MEMBERS,
+  presentMembers: [],
+  guilty: GUILTY,
+  dealing: {
+    dealer: 2 as MemberIndex,
+    joinKeys: [point('1'), null, point('3'), point('4')],
+    commitments: [point('5'), point('6'), point('7')],
+    ciphertexts: [`0x${'aa'.repeat(32)}`, null, `0x${'cc'.repeat(32)}`, `0x${'dd'.repeat(32)}`],
+  },
+  dealingSignature: signature,
+  dealerJoin: signature,
+  against: {
+    complaint: {
+      dealer: 2 as MemberIndex,
+      member: 1 as MemberIndex,
+      sharedPoint: point('8'),
+      proof: { challenge: `0x${'01'.repeat(32)}`, response: `0x${'02'.repeat(32)}` },
+    },
+    signature,
+    memberJoin: signature,
+  },
+}
+
+const log: Log = { debug() {}, info() {}, warn() {}, error() {}, child: () => log }
+const included: TransactionOutcome = { status: 'included', hash: `0x${'1'.repeat(64)}` as Root, blockNumber: 1, gasUsed: 1n }
+const refused = (error: string): TransactionOutcome => ({ status: 'refused', error, args: {} })
+
+type Send = (by: ProducerId, call: Call) => TransactionOutcome
+
+/** The members' keepers over one clock; what the chain answers is up to `send`. */
+function keepers(send: Send) {
+  const scheduler = new Scheduler(0)
+  const disks = new Map<ProducerId, JobDisk>()
+  const start = (self: ProducerId, signal = new AbortController().signal) => {
+    const disk: JobDisk = disks.get(self) ?? new Map()
+    disks.set(self, disk)
+    return startDisputes({
+      self,
+      chain: {
+        view: () => ({ headBlock: Math.floor(scheduler.now / SLOT_MS) }),
+      } as Partial<ChainFollower> as ChainFollower,
+      beacon: { spec: { slotDurationMs: SLOT_MS } } as BeaconNode,
+      contracts: { send: async (call: Call) => send(self, call) } as unknown as Contracts,
+      queue: jobQueue({ scheduler, disk, signal }),
+      log,
+    })
+  }
+  const pass = (slots: number): Promise<void> => scheduler.run((scheduler.now + slots * SLOT_MS) as Milliseconds, () => false)
+  const areDone = (): boolean => [...disks.values()].every((disk) => disk.size === 1 && [...disk.values()].every(({ done }) => done))
+  return { start, pass, areDone, disks }
+}
+
+describe('disputes', () => {
+  it('are sent once, by the member whose turn it is; the others see that it is judged', async () => {
+    const sent: ProducerId[] = []
+    const { start, pass, areDone } = keepers((by) => {
+      sent.push(by)
+      return sent.length === 1 ? included : refused('AlreadyJudged')
+    })
+    for (const id of MEMBERS) {
+      const disputes = start(id)
+      await disputes.raise(dispute)
+      await disputes.raise(dispute)
+    }
+    await pass(1)
+    assert.equal(sent.length, 1)
+    await pass(20)
+    assert.deepEqual(new Set(sent), new Set(OTHERS))
+    assert.ok(areDone())
+  })
+
+  it('A33 are never sent by the guilty one, which would be paid a part of its own penalty', async () => {
+    const sent: ProducerId[] = []
+    const { start, pass } = keepers((by) => {
+      sent.push(by)
+      return included
+    })
+    const disputes = start(GUILTY)
+    for (const round of [0, 1, 2, 3]) await disputes.raise({ ...dispute, round })
+    await pass(40)
+    assert.deepEqual(sent, [])
+  })
+
+  it('go to the next member when one does not manage', async () => {
+    const sent: ProducerId[] = []
+    const { start, pass, areDone } = keepers((by) => {
+      sent.push(by)
+      return sent.length < 3 ? refused('UnexpectedState') : sent.length === 3 ? included : refused('AlreadyJudged')
+    })
+    for (const id of MEMBERS) await start(id).raise(dispute)
+    await pass(40)
+    assert.ok(areDone())
+    assert.ok(new Set(sent.slice(0, 3)).size >= 2)
+  })
+
+  for (const [what, error] of [
+    ['a member accuses itself: the contract judges no such complaint', 'OwnDealing'],
+    ['the ceremony is over', 'NoCeremony'],
+    ['the contract judges the next ceremony by now', 'WrongSigner'],
+  ] as const) {
+    it(`end where ${what}`, async () => {
+      const sent: ProducerId[] = []
+      const { start, pass, areDone } = keepers((by) => {
+        sent.push(by)
+        return refused(error)
+      })
+      for (const id of MEMBERS) await start(id).raise(dispute)
+      await pass(20)
+      assert.ok(areDone())
+      assert.equal(sent.length, OTHERS.length)
+    })
+  }
+
+  it('survive a restart', async () => {
+    const sent: Call[] = []
+    const { start, pass, areDone } = keepers((_, call) => {
+      sent.push(call)
+      return included
+    })
+    const [first = 7 as ProducerId] = MEMBERS
+    const dies = new AbortController()
+    const disputes = start(first, dies.signal)
+    await disputes.raise(dispute)
+    dies.abort()
+    await pass(10)
+    assert.equal(sent.length, 0)
+    start(first)
+    await pass(10)
+    assert.equal(sent.length, 1)
+    assert.ok(areDone())
+    assert.deepEqual(sent[0], disputeCall(dispute))
+  })
+
+  it('bring the signed dealing and what is against it, as the contract takes them', () => {
+    const { contract, method, args } = disputeCall(dispute)
+    assert.deepEqual([contract, method], ['dkgDisputes', 'disputeDealing'])
+    assert.ok(INTERFACES.dkgDisputes.encodeFunctionData(method, args))
+    const [poolId, dealing, complaint] = args as readonly [number, Record<string, unknown>, Record<string, unknown>]
+    assert.equal(poolId, 4)
+    assert.equal(dealing.joinKeys, `0x${'1'.repeat(256)}${'0'.repeat(256)}${'3'.repeat(256)}${'4'.repeat(256)}`)
+    assert.equal(String(dealing.ciphertexts).length, 2 + 4 * 64)
+    assert.deepEqual(
+      complaint.sharedPoint,
+      Array.from({ length: 4 }, () => `0x${'8'.repeat(64)}`),
+    )
+    for (const [against, expected, last] of [
+      [{ place: 1 }, 'disputeCommitment', 1],
+      [{ publicShares: '0xab' }, 'disputeConstantTerm', '0xab'],
+    ] as const) {
+      const other = disputeCall({ ...dispute, against })
+      assert.deepEqual([other.method, other.args], [expected, [4, dealing, last]])
+      assert.ok(INTERFACES.dkgDisputes.encodeFunctionData(other.method, other.args))
+    }
+  })
+})

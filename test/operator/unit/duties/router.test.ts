@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { describe, it } from 'node:test'
+import type { Epoch, MemberIndex, PartialSignature, ProducerId } from '../../../../client/ids.ts'
+import type { Blobs } from '../../../../operator/duties/blobs.ts'
+import type { Consensus } from '../../../../operator/duties/consensus.ts'
+import { UnusedMessages } from '../../../../operator/duties/dropped-messages.ts'
+import type { HeadChoice } from '../../../../operator/duties/head-choice.ts'
+import type { Partials } from '../../../../operator/duties/partials.ts'
+import { dutyRouter } from '../../../../operator/duties/router.ts'
+import { DUTY_CODES } from '../../../../operator/duties/types.ts'
+import { type DutyPlace, encodeBlobsFrame, encodePartialFrame, encodeQbftFrame } from '../../../../operator/protocol/messages/duty.ts'
+import type { QbftMessage } from '../../../../operator/protocol/qbft/types.ts'
+import { recordingLog, recordingMetrics, root, testPool } from './support.ts'
+
+const { pool } = testPool()
+const signature = `0x${'11'.repeat(192)}` as PartialSignature
+const decided: QbftMessage = { kind: 'decided', proof: [], value: new Uint8Array(3) }
+const instance = (change: Partial<DutyPlace> = {}) => ({
+  poolId: 5,
+  height: 100,
+  duty: DUTY_CODES.attestation,
+  protocol: 1,
+  ...change,
+})
+
+function setUp() {
+  const { metrics, told } = recordingMetrics()
+  const { log, lines } = recordingLog()
+  const delivered: string[] = []
+  const consensus = {
+    receive: ({ slot }: { slot: number }, from: MemberIndex) => delivered.push(`qbft ${slot} ${from}`),
+  } as unknown as Consensus
+  const partials = {
+    receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`partial ${type} ${from}`),
+  } as unknown as Partials
+  const blobs = {
+    receive: ({ slot }: { slot: number }, from: MemberIndex) => delivered.push(`blobs ${slot} ${from}`),
+  } as unknown as Blobs
+  const heads = {
+    receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`head ${type} ${from}`),
+  } as unknown as HeadChoice
+  const searched: Epoch[] = []
+  const at = (epoch: Epoch) => {
+    searched.push(epoch)
+    return [pool]
+  }
+  const receive = dutyRouter({
+    pools: { at },
+    consensus,
+    partials,
+    blobs,
+    heads,
+    unused: new UnusedMessages({ metrics, log }),
+    epochOf: (slot) => Math.floor(slot / 32) as Epoch,
+    isCurrent: (_, slot) => slot === 100,
+  })
+  return { receive: (from: number, bytes: Uint8Array) => receive(from as ProducerId, bytes), told, lines, delivered, searched }
+}
+
+describe('the duty router', () => {
+  it('delivers members’ messages to consensus, to partials and to blobs', () => {
+    const { receive, told, delivered } = setUp()
+    receive(12, encodeQbftFrame(instance(), decided))
+    receive(13, encodePartialFrame(instance({ duty: DUTY_CODES.randao }), { root: root('r'), signature, wanted: false }))
+    receive(14, encodeBlobsFrame(instance({ duty: DUTY_CODES.proposal }), { blockRoot: root('block'), blobs: new Uint8Array(9) }))
+    receive(12, encodePartialFrame(instance({ duty: DUTY_CODES['sync-message'] }), { root: root('r'), signature, wanted: false }))
+    assert.deepEqual(delivered, ['qbft 100 2', 'partial randao 3', 'blobs 100 4', 'head sync-message 2'])
+    assert.deepEqual(told, [])
+  })
+
+  it('drops what is not for this cluster, not from it or not of now', () => {
+    const { receive, told, delivered } = setUp()
+    receive(99, encodeQbftFrame(instance(), decided))
+    receive(11, encodeQbftFrame(instance(), decided)) // this node's own seat
+    receive(12, encodeQbftFrame(instance({ poolId: 6 }), decided))
+    receive(12, encodeQbftFrame(instance({ height: 99 }), decided))
+    receive(12, encodeQbftFrame(instance({ duty: 4 }), decided))
+    receive(12, encodeQbftFrame(instance({ duty: 200 }), decided))
+    receive(12, encodeQbftFrame(instance({ protocol: 2 }), decided))
+    assert.deepEqual(delivered, [])
+    const reasons = ['not-a-member', 'not-a-member', 'unknown-pool', 'not-now', 'malformed', 'malformed', 'other-protocol']
+    assert.deepEqual(
+      told,
+      reasons.map((reason) => `messageDropped ${reason}`),
+    )
+  })
+
+  it('names a producer whose messages are of no use, and never in many lines', () => {
+    const { receive, lines } = setUp()
+    for (let sent = 0; sent < 5_000; sent++) receive(12, encodeQbftFrame(instance({ poolId: 6 }), decided))
+    receive(13, encodeQbftFrame(instance({ poolId: 6 }), decided))
+    assert.deepEqual(
+      lines.map(({ data }) => data),
+      [10, 100, 1_000].map((count) => ({ producer: 12, reason: 'unknown-pool', count })),
+    )
+  })
+
+  it('looks for the pools of present epochs alone, however many others a member names', () => {
+    const { receive, told, searched } = setUp()
+    for (let epoch = 0; epoch < 100; epoch++) receive(12, encodeQbftFrame(instance({ height: epoch * 32 + 4 }), decided))
+    assert.deepEqual(searched, [3])
+    assert.equal(told.length, 99)
+  })
+
+  it('never throws on garbage', () => {
+    const { receive, told, delivered } = setUp()
+    const partial = encodePartialFrame(instance(), { root: root('r'), signature, wanted: false })
+    const frames = [new Uint8Array(0), new Uint8Array([1]), partial.subarray(0, 100), Uint8Array.from([...partial, 0])]
+    for (let i = 0; i < 500; i++) frames.push(randomBytes(i))
+    for (const frame of frames) receive(12, frame)
+    assert.equal(delivered.length, 0)
+    assert.equal(told.length, frames.length)
+  })
+})

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { ValidatorIndex } from '../../../../client/ids.ts'
+import type { AttesterDuty, BeaconNode, SyncPeriod } from '../../../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../../../ethereum/core/ports/log.ts'
+import { findSubnetPeers, findSyncPeers, nameFeeRecipients } from '../../../../operator/duties/subscriptions.ts'
+import type { DutyPool } from '../../../../operator/duties/types.ts'
+
+const { signal } = new AbortController()
+const poolOf = (index: number) => ({ validatorIndex: index as ValidatorIndex, feeRecipient: `0x${'fe'.repeat(20)}` }) as DutyPool
+
+/** A beacon node that notes what it is told, or refuses it. */
+function setUp({ refuses = false } = {}) {
+  const told: unknown[] = []
+  const warnings: string[] = []
+  const log: Log = { debug() {}, info() {}, warn: (message) => warnings.push(message), error() {}, child: () => log }
+  const take = async (entries: unknown): Promise<void> => {
+    if (refuses) throw new Error('no such endpoint')
+    told.push(entries)
+  }
+  const beacon = {
+    prepareProposers: take,
+    subscribeToCommittees: take,
+    subscribeToSyncCommittee: take,
+  } as Partial<BeaconNode> as BeaconNode
+  return { ports: { beacon, log }, told, warnings }
+}
+
+describe('the beacon node', () => {
+  it('hears who is paid for blocks, each validator once, though two clusters have it in turn', async () => {
+    const { ports, told } = setUp()
+    await nameFeeRecipients(ports, [poolOf(3), poolOf(5), poolOf(3)], signal)
+    assert.deepEqual(told, [[poolOf(3), poolOf(5)]])
+  })
+
+  it('hears on which subnets attestations will go', async () => {
+    const { ports, told } = setUp()
+    const attester = { validatorIndex: 3, committeeIndex: 7, committeesAtSlot: 64, slot: 9 } as AttesterDuty
+    await findSubnetPeers(ports, [{ attester, isAggregator: true }], signal)
+    assert.deepEqual(told, [[{ ...attester, isAggregator: true }]])
+  })
+
+  it('hears which validators are in the sync committee', async () => {
+    const { ports, told } = setUp()
+    const period = { from: 0, until: 255, duties: [{ validatorIndex: 3, positions: [7] }] } as unknown as SyncPeriod
+    await findSyncPeers(ports, [period], signal)
+    assert.deepEqual(told, [period])
+  })
+
+  it('is asked nothing for no validators, and may refuse: duties go on', async () => {
+    const silent = setUp()
+    await nameFeeRecipients(silent.ports, [], signal)
+    await findSubnetPeers(silent.ports, [], signal)
+    await findSyncPeers(silent.ports, [], signal)
+    assert.deepEqual(silent.told, [])
+    const { ports, warnings } = setUp({ refuses: true })
+    await nameFeeRecipients(ports, [poolOf(3)], signal)
+    await findSubnetPeers(ports, [{ attester: {} as AttesterDuty, isAggregator: false }], signal)
+    await findSyncPeers(ports, [{} as SyncPeriod], signal)
+    assert.equal(warnings.length, 3)
+  })
+})

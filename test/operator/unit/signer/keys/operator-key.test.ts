@@ -1,0 +1,238 @@
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { describe, it } from 'node:test'
+import { computeAddress, recoverAddress, Transaction, Wallet } from 'ethers'
+import fc from 'fast-check'
+import type { Epoch, Hex, Slot } from '../../../../../client/ids.ts'
+import { toRoot } from '../../../../../ethereum/core/parse.ts'
+import { createOperatorKey, createTransactionSigner, randomOperatorKey } from '../../../../../operator/signer/keys/operator-key.ts'
+import { openSigner } from '../../../../../operator/signer/open.ts'
+import { openAnnouncements } from '../../../../../operator/signer/protection/announcements.ts'
+import type { ProtectionDatabase } from '../../../../../operator/signer/protection/database.ts'
+import { openGate } from '../../../../../operator/signer/protection/gate.ts'
+import { databaseOf, newSigner, password, rootOf, withCode } from '../support.ts'
+
+const place = { domain: 'QbftMessage', instance: '1/2/3', round: 1, type: 'commit' } as const
+
+function keyOn(database: ProtectionDatabase, privateKey = randomOperatorKey(), boot = 'this boot') {
+  const announcements = openAnnouncements(database, boot)
+  return createOperatorKey(privateKey, { database, announcements, gate: openGate(database, announcements) })
+}
+
+describe('operator key', () => {
+  it('signs what ecrecover gives back to its address', (test) => {
+    const privateKey = randomOperatorKey()
+    const key = keyOn(databaseOf(test), privateKey)
+    assert.equal(key.address, computeAddress(`0x${privateKey.toString('hex')}`).toLowerCase())
+    let round = 0
+    fc.assert(
+      fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (bytes) => {
+        const digest = toRoot(`0x${Buffer.from(bytes).toString('hex')}`)
+        const signature = key.signOnce({ ...place, round: round++ }, digest)
+        assert.equal(recoverAddress(digest, signature).toLowerCase(), key.address)
+      }),
+      { numRuns: 20 },
+    )
+  })
+
+  it('signs once for each place, the same again, never another', (test) => {
+    const key = keyOn(databaseOf(test))
+    const first = key.signOnce(place, rootOf(1))
+    assert.equal(key.signOnce(place, rootOf(1)), first)
+    assert.throws(() => key.signOnce(place, rootOf(2)), withCode('CONFLICTING_MESSAGE'))
+    for (const other of [{ domain: 'Dealing' }, { instance: '1/2/4' }, { round: 2 }, { type: 'prepare' }]) {
+      key.signOnce({ ...place, ...other }, rootOf(2))
+    }
+    assert.throws(() => key.signOnce(place, rootOf(2)), withCode('CONFLICTING_MESSAGE'))
+  })
+
+  it('keeps all that was said together, or none of it', (test) => {
+    const database = databaseOf(test)
+    const key = keyOn(database)
+    key.together(() => [key.signOnce(place, rootOf(1)), key.signOnce({ ...place, round: 2 }, rootOf(1))])
+    assert.equal(key.recall(place).length, 2)
+    const failing = (): unknown =>
+      key.together(() => {
+        key.signOnce({ ...place, round: 3 }, rootOf(1))
+        try {
+          database.record(() => database.prepare('INSERT INTO meta VALUES (?, ?)').run('id', 'twice'))
+        } catch {
+          // The work goes on as if nothing had happened.
+        }
+        return 'done'
+      })
+    assert.throws(failing, withCode('CANNOT_WRITE'))
+    assert.equal(key.recall(place).length, 2)
+    key.signOnce({ ...place, round: 3 }, rootOf(2))
+  })
+
+  it('remembers through a restart, with what was recorded beside it', async (test) => {
+    const { dataDir, signer } = await newSigner(test)
+    const body = randomBytes(300)
+    const signature = signer.operatorKey.signOnce(place, rootOf(1), body)
+    signer.operatorKey.signOnce({ ...place, type: 'prepare' }, rootOf(3))
+    signer.close()
+    const again = await openSigner({ dataDir, password })
+    test.after(() => again.close())
+    assert.throws(() => again.operatorKey.signOnce(place, rootOf(2)), withCode('CONFLICTING_MESSAGE'))
+    assert.equal(again.operatorKey.signOnce(place, rootOf(1)), signature)
+    const said = again.operatorKey.recall(place).toSorted((a, b) => a.type.localeCompare(b.type))
+    assert.deepEqual(
+      said.map(({ round, type, digest, body: recorded }) => ({ round, type, digest, body: Buffer.from(recorded) })),
+      [
+        { round: 1, type: 'commit', digest: rootOf(1), body },
+        { round: 1, type: 'prepare', digest: rootOf(3), body: Buffer.alloc(0) },
+      ],
+    )
+    assert.deepEqual(again.operatorKey.recall({ ...place, instance: 'another' }), [])
+  })
+})
+
+describe('records of no slot', () => {
+  it('wait for the disk off the main thread, which is told when it has them; a synced one takes all before along', async (test) => {
+    const database = databaseOf(test)
+    const key = keyOn(database)
+    assert.equal(key.settled(), undefined)
+    const sign = (round: number): unknown => key.signOnce({ ...place, round }, rootOf(1))
+    sign(1)
+    const first = key.settled()
+    key.together(() => [sign(2), sign(3)])
+    const second = key.settled()
+    assert.ok(first !== undefined && second !== undefined)
+    await first
+    await second
+    assert.equal(key.settled(), undefined)
+    sign(1)
+    assert.equal(key.settled(), undefined)
+    sign(4)
+    key.announce({ slot: 7 as Slot })
+    assert.equal(key.settled(), undefined)
+  })
+
+  it('are waited for also by a caller that asks before they are committed, and lost with them', async (test) => {
+    const database = databaseOf(test)
+    const key = keyOn(database)
+    const asked = key.together(() => {
+      key.signOnce(place, rootOf(1))
+      return { settled: key.settled() }
+    })
+    assert.ok(asked.settled !== undefined)
+    await asked.settled
+    assert.equal(key.settled(), undefined)
+    let lost: Promise<void> | undefined
+    const failing = (): unknown =>
+      key.together(() => {
+        key.signOnce({ ...place, round: 2 }, rootOf(1))
+        lost = key.settled()
+        throw new Error('the step failed')
+      })
+    assert.throws(failing, /the step failed/)
+    await assert.rejects(lost ?? Promise.resolve(), withCode('CANNOT_WRITE'))
+  })
+})
+
+describe('announced slots', () => {
+  const said = (slot: number, round = 1) => ({ ...place, instance: `1/${slot}/3`, round, slot: slot as Slot })
+
+  it('are spoken in after a restart as before it', (test) => {
+    const [database, privateKey] = [databaseOf(test), randomOperatorKey()]
+    const key = keyOn(database, privateKey)
+    key.announce({ slot: 7 as Slot })
+    const signature = key.signOnce(said(7), rootOf(1))
+    const again = keyOn(database, privateKey)
+    assert.equal(again.signOnce(said(7), rootOf(1)), signature)
+    assert.throws(() => again.signOnce(said(7), rootOf(2)), withCode('CONFLICTING_MESSAGE'))
+    again.signOnce(said(7, 2), rootOf(2))
+  })
+
+  it('hear nothing new once the machine has stopped, also after it has been started twice', (test) => {
+    const [database, privateKey] = [databaseOf(test), randomOperatorKey()]
+    const key = keyOn(database, privateKey)
+    key.announce({ slot: 7 as Slot })
+    const signature = key.signOnce(said(7), rootOf(1))
+    for (const boot of ['second', 'second', 'third']) {
+      const after = keyOn(database, privateKey, boot)
+      for (const slot of [3, 7]) assert.throws(() => after.signOnce(said(slot, 2), rootOf(1)), withCode('RECORDS_LOST'))
+      assert.equal(after.signOnce(said(7), rootOf(1)), signature)
+      after.announce({ slot: 9 as Slot })
+    }
+    assert.throws(() => keyOn(database, privateKey, 'third').signOnce(said(9), rootOf(1)), withCode('RECORDS_LOST'))
+    keyOn(database, privateKey, 'third').signOnce(said(10), rootOf(1))
+    keyOn(database, privateKey, 'third').signOnce({ ...place, instance: '1/7/5' }, rootOf(1))
+  })
+
+  it('are no more than the last that were, if a wrong clock had announced others', (test) => {
+    const [database, privateKey] = [databaseOf(test), randomOperatorKey()]
+    const key = keyOn(database, privateKey)
+    key.announce({ slot: 90_000 as Slot, vote: { sourceEpoch: 900 as Epoch, targetEpoch: 901 as Epoch } })
+    key.signOnce(said(80_000), rootOf(1))
+    key.announce({ slot: 7 as Slot, vote: { sourceEpoch: 1 as Epoch, targetEpoch: 2 as Epoch } })
+    const after = keyOn(database, privateKey, 'second')
+    after.signOnce(said(8), rootOf(1))
+    assert.throws(() => after.signOnce(said(7), rootOf(1)), withCode('RECORDS_LOST'))
+    // It was on disk with the next announcement.
+    assert.throws(() => after.signOnce(said(80_000), rootOf(2)), withCode('CONFLICTING_MESSAGE'))
+    assert.equal(openAnnouncements(database, 'third').lost.targetEpoch, 2)
+  })
+
+  it('are all up to the present where the records came back from a backup, also without a restart of the machine', (test) => {
+    const [database, privateKey] = [databaseOf(test), randomOperatorKey()]
+    const signature = keyOn(database, privateKey).signOnce(said(7), rootOf(1))
+    openAnnouncements(database, 'first').restore({ slot: 20 as Slot })
+    // Again, by a clock that is slow.
+    openAnnouncements(database, 'first').restore({ slot: 6 as Slot })
+    const key = keyOn(database, privateKey)
+    assert.equal(key.signOnce(said(7), rootOf(1)), signature)
+    key.announce({ slot: 23 as Slot })
+    for (const again of [key, keyOn(database, privateKey), keyOn(database, privateKey, 'later')]) {
+      assert.throws(() => again.signOnce(said(20), rootOf(1)), withCode('RECORDS_LOST'))
+    }
+    key.signOnce(said(21), rootOf(1))
+  })
+
+  it('are none where the system does not tell when it was started: all is synced, and said', (test) => {
+    const [database, privateKey] = [databaseOf(test), randomOperatorKey()]
+    const announcements = openAnnouncements(database, undefined)
+    announcements.announce({ slot: 7 as Slot })
+    assert.equal(announcements.covers(7 as Slot), false)
+    keyOn(database, privateKey, 'once known').announce({ slot: 7 as Slot })
+    assert.equal(openAnnouncements(database, undefined).lost.slot, 7)
+  })
+
+  it('are not synced again; what is said of others is, and with it all before and beside it', (test) => {
+    const database = databaseOf(test)
+    const key = keyOn(database)
+    const isSynced = (): boolean => key.settled() === undefined
+    key.announce({ slot: 7 as Slot })
+    assert.ok(isSynced())
+    key.signOnce(said(7), rootOf(1))
+    assert.ok(!isSynced())
+    key.signOnce(said(8), rootOf(1))
+    assert.ok(isSynced())
+    key.together(() => [key.signOnce(said(7, 2), rootOf(1)), key.signOnce(said(7, 3), rootOf(1))])
+    assert.ok(!isSynced())
+    key.together(() => [key.signOnce(said(7, 4), rootOf(1)), key.signOnce(said(8, 2), rootOf(1)), key.signOnce(said(7, 5), rootOf(1))])
+    assert.ok(isSynced())
+  })
+})
+
+describe('transaction signer', () => {
+  it('signs as an ethers wallet with the same key does', async () => {
+    const privateKey = randomOperatorKey()
+    const wallet = new Wallet(`0x${privateKey.toString('hex')}`)
+    const fields = {
+      chainId: 7n,
+      nonce: 3,
+      gasLimit: 21000n,
+      maxFeePerGas: 9n,
+      maxPriorityFeePerGas: 1n,
+      to: wallet.address,
+      value: 5n,
+      type: 2,
+    }
+    const signer = createTransactionSigner(privateKey)
+    const raw = signer.signTransaction(Transaction.from(fields).unsignedSerialized as Hex)
+    assert.equal(raw, await wallet.signTransaction(fields))
+    assert.equal(signer.address, wallet.address.toLowerCase())
+  })
+})

@@ -1,0 +1,239 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import type { Epoch, PoolId, PublicKey, Slot } from '../../../../../client/ids.ts'
+import { createOperatorKey, randomOperatorKey } from '../../../../../operator/signer/keys/operator-key.ts'
+import { openSigner } from '../../../../../operator/signer/open.ts'
+import { openAnnouncements } from '../../../../../operator/signer/protection/announcements.ts'
+import type { ProtectionDatabase } from '../../../../../operator/signer/protection/database.ts'
+import { openGate } from '../../../../../operator/signer/protection/gate.ts'
+import { createSlashingProtection } from '../../../../../operator/signer/protection/slashing-protection.ts'
+import { databaseOf, newSigner, password, rootOf, withCode, withShare } from '../support.ts'
+
+const vote = (source: number, target: number) => ({ sourceEpoch: source as Epoch, targetEpoch: target as Epoch })
+const upTo = { slot: 40 as Slot, vote: vote(4, 5) }
+
+/** What a node signs votes with, on a machine's uptime. */
+function nodeOn(database: ProtectionDatabase, boot: string) {
+  const announcements = openAnnouncements(database, boot)
+  const protection = createSlashingProtection(database, announcements)
+  return { protection, key: createOperatorKey(randomOperatorKey(), { database, announcements, gate: openGate(database, announcements) }) }
+}
+
+/** Whether a vote is on disk as soon as it is recorded. */
+function isSynced(test: TestContext, epochs: ReturnType<typeof vote>): boolean {
+  const database = databaseOf(test)
+  const { protection, key } = nodeOn(database, 'first')
+  key.announce(upTo)
+  key.together(() => protection.recordAttestation({ publicKey: '0xaa' as PublicKey, ...epochs, signingRoot: rootOf(1) }))
+  return key.settled() === undefined
+}
+
+/** Expects records of this slot, and no heartbeat. */
+const since = (announced: number) => ({ announced, heartbeat: -1 })
+
+describe('announced votes', () => {
+  it('are not synced one by one; those beyond in source or target are', (test) => {
+    assert.equal(isSynced(test, vote(4, 5)), false)
+    assert.equal(isSynced(test, vote(5, 5)), true)
+    assert.equal(isSynced(test, vote(4, 6)), true)
+  })
+
+  it('are of a node alone that knows a source: without one every vote is synced', (test) => {
+    const database = databaseOf(test)
+    const { key } = nodeOn(database, 'first')
+    key.announce({ slot: 40 as Slot })
+    assert.equal(openAnnouncements(database, 'first').coversAttestation(vote(0, 0)), false)
+  })
+
+  it('cover no block: its record is on disk before the signature is out, signed alone or as a duty is', async (test) => {
+    const { dataDir, signer: first } = await newSigner(test)
+    first.close()
+    await withShare(dataDir)
+    const { shares, operatorKey, close } = await openSigner({ dataDir, password, boot: 'first' })
+    test.after(close)
+    operatorKey.announce(upTo)
+    const blockOf = (slot: number) => ({
+      poolId: 1 as PoolId,
+      round: 0,
+      slot: slot as Slot,
+      epoch: 4 as Epoch,
+      signingRoot: rootOf(slot),
+    })
+    shares.signBlock(blockOf(38))
+    assert.equal(operatorKey.settled(), undefined)
+    operatorKey.together(() => shares.signBlock(blockOf(39)))
+    assert.equal(operatorKey.settled(), undefined)
+    assert.throws(() => shares.signBlock({ ...blockOf(39), signingRoot: rootOf(1) }), withCode('DOUBLE_BLOCK'))
+  })
+
+  it('are all up to the present where the records came back from a backup, and blocks too', async (test) => {
+    const { dataDir, signer: first } = await newSigner(test)
+    first.restore(upTo)
+    first.close()
+    await withShare(dataDir)
+    const { shares, restoredIn, close } = await openSigner({ dataDir, password })
+    test.after(close)
+    assert.equal(restoredIn, 40)
+    const pool = { poolId: 1 as PoolId, round: 0 }
+    // The backup may lack the word that this member gave in a rotation. So finality has to be close.
+    const learn = (finalizedEpoch: number) =>
+      shares.learn({ head: new Map(), finalized: new Map(), finalizedEpoch: finalizedEpoch as Epoch, slotsPerEpoch: 8 })
+    learn(2)
+    const sign = (slot: number, source: number, target: number) =>
+      shares.signAttestation({ ...pool, slot: slot as Slot, ...vote(source, target), signingRoot: rootOf(slot) })
+    const propose = (slot: number) => shares.signBlock({ ...pool, slot: slot as Slot, epoch: 5 as Epoch, signingRoot: rootOf(slot) })
+    assert.throws(() => sign(49, 4, 6), withCode('FINALITY_BEHIND'))
+    learn(3)
+    assert.throws(() => sign(41, 4, 5), withCode('TARGET_TOO_OLD'))
+    assert.throws(() => sign(49, 3, 6), withCode('SOURCE_TOO_OLD'))
+    assert.throws(() => propose(40), withCode('SLOT_TOO_OLD'))
+    sign(49, 4, 6)
+    propose(41)
+    // Once the present of the restore is final, finality may stop.
+    assert.throws(() => sign(81, 9, 10), withCode('FINALITY_BEHIND'))
+    learn(6)
+    sign(81, 9, 10)
+  })
+
+  it('need no finality after a restore if a later head shows that no rotation has begun', async (test) => {
+    const { dataDir, signer: first } = await newSigner(test)
+    first.restore(upTo)
+    first.close()
+    await withShare(dataDir)
+    const { shares, close } = await openSigner({ dataDir, password })
+    test.after(close)
+    const poolId = 1 as PoolId
+    const signAt = (headSlot: number, lastDraw: number) => {
+      const known = { ceremony: undefined, publicSharesHash: undefined, isEnding: false, isClosed: false, replacement: { lastDraw } }
+      const pools = new Map([[poolId, { ...known, terms: [{ round: 0, from: 0 as Epoch }] }]])
+      shares.learn({ head: pools, headSlot, finalized: pools, finalizedEpoch: 1 as Epoch, slotsPerEpoch: 8 })
+      return shares.signAttestation({ poolId, round: 0, slot: 49 as Slot, ...vote(4, 6), signingRoot: rootOf(49) })
+    }
+    assert.throws(() => signAt(40, 0), withCode('FINALITY_BEHIND'), 'a client that still syncs')
+    assert.throws(() => signAt(41, 1), withCode('FINALITY_BEHIND'))
+    signAt(41, 0)
+  })
+
+  it('are all up to the present where the last record is old, also without a word about a backup', async (test) => {
+    const { dataDir, signer: first } = await newSigner(test)
+    first.close()
+    await withShare(dataDir)
+    const open = async () => {
+      const signer = await openSigner({ dataDir, password, boot: 'first' })
+      const vote = (target: number) => {
+        const request = { poolId: 1 as PoolId, round: 0, slot: 0 as Slot, sourceEpoch: 4 as Epoch, targetEpoch: target as Epoch }
+        return () => signer.shares.signAttestation({ ...request, signingRoot: rootOf(target) })
+      }
+      return { signer, vote }
+    }
+    // This run makes the copy, and the next goes on from it a minute later: nothing is lost.
+    const before = await open()
+    before.signer.operatorKey.announce({ slot: 40 as Slot })
+    before.signer.close()
+    const soon = await open()
+    assert.equal(soon.signer.resume({ slot: 45 as Slot, vote: vote(4, 5) }, since(40)), false)
+    soon.vote(5)()
+    soon.signer.close()
+    const late = await open()
+    assert.equal(late.signer.resume({ slot: 46 as Slot, vote: vote(4, 6) }, since(41)), true)
+    assert.throws(late.vote(6), withCode('TARGET_TOO_OLD'))
+    const block = { poolId: 1 as PoolId, round: 0, epoch: 5 as Epoch, signingRoot: rootOf(1) }
+    assert.throws(() => late.signer.shares.signBlock({ ...block, slot: 46 as Slot }), withCode('SLOT_TOO_OLD'))
+    late.signer.shares.signBlock({ ...block, slot: 47 as Slot })
+    assert.equal(late.signer.restoredIn, undefined)
+    // It holds for the runs after it too, whose last record is new.
+    late.signer.operatorKey.announce({ slot: 51 as Slot })
+    late.signer.close()
+    const again = await open()
+    test.after(() => again.signer.close())
+    assert.equal(again.signer.resume({ slot: 50 as Slot, vote: vote(4, 6) }, since(45)), false)
+    assert.throws(again.vote(6), withCode('TARGET_TOO_OLD'))
+  })
+
+  it('are all up to the present on another machine, or after this one has stopped, however new the last record is', async (test) => {
+    const { dataDir, signer: first } = await newSigner(test)
+    first.close()
+    const resumedOn = async (boot: string): Promise<boolean> => {
+      const { operatorKey, resume, close } = await openSigner({ dataDir, password, boot })
+      const isOld = resume({ slot: 41 as Slot, vote: vote(4, 5) }, since(36))
+      operatorKey.announce({ slot: 40 as Slot })
+      close()
+      return isOld
+    }
+    assert.deepEqual([await resumedOn('first'), await resumedOn('first'), await resumedOn('second')], [true, false, true])
+  })
+
+  it('are all up to the present if peers know a heartbeat that the records lack, also in an announced slot', async (test) => {
+    const { dataDir, signer: first } = await newSigner(test)
+    first.operatorKey.announce({ slot: 43 as Slot })
+    for (const slot of [41, 40]) first.noteHeartbeat(slot as Slot)
+    first.close()
+    const { resume, close } = await openSigner({ dataDir, password })
+    test.after(close)
+    assert.deepEqual(
+      [41, 42].map((heartbeat) => resume({ slot: 43 as Slot }, { announced: 38, heartbeat })),
+      [false, true],
+    )
+  })
+
+  it('are none after the clock has jumped ahead, before the present is told', async (test) => {
+    const { dataDir, signer: first } = await newSigner(test)
+    first.close()
+    await withShare(dataDir)
+    const { shares, operatorKey, isClockJumpSettled, resume, close } = await openSigner({ dataDir, password })
+    test.after(close)
+    const sign = (target: number) =>
+      shares.signAttestation({ poolId: 1 as PoolId, round: 0, slot: 0 as Slot, ...vote(4, target), signingRoot: rootOf(target) })
+    operatorKey.announce({ slot: 40 as Slot })
+    resume({ slot: 40 as Slot }, since(35))
+    sign(5)
+    const { now } = Date
+    test.mock.method(Date, 'now', () => now() + 61_000)
+    assert.ok(isClockJumpSettled())
+    assert.throws(() => sign(6), withCode('CLOCK_JUMPED'))
+    // The slots after the jump may have been announced already.
+    operatorKey.announce({ slot: 47 as Slot })
+    assert.equal(resume({ slot: 45 as Slot, vote: vote(4, 6) }, since(40)), true)
+    assert.throws(() => sign(6), withCode('TARGET_TOO_OLD'))
+    sign(7)
+  })
+
+  it('bind a restarted process by their records, a restarted machine by the announcement, for good and in what is exported', async (test) => {
+    const { dataDir, signer: first } = await newSigner(test)
+    first.close()
+    const open = async (boot: string) => {
+      const signer = await openSigner({ dataDir, password, boot })
+      return { signer, pool: { poolId: 1 as PoolId, round: 0 } }
+    }
+    const groupKey = await withShare(dataDir)
+    const request = { slot: 39 as Slot, ...vote(4, 5), signingRoot: rootOf(1) }
+    const before = await open('first')
+    before.signer.operatorKey.announce({ ...upTo, vote: vote(4, 6) })
+    const signature = before.signer.shares.signAttestation({ ...before.pool, ...request })
+    before.signer.close()
+
+    const process = await open('first')
+    assert.equal(process.signer.shares.signAttestation({ ...process.pool, ...request }), signature)
+    assert.throws(
+      () => process.signer.shares.signAttestation({ ...process.pool, ...request, signingRoot: rootOf(2) }),
+      withCode('DOUBLE_VOTE'),
+    )
+    assert.equal(process.signer.shares.checkAttestation({ ...process.pool, ...request, ...vote(4, 6) }), undefined)
+    process.signer.close()
+
+    for (const boot of ['second', 'third']) {
+      const { signer, pool } = await open(boot)
+      const sign = (source: number, target: number) => signer.shares.signAttestation({ ...pool, ...request, ...vote(source, target) })
+      // One that would have been recorded, and lost.
+      assert.throws(() => sign(4, 6), withCode('TARGET_TOO_OLD'))
+      assert.throws(() => sign(3, 7), withCode('SURROUNDING_VOTE'))
+      const [entry] = JSON.parse(signer.interchange.export(rootOf(9))).data
+      assert.equal(entry.pubkey, groupKey)
+      assert.deepEqual(entry.signed_attestations, [
+        { source_epoch: '4', target_epoch: '6' },
+        { source_epoch: '4', target_epoch: '5', signing_root: rootOf(1) },
+      ])
+      signer.close()
+    }
+  })
+})

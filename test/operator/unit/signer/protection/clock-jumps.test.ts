@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { watchClockJumps } from '../../../../../operator/signer/protection/clock-jumps.ts'
+
+it('notices a jump of the clock, also after the clock was ahead for a while', (test) => {
+  let ahead = 0
+  const now = Date.now
+  test.mock.method(Date, 'now', () => now() + ahead)
+  const standstill = watchClockJumps()
+  const isOverAt = (ms: number): boolean => {
+    ahead = ms
+    return standstill.isOver()
+  }
+  assert.equal(isOverAt(59_000), false)
+  assert.equal(isOverAt(90_000), true)
+  standstill.accept()
+  assert.equal(isOverAt(90_000), false)
+  assert.equal(isOverAt(0), false)
+  assert.equal(isOverAt(90_000), true)
+})

@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict'
+import { statSync } from 'node:fs'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { describe, it, type TestContext } from 'node:test'
+import type { Epoch, PublicKey, Slot } from '../../../../../client/ids.ts'
+import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../../../operator/signer/protection/database.ts'
+import { openGate } from '../../../../../operator/signer/protection/gate.ts'
+import { createSlashingProtection } from '../../../../../operator/signer/protection/slashing-protection.ts'
+import { databaseOf, folderOf, rootOf, withCode } from '../support.ts'
+
+const DAY = 7_200
+const nothingLost = { lost: { slot: -1, sourceEpoch: -1, targetEpoch: -1 }, covers: () => true }
+const at = (slot: number, type = 'prepare') => ({ domain: 'QbftMessage', instance: `1/${slot}/1`, round: 1, type, slot: slot as Slot })
+const ceremony = { domain: 'QbftMessage', instance: '1/5/4', round: 1, type: 'prepare' }
+
+const gateOn = (database: ProtectionDatabase) => openGate(database, nothingLost)
+
+/** Says one word in each of the slots, and forgets after each as a node does. */
+function talk(database: ProtectionDatabase, slots: readonly number[]) {
+  const gate = gateOn(database)
+  for (const slot of slots) {
+    gate.pass(at(slot), rootOf(1))
+    gate.forget(slot as Slot)
+  }
+  return gate
+}
+
+const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
+
+describe('the gate', () => {
+  it('lets one digest pass in each place, in whatever order slots come', (test) => {
+    const gate = gateOn(databaseOf(test))
+    for (const slot of [9, 7, 8, 9, 7]) gate.pass(at(slot), rootOf(1))
+    for (const slot of [7, 8, 9]) assert.throws(() => gate.pass(at(slot), rootOf(2)), withCode('CONFLICTING_MESSAGE'))
+    gate.pass(at(9, 'commit'), rootOf(2), new Uint8Array([1]))
+    assert.deepEqual(
+      gate.recall(at(9)).map(({ type, body }) => [type, body.length]),
+      [
+        ['commit', 1],
+        ['prepare', 0],
+      ],
+    )
+    assert.deepEqual(gate.recall(at(10)), [])
+  })
+
+  it('knows what is on record when it opens, also of what failed to be kept', (test) => {
+    const database = databaseOf(test)
+    gateOn(database).pass(at(9), rootOf(1))
+    const gate = gateOn(database)
+    assert.throws(() => gate.pass(at(9), rootOf(2)), withCode('CONFLICTING_MESSAGE'))
+    const failing = (): unknown =>
+      database.together(() => {
+        gate.pass(at(12), rootOf(1))
+        throw new Error('the step failed')
+      })
+    assert.throws(failing, /the step failed/)
+    assert.deepEqual(gate.recall(at(12)), [])
+    gate.pass(at(12), rootOf(2))
+    gate.pass(at(11), rootOf(2))
+  })
+
+  it('forgets what was said a day ago, and is silent there from then on, also after a restart; ceremonies it remembers', (test) => {
+    const database = databaseOf(test)
+    gateOn(database).pass(ceremony, rootOf(1))
+    talk(database, [...range(10, 60), DAY + 20])
+    for (const gate of [gateOn(database), gateOn(database)]) {
+      for (const slot of [1, 10, 20]) {
+        assert.deepEqual(gate.recall(at(slot)), [])
+        assert.throws(() => gate.pass(at(slot), rootOf(1)), withCode('RECORDS_LOST'))
+      }
+      gate.pass(at(21), rootOf(1))
+      assert.throws(() => gate.pass(at(21), rootOf(2)), withCode('CONFLICTING_MESSAGE'))
+      assert.throws(() => gate.pass(ceremony, rootOf(2)), withCode('CONFLICTING_MESSAGE'))
+    }
+  })
+
+  it('falls silent in no slot to come, whatever a wrong clock had it say', (test) => {
+    const gate = talk(databaseOf(test), [...range(10, 40), 3 * DAY])
+    for (const slot of range(41, 200)) {
+      gate.forget(slot as Slot)
+      gate.pass(at(slot), rootOf(1))
+    }
+  })
+
+  it('forgets a little at a time, and keeps up', (test) => {
+    const database = databaseOf(test)
+    const gate = talk(database, [...range(10, 200), DAY + 300])
+    assert.equal(gate.recall(at(41)).length, 0)
+    assert.equal(gate.recall(at(42)).length, 1)
+    for (let i = 0; i < 10; i++) gate.forget((DAY + 300) as Slot)
+    assert.equal(gate.recall(at(200)).length, 0)
+    assert.equal(gate.recall(at(DAY + 300)).length, 1)
+  })
+})
+
+describe('the database of signing records', () => {
+  const fileOf = (test: TestContext): string => {
+    const path = join(folderOf(test), 'protection.sqlite')
+    createDatabase(path, 'test')
+    return path
+  }
+
+  it('is tidied up when told to, not by some commit', (test) => {
+    const path = fileOf(test)
+    const database = openDatabase(path, 'test')
+    test.after(() => database.close())
+    const gate = gateOn(database)
+    const size = statSync(path).size
+    for (const slot of range(1, 2_000)) gate.pass(at(slot), rootOf(1))
+    assert.equal(statSync(path).size, size)
+    const logged = statSync(`${path}-wal`).size
+    database.tidy()
+    assert.ok(statSync(path).size > size)
+    for (const slot of range(2_001, 2_200)) gate.pass(at(slot), rootOf(1))
+    assert.equal(statSync(`${path}-wal`).size, logged)
+  })
+
+  it('takes no repeated word for recorded once the disk has failed', (test) => {
+    const database = databaseOf(test)
+    const failing = { ...database, assertSound: () => assert.fail('the disk has failed') }
+    const gate = gateOn(failing)
+    gate.pass(at(9), rootOf(1))
+    assert.throws(() => gate.pass(at(9), rootOf(1)), /the disk has failed/)
+    const protection = createSlashingProtection(failing, { coversAttestation: () => true })
+    const vote = { publicKey: '0xaa' as PublicKey, sourceEpoch: 1 as Epoch, targetEpoch: 2 as Epoch, signingRoot: rootOf(1) }
+    const block = { publicKey: '0xaa' as PublicKey, slot: 5 as Slot, signingRoot: rootOf(1) }
+    protection.recordAttestation(vote)
+    protection.recordBlock(block)
+    assert.throws(() => protection.recordAttestation(vote), /the disk has failed/)
+    assert.throws(() => protection.recordBlock(block), /the disk has failed/)
+  })
+
+  it('says so when another release has made it', (test) => {
+    const path = fileOf(test)
+    const other = new DatabaseSync(path)
+    other.exec('PRAGMA user_version = 1')
+    other.close()
+    assert.throws(() => openDatabase(path, 'test'), /records of a version from 2 to 2 at .* found 1/)
+  })
+})

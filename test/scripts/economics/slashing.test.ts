@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { slashingLoss } from '../../../scripts/economics/slashing.ts'
+
+/** 32 million staked ETH: the reward for each ETH and epoch is 64 × 10^9 / √(32 × 10^15) = 357 gwei. */
+const STAKED = 32_000_000
+
+describe('the loss of a slashed validator', () => {
+  it('is a 4,096th of its balance, and 8,192 epochs of missed votes, when nobody else is slashed', () => {
+    const initial = 32 / 4_096
+    const missed = (((357 * 32 * 14) / 64 + (357 * 32 * 26) / 64) * 8_192) / 1e9
+    assert.equal(slashingLoss({ balance: 32, together: 0 }, STAKED), initial + missed)
+  })
+
+  it('grows by three times the part of all ETH that is slashed with it', () => {
+    const more = slashingLoss({ balance: 480, together: 0.01 }, STAKED) - slashingLoss({ balance: 480, together: 0 }, STAKED)
+    assert.ok(Math.abs(more - 480 * 0.03) < 1e-9)
+  })
+
+  it('takes the whole balance from a third on, and no more', () => {
+    const third = slashingLoss({ balance: 32, together: 0.34 }, STAKED)
+    assert.ok(third > 32)
+    assert.equal(slashingLoss({ balance: 32, together: 1 }, STAKED), third)
+  })
+})

@@ -1,0 +1,64 @@
+import type { Root } from '../../../client/ids.ts'
+import type { BeaconNodeClient } from '../../../ethereum/beacon/node.ts'
+import { toRoot, toSlot } from '../../../ethereum/core/parse.ts'
+import { BeaconError, type BeaconNode, type ChainSpec, type FinalizedEvent, type HeadEvent } from '../../../ethereum/core/ports/beacon.ts'
+import type { EndpointHealth, EndpointState } from '../../../ethereum/core/ports/health.ts'
+
+export const SLOT_MS = 3_000
+export const SLOTS_PER_EPOCH = 8
+/** The present slot, the third of epoch 12. */
+export const NOW = toSlot(12 * SLOTS_PER_EPOCH + 2)
+
+/** The block of a slot, on the branch that all share or on another. */
+export const blockAt = (slot: number, branch = 0): Root => toRoot(`0x${(slot * 16 + branch).toString(16).padStart(64, '0')}`)
+const headAt = (slot: number, branch = 0): HeadEvent => ({ slot, block: blockAt(slot, branch) }) as HeadEvent
+
+type Answers = { [Name in keyof BeaconNode]?: unknown }
+
+/** A beacon node that the test speaks for. It does not have what it was not told. */
+export class FakeNode {
+  readonly name: string
+  readonly asked: string[] = []
+  answers: Answers = {}
+  #state: EndpointState = 'up'
+  readonly #listeners: (() => void)[] = []
+  readonly #streams: Parameters<BeaconNode['follow']>[0][] = []
+
+  constructor(name: string) {
+    this.name = name
+  }
+
+  get client(): BeaconNodeClient {
+    const answer =
+      (method: keyof BeaconNode) =>
+      async (...args: readonly unknown[]): Promise<unknown> => {
+        this.asked.push(method)
+        if (this.#state !== 'up') throw new BeaconError('UNREACHABLE', `${this.name} does not answer`)
+        const given = this.answers[method]
+        return typeof given === 'function' ? given(...args) : given
+      }
+    const own: Partial<BeaconNodeClient> = {
+      spec: { slotsPerEpoch: SLOTS_PER_EPOCH } as ChainSpec,
+      health: () => ({ name: this.name, state: this.#state, reason: 'told by the test', since: 0 as EndpointHealth['since'] }),
+      onHealthChange: (listener) => {
+        this.#listeners.push(listener as () => void)
+        return () => undefined
+      },
+      follow: (handlers) => void this.#streams.push(handlers),
+    }
+    return new Proxy(own, { get: (_, name) => own[name as keyof typeof own] ?? answer(name as keyof BeaconNode) }) as BeaconNodeClient
+  }
+
+  become(state: EndpointState): void {
+    this.#state = state
+    for (const listener of this.#listeners) listener()
+  }
+
+  head(slot: number, branch = 0): void {
+    for (const { onHead } of this.#streams) onHead(headAt(slot, branch))
+  }
+
+  finalize(epoch: number): void {
+    for (const { onFinalized } of this.#streams) onFinalized({ epoch, block: blockAt(epoch * SLOTS_PER_EPOCH) } as FinalizedEvent)
+  }
+}

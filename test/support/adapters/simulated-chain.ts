@@ -1,0 +1,96 @@
+import type { NetworkConnection } from 'hardhat/types/network'
+import type { Hex, PoolId } from '../../../client/ids.ts'
+import { ChainError } from '../../../client/rpc/errors.ts'
+import type { BlockId } from '../../../ethereum/core/block-id.ts'
+import { toAddress, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
+import type { Store } from '../../../ethereum/core/ports/store.ts'
+import { type BlockRef, parseBlock } from '../../../ethereum/execution/blocks.ts'
+import type { ChainRpc } from '../../../ethereum/execution/rpc.ts'
+import { NetworkFeed } from '../../../operator/adapters/chain/network-feed.ts'
+import { NetworkStore } from '../../../operator/adapters/chain/network-store.ts'
+import { createReader } from '../../../upkeep/contracts/contracts.ts'
+import { readDeployment } from '../../../upkeep/contracts/deployment.ts'
+import { readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
+import type { NetworkState } from '../../../upkeep/core/network.ts'
+import { recordingLog } from './log.ts'
+
+type Failure = { readonly code?: number; readonly message: string; readonly data?: unknown }
+
+/** Stands between a feed and the simulated network. The test chooses what is final, and what the client lacks. */
+export class SimulatedChain {
+  readonly log = recordingLog()
+  /** Requests so far, by method. */
+  readonly asked = new Map<string, number>()
+  /** Pools of which the operator holds a share. */
+  held: readonly PoolId[] = []
+  /** The number of the last final block. Undefined: none is. */
+  final: number | undefined
+  /** Answers in the place of the client where it returns something. */
+  answer: (method: string, params: readonly unknown[]) => unknown = () => undefined
+  readonly #connection: NetworkConnection
+  readonly #directory: string
+
+  constructor(connection: NetworkConnection, directory: string) {
+    this.#connection = connection
+    this.#directory = directory
+  }
+
+  /** A client as the adapters know it. */
+  get rpc(): ChainRpc {
+    const block = async (id: number | string): Promise<BlockRef | undefined> => {
+      if (id === 'finalized') return undefined
+      const isHash = typeof id === 'string' && id.startsWith('0x')
+      const name = typeof id === 'number' ? `0x${id.toString(16)}` : id
+      const answer = await this.#request(isHash ? 'eth_getBlockByHash' : 'eth_getBlockByNumber', [name, false])
+      return answer === null ? undefined : parseBlock(answer)
+    }
+    const identity = { chainId: 31_337n, genesis: `0x${'00'.repeat(32)}` }
+    return {
+      identity,
+      block,
+      request: (method: string, params: readonly unknown[]) => this.#request(method, params),
+    } as unknown as ChainRpc
+  }
+
+  async deployment() {
+    const call = async (to: string, data: string): Promise<Hex> => (await this.#request('eth_call', [{ to, data }, 'latest'])) as Hex
+    return readDeployment(call, toAddress(this.#directory))
+  }
+
+  /** A feed that has begun and looked once. */
+  async follow(store: Store): Promise<NetworkFeed> {
+    const [rpc, deployment] = [this.rpc, await this.deployment()]
+    const feed = new NetworkFeed({
+      ...{ rpc, deployment, log: this.log, reader: createReader({ rpc, deployment }) },
+      store: new NetworkStore({ store, identity: rpc.identity, directory: deployment.addresses.directory }),
+      held: () => this.held,
+      finalPayload: async () => {
+        const block = this.final === undefined ? undefined : await rpc.block(this.final)
+        return block && { number: block.number, hash: block.hash }
+      },
+    })
+    await feed.begin()
+    await feed.poll()
+    return feed
+  }
+
+  /** All producers and pools as the contracts have them, without any event. */
+  async all(block: BlockId): Promise<NetworkState> {
+    const reader = createReader({ rpc: this.rpc, deployment: await this.deployment() })
+    const { producerId, poolId } = await readLastIds(reader, block)
+    const upTo = (last: number): readonly number[] => Array.from({ length: last }, (_, at) => at + 1)
+    return readNetwork(reader, { producers: upTo(producerId).map(toProducerId), pools: upTo(poolId).map(toPoolId) }, block)
+  }
+
+  async #request(method: string, params: readonly unknown[]): Promise<unknown> {
+    this.asked.set(method, (this.asked.get(method) ?? 0) + 1)
+    const answer = this.answer(method, params)
+    if (answer !== undefined) return answer
+    try {
+      return await this.#connection.provider.request({ method, params: params as unknown[] })
+    } catch (error) {
+      const { code, message, data } = error as Failure
+      throw new ChainError('REFUSED', message, { rpcCode: code, revert: data })
+    }
+  }
+}

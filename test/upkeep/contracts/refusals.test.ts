@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { makeError } from 'ethers'
+import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
+import { explain } from '../../../upkeep/contracts/revert.ts'
+import type { ContractName } from '../../../upkeep/core/ports/chain.ts'
+
+const ETH = 10n ** 18n
+const ACCOUNT = `0x${'ab'.repeat(20)}`
+const revert = (data: string): Error =>
+  makeError('execution reverted', 'CALL_EXCEPTION', {
+    action: 'call',
+    data,
+    reason: null,
+    transaction: { to: null, data: '0x' },
+    invocation: null,
+    revert: null,
+  })
+const refusal = (contract: ContractName, name: string, args: readonly unknown[]): string =>
+  explain(revert(INTERFACES[contract].encodeErrorResult(name, args)))
+
+test('refusals are sentences with amounts in ETH and what to do', () => {
+  assert.equal(
+    refusal('producers', 'WrongBond', [4n * ETH, 2n * ETH]),
+    'the contract refused: every producer bonds 4 ETH, this is 2 ETH: send exactly that',
+  )
+  assert.match(refusal('stakingPool', 'DepositTooSmall', [ETH / 100n, 1n]), /at least 0\.01 ETH, this one is 1 wei: deposit more$/)
+  assert.match(refusal('withdrawalQueue', 'NothingToClaim', [9n]), /no ETH waits for withdrawal request 9: try again after the next count/)
+  assert.match(refusal('cdtStaking', 'AmountTooLarge', [1n, ETH, 3n * ETH]), /position 1 holds 1 CDT, less than 3 CDT: unlock less$/)
+  assert.match(refusal('cdtStaking', 'StillLocked', [1n, 1_800_000_000n]), /is locked until 2027-01-15T08:00:00\.000Z$/)
+})
+
+test('why a bond is not given yet', () => {
+  assert.match(refusal('producers', 'HasLeft', [3n, 30n]), /left in epoch 30: "openpools leave --status --producer 3" shows what is next$/)
+  assert.match(refusal('producers', 'HasNotLeft', [3n]), /producer 3 has not asked to leave: "openpools leave" does$/)
+  assert.match(refusal('producers', 'StillSeated', [3n, 2n]), /producer 3 still has seats \(2\): keep the operator running/)
+  assert.match(refusal('producers', 'StillAnswers', [3n, 77n]), /answers for former seats until epoch 77: wait$/)
+})
+
+test('everything that a person’s command can be refused for has its sentence', () => {
+  const met: readonly (readonly [ContractName, readonly string[]])[] = [
+    ['stakingPool', ['DepositTooSmall', 'TooMuchIdle', 'PriceOutOfDate', 'SharesWorthless', 'NotEnoughShares', 'RequestTooSmall']],
+    ['stakingPool', ['WoundDown', 'NotWoundDown']],
+    ['withdrawalQueue', ['NotRequestOwner', 'NothingToClaim', 'AlreadyPaid', 'PaymentRefused']],
+    ['cdtStaking', ['LockTooSmall', 'NotPositionOwner', 'StillLocked', 'AmountTooLarge']],
+    [
+      'producers',
+      ['WrongBond', 'BondTooLarge', 'OperatorTaken', 'SigningKeyTaken', 'InvalidProofOfPossession', 'InvalidOperatorSignature'],
+    ],
+    [
+      'producers',
+      ['PeerAddressTooLong', 'UnknownProducer', 'NotOwner', 'HasLeft', 'HasNotLeft', 'StillSeated', 'StillAnswers', 'StillDrawable'],
+    ],
+  ]
+  const example = (type: string): unknown =>
+    type === 'string' ? 'name' : type === 'address' ? ACCOUNT : type === 'bytes32' ? `0x${'00'.repeat(32)}` : 5n
+  for (const [contract, names] of met) {
+    for (const name of names) {
+      const inputs = INTERFACES[contract].getError(name)?.inputs
+      assert.ok(inputs, `${contract} has no error ${name} any more`)
+      const sentence = refusal(
+        contract,
+        name,
+        inputs.map(({ type }) => example(type)),
+      )
+      assert.match(sentence, /^the contract refused: \S.*/)
+      assert.doesNotMatch(sentence, /undefined|refused with|\d{13,}/)
+    }
+  }
+})
+
+test('an unknown refusal is told by name and values, other errors without a dump', () => {
+  assert.equal(refusal('clusters', 'CeremonyIsOpen', [3n]), 'the contract refused with CeremonyIsOpen (poolId 3)')
+  assert.equal(explain(revert('0x')), 'the contract refused, without a reason')
+  const unknown = makeError('could not coalesce error', 'UNKNOWN_ERROR', { error: { message: 'sender is not an EOA' } } as never)
+  assert.equal(explain(unknown), 'the execution client refused: sender is not an EOA')
+  assert.equal(explain(new Error('first\nsecond')), 'first')
+})

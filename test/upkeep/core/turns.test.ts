@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { toProducerId } from '../../../ethereum/core/parse.ts'
+import { rankOf, TURN_BLOCKS, untilTurn } from '../../../upkeep/core/turns.ts'
+
+const producers = Array.from({ length: 50 }, (_, at) => toProducerId(at + 1))
+const orderOf = (taskId: string) => producers.map((self) => rankOf({ taskId, self, producers }))
+
+describe('The order in which operators try a task', () => {
+  it('gives each producer a place of its own', () => {
+    const sorted = orderOf('draw').toSorted((a, b) => a - b)
+    assert.deepEqual(
+      sorted,
+      producers.map((_, at) => at),
+    )
+  })
+
+  it('differs from task to task', () => {
+    const first = new Set(Array.from({ length: 200 }, (_, task) => orderOf(`task/${task}`).indexOf(0)))
+    assert.ok(first.size > 40, `${first.size} producers were first`)
+  })
+
+  it('has no place for a producer that takes no turns', () => {
+    assert.equal(rankOf({ taskId: 'draw', self: toProducerId(51), producers }), producers.length)
+  })
+})
+
+describe('Turns', () => {
+  it('go round: at each block it is the turn of one place, for as long as a turn takes', () => {
+    for (const turnBlocks of [TURN_BLOCKS, 8]) {
+      for (let block = 0; block < 60; block++) {
+        const withFailover = [0, 1, 2].filter((rank) => untilTurn({ rank, count: 3, turnBlocks }, block) === 0)
+        assert.deepEqual(withFailover, [Math.floor(block / turnBlocks) % 3])
+      }
+    }
+  })
+
+  it('are waited for by blocks', () => {
+    for (let block = 0; block < 60; block++) {
+      for (const rank of [0, 1, 2]) {
+        const wait = untilTurn({ rank, count: 3 }, block)
+        assert.equal(untilTurn({ rank, count: 3 }, block + wait), 0)
+        for (let before = 1; before < wait; before++) assert.ok(untilTurn({ rank, count: 3 }, block + before) > 0)
+      }
+    }
+  })
+})

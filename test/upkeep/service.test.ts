@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict'
+import { afterEach, describe, it } from 'node:test'
+import { TURN_BLOCKS } from '../../upkeep/core/turns.ts'
+import { networkOf, producerOf, UpkeepWorld } from './support.ts'
+
+const PRODUCERS = 9
+const all = Array.from({ length: PRODUCERS }, (_, at) => at + 1)
+const network = networkOf(all.map((id) => producerOf(id)))
+
+describe('Upkeep', () => {
+  let world: UpkeepWorld
+  afterEach(() => world.stop())
+
+  /** Lets one pool be requested. Afterwards the contract refuses. */
+  const requestOnce = (): void => {
+    world.due.set('clusters.requestPool', () => world.due.delete('clusters.requestPool'))
+  }
+
+  it('is done by one operator', async () => {
+    world = new UpkeepWorld(network).start(...all)
+    requestOnce()
+    await world.blocks(3)
+    assert.deepEqual(world.labels(), ['clusters.requestPool'])
+  })
+
+  it('passes to the next operator when one is dead', async () => {
+    world = new UpkeepWorld(network).start(...all)
+    requestOnce()
+    await world.blocks(1)
+    const [first] = world.sent
+    world.stop()
+    const living = all.filter((id) => id !== first?.by)
+    world = new UpkeepWorld(network).start(...living)
+    requestOnce()
+    await world.blocks(TURN_BLOCKS - 1)
+    assert.deepEqual(world.labels(), [])
+    await world.blocks(1)
+    assert.deepEqual(world.labels(), ['clusters.requestPool'])
+  })
+
+  it('is shared by all', async () => {
+    world = new UpkeepWorld(network).start(...all)
+    world.due.set('clusters.requestPool', () => undefined)
+    await world.blocks(PRODUCERS * TURN_BLOCKS)
+    assert.equal(new Set(world.sent.map(({ by }) => by)).size, PRODUCERS)
+  })
+
+  it('is done by an operator of several producers in the turns of all of them, once each', async () => {
+    world = new UpkeepWorld(network).start([1, 2, 3], 4, 5, 6, 7, 8, 9)
+    world.due.set('clusters.requestPool', () => undefined)
+    const turns = PRODUCERS * TURN_BLOCKS
+    await world.blocks(turns)
+    assert.equal(world.sent.filter(({ by }) => by === 1).length, 3)
+    assert.equal(world.sent.length, PRODUCERS + 1, 'the first block ends a turn, and the last begins one')
+  })
+
+  it('goes on when clients fail, and logs each reason once', async () => {
+    world = new UpkeepWorld(network, {
+      'withdrawalQueue.finalize': () => {
+        throw new Error('connection refused')
+      },
+    }).start(1)
+    await world.blocks(PRODUCERS * TURN_BLOCKS * 2)
+    const failures = () => world.log.lines.filter((line) => line.startsWith('upkeep failed'))
+    assert.deepEqual(failures(), ['upkeep failed {"task":"finalize","reason":"connection refused"}'])
+    world.answers['withdrawalQueue.finalize'] = 1n
+    world.due.set('withdrawalQueue.finalize', () => undefined)
+    await world.blocks(PRODUCERS * TURN_BLOCKS)
+    assert.ok(world.labels().includes('withdrawalQueue.finalize'))
+  })
+
+  it('ends with the operator', async () => {
+    world = new UpkeepWorld(network).start(...all)
+    world.stop()
+    requestOnce()
+    await world.blocks(PRODUCERS * TURN_BLOCKS)
+    assert.deepEqual(world.labels(), [])
+  })
+})

@@ -1,0 +1,207 @@
+import type { Epoch, Hex } from '../../client/ids.ts'
+import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toValidatorIndex } from '../../ethereum/core/parse.ts'
+import type { ValidatorInfo } from '../../ethereum/core/ports/beacon.ts'
+import type { NetworkState, Pool, Producer } from '../../upkeep/core/network.ts'
+import type { Call, ChainView, Contracts, TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
+import { ProofsError } from '../../upkeep/core/ports/proofs.ts'
+import { startUpkeep } from '../../upkeep/service.ts'
+import { recordingLog } from '../support/adapters/log.ts'
+
+export const SLOTS_PER_EPOCH = 32
+export const ETHER = 10n ** 18n
+/** Epochs. */
+export const RULES = {
+  ...{ rotationPeriod: 1_000, replaceWait: 10, ceremonyDeadline: 24, countInterval: 80, windDownAfter: 6_000, showTime: 20 },
+  poolMax: 480n * ETHER,
+}
+
+export const producerOf = (id: number, changes: Partial<Producer> = {}): Producer => ({
+  id: toProducerId(id),
+  owner: toAddress(`0x${'aa'.repeat(20)}`),
+  operator: toAddress(`0x${id.toString(16).padStart(40, '0')}`),
+  signingKey: toPublicKey(`0x${'bb'.repeat(48)}`),
+  peerAddress: '',
+  registered: toEpoch(0),
+  leaving: undefined,
+  isGone: false,
+  ...changes,
+})
+
+/** A pool of producers 1 to 4 that earns. */
+export const poolOf = (id: number, changes: Partial<Pool> = {}): Pool => ({
+  id: toPoolId(id),
+  members: [1, 2, 3, 4].map(toProducerId),
+  publicKey: toPublicKey(`0x${id.toString(16).padStart(96, '0')}`),
+  publicSharesHash: undefined,
+  terms: [],
+  ceremony: undefined,
+  replacement: { wholeSince: toEpoch(500), retryFrom: toEpoch(0), outSince: toEpoch(500), out: [], lastDraw: 1 },
+  validatorIndex: toValidatorIndex(id),
+  isFilled: true,
+  isEnding: false,
+  isSlashed: false,
+  isClosed: false,
+  ...changes,
+})
+
+export const networkOf = (producers: readonly Producer[], pools: readonly Pool[] = []): NetworkState => ({
+  producers: new Map(producers.map((one) => [one.id, one])),
+  pools: new Map(pools.map((one) => [one.id, one])),
+})
+
+export const validatorOf = (index: number, changes: Partial<ValidatorInfo> = {}): ValidatorInfo =>
+  ({
+    index: toValidatorIndex(index),
+    status: 'active_ongoing',
+    balance: 480n * 10n ** 9n,
+    slashed: false,
+    activationEpoch: 10,
+    exitEpoch: Number.POSITIVE_INFINITY,
+    withdrawableEpoch: Number.POSITIVE_INFINITY,
+    ...changes,
+  }) as ValidatorInfo
+
+/** Answers of views by `contract.method`: a value, or a function of the arguments. */
+export type Answers = Record<string, unknown>
+
+/** What the contracts say when nothing is due. */
+const QUIET: Answers = {
+  'stakingPool.isEnded': false,
+  'stakingPool.countedEpoch': 1_000n,
+  'stakingPool.freeEther': 0n,
+  'stakingPool.getPooledEthByShares': (shares: bigint) => shares,
+  'clusters.oldestRequest': 2n ** 256n - 1n,
+  'counts.lastPayableRequest': 0n,
+  'counts.lastCounted': 5n,
+  'poolWithdrawals.coming': 0n,
+  'payroll.priceAt': 0n,
+  'payroll.upkeepOf': { shares: 0n, snapshotIds: [] },
+  'withdrawalQueue.finalize': 0n,
+  'withdrawalQueue.nextRequestId': 1n,
+  'withdrawalQueue.request': { shares: 0n, value: 0n },
+}
+
+const REFUSED: TransactionOutcome = { status: 'refused', error: 'NotDue', args: {} }
+const INCLUDED: TransactionOutcome = { status: 'included', hash: `0x${'00'.repeat(32)}` as never, blockNumber: 1, gasUsed: 1n }
+
+const STAKING_POOL: Hex = `0x${'cc'.repeat(20)}`
+
+/** A chain in memory with operators of all its producers. Calls that `due` names go through, all others are refused. */
+export class UpkeepWorld {
+  readonly log = recordingLog()
+  readonly sent: { readonly by: number; readonly label: string; readonly call: Call }[] = []
+  readonly proven: string[] = []
+  readonly answers: Answers
+  /** Labels of calls that go through, and what happens then. */
+  readonly due = new Map<string, (call: Call) => void>()
+  network: NetworkState
+  validators: readonly ValidatorInfo[] = []
+  /** The balances that were final, if others than now. */
+  finalized: readonly ValidatorInfo[] | undefined
+  epoch = 1_001 as Epoch
+  isStateGone = false
+  poolEther = 0n
+  /** What each operator has (wei). */
+  wallet = 10n ** 18n
+  /** The size of calls. */
+  bytesOf = (_: Call): number => 1_000
+  gasOf = (_: Call): bigint | undefined => 120_000n
+  #block = 0
+  readonly #listeners = new Set<(view: ChainView) => void>()
+  readonly #stop = new AbortController()
+
+  constructor(network: NetworkState, answers: Answers = {}) {
+    this.network = network
+    this.answers = { ...QUIET, ...answers }
+  }
+
+  /** Starts an operator for each producer, or for several. It is known by the first. */
+  start(...operators: readonly (number | readonly [number, ...number[]])[]): this {
+    for (const of of operators) startUpkeep(this.#portsOf(typeof of === 'number' ? [of] : of), this.#stop.signal)
+    return this
+  }
+
+  stop(): void {
+    this.#stop.abort()
+  }
+
+  /** Makes blocks, and lets all operators do what is due after each. */
+  async blocks(count: number): Promise<void> {
+    for (let i = 0; i < count; i++) {
+      this.#block += 1
+      const view = { head: this.network, finalized: this.network, headBlock: this.#block, finalizedBlock: 0, finalizedTimestamp: 0 }
+      for (const listener of this.#listeners) listener(view)
+      // Everything here resolves without waiting for time.
+      for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve))
+    }
+  }
+
+  /** Makes the blocks of some turns of a task that needs a beacon state. */
+  turns(count: number): Promise<void> {
+    return this.blocks((count * SLOTS_PER_EPOCH) / 4)
+  }
+
+  labels(): readonly string[] {
+    return this.sent.map(({ label }) => label)
+  }
+
+  #portsOf(producers: readonly [number, ...number[]]): Parameters<typeof startUpkeep>[0] {
+    const [id] = producers
+    const slot = () => this.epoch * SLOTS_PER_EPOCH + 1
+    const contracts = {
+      parameters: RULES,
+      chain: { shardCommitteePeriod: 256 },
+      addresses: { stakingPool: STAKING_POOL },
+      balance: async (address: Hex) => (address === STAKING_POOL ? this.poolEther : this.wallet),
+      bytesOf: (call: Call) => this.bytesOf(call),
+      estimate: async (call: Call) => this.gasOf(call),
+      read: async ({ contract, method, args }: Call) => {
+        const answer = this.answers[`${contract}.${method}`]
+        if (answer === undefined) throw new Error(`no answer for ${contract}.${method}`)
+        return typeof answer === 'function' ? answer(...args) : answer
+      },
+      send: async (call: Call) => {
+        const label = `${call.contract}.${call.method}`
+        const happen = this.due.get(label)
+        if (happen === undefined) return REFUSED
+        this.sent.push({ by: id, label, call })
+        happen(call)
+        return INCLUDED
+      },
+    } as unknown as Contracts
+    return {
+      selves: producers.map(toProducerId),
+      payer: producerOf(id).operator,
+      chain: {
+        view: () => {
+          throw new Error('not asked')
+        },
+        onChange: (listener) => {
+          this.#listeners.add(listener)
+          return () => this.#listeners.delete(listener)
+        },
+      },
+      contracts,
+      beacon: {
+        spec: { slotsPerEpoch: SLOTS_PER_EPOCH, genesisTimeMs: 0, slotDurationMs: 12_000 },
+        header: async () => ({ slot: slot(), parentRoot: 'parent' }),
+        validators: async (_: unknown, state: string) => (state === 'finalized' ? (this.finalized ?? this.validators) : this.validators),
+      } as never,
+      proofs: {
+        prove: async (call) => {
+          this.proven.push(call.kind)
+          if (this.isStateGone) throw new ProofsError('NO_STATE', 'the beacon node does not have the state of slot 5')
+          const methods = { withdraw: 'withdrawFromPools', idle: 'exitIdle', show: 'showExit' } as const
+          const contract = { draw: 'clusters', count: 'counts', close: 'counts' }[call.kind as 'draw']
+          const isWithdrawal = call.kind in methods
+          const method = isWithdrawal ? methods[call.kind as 'show'] : call.kind
+          return { contract: isWithdrawal ? 'poolWithdrawals' : (contract ?? 'pools'), method, args: [call] } as Call
+        },
+        balanceProof: async () => undefined,
+      },
+      gasPrice: async () => 10n ** 9n,
+      maxExitFee: 7n,
+      log: this.log,
+    }
+  }
+}

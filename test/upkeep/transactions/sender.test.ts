@@ -1,0 +1,196 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, beforeEach, describe, it } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Hex } from '../../../client/ids.ts'
+import { toAddress } from '../../../ethereum/core/parse.ts'
+import { ChainRpc } from '../../../ethereum/execution/rpc.ts'
+import { openStore, type SqliteStore } from '../../../operator/adapters/store/sqlite.ts'
+import { DEFAULT_GAS_LIMITS } from '../../../operator/app/config.ts'
+import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
+import { GasBudget } from '../../../upkeep/transactions/gas-budget.ts'
+import type { TransactionRequest } from '../../../upkeep/transactions/pending.ts'
+import { TransactionSender } from '../../../upkeep/transactions/sender.ts'
+import { accountOf, deploy, EMITTER, ONCE, startTestExecution, type TestExecution } from '../../support/adapters/execution.ts'
+import { recordingLog } from '../../support/adapters/log.ts'
+import { until } from '../../support/adapters/wait.ts'
+
+// Refusals as the contracts make them: the call data of the ONCE contract is what it reverts with.
+const [errorName] = INTERFACES.clusters.fragments
+  .filter((fragment) => fragment.type === 'error')
+  .map((fragment) => fragment.format().split('(')[0])
+const ERROR = INTERFACES.clusters.getError(errorName ?? '')
+
+describe('TransactionSender on a real execution client', () => {
+  let execution: TestExecution
+  let folder: string
+  let tip: string
+  let store: SqliteStore
+  let stop: AbortController
+  let log: ReturnType<typeof recordingLog>
+  const account = accountOf(0)
+  const data = `${ERROR?.selector ?? '0x'}${'00'.repeat(32 * (ERROR?.inputs.length ?? 0))}` as Hex
+
+  before(async () => {
+    execution = await startTestExecution()
+    tip = execution.genesis
+    folder = mkdtempSync(join(tmpdir(), 'open-pools-sender-'))
+    store = openStore(join(folder, 'state.db'))
+  })
+  beforeEach(() => {
+    stop = new AbortController()
+    log = recordingLog()
+  })
+  after(async () => {
+    stop.abort()
+    await execution.stop()
+    store.close()
+    rmSync(folder, { recursive: true })
+  })
+
+  const mine = async (): Promise<void> => {
+    tip = await execution.build(tip)
+  }
+  /** Waits until the execution client has taken this many transactions in this test. */
+  const sent = (count: number): Promise<void> =>
+    until(`${count} transactions sent`, () => log.lines.filter((line) => line.startsWith('transaction sent')).length >= count, 60_000)
+  const nonceOf = async (): Promise<number> => Number(await execution.rpc('eth_getTransactionCount', [account.address, 'latest']))
+  const put = async (runtime: string): Promise<Hex> => {
+    const address = await deploy(execution, { runtime, account, nonce: await nonceOf() })
+    await mine()
+    return address
+  }
+  const requestTo = (to: Hex, value = 0n): TransactionRequest => ({ to: toAddress(to), data, value, label: 'test.call' })
+  const open = async (signer = account, options: { readonly bumpAfterMs?: number; readonly store?: SqliteStore } = {}) => {
+    const rpc = await ChainRpc.connect({ url: execution.url })
+    const { bumpAfterMs = 60_000, store: own = store } = options
+    return new TransactionSender(
+      {
+        rpc,
+        signer,
+        store: own,
+        budget: new GasBudget({ limits: DEFAULT_GAS_LIMITS, store, log }),
+        log,
+        pollMs: 50,
+        bumpAfterMs,
+        bumpAfterBlocks: 0,
+      },
+      stop.signal,
+    )
+  }
+
+  it('sends several at once, one nonce each, the same call once, and says how each ended', async () => {
+    const to = await put(EMITTER)
+    const sender = await open()
+    const sends = [1n, 2n, 3n, 3n].map((value) => sender.send(requestTo(to, value)))
+    await sent(3)
+    await mine()
+    const outcomes = await Promise.all(sends)
+    for (const outcome of outcomes) assert.equal(outcome.status, 'included')
+    assert.equal(await execution.rpc('eth_getBalance', [to, 'latest']), '0x6')
+    assert.deepEqual(outcomes[3], outcomes[2])
+    assert.deepEqual(store.list(`transactions/32382/${account.address.toLowerCase()}`), [])
+    stop.abort()
+  })
+
+  it('names the custom error: before sending, and when another was faster after that', async () => {
+    const to = await put(ONCE)
+    const sender = await open()
+    const racer = await open(accountOf(1))
+    const sends = [sender.send(requestTo(to)), racer.send(requestTo(to))]
+    await sent(2)
+    await mine()
+    const outcomes = await Promise.all(sends)
+    assert.deepEqual(outcomes.map(({ status }) => status).toSorted(), ['included', 'refused'])
+    const refused = outcomes.find(({ status }) => status === 'refused')
+    assert.equal(refused?.status === 'refused' && refused.error, ERROR?.name)
+    const before = await nonceOf()
+    const late = await sender.send(requestTo(to))
+    assert.equal(late.status === 'refused' && late.error, ERROR?.name)
+    assert.equal((await sender.simulate(requestTo(to)))?.error, ERROR?.name)
+    assert.equal(await nonceOf(), before)
+    stop.abort()
+  })
+
+  it('raises the fee of a stuck transaction', async () => {
+    const to = await put(EMITTER)
+    const sender = await open(account, { bumpAfterMs: 2_000 })
+    const send = sender.send(requestTo(to))
+    const hashes = (): readonly string[] => {
+      const [[, record] = []] = store.list(`transactions/32382/${account.address.toLowerCase()}`)
+      return record === undefined ? [] : JSON.parse(record).hashes
+    }
+    for (let looks = 0; looks < 200 && hashes().length < 2; looks++) await delay(50)
+    assert.equal(hashes().length, 2)
+    // Long before the next rise: this client would keep that in its pool, where it blocks all that follows.
+    await mine()
+    const outcome = await send
+    assert.equal(outcome.status, 'included')
+    stop.abort()
+  })
+
+  it('looks after what is pending over a restart, and gives out the next nonce', async () => {
+    const to = await put(EMITTER)
+    const first = await open()
+    const abort = new AbortController()
+    const send = first.send(requestTo(to, 5n), abort.signal)
+    await sent(1)
+    abort.abort(new Error('stopping'))
+    await assert.rejects(send, /stopping/)
+    stop.abort()
+    stop = new AbortController()
+    const again = await open()
+    const next = again.send(requestTo(to, 6n))
+    await sent(2)
+    await mine()
+    assert.equal((await next).status, 'included')
+    assert.equal(await execution.rpc('eth_getBalance', [to, 'latest']), '0xb')
+    await until('both are forgotten', () => store.list(`transactions/32382/${account.address.toLowerCase()}`).length === 0)
+    stop.abort()
+  })
+
+  it('a caller that stops just as one is sent leaves no rejection that nobody hears', async () => {
+    const to = await put(EMITTER)
+    const caller = new AbortController()
+    const signTransaction = (unsigned: Hex): Hex => {
+      caller.abort(new Error('stopping'))
+      return account.signTransaction(unsigned)
+    }
+    const sender = await open({ ...account, signTransaction })
+    await assert.rejects(sender.send(requestTo(to), caller.signal), /stopping/)
+    stop.abort()
+    // One would fail this test.
+    await delay(100)
+    // It never left, and is kept to be repeated: not among the next tests.
+    const space = `transactions/32382/${account.address.toLowerCase()}`
+    for (const [nonce] of store.list(space)) store.delete(space, nonce)
+  })
+
+  it('goes on after a reorganization that took back what was included, and what had come after it with it', async () => {
+    const to = await put(EMITTER)
+    const common = tip
+    const sender = await open()
+    const taken = sender.send(requestTo(to, 1n))
+    await sent(1)
+    await mine()
+    assert.equal((await taken).status, 'included')
+    const waiting = sender.send(requestTo(to, 2n))
+    await sent(2)
+    // The other branch knows of neither; this client does not put what it had included back into its pool.
+    tip = await execution.build(common)
+    // The third one uses up the freed nonce. It may be fast enough for the block that was just built.
+    await sent(3)
+    await mine()
+    await mine()
+    assert.equal((await waiting).status, 'included')
+    const next = sender.send(requestTo(to, 4n))
+    await sent(4)
+    await mine()
+    assert.equal((await next).status, 'included')
+    // Without the wei that was taken back.
+    assert.equal(await execution.rpc('eth_getBalance', [to, 'latest']), '0x6')
+    stop.abort()
+  })
+})

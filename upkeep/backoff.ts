@@ -1,0 +1,33 @@
+import type { Epoch } from '../client/ids.ts'
+import { BoundedMap } from '../ethereum/core/bounded-map.ts'
+
+/** Epochs of the longest rest. */
+const LONGEST = 64
+/** Entries above this number are forgotten, the oldest first. */
+const MOST = 10_000
+
+/**
+ * Remembers what was tried in vain. It rests until the next epoch, then for two epochs, then for
+ * four, and so on.
+ */
+export class Backoff {
+  readonly #delays = new BoundedMap<string, { readonly until: number; readonly length: number }>(MOST)
+
+  isDelayed(id: string, epoch: Epoch): boolean {
+    return epoch < (this.#delays.get(id)?.until ?? 0)
+  }
+
+  begin(id: string, epoch: Epoch, length = 2 * (this.#delays.get(id)?.length ?? 0.5)): void {
+    this.#delays.delete(id)
+    this.#delays.set(id, { until: epoch + length, length: Math.min(length, LONGEST / 2) })
+  }
+
+  /** Takes the last `begin` back. Earlier tries still count for the length of the next rest. */
+  undo(id: string): void {
+    this.#delays.set(id, { until: 0, length: (this.#delays.get(id)?.length ?? 1) / 2 })
+  }
+
+  end(id: string): void {
+    this.#delays.delete(id)
+  }
+}

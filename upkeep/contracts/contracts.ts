@@ -1,0 +1,111 @@
+import { dataLength, type ParamType } from 'ethers'
+import type { Hex } from '../../client/ids.ts'
+import { ChainError } from '../../client/rpc/errors.ts'
+import { toAmount, toBytes, toQuantity } from '../../client/rpc/quantity.ts'
+import { atBlock } from '../../ethereum/execution/at-block.ts'
+import type { Rpc } from '../../ethereum/execution/rpc.ts'
+import type { Call, Contracts } from '../core/ports/chain.ts'
+import type { TransactionRequest } from '../transactions/pending.ts'
+import type { TransactionSender } from '../transactions/sender.ts'
+import type { Deployment } from './deployment.ts'
+import { INTERFACES } from './interfaces.ts'
+
+type Source = { readonly rpc: Rpc; readonly deployment: Pick<Deployment, 'addresses'> }
+
+/** Reads the contracts of one deployment. */
+export function createReader({ rpc, deployment }: Source): Pick<Contracts, 'read' | 'bytesOf' | 'estimate' | 'balance'> {
+  return {
+    async read(call, block = 'latest') {
+      const { to, data } = requestOf(deployment, call)
+      const answer = await atBlock(rpc, block, (at) => rpc.request('eth_call', [{ to, data }, at]))
+      return decode(call, toBytes('eth_call', answer))
+    },
+    bytesOf: (call) => dataLength(requestOf(deployment, call).data),
+    async estimate(call, from) {
+      const { to, data, value } = requestOf(deployment, call)
+      try {
+        return toAmount('eth_estimateGas', await rpc.request('eth_estimateGas', [{ from, to, data, value: toQuantity(value) }]))
+      } catch (error) {
+        // Each client has other words for a lack of gas.
+        if (error instanceof ChainError && error.code === 'REFUSED') return undefined
+        throw error
+      }
+    },
+    async balance(address, block = 'latest') {
+      const answer = await atBlock(rpc, block, (at) => rpc.request('eth_getBalance', [address, at]))
+      return toAmount('eth_getBalance', answer)
+    },
+  }
+}
+
+/**
+ * Returns the contracts of a deployment. They read through `rpc`, and send through the one sender.
+ */
+export function createContracts({
+  rpc,
+  deployment,
+  sender,
+}: {
+  readonly rpc: Rpc
+  readonly deployment: Deployment
+  readonly sender: Pick<TransactionSender, 'simulate' | 'send'>
+}): Contracts {
+  const { addresses, chain, parameters } = deployment
+  return {
+    ...createReader({ rpc, deployment }),
+    chainId: rpc.identity.chainId,
+    addresses,
+    chain,
+    parameters,
+    async simulate(call) {
+      return (await sender.simulate(requestOf(deployment, call)))?.error
+    },
+    send: (call, signal) => sender.send(requestOf(deployment, call), signal),
+  }
+}
+
+/** Encodes a call as a transaction. */
+export function requestOf({ addresses }: Source['deployment'], { contract, method, args, value = 0n, urgency }: Call): TransactionRequest {
+  return {
+    to: addresses[contract],
+    data: INTERFACES[contract].encodeFunctionData(method, args) as Hex,
+    value,
+    label: `${contract}.${method}`,
+    ...(urgency !== undefined && { urgency }),
+  }
+}
+
+function decode({ contract, method }: Call, answer: string): unknown {
+  const abi = INTERFACES[contract]
+  const fragment = abi.getFunction(method)
+  try {
+    const values = abi.decodeFunctionResult(method, answer)
+    const outputs = fragment?.outputs ?? []
+    const [first] = outputs
+    return outputs.length === 1 && first !== undefined ? plain(values[0], first) : named(values, outputs)
+  } catch (cause) {
+    throw new ChainError('MALFORMED', `${contract}.${method}: expected its return values, got ${answer.slice(0, 80)}`, {}, { cause })
+  }
+}
+
+/** Returns the results of ethers as plain values: objects, arrays, and bigint for numbers. */
+function plain(value: unknown, type: ParamType): unknown {
+  if (type.isArray()) return [...(value as Iterable<unknown>)].map((item) => plain(item, type.arrayChildren))
+  if (type.isTuple()) return named(value as readonly unknown[], type.components)
+  return value
+}
+
+function named(values: readonly unknown[], types: readonly ParamType[]): Readonly<Record<string, unknown>> {
+  return Object.fromEntries(
+    types.map((type, at) => [type.name || String(at), plain(type.type === 'string' ? textAt(values, at) : values[at], type)]),
+  )
+}
+
+/** Returns a text that a stranger has chosen. Undecodable bytes count as an empty text. */
+function textAt(values: readonly unknown[], at: number): string {
+  try {
+    return String(values[at])
+  } catch {
+    return ''
+  }
+}

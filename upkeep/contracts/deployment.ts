@@ -1,0 +1,72 @@
+import type { ParamType, Result } from 'ethers'
+import { OpenPoolsError } from '../../client/errors.ts'
+import type { Address, Hex } from '../../client/ids.ts'
+import { isRevert } from '../../client/rpc/revert.ts'
+import type { ChainFacts, ContractAddresses, Parameters } from '../core/ports/chain.ts'
+import { INTERFACES } from './interfaces.ts'
+
+/**
+ * Says why no deployment can be read.
+ * - NOT_A_DIRECTORY: the address of --directory holds no directory contract
+ */
+export class DeploymentError extends OpenPoolsError<'NOT_A_DIRECTORY'> {}
+
+/** A deployment, as its directory contract describes it. */
+export type Deployment = {
+  readonly addresses: ContractAddresses
+  readonly chain: ChainFacts
+  readonly parameters: Parameters
+  /** The block from which on there are events. */
+  readonly deploymentBlock: number
+}
+
+/** Calls a contract at the latest block. Returns the raw answer. */
+export type EthCall = (to: Address, data: Hex) => Promise<Hex>
+
+/**
+ * Reads a deployment from its directory contract. Throws `DeploymentError` if there is none at the
+ * address.
+ */
+export async function readDeployment(call: EthCall, directory: Address): Promise<Deployment> {
+  const read = async (method: string): Promise<Result> => {
+    // Another contract refuses the call, or answers in another form. An account without code
+    // answers nothing.
+    const answer = await call(directory, INTERFACES.directory.encodeFunctionData(method) as Hex).catch((error: unknown) => {
+      if (isRevert(error)) return '0x'
+      throw error
+    })
+    try {
+      return INTERFACES.directory.decodeFunctionResult(method, answer)
+    } catch (cause) {
+      throw new DeploymentError(
+        'NOT_A_DIRECTORY',
+        `expected the directory of an Open Pools deployment at ${directory}, found none`,
+        { directory },
+        { cause },
+      )
+    }
+  }
+  const outputs = INTERFACES.directory.getFunction('deployment')?.outputs ?? []
+  const structs = await read('deployment')
+  const [addresses, chain, parameters] = outputs.map((type, at) => plainOf(structs[at] as Result, type.components ?? []))
+  return {
+    addresses: addresses as ContractAddresses,
+    chain: chain as ChainFacts,
+    parameters: parameters as Parameters,
+    deploymentBlock: Number((await read('deploymentBlock'))[0]),
+  }
+}
+
+/**
+ * Returns a struct as a plain object. Amounts (uint128) are bigint, other numbers are numbers, and
+ * hex is in lower case.
+ */
+function plainOf(struct: Result, fields: readonly ParamType[]): Readonly<Record<string, unknown>> {
+  return Object.fromEntries(
+    fields.map(({ name, type }, at) => {
+      const value: unknown = struct[at]
+      if (typeof value === 'string') return [name, value.toLowerCase()]
+      return [name, type === 'uint128' ? value : Number(value)]
+    }),
+  )
+}

@@ -1,0 +1,88 @@
+import { ethTexts } from '../../client/amounts.ts'
+
+type Args = Readonly<Record<string, unknown>>
+
+/** The error of a contract, with its arguments. */
+export type CustomError = { readonly name: string; readonly args: Args }
+
+/** Returns two amounts of wei for a sentence. */
+const texts = (one: unknown, other: unknown): readonly [string, string] => ethTexts(BigInt(String(one)), BigInt(String(other)))
+const timeText = (seconds: unknown): string => new Date(Number(seconds) * 1000).toISOString()
+
+/**
+ * What refusals mean that a person can meet, and what to do about them. All other errors are shown
+ * by name and values.
+ */
+const SENTENCES: Readonly<Record<string, (args: Args) => string>> = {
+  DepositTooSmall({ expectedAtLeast, actual }) {
+    const [least, given] = texts(expectedAtLeast, actual)
+    return `a deposit is at least ${least}, this one is ${given}: deposit more`
+  },
+  TooMuchIdle({ room, actual }) {
+    const [fits, given] = texts(room, actual)
+    return `the network takes ${fits} more now, this is ${given}: deposit less, or wait until a new pool takes ETH`
+  },
+  PriceOutOfDate: ({ countedEpoch, currentEpoch }) =>
+    `the pools were last counted in epoch ${countedEpoch}, it is ${currentEpoch} now: wait for the next count, which operators make, or make it with "npm run stake -- count"`,
+  SharesWorthless: () => 'nearly all ETH of the network is lost: no more bETH is sold',
+  NotEnoughShares: ({ account }) =>
+    `${account} holds less bETH than that: see how much with "stake balance", or ask for "all" of it with "stake withdraw --amount all"`,
+  ERC20InsufficientAllowance: ({ spender }) => `${spender} may not take that much: approve it first`,
+  RequestTooSmall({ expectedAtLeast, actual }) {
+    const [least, given] = texts(expectedAtLeast, actual)
+    return `a withdrawal request is for at least ${least} of bETH, this one is for ${given}: ask for more, or for "all"`
+  },
+  WoundDown: () => 'the network has ended: bETH is redeemed for its part of all ETH that arrives',
+  NotWoundDown: () => 'the network has not ended: this is possible only then',
+  NotRequestOwner: ({ requestId, expected }) =>
+    `withdrawal request ${requestId} belongs to ${expected}: claim it with the key of that account`,
+  NothingToClaim: ({ requestId }) =>
+    `no ETH waits for withdrawal request ${requestId}: try again after the next count; "stake request --request ${requestId}" tells`,
+  AlreadyPaid: ({ requestId }) => `withdrawal request ${requestId} is paid: claim it`,
+  PaymentRefused: ({ receiver }) => `${receiver} does not take ETH: name another receiver, or transfer the request to an account that does`,
+  LockTooSmall({ expectedAtLeast, actual }) {
+    const [least, given] = texts(expectedAtLeast, actual).map((text) => text.replace(' ETH', ' CDT'))
+    return `at least ${least} can be locked, this is ${given}: lock more`
+  },
+  NotPositionOwner: ({ positionId, owner }) => `position ${positionId} belongs to ${owner}: use the key of that account`,
+  StillLocked: ({ positionId, until }) => `the CDT of position ${positionId} is locked until ${timeText(until)}`,
+  AmountTooLarge({ positionId, locked, actual }) {
+    const [held, given] = texts(locked, actual).map((text) => text.replace(' ETH', ' CDT'))
+    return `position ${positionId} holds ${held}, less than ${given}: unlock less`
+  },
+  WrongBond({ expected, actual }) {
+    const [bond, given] = texts(expected, actual)
+    return `every producer bonds ${bond}, this is ${given}: send exactly that`
+  },
+  BondTooLarge({ missing, actual }) {
+    const [lacks, given] = texts(missing, actual)
+    return `the bond lacks ${lacks}, this is ${given}: send no more than is missing`
+  },
+  OperatorTaken: ({ operator, by }) =>
+    `operator ${operator} is registered already, as producer ${by}: run it, or make keys in another folder`,
+  SigningKeyTaken: () => 'the signing key is registered already: make keys in another folder with "openpools keys"',
+  InvalidProofOfPossession: () =>
+    'the signing key did not sign for this owner and operator: register with the data folder that "openpools keys" made',
+  InvalidOperatorSignature: ({ operator }) =>
+    `the key of operator ${operator} did not sign this registration: register with the data folder that "openpools keys" made`,
+  PeerAddressTooLong: ({ expectedAtMost, actual }) =>
+    `a registered address has at most ${expectedAtMost} bytes, this one has ${actual}: give a shorter --address`,
+  UnknownProducer: ({ producerId }) => `there is no producer ${producerId}`,
+  NotOwner: ({ expected, actual }) => `only the producer's owner, ${expected}, may do this, not ${actual}: use the key of that account`,
+  HasLeft: ({ producerId, epoch }) =>
+    `producer ${producerId} has left in epoch ${epoch}: "openpools leave --status --producer ${producerId}" shows what is next`,
+  HasNotLeft: ({ producerId }) => `producer ${producerId} has not asked to leave: "openpools leave" does`,
+  StillSeated: ({ producerId, seats }) =>
+    `producer ${producerId} still has seats (${seats}): keep the operator running until rotations have given them to others`,
+  StillAnswers: ({ producerId, until }) => `the bond of producer ${producerId} answers for former seats until epoch ${until}: wait`,
+  NotAMember: ({ poolId }) => `this operator is no member of pool ${poolId}: "openpools status" shows its pools`,
+  StillDrawable: ({ producerId }) => `producer ${producerId} can still be drawn, for a request made before it left: wait for that draw`,
+}
+
+/** Returns a sentence about a contract's refusal. */
+export function refusalSentence({ name, args }: CustomError): string {
+  const known = SENTENCES[name]
+  if (known !== undefined) return `the contract refused: ${known(args)}`
+  const values = Object.entries(args).map(([key, value]) => `${key.replace(/_$/, '')} ${String(value)}`)
+  return `the contract refused with ${name}${values.length > 0 ? ` (${values.join(', ')})` : ''}`
+}

@@ -1,0 +1,47 @@
+import { type Interface, isError } from 'ethers'
+import { reasonOf } from '../../client/errors.ts'
+import { answerBehind, isRevert } from '../../client/rpc/revert.ts'
+import { INTERFACES } from './interfaces.ts'
+import { type CustomError, refusalSentence } from './refusals.ts'
+
+/** Characters of a selector: 0x and four bytes. */
+const SELECTOR_LENGTH = 10
+const ALL: readonly Interface[] = [...new Set(Object.values(INTERFACES))]
+
+/** Returns the contract's error in revert data. Undefined if it is none of this deployment's. */
+export function decodeRevert(data: string): CustomError | undefined {
+  if (data.length < SELECTOR_LENGTH) return undefined
+  for (const contract of ALL) {
+    try {
+      const parsed = contract.parseError(data)
+      if (parsed !== null) return { name: parsed.name, args: parsed.args.toObject() }
+    } catch {
+      // Another contract has an error with the same selector.
+    }
+  }
+  return undefined
+}
+
+/**
+ * Returns a sentence about any error: what a contract's refusal means, or the error's own message
+ * without the data that ethers adds.
+ */
+export function explain(thrown: unknown): string {
+  if (isError(thrown, 'CALL_EXCEPTION') && isRevert(thrown)) {
+    const custom = thrown.data ? decodeRevert(thrown.data) : undefined
+    if (custom !== undefined) return refusalSentence(custom)
+    return `the contract refused${thrown.reason ? `: ${thrown.reason}` : ', without a reason'}`
+  }
+  if (isError(thrown, 'INSUFFICIENT_FUNDS')) return 'the account has not enough ETH for the amount and the gas: send it some'
+  if (isError(thrown, 'NONCE_EXPIRED') || isError(thrown, 'REPLACEMENT_UNDERPRICED')) {
+    return 'another transaction of the same account came in between: try again when it is included'
+  }
+  if (isError(thrown, 'UNKNOWN_ERROR') || isError(thrown, 'CALL_EXCEPTION')) {
+    const answer = answerBehind(thrown)
+    if (typeof answer?.message === 'string') return `the execution client refused: ${answer.message}`
+  }
+  if (thrown instanceof Error && 'shortMessage' in thrown) return String(thrown.shortMessage)
+  // A name with several addresses. None of them answers.
+  if (thrown instanceof AggregateError && thrown.errors.length > 0) return explain(thrown.errors[0])
+  return reasonOf(thrown).split('\n')[0] ?? ''
+}

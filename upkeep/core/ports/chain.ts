@@ -1,0 +1,181 @@
+import type { Address, Hex, Milliseconds, Root } from '../../../client/ids.ts'
+import { ChainError } from '../../../client/rpc/errors.ts'
+import type { BlockId } from '../../../ethereum/core/block-id.ts'
+import type { NetworkState } from '../network.ts'
+
+/** Returns whether a call waits for cheaper gas. The log and the status have told of it. */
+export const isHeldBack = (error: unknown): boolean => error instanceof ChainError && error.code === 'HELD_BACK'
+
+/** The contracts of a deployment, named as in contracts/types/Parameters.sol. */
+export const CONTRACTS = [
+  'directory',
+  'stakingPool',
+  'withdrawalQueue',
+  'pools',
+  'counts',
+  'poolWithdrawals',
+  'producers',
+  'clusters',
+  'keyGeneration',
+  'rotations',
+  'dkgDisputes',
+  'payroll',
+  'cdt',
+  'cdtStaking',
+  'wrappedBondEther',
+  'windDown',
+  'rateAdapter',
+  'views',
+] as const
+export type ContractName = (typeof CONTRACTS)[number]
+export type ContractAddresses = Readonly<Record<ContractName, Address>>
+
+/**
+ * Facts of the beacon chain, as the contracts have them: `Chain` in contracts/types/Parameters.sol.
+ */
+export type ChainFacts = {
+  /** Seconds since 1970. */
+  readonly genesisTime: number
+  readonly secondsPerSlot: number
+  readonly slotsPerEpoch: number
+  readonly epochsPerHistoricalVector: number
+  readonly epochsPerSlashingsVector: number
+  readonly shardCommitteePeriod: number
+  readonly pendingPartialWithdrawalsLimit: number
+  readonly genesisForkVersion: Hex
+  readonly genesisValidatorsRoot: Root
+  readonly depositContract: Address
+}
+
+/**
+ * The parameters of a deployment. contracts/types/Parameters.sol explains them. Durations are in
+ * epochs, amounts in wei.
+ */
+export type Parameters = {
+  readonly poolMax: bigint
+  readonly bond: bigint
+  readonly seatCharge: bigint
+  readonly maxIdle: bigint
+  readonly minDeposit: bigint
+  readonly minRequest: bigint
+  readonly deadShares: bigint
+  readonly cdtEmission: bigint
+  readonly joinAge: number
+  readonly fillWait: number
+  readonly countInterval: number
+  readonly releaseTime: number
+  readonly payPeriod: number
+  readonly rotationPeriod: number
+  readonly seatTail: number
+  readonly lostAfter: number
+  readonly seedDelay: number
+  readonly ceremonyDeadline: number
+  readonly replaceWait: number
+  readonly retryWait: number
+  readonly cdtMinLock: number
+  readonly windDownAfter: number
+  readonly staleAfter: number
+  readonly showTime: number
+  readonly holdPause: number
+  readonly fee: number
+  readonly commission: number
+  readonly maxUpkeep: number
+  readonly maxIdleShare: number
+  readonly meanSeats: number
+  readonly maxGrowth: number
+  readonly clusterSize: number
+  readonly minProducers: number
+  readonly sparePools: number
+  readonly poolsPerSpare: number
+  readonly nominalPools: number
+}
+
+/** What the contracts say at the head, and at the last finalized block. */
+export type ChainView = {
+  readonly head: NetworkState
+  readonly finalized: NetworkState
+  /** The number of the block that `head` describes. */
+  readonly headBlock: number
+  /** Its timestamp, in seconds since 1970. Undefined while the view is of an earlier run. */
+  readonly headTimestamp?: number
+  /** The number of the block that `finalized` describes. 0 before the first one. */
+  readonly finalizedBlock: number
+  /** The timestamp of that block, in seconds since 1970. */
+  readonly finalizedTimestamp: number
+}
+
+export type ChainFollower = {
+  view(): ChainView
+  /** Calls the listener after each new head. Returns a function that stops it. */
+  onChange(listener: (view: ChainView) => void): () => void
+}
+
+/**
+ * How a transaction ended. `refused` means that the simulation failed, so nothing was sent or paid.
+ * With a `hash` it failed in a block instead. `error` is the contract's error by its name.
+ */
+export type TransactionOutcome =
+  | { readonly status: 'included'; readonly hash: Root; readonly blockNumber: number; readonly gasUsed: bigint }
+  | { readonly status: 'refused'; readonly error: string; readonly args: Readonly<Record<string, unknown>>; readonly hash?: Root }
+
+export type Call = {
+  readonly contract: ContractName
+  readonly method: string
+  readonly args: readonly unknown[]
+  readonly value?: bigint
+  /** How many times the usual `GasLimits` the call may take. Only a call with a deadline has it. */
+  readonly urgency?: number
+}
+
+/** The `urgency` of a call that comes too late if it waits some hours for cheaper gas. */
+export const HAS_DEADLINE = 10
+/** The `urgency` of a count at the moment when the network would end without it. */
+export const MOST_URGENT = 256
+
+/** What a node pays for gas at most (docs/decisions/0040-gas-ceiling.md). */
+export type GasLimits = {
+  /** Wei for a unit of gas. */
+  readonly maxGasPrice: bigint
+  /** Wei in any 24 hours. */
+  readonly dailyGasBudget: bigint
+  /** The highest `urgency` that counts. With 1 the two limits hold for every call. */
+  readonly maxUrgency: number
+}
+
+/** What a node has paid for gas, and what it holds back. Amounts are wei, as decimal numbers. */
+export type GasStatus = {
+  readonly maxGasPrice: string
+  readonly dailyGasBudget: string
+  /** The gas of the last 24 hours, with the most that waiting transactions can cost. */
+  readonly spent: string
+  /** The calls that were due in the last 24 hours and not sent, each with its last try. */
+  readonly heldBack: readonly { readonly label: string; readonly at: Milliseconds; readonly reason: string }[]
+}
+
+export type Contracts = {
+  readonly chainId: bigint
+  readonly addresses: ContractAddresses
+  readonly chain: ChainFacts
+  readonly parameters: Parameters
+  /** Calls a view and returns the decoded answer. Reads the latest block unless told otherwise. */
+  read(call: Call, block?: BlockId): Promise<unknown>
+  /** Returns the length of a call's calldata, in bytes. */
+  bytesOf(call: Call): number
+  /**
+   * Returns the client's estimate of the gas of a call that this account sends. Undefined if the
+   * call fails there, also for lack of gas. Throws `ChainError`.
+   */
+  estimate(call: Call, from: Address): Promise<bigint | undefined>
+  /** Returns the balance of an address in wei. */
+  balance(address: Address, block?: BlockId): Promise<bigint>
+  /**
+   * Simulates a call. Returns the name of the contract's error, or undefined if the call would
+   * succeed.
+   */
+  simulate(call: Call): Promise<string | undefined>
+  /**
+   * Simulates and sends a call, and waits until a block includes it. Raises the fee if that takes
+   * long. Throws `ChainError`, with HELD_BACK if gas costs too much now.
+   */
+  send(call: Call, signal?: AbortSignal): Promise<TransactionOutcome>
+}

@@ -1,0 +1,84 @@
+import { OpenPoolsError } from '../../../client/errors.ts'
+import type { Epoch, PoolId, PublicKey, ValidatorIndex } from '../../../client/ids.ts'
+import type { BalanceProof } from '../../../ethereum/core/proof-arguments.ts'
+import type { Call } from './chain.ts'
+
+/** A pool whose validator is known. */
+export type ProvenPool = { readonly id: PoolId; readonly validator: ValidatorIndex }
+
+/** What a count needs to know of a pool: fields of `Pools.pool`. */
+export type CountedPool = {
+  readonly validator: ValidatorIndex
+  /** Gwei. */
+  readonly sent: bigint
+  /** The serial number of the snapshot that proved the arrival. 0 before that. */
+  readonly arrived: number
+}
+
+/** A call that needs a proof. Anybody may send it. */
+export type ProofCall =
+  /**
+   * `Clusters.draw`. `seedEpoch` is `Clusters.seedEpochOf` of the oldest open draw. The call looks
+   * at so many `places` of the producers' list.
+   */
+  | { readonly kind: 'draw'; readonly seedEpoch: Epoch; readonly places: number }
+  /** `Pools.prove`. */
+  | { readonly kind: 'prove'; readonly id: PoolId; readonly publicKey: PublicKey }
+  /** `Pools.fill`. */
+  | { readonly kind: 'fill'; readonly pool: ProvenPool }
+  /** `Pools.report`. */
+  | { readonly kind: 'report'; readonly pool: ProvenPool }
+  /** `PoolWithdrawals.exitIdle`, `exitStuck`. */
+  | { readonly kind: 'idle' | 'stuck'; readonly pool: ProvenPool }
+  /** `Counts.close`. */
+  | { readonly kind: 'close'; readonly pool: ProvenPool }
+  /** `Counts.count`, for `size` pool ids from `first` on. */
+  | {
+      readonly kind: 'count'
+      readonly snapshotId: number
+      /** The timestamp of the snapshot's block, in seconds since 1970. */
+      readonly timestamp: number
+      readonly first: number
+      readonly size: number
+      /** In the order of `Counts.provable`. */
+      readonly pools: readonly CountedPool[]
+    }
+  /** `PoolWithdrawals.withdrawFromPools`. */
+  | {
+      readonly kind: 'withdraw'
+      /** Wei that open requests need and that no pool was asked for yet. */
+      readonly lacking: bigint
+      /** The validators of `PoolWithdrawals.candidates`, in that order. */
+      readonly candidates: readonly ValidatorIndex[]
+      /** Epochs from activation until a validator may exit, as the chain was deployed with. */
+      readonly shardCommitteePeriod: number
+    }
+  /**
+   * `PoolWithdrawals.showExit` or `showWithdrawal`. `asked` is the epoch in which the pool was
+   * asked.
+   */
+  | { readonly kind: 'show'; readonly pool: ProvenPool; readonly asked: Epoch; readonly isExit: boolean }
+
+/**
+ * Says why nothing could be proven.
+ * - NO_STATE: the beacon node does not have the state, or no longer
+ * - FAILED: the state could not be opened
+ */
+export class ProofsError extends OpenPoolsError<'NO_STATE' | 'FAILED'> {}
+
+/**
+ * Proves what beacon states say. Keeps a state for a short time to answer several calls with it.
+ * Throws `ProofsError`, or `BeaconError` if the beacon node does not answer.
+ */
+export type Proofs = {
+  /**
+   * Returns the call with its proof. Undefined if the state does not yet show what the contract
+   * needs.
+   */
+  prove(call: ProofCall, signal?: AbortSignal): Promise<Call | undefined>
+  /**
+   * Returns the validator's balance in the newest state that the contracts can check. Undefined if
+   * there is none.
+   */
+  balanceProof(validator: ValidatorIndex, signal?: AbortSignal): Promise<BalanceProof | undefined>
+}

@@ -1,0 +1,82 @@
+import type { Backoff } from './backoff.ts'
+import type { Call, ChainView, TransactionOutcome } from './core/ports/chain.ts'
+import { rankOf, TURN_BLOCKS, takingTurns, untilTurn } from './core/turns.ts'
+import { affordable, type Moment, provableMoment, type Task, type UpkeepPorts, type Work } from './task.ts'
+import { clusterTasks } from './tasks/clusters.ts'
+import { countTask } from './tasks/counts.ts'
+import { endingTask } from './tasks/ending.ts'
+import { poolTasks } from './tasks/pools.ts'
+import { upkeepPayTask } from './tasks/upkeep-pay.ts'
+import { withdrawalTasks } from './tasks/withdrawals.ts'
+
+/**
+ * Turns in an epoch, for tasks that open a beacon state. That of a large network takes a minute.
+ */
+const SLOW_TURNS = 4
+
+export type UpkeepRun = {
+  readonly view: ChainView
+  readonly backoff: Backoff
+  /** The last turn in which each task has sent a transaction, by its id. */
+  readonly sentIn: Map<string, number>
+  /** Runs a task, unless it still runs since an earlier block. Never rejects. */
+  readonly run: (task: Task, work: Work) => Promise<void>
+}
+
+/**
+ * Does the upkeep that is due at a new head: find a provable state → list the tasks → choose by
+ * turns → run. A task reads whether it is due, proves its call and sends it. It sends one
+ * transaction in a turn. Otherwise it would still be sending when the next operator begins.
+ */
+export async function performUpkeep(ports: UpkeepPorts, { view, backoff, sentIn, run }: UpkeepRun, signal: AbortSignal): Promise<void> {
+  const moment = await provableMoment(ports.beacon, view.head, signal)
+  if (moment === undefined || signal.aborted) return
+  const due = tasksAt(moment, ports).filter(turnsAt(ports, view))
+  const runInTurn = async (task: Task): Promise<void> => {
+    const turn = Math.floor(view.headBlock / turnBlocksOf(task, ports))
+    const hasSent = (): boolean => sentIn.get(task.id) === turn
+    const sendInTurn = async (call: Call): Promise<TransactionOutcome> => {
+      const outcome = await send(ports, { ...(task.urgency && { urgency: task.urgency }), ...call }, signal)
+      if (outcome.hash !== undefined) sentIn.set(task.id, turn)
+      return outcome
+    }
+    if (!hasSent()) await run(task, { ...ports, ...moment, backoff, signal, hasSent, send: sendInTurn })
+  }
+  await Promise.all(due.map(runInTurn))
+}
+
+/** Returns all that may be due now. The tasks themselves look whether it is. */
+function tasksAt(moment: Moment, { payer, contracts }: Pick<UpkeepPorts, 'payer' | 'contracts'>): readonly Task[] {
+  const ofNetwork = [...clusterTasks(moment, contracts.parameters), ...poolTasks(moment), countTask, ...withdrawalTasks, endingTask]
+  return [...ofNetwork, upkeepPayTask(payer)]
+}
+
+/** Returns a function that tells whether it is this operator's turn with a task. */
+function turnsAt(ports: UpkeepPorts, { head, headBlock }: ChainView): (task: Task) => boolean {
+  const producers = takingTurns(head)
+  return (task) => {
+    if (task.isOwn) return true
+    const places = ports.selves.map((self) => ({ rank: rankOf({ taskId: task.id, self, producers }), count: producers.length }))
+    return places.some(
+      (place) => place.rank < place.count && untilTurn({ ...place, turnBlocks: turnBlocksOf(task, ports) }, headBlock) === 0,
+    )
+  }
+}
+
+const turnBlocksOf = ({ isSlow }: Task, { beacon }: UpkeepPorts): number =>
+  isSlow ? Math.max(TURN_BLOCKS, beacon.spec.slotsPerEpoch / SLOW_TURNS) : TURN_BLOCKS
+
+async function send(ports: UpkeepPorts, call: Call, signal: AbortSignal): Promise<TransactionOutcome> {
+  const { contracts, log, onSent } = ports
+  const { value = 0n, ...asked } = call
+  const paid = value === 0n ? asked : { ...asked, value: await affordable(ports, value) }
+  const label = `${call.contract}.${call.method}`
+  const outcome = await contracts.send(paid, signal)
+  if (outcome.status === 'refused') {
+    log.debug('upkeep not due', { call: label, error: outcome.error })
+    return outcome
+  }
+  log.info('upkeep done', { call: label, hash: outcome.hash, gasUsed: outcome.gasUsed.toString() })
+  onSent?.(label)
+  return outcome
+}

@@ -1,0 +1,51 @@
+import { reasonOf } from '../client/errors.ts'
+import { BoundedMap } from '../ethereum/core/bounded-map.ts'
+import { Backoff } from './backoff.ts'
+import { type ChainView, isHeldBack } from './core/ports/chain.ts'
+import { performUpkeep } from './pipeline.ts'
+import type { Task, UpkeepPorts, Work } from './task.ts'
+
+/** Tasks whose last transaction is remembered. Only the present turn matters. */
+const TASKS_KEPT = 1_000
+
+/**
+ * Does what anybody may do for the network, in turns with all other operators. After each new head
+ * this operator looks at the tasks whose turn it has. Nothing is kept: all that is due follows from
+ * the chain.
+ */
+export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
+  const backoff = new Backoff()
+  const sentIn = new BoundedMap<string, number>(TASKS_KEPT)
+  const running = new Set<string>()
+  /** Why a task failed the last time. Each reason is logged once. */
+  const failures = new Map<string, string>()
+
+  async function run(task: Task, work: Work): Promise<void> {
+    if (running.has(task.id)) return
+    running.add(task.id)
+    try {
+      await task.run(work)
+      failures.delete(task.id)
+    } catch (error) {
+      fail(task.id, error)
+    } finally {
+      running.delete(task.id)
+    }
+  }
+
+  function fail(task: string, error: unknown): void {
+    const reason = reasonOf(error)
+    if (signal.aborted || isHeldBack(error) || failures.get(task) === reason) return
+    failures.set(task, reason)
+    ports.log.warn('upkeep failed', { task, reason })
+  }
+
+  const onHead = (view: ChainView): void => {
+    performUpkeep(ports, { view, backoff, sentIn, run }, signal).then(
+      () => failures.delete('look'),
+      (error: unknown) => fail('look', error),
+    )
+  }
+  const stop = ports.chain.onChange(onHead)
+  signal.addEventListener('abort', stop, { once: true })
+}

@@ -1,0 +1,140 @@
+import { type Batch, type Cut, cutBatch } from '../client/batch.ts'
+import type { Address, Epoch, ProducerId, PublicKey, Slot, ValidatorIndex } from '../client/ids.ts'
+import { toEpoch } from '../ethereum/core/parse.ts'
+import type { BeaconNode } from '../ethereum/core/ports/beacon.ts'
+import type { Log } from '../ethereum/core/ports/log.ts'
+import type { Backoff } from './backoff.ts'
+import type { NetworkState } from './core/network.ts'
+import type { Call, ChainFollower, ContractName, Contracts, TransactionOutcome } from './core/ports/chain.ts'
+import type { ProofCall, Proofs } from './core/ports/proofs.ts'
+
+export type UpkeepPorts = {
+  /** The producers of this operator. It takes the turns of all. */
+  readonly selves: readonly ProducerId[]
+  /** The account that sends the transactions. */
+  readonly payer: Address
+  readonly chain: ChainFollower
+  readonly contracts: Contracts
+  readonly beacon: BeaconNode
+  readonly proofs: Proofs
+  /** Returns what a unit of gas costs now, in wei. */
+  readonly gasPrice: () => Promise<bigint>
+  /**
+   * Most wei to pay for one request to the beacon chain (EIP-7002). What is too much comes back.
+   */
+  readonly maxExitFee: bigint
+  readonly log: Log
+  /** Is called with the label of each transaction that was included. */
+  readonly onSent?: (label: string) => void
+}
+
+/** The network, and the newest beacon state that can be proven: its slot and epoch. */
+export type Moment = { readonly network: NetworkState; readonly slot: Slot; readonly epoch: Epoch }
+
+/** What a task works with. */
+export type Work = Moment &
+  Omit<UpkeepPorts, 'selves' | 'chain' | 'onSent'> & {
+    readonly backoff: Backoff
+    readonly signal: AbortSignal
+    /** Simulates and sends a call, and waits for its inclusion. */
+    readonly send: (call: Call) => Promise<TransactionOutcome>
+    /** Returns whether the task has sent the one transaction of its turn. A person has no turns. */
+    readonly hasSent?: () => boolean
+  }
+
+/** Something that anybody may do for the network. All operators know it by the same id. */
+export type Task = {
+  readonly id: string
+  /** The task needs a beacon state, so its turns are longer. */
+  readonly isSlow?: boolean
+  /** The task is this operator's own: there are no turns. */
+  readonly isOwn?: boolean
+  /** The `urgency` of its calls, if they have a deadline. */
+  readonly urgency?: number
+  readonly run: (work: Work) => Promise<unknown>
+}
+
+/**
+ * Returns the task of a call that needs no proof. The contract itself tells whether the call is
+ * due.
+ */
+export function callTask(contract: ContractName, method: string, ...args: readonly unknown[]): Task {
+  return { id: [contract, method, ...args].join('/'), run: ({ send }) => send({ contract, method, args }) }
+}
+
+export type Reader = { readonly contracts: Pick<Contracts, 'read'> }
+
+/** Reads a view of a contract, or what a call would return. */
+export function read<T>({ contracts }: Reader, contract: ContractName, method: string, ...args: readonly unknown[]) {
+  return contracts.read({ contract, method, args }) as Promise<T>
+}
+
+/** Returns validators as the newest state has them that can be proven. */
+export const validatorsOf = ({ beacon, slot, signal }: Work, ids: readonly (ValidatorIndex | PublicKey)[]) =>
+  beacon.validators(ids, String(slot), signal)
+
+/**
+ * Returns whether the end of the network was declared. Then pools exit, and nothing else is due.
+ */
+export const isEnded = (work: Pick<Work, 'contracts'>): Promise<boolean> => read(work, 'stakingPool', 'isEnded')
+
+/**
+ * Returns the newest state that can be proven. The contracts find a state by the block after it,
+ * and that must not be the head: the execution client may not have it yet.
+ */
+export async function provableMoment(beacon: BeaconNode, network: NetworkState, signal: AbortSignal): Promise<Moment | undefined> {
+  const head = await beacon.header('head', signal)
+  const next = head && (await beacon.header(head.parentRoot, signal))
+  const provable = next && (await beacon.header(next.parentRoot, signal))
+  if (provable === undefined) return undefined
+  const { slot } = provable
+  return { network, slot, epoch: toEpoch(Math.floor(slot / beacon.spec.slotsPerEpoch)) }
+}
+
+/** What measures the calls of an account. */
+export type Measurer = { readonly payer: Address; readonly contracts: Pick<Contracts, 'bytesOf' | 'estimate' | 'balance'> }
+
+/**
+ * Returns the fee (wei) to send to the beacon chain's queue. What is too much comes back, and
+ * mostly it is nearly all. So an operator that has little sends half of it: otherwise a large
+ * request for ETH would have to wait for a rich operator.
+ */
+export async function affordable({ payer, contracts }: Measurer, value: bigint): Promise<bigint> {
+  const half = (await contracts.balance(payer)) / 2n
+  return value < half ? value : half
+}
+
+/** Returns the call for as much of a batch as fits into one transaction of the payer. */
+export function cut(work: Measurer, batch: Batch<Call>): Promise<Cut<Call> | undefined> {
+  const { contracts, payer } = work
+  return cutBatch(batch, {
+    bytes: (call) => contracts.bytesOf(call),
+    gas: async (call) => contracts.estimate(call.value ? { ...call, value: await affordable(work, call.value) } : call, payer),
+  })
+}
+
+/** Proves a call and sends it, like `sendBatch`. `value` is in wei. */
+export const sendProven = (work: Work, id: string, call: ProofCall, value = 0n): Promise<TransactionOutcome | undefined> =>
+  sendBatch(work, id, { items: 1, callOf: () => proven(work, call, value) })
+
+/** Returns a call with its proof and its value (wei). Undefined if it cannot be proven yet. */
+export async function proven({ proofs, signal }: Work, call: ProofCall, value = 0n): Promise<Call | undefined> {
+  const made = await proofs.prove(call, signal)
+  return made && { ...made, value }
+}
+
+/**
+ * Sends as much of a batch as fits into a transaction. A call that cannot be proven, or is refused,
+ * rests for some epochs: beacon states are large.
+ * @param id Names what the call is about.
+ */
+export async function sendBatch(work: Work, id: string, batch: Batch<Call>): Promise<TransactionOutcome | undefined> {
+  const { backoff, epoch, send, hasSent } = work
+  if (hasSent?.() || backoff.isDelayed(id, epoch)) return undefined
+  // Whatever fails does so only once in this epoch.
+  backoff.begin(id, epoch)
+  const fitting = await cut(work, batch)
+  const outcome = fitting && (await send(fitting.call))
+  if (outcome?.status === 'included') backoff.end(id)
+  return outcome
+}

@@ -1,0 +1,28 @@
+import type { Address } from '../../client/ids.ts'
+import type { Call } from '../core/ports/chain.ts'
+import { cut, read, type Task, type Work } from '../task.ts'
+
+/** Paid counts to look at. */
+const COUNTS = 64
+/** A claim waits until it brings this many times its gas. */
+const WORTH = 20n
+
+/** Claims what this operator has earned by upkeep. */
+export const upkeepPayTask = (payer: Address): Task => ({
+  id: 'wages',
+  isOwn: true,
+  async run(work: Work) {
+    const { contracts, backoff, epoch } = work
+    if (backoff.isDelayed('wages', epoch)) return
+    backoff.begin('wages', epoch, contracts.parameters.countInterval)
+    type Earned = { readonly shares: bigint; readonly snapshotIds: readonly bigint[] }
+    const { shares, snapshotIds } = await read<Earned>(work, 'payroll', 'upkeepOf', payer, COUNTS)
+    if (shares === 0n) return
+    const callOf = (size: number): Call => ({ contract: 'payroll', method: 'claimUpkeep', args: [snapshotIds.slice(0, size)] })
+    const fitting = await cut(work, { items: snapshotIds.length, callOf })
+    const gas = fitting && (await contracts.estimate(fitting.call, payer))
+    if (fitting === undefined || gas === undefined) return
+    const worth = await read<bigint>(work, 'stakingPool', 'getPooledEthByShares', shares)
+    if (worth >= WORTH * gas * (await work.gasPrice())) await work.send(fitting.call)
+  },
+})

@@ -1,0 +1,65 @@
+import type { Address, Hex, Root } from '../../client/ids.ts'
+import type { Store } from '../../ethereum/core/ports/store.ts'
+import type { Fees } from '../../ethereum/transactions/fees.ts'
+
+/** A transaction to send. `label` names it in logs. `urgency` is as in `Call`. */
+export type TransactionRequest = {
+  readonly to: Address
+  readonly data: Hex
+  readonly value: bigint
+  readonly label: string
+  readonly urgency?: number
+}
+
+/**
+ * A transaction that was sent, and is not on chain yet. `hashes` has all its versions, the newest
+ * last.
+ */
+export type PendingTransaction = TransactionRequest &
+  Fees & {
+    readonly nonce: number
+    readonly gasLimit: bigint
+    readonly raw: Hex
+    readonly hashes: readonly Root[]
+    /** The place in `hashes` from which on the versions are empty transfers that cancel it. */
+    readonly cancelledFrom?: number
+    /** The client has refused this version, because it has an unknown one that pays more. */
+    readonly isOutbid?: boolean
+    readonly sentAt: number
+    readonly sentAtBlock: number
+  }
+
+const SPACE = 'transactions'
+const AMOUNTS = new Set(['value', 'gasLimit', 'maxFeePerGas', 'maxPriorityFeePerGas'])
+
+/**
+ * Remembers sent transactions, also after a restart. A nonce is recorded before its transaction
+ * leaves.
+ */
+export class PendingTransactions {
+  readonly #store: Store
+  readonly #space: string
+
+  /** The transactions of one account on one chain. */
+  constructor({ store, chainId, address }: { readonly store: Store; readonly chainId: bigint; readonly address: string }) {
+    this.#store = store
+    this.#space = `${SPACE}/${chainId}/${address}`
+  }
+
+  all(): readonly PendingTransaction[] {
+    return this.#store
+      .list(this.#space)
+      .map(([, text]) => JSON.parse(text, (key, value) => (AMOUNTS.has(key) ? BigInt(value) : value)) as PendingTransaction)
+  }
+
+  put(transaction: PendingTransaction): void {
+    const text = JSON.stringify(transaction, (_, value) => (typeof value === 'bigint' ? value.toString() : value))
+    this.#store.put(this.#space, keyOf(transaction.nonce), text)
+  }
+
+  delete(nonce: number): void {
+    this.#store.delete(this.#space, keyOf(nonce))
+  }
+}
+
+const keyOf = (nonce: number): string => String(nonce).padStart(12, '0')
