@@ -1,0 +1,30 @@
+import { createInterface } from 'node:readline/promises'
+import { Option } from 'commander'
+import { OpenPoolsError } from '../../client/errors.ts'
+
+/**
+ * Says why a command did not go on.
+ * - NO_TERMINAL: nobody can be asked, and --yes was not given
+ * - DECLINED: the answer was not yes
+ */
+export class ConfirmError extends OpenPoolsError<'NO_TERMINAL' | 'DECLINED'> {}
+
+export const yes = (): Option => new Option('-y, --yes', 'do not ask before it is done')
+
+/**
+ * Prints a summary to stderr, and asks whether to go on, unless --yes was given. Call it before
+ * anything is sent or changed. Throws `ConfirmError`.
+ */
+export async function confirm(summary: readonly string[], flags: { readonly yes?: true }): Promise<void> {
+  process.stderr.write(summary.map((line) => `${line}\n`).join(''))
+  if (flags.yes === true) return
+  if (process.stdin.isTTY !== true) {
+    throw new ConfirmError('NO_TERMINAL', 'nothing was done, as there is no terminal to ask in: add --yes to go on')
+  }
+  const terminal = createInterface({ input: process.stdin, output: process.stderr })
+  // Ctrl-C and Ctrl-D close the terminal, and mean no.
+  const closed = new Promise<string>((resolve) => terminal.once('close', () => resolve('')))
+  const answer = await Promise.race([terminal.question('Go on? [y/N] ').catch(() => ''), closed])
+  terminal.close()
+  if (!/^y(es)?$/i.test(answer.trim())) throw new ConfirmError('DECLINED', 'nothing was done, as the answer was not yes')
+}
