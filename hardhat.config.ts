@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 import hardhatToolboxMochaEthers from '@nomicfoundation/hardhat-toolbox-mocha-ethers'
 import { defineConfig } from 'hardhat/config'
 import type { HardhatPlugin } from 'hardhat/types/plugins'
-import { steadyChains } from './test/support/steady-chains.ts'
+import { steadyChains } from './test/support/contracts/block-times.ts'
 
 // The compiler comes from npm: nothing is downloaded at build time.
 const solc = fileURLToPath(import.meta.resolve('./scripts/contracts/solc.js'))

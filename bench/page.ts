@@ -1,5 +1,5 @@
-import { ETH } from '../test/dapp/support/living.ts'
-import { startOldNetwork } from '../test/dapp/support/old.ts'
+import { ETH } from '../test/dapp/support/active-network.ts'
+import { startOldNetwork } from '../test/dapp/support/old-network.ts'
 import { openVisit } from '../test/dapp/support/visit.ts'
 import { type BenchResult, figure } from './support/figures.ts'
 

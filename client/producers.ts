@@ -2,7 +2,7 @@ import type { Log, Result } from 'ethers'
 import type { Call } from './actions.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
 import { type Moment, type Network, timeOfBlock } from './network.ts'
-import { type Overview, valueOfShares } from './questions.ts'
+import { type Overview, valueOfShares } from './queries.ts'
 
 /** What a producer has earned and not claimed: bETH (wei), and the smallest units of CDT. */
 export type Pay = { readonly ether: bigint; readonly cdt: bigint }

@@ -3,7 +3,7 @@ import { ethText, ethTexts, exactEth } from './amounts.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
 import { ClientError } from './errors.ts'
 import type { Network } from './network.ts'
-import type { Overview } from './questions.ts'
+import type { Overview } from './queries.ts'
 
 const OUT_OF_DATE =
   'Balances have not been counted for too long, so nobody knows the price. Staking opens again after the next count. Anybody can make it: "npm run stake -- count".'

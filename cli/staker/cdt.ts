@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { claimCdt, emitted, lockCdt, unlockCdt } from '../../client/actions.ts'
 import { ethText, exactEth } from '../../client/amounts.ts'
 import { latest } from '../../client/network.ts'
-import { type CdtPosition, cdtPositions, overview } from '../../client/questions.ts'
+import { type CdtPosition, cdtPositions, overview } from '../../client/queries.ts'
 import { parseAddress, parseAmount, walletKeyFile, walletPasswordFile } from '../support/flags.ts'
 import {
   connect,

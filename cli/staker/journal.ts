@@ -2,7 +2,7 @@ import type { TransactionReceipt, Wallet } from 'ethers'
 import { claims, emitted } from '../../client/actions.ts'
 import { ethText } from '../../client/amounts.ts'
 import type { Network } from '../../client/network.ts'
-import type { WithdrawalRequest } from '../../client/questions.ts'
+import type { WithdrawalRequest } from '../../client/queries.ts'
 import { type ConnectionFlags, costText, send } from './connection.ts'
 
 /** What each call does, for people. */

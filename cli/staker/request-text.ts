@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from 'commander'
 import { ethText } from '../../client/amounts.ts'
-import type { WithdrawalRequest } from '../../client/questions.ts'
-import type { Period } from '../../client/waits.ts'
+import type { WithdrawalRequest } from '../../client/queries.ts'
+import type { Period } from '../../client/wait-times.ts'
 import { parseAmount } from '../support/flags.ts'
 
 export const ALL = 'all'

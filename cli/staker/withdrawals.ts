@@ -3,9 +3,9 @@ import type { Wallet } from 'ethers'
 import { claims, emitted, requestWithdrawal } from '../../client/actions.ts'
 import { ethText, exactEth } from '../../client/amounts.ts'
 import { latest, type Network } from '../../client/network.ts'
-import { overview, position, requests, valueOfShares, type WithdrawalRequest } from '../../client/questions.ts'
+import { overview, position, requests, valueOfShares, type WithdrawalRequest } from '../../client/queries.ts'
 import { requestRefusal } from '../../client/refusals.ts'
-import { readyPeriod, waits } from '../../client/waits.ts'
+import { readyPeriod, waits } from '../../client/wait-times.ts'
 import { parseAddress, walletKeyFile, walletPasswordFile } from '../support/flags.ts'
 import {
   connect,

@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
 import { chainName, shortAddress } from './format.ts'
-import { Guarded } from './parts/guarded.tsx'
+import { Guarded } from './parts/error-boundary.tsx'
 import { WalletButton } from './parts/wallet-button.tsx'
 import { Cdt } from './screens/cdt.tsx'
 import { End } from './screens/end.tsx'

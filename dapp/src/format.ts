@@ -1,5 +1,5 @@
 import { formatEther, parseEther } from 'ethers'
-import type { Period } from '../../client/waits.ts'
+import type { Period } from '../../client/wait-times.ts'
 
 const GROUPS = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
 

@@ -6,7 +6,7 @@ import { ClientError } from '../../client/errors.ts'
 import { type PricePoint, prices } from '../../client/history.ts'
 import { isLocalChain } from '../../client/local-chain.ts'
 import { latest, type Moment, type Network, openNetwork } from '../../client/network.ts'
-import { type Overview, overview, type Position, position, valueOfShares } from '../../client/questions.ts'
+import { type Overview, overview, type Position, position, valueOfShares } from '../../client/queries.ts'
 import { explain } from '../../client/refusals.ts'
 import {
   browserProviderOf,

@@ -1,7 +1,7 @@
 import type { Epoch, Root, Slot } from '../../client/ids.ts'
 import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
 import type { AttestationDataValue, BeaconNode, Checkpoint, HeadEvent } from '../../ethereum/core/ports/beacon.ts'
-import { dueIn } from './due.ts'
+import { dueIn } from './deadlines.ts'
 import { lateAttestation } from './late-attestation.ts'
 import type { SlotClock } from './time.ts'
 

@@ -1,7 +1,7 @@
 import type { BlsSignature, MemberIndex, Milliseconds, Root } from '../../client/ids.ts'
 import { orAbort } from '../../ethereum/core/time.ts'
 import type { PartialMessage } from '../protocol/messages/duty.ts'
-import { dueIn } from './due.ts'
+import { dueIn } from './deadlines.ts'
 import { DutyError } from './reasons.ts'
 import type { StagePorts } from './stages/ports.ts'
 import { signRoot } from './stages/ports.ts'

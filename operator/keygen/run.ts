@@ -2,7 +2,7 @@ import type { Milliseconds } from '../../client/ids.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import type { Ceremony, CeremonyPorts } from '../ceremonies/types.ts'
 import type { Progress } from './progress.ts'
-import type { CeremonyRoom } from './room.ts'
+import type { CeremonyRoom } from './session.ts'
 
 /** What every stage of a key generation works with. The signal aborts when the round is over. */
 export type KeygenRun = {

@@ -7,8 +7,8 @@ import { leaderOf, qbftIdentity } from '../protocol/qbft/identity.ts'
 import { QbftSession } from '../protocol/qbft/session.ts'
 import { INSTANCE_CODES, type QbftInstance } from '../protocol/qbft/types.ts'
 import { type ChosenDealings, choiceBytes, decodeChoice, encodeChoice } from '../protocol/resharing/transcript.ts'
-import { chooseDealings, servedBy } from './choice.ts'
-import type { Candidate, RotationRoom } from './room.ts'
+import { chooseDealings, servedBy } from './dealing-selection.ts'
+import type { Candidate, RotationRoom } from './session.ts'
 import type { RotationPorts, RotationSetup } from './types.ts'
 
 /** Slots of the first round in which the choice is agreed on. */

@@ -6,9 +6,9 @@ import { ceremonyDigest, complaintDigest, complaintOnceKey } from '../protocol/m
 import { rotationOnceKey, rotationResultDigest } from '../protocol/messages/rotation.ts'
 import { rotationResult } from '../protocol/resharing/transcript.ts'
 import { agreeOnDealings } from './agreement.ts'
-import { servedBy } from './choice.ts'
+import { servedBy } from './dealing-selection.ts'
 import { publishRotation } from './publish.ts'
-import { type Candidate, membersTo, type Playing, type RotationRoom } from './room.ts'
+import { type Candidate, membersTo, type Playing, type RotationRoom } from './session.ts'
 import type { RotationPorts, RotationSetup } from './types.ts'
 
 /** Slots in which all next members can join before a dealer goes on with a threshold of them. */

@@ -28,7 +28,7 @@ const LIMIT_SECONDS = 3600
 /**
  * Tests to leave out, because instrumented code costs more gas and time: tests that only measure
  * gas, and tests that repeat something thousands of times. Other bounds of gas are left out by
- * test/support/gas-bounds.ts.
+ * test/support/contracts/gas-bounds.ts.
  */
 const LEFT_OUT = '\\b[Gg]as\\b|random lists, eight'
 type Count = { readonly covered: number; readonly all: number; readonly missed: readonly number[] }

@@ -9,8 +9,8 @@ import type { OperatorKeys } from '../../operator/app/account/keys.ts'
 import { producerFolders } from '../../operator/app/folders.ts'
 import { publicKeysOf } from '../../operator/signer/open.ts'
 import { rpcServer } from '../support/adapters/json-rpc.ts'
-import { openpools } from '../support/operator-process.ts'
 import { folderWithPassword } from '../support/passwords.ts'
+import { openpools } from '../support/processes/operator-process.ts'
 
 const NOWHERE = 'http://127.0.0.1:9'
 const SECRET = `0x${'5c'.repeat(32)}`

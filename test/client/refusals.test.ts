@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { makeError, parseEther } from 'ethers'
 import { ABIS, type ContractName, interfaceOf } from '../../client/contracts.ts'
 import type { Network } from '../../client/network.ts'
-import type { Overview } from '../../client/questions.ts'
+import type { Overview } from '../../client/queries.ts'
 import { depositRefusal, explain } from '../../client/refusals.ts'
 
 /** A refusal as execution clients tell it. */

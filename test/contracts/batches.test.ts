@@ -10,7 +10,7 @@ import { withdraw } from '../../upkeep/tasks/withdrawals.ts'
 import { at } from '../support/at.ts'
 import { beaconState, MAINNET, type ValidatorContent } from '../support/network/beacon-state.ts'
 import { deployMoney, GENESIS_VALIDATORS_ROOT, type Money } from '../support/network/money.ts'
-import { type Beacon, workOn } from '../support/network/money-work.ts'
+import { type Beacon, workOn } from '../support/network/money-upkeep.ts'
 
 const ETH = 10n ** 18n
 const [POOLS, REGISTRY, EPOCH] = [300, 1_000_000, 10]

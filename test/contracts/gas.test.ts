@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { type Contract, type ContractTransactionReceipt, type ContractTransactionResponse, keccak256, toBeHex } from 'ethers'
 import { network } from 'hardhat'
 import { at } from '../support/at.ts'
-import { GasSnapshot } from '../support/gas-snapshot.ts'
+import { GasSnapshot } from '../support/contracts/gas-snapshot.ts'
 import { beaconState, MAINNET, type ProvableState, type ValidatorContent } from '../support/network/beacon-state.ts'
 import { deployMoney, GENESIS_VALIDATORS_ROOT, type Money } from '../support/network/money.ts'
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { type BaseWallet, formatEther } from 'ethers'
 import { Cdt__factory } from '../../typechain-types/factories/contracts/tokens/Cdt__factory.ts'
-import { g1, newKey, operatorSignature, proofOfPossession } from '../support/block-producers.ts'
+import { g1, newKey, operatorSignature, proofOfPossession } from '../support/contracts/signatures.ts'
 import { randomWallet } from '../support/randomness.ts'
+import { ETH, type LivingNetwork, startLivingNetwork } from './support/active-network.ts'
 import { CHROMIUM } from './support/browser.ts'
-import { ETH, type LivingNetwork, startLivingNetwork } from './support/living.ts'
 import { openVisit, type Visit } from './support/visit.ts'
 
 /** A network with pools, a producer that comes and goes, and the end. Each test goes on where the one before ended. */

@@ -6,7 +6,7 @@ import { describe, it } from 'node:test'
 import { connectPrivateChain, readChainFacts } from '../../deploy/chain.ts'
 import type { ChainFacts } from '../../deploy/plan.ts'
 import { rpcServer } from '../support/adapters/json-rpc.ts'
-import { MAINNET_FACTS, MAINNET_SPEC, specServer } from '../support/spec-server.ts'
+import { MAINNET_FACTS, MAINNET_SPEC, specServer } from '../support/chain/spec-server.ts'
 
 /** Returns what is read from a beacon node with this spec. */
 async function read(spec: object, path = ''): Promise<ChainFacts> {

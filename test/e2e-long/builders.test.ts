@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Block } from 'ethers'
 import { connectProvider } from '../../ethereum/execution/provider.ts'
 import { until } from '../support/adapters/wait.ts'
-import { type ChainCluster, FEE_RECIPIENT, startChainCluster } from '../support/chain-cluster.ts'
+import { type ChainCluster, FEE_RECIPIENT, startChainCluster } from '../support/processes/chain-cluster.ts'
 
 /** What the local chain's builder pays. */
 const PRICE = 10n ** 17n

@@ -12,8 +12,8 @@ import { LyingRelay } from '../operator/fuzz/relay.ts'
 import { Random } from '../operator/simulation/random.ts'
 import { recordingLog } from '../support/adapters/log.ts'
 import { until } from '../support/adapters/wait.ts'
-import { type ChainCluster, FEE_RECIPIENT, patiently, startChainCluster } from '../support/chain-cluster.ts'
-import { type MinimalNode, startMinimalNode } from '../support/minimal-node.ts'
+import { type MinimalNode, startMinimalNode } from '../support/chain/minimal-node.ts'
+import { type ChainCluster, FEE_RECIPIENT, patiently, startChainCluster } from '../support/processes/chain-cluster.ts'
 
 /** The cluster's validator is active a few epochs before. */
 const GLOAS_EPOCH = 10

@@ -8,7 +8,7 @@ import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { HDNodeWallet } from 'ethers'
 import { startChain } from '../../devnet/chain/start-chain.ts'
-import { startMinimalNode } from '../support/minimal-node.ts'
+import { startMinimalNode } from '../support/chain/minimal-node.ts'
 
 const LIFE = fileURLToPath(new URL('../../devnet/life/main.ts', import.meta.url))
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { startOperator } from '../../devnet/life/operators.ts'
-import { Outlet } from '../support/outlet.ts'
-import { RunningCluster } from '../support/running-cluster.ts'
+import { RunningCluster } from '../support/processes/running-cluster.ts'
+import { Outlet } from '../support/processes/tcp-proxy.ts'
 
 /** One cluster of real operators. Each has two beacon nodes and two execution clients, which the test unplugs. */
 describe('duties while nodes fail', { timeout: 2_400_000 }, () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { type Operator, startOperator } from '../../devnet/life/operators.ts'
 import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
-import { RunningCluster } from '../support/running-cluster.ts'
+import { RunningCluster } from '../support/processes/running-cluster.ts'
 
 describe('copies of a member that cannot reach its own registered address', { timeout: 2_400_000 }, () => {
   const cluster = new RunningCluster()

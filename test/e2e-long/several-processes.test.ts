@@ -5,8 +5,8 @@ import { after, before, describe, it } from 'node:test'
 import { Redis } from 'ioredis'
 import { type Endpoints, type Operator, startOperator } from '../../devnet/life/operators.ts'
 import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
-import { startRedis, WITHOUT_REDIS } from '../support/redis.ts'
-import { RunningCluster } from '../support/running-cluster.ts'
+import { startRedis, WITHOUT_REDIS } from '../support/processes/redis.ts'
+import { RunningCluster } from '../support/processes/running-cluster.ts'
 
 /** Three of the four members have to sign. One of them has a signer process and two others. */
 describe('an operator of several processes', { skip: WITHOUT_REDIS, timeout: 2_400_000 }, () => {

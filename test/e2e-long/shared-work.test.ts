@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { it } from 'node:test'
 import { LEASE_MS } from '../../operator/adapters/lease/redis-lease.ts'
-import { WITHOUT_REDIS } from '../support/redis.ts'
-import { assertSound, longestIdle, shareWork } from '../support/shared-work.ts'
+import { WITHOUT_REDIS } from '../support/processes/redis.ts'
+import { assertSound, longestIdle, shareWork } from '../support/processes/shared-work.ts'
 
 const SLOT_MS = 1_000
 

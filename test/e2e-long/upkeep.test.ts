@@ -12,14 +12,14 @@ import { type BeaconNodeClient, createBeaconNode } from '../../ethereum/beacon/n
 import { toValidatorIndex } from '../../ethereum/core/parse.ts'
 import type { AnchoredState } from '../../ethereum/proofs/anchored-state.ts'
 import { recordingLog } from '../support/adapters/log.ts'
-import { newKey } from '../support/block-producers.ts'
-import { ForkingChain } from '../support/forking-chain.ts'
+import { ForkingChain } from '../support/chain/forking-chain.ts'
+import { slashProposer } from '../support/chain/slashings.ts'
+import { StateRecord } from '../support/chain/state-record.ts'
+import { newKey } from '../support/contracts/signatures.ts'
 import type { Member } from '../support/network/chain.ts'
 import { deployLive } from '../support/network/live-network.ts'
 import { resultOf } from '../support/network/network.ts'
 import { startOperators } from '../support/network/upkeep-operators.ts'
-import { slashProposer } from '../support/slashings.ts'
-import { StateRecord } from '../support/state-record.ts'
 
 const PRODUCERS = 7
 /** The others are dead: their turns pass. */

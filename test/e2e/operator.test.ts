@@ -19,8 +19,8 @@ import type { Registered } from '../../operator/app/account/register.ts'
 import type { Finding } from '../../operator/app/doctor.ts'
 import { versionText } from '../../operator/app/version.ts'
 import { CHROMIUM, openBrowser } from '../dapp/support/browser.ts'
-import { OperatorProcess, openpools } from '../support/operator-process.ts'
-import { Outlet } from '../support/outlet.ts'
+import { OperatorProcess, openpools } from '../support/processes/operator-process.ts'
+import { Outlet } from '../support/processes/tcp-proxy.ts'
 
 const PASSWORD = 'correct horse battery staple'
 /** Peak resident memory that an operator may have, MB. */

@@ -20,10 +20,10 @@ import { BeaconStatesHarness__factory } from '../../typechain-types/factories/te
 import { Bls12381Harness__factory } from '../../typechain-types/factories/test/contracts/harness/Bls12381Harness__factory.ts'
 import { createProofs, proveInThread } from '../../upkeep/proofs/prover.ts'
 import { recordingLog } from '../support/adapters/log.ts'
-import { g1, g2, newKey } from '../support/block-producers.ts'
-import { deployerOn } from '../support/deployer.ts'
-import { ForkingChain } from '../support/forking-chain.ts'
-import { StateRecord } from '../support/state-record.ts'
+import { ForkingChain } from '../support/chain/forking-chain.ts'
+import { StateRecord } from '../support/chain/state-record.ts'
+import { deployerOn } from '../support/contracts/deployer.ts'
+import { g1, g2, newKey } from '../support/contracts/signatures.ts'
 
 const VALIDATORS = 16
 const PACE_MS = 100

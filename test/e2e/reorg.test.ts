@@ -17,7 +17,7 @@ import type { NetworkState } from '../../upkeep/core/network.ts'
 import type { ChainFollower } from '../../upkeep/core/ports/chain.ts'
 import { recordingLog } from '../support/adapters/log.ts'
 import { until } from '../support/adapters/wait.ts'
-import { ForkingChain } from '../support/forking-chain.ts'
+import { ForkingChain } from '../support/chain/forking-chain.ts'
 import { deployLive } from '../support/network/live-network.ts'
 
 const PATIENCE_MS = 180_000

@@ -1,6 +1,6 @@
 import type { Call } from '../../../client/actions.ts'
 import { countGas } from '../../../client/gas.ts'
-import type { WithdrawalRequest } from '../../../client/questions.ts'
+import type { WithdrawalRequest } from '../../../client/queries.ts'
 import { eth } from '../format.ts'
 import { network, settings, useReading } from '../state.ts'
 import { Action } from './action.tsx'

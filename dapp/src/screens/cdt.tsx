@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
 import { claimCdt, lockCdt, unlockCdt } from '../../../client/actions.ts'
-import { type CdtPosition, cdtPositions } from '../../../client/questions.ts'
+import { type CdtPosition, cdtPositions } from '../../../client/queries.ts'
 import { day, eth, parseAmount } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { Amount } from '../parts/amount.tsx'

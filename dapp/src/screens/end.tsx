@@ -1,6 +1,6 @@
 import type { Call } from '../../../client/actions.ts'
 import { claims, redeem, takeBack, unwrap } from '../../../client/actions.ts'
-import { requests, type WithdrawalRequest } from '../../../client/questions.ts'
+import { requests, type WithdrawalRequest } from '../../../client/queries.ts'
 import { eth } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { ConnectFirst } from '../parts/connect-first.tsx'

@@ -1,8 +1,8 @@
 import { useSignal } from '@preact/signals'
-import { life, type Pool, type PoolStage, type Producer, STAGES } from '../../../client/life.ts'
+import { life, type Pool, type PoolStage, type Producer, STAGES } from '../../../client/pool-lifecycle.ts'
 import { eth, ethColumn, moment } from '../format.ts'
 import { Fact } from '../parts/fact.tsx'
-import { Genuine } from '../parts/genuine.tsx'
+import { Genuine } from '../parts/verify-deployment.tsx'
 import { history, now, useReading } from '../state.ts'
 
 const ABOUT: Readonly<Record<PoolStage, readonly [name: string, note: string]>> = {

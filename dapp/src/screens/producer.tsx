@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
 import { addBond, claimPay, leaveNetwork, takeBond } from '../../../client/actions.ts'
-import { life, type Producer } from '../../../client/life.ts'
+import { life, type Producer } from '../../../client/pool-lifecycle.ts'
 import {
   type Charge,
   charges,

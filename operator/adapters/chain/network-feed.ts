@@ -12,7 +12,7 @@ import { type Ids, readLastIds, readNetwork } from '../../../upkeep/contracts/vi
 import type { NetworkState } from '../../../upkeep/core/network.ts'
 import { NO_NETWORK } from '../../../upkeep/core/network.ts'
 import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
-import { finalPartOf } from '../../protocol/state/final-part.ts'
+import { finalPartOf } from '../../protocol/state/finalized-state.ts'
 import { DirtySet, wantedOf } from './dirty-set.ts'
 import type { FinalBlock, FinalNetwork, NetworkStore } from './network-store.ts'
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { rpcServer } from '../../support/adapters/json-rpc.ts'
-import { MAINNET_SPEC, specServer } from '../../support/spec-server.ts'
+import { MAINNET_SPEC, specServer } from '../../support/chain/spec-server.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'open-pools-deploy-'))
 const keyFile = join(folder, 'key')

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { AbiCoder, keccak256, toBeHex } from 'ethers'
-import { withinGas } from '../../support/gas-bounds.ts'
+import { withinGas } from '../../support/contracts/gas-bounds.ts'
 import { ETH, World } from '../../support/network/lives/world.ts'
 
 /** What a transaction may use (EIP-7825). */

@@ -5,7 +5,7 @@ import { computeDomain, computeSigningRoot, ZERO_HASH } from '@lodestar/state-tr
 import { ssz } from '@lodestar/types'
 import { expect } from 'chai'
 import { network } from 'hardhat'
-import { g1FromBlst, g2FromBlst } from '../../support/eip2537.ts'
+import { g1FromBlst, g2FromBlst } from '../../support/contracts/eip2537.ts'
 import { randomBytes, randomInt } from '../../support/randomness.ts'
 
 const { ethers } = await network.create()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { network } from 'hardhat'
-import { withinGas } from '../../support/gas-bounds.ts'
+import { withinGas } from '../../support/contracts/gas-bounds.ts'
 import { beaconState, MAINNET, type StateLayout } from '../../support/network/beacon-state.ts'
 import type { NodesProof } from '../../support/network/multiproof.ts'
 import { randomBytes, randomInt } from '../../support/randomness.ts'

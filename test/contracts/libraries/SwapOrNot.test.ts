@@ -4,7 +4,7 @@ import { SHUFFLE_ROUND_COUNT } from '@lodestar/params'
 import { computeShuffledIndex } from '@lodestar/state-transition'
 import { expect } from 'chai'
 import { network } from 'hardhat'
-import { withinGas } from '../../support/gas-bounds.ts'
+import { withinGas } from '../../support/contracts/gas-bounds.ts'
 import { randomBytes, randomInt } from '../../support/randomness.ts'
 
 const { ethers } = await network.create({

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { PublicKey, Signature } from '@chainsafe/blst'
 import { getBytes } from 'ethers'
 import { network } from 'hardhat'
-import { g1FromBlst, g2FromBlst } from '../../support/eip2537.ts'
+import { g1FromBlst, g2FromBlst } from '../../support/contracts/eip2537.ts'
 import deposits from '../../vectors/deposits.json' with { type: 'json' }
 import hashes from '../../vectors/hash-to-g2.json' with { type: 'json' }
 import shuffles from '../../vectors/shuffle.json' with { type: 'json' }

@@ -3,11 +3,11 @@ import { expect } from 'chai'
 import { keccak256, parseEther } from 'ethers'
 import { network } from 'hardhat'
 import { at } from '../../support/at.ts'
-import { g1, g2, newKey } from '../../support/block-producers.ts'
-import { withinGas } from '../../support/gas-bounds.ts'
+import { randomRoot } from '../../support/contracts/deposits.ts'
+import { withinGas } from '../../support/contracts/gas-bounds.ts'
+import { g1, g2, newKey } from '../../support/contracts/signatures.ts'
 import type { Member } from '../../support/network/chain.ts'
 import { absenceOf, type ResultChoices, resultOf, startNetwork } from '../../support/network/network.ts'
-import { randomRoot } from '../../support/pools.ts'
 
 const connection = await network.create()
 const { loadFixture } = connection.networkHelpers

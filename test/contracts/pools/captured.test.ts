@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther } from 'ethers'
 import { network } from 'hardhat'
-import { newKey } from '../../support/block-producers.ts'
+import { newKey } from '../../support/contracts/signatures.ts'
 import type { Member } from '../../support/network/chain.ts'
 import { absenceOf, resultOf, startNetwork } from '../../support/network/network.ts'
 

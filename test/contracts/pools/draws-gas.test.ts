@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { keccak256, toBeHex, zeroPadValue } from 'ethers'
 import { network } from 'hardhat'
-import { withinGas } from '../../support/gas-bounds.ts'
+import { withinGas } from '../../support/contracts/gas-bounds.ts'
 import { KNOWN_MIX } from '../../support/network/chain.ts'
 import { type Network, startNetwork } from '../../support/network/network.ts'
 import { randomBytes } from '../../support/randomness.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
 import type { NetworkConnection } from 'hardhat/types/network'
-import { randomAct } from '../../support/network/draws-acts.ts'
+import { randomAct } from '../../support/network/draws-actions.ts'
 import { ContractLife, performAlike } from '../../support/network/draws-life.ts'
 import { type Act, type Drawn, DrawsModel, type LifeParameters, TIMES } from '../../support/network/draws-model.ts'
 import { randomInt, useSeed } from '../../support/randomness.ts'

@@ -5,7 +5,7 @@ import { network } from 'hardhat'
 import { PoolWithdrawals__factory } from '../../../typechain-types/factories/contracts/pools/PoolWithdrawals__factory.ts'
 import { Cdt__factory } from '../../../typechain-types/factories/contracts/tokens/Cdt__factory.ts'
 import { at } from '../../support/at.ts'
-import { withinGas } from '../../support/gas-bounds.ts'
+import { withinGas } from '../../support/contracts/gas-bounds.ts'
 import { type PoolLife, startPool } from '../../support/network/pool-life.ts'
 
 const connection = await network.create()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type ContractTransactionReceipt, parseEther, type Signer } from 'ethers'
 import { at } from '../../support/at.ts'
-import { INSTRUMENTED, withinGas } from '../../support/gas-bounds.ts'
+import { INSTRUMENTED, withinGas } from '../../support/contracts/gas-bounds.ts'
 import { type MoneyLife, moneyLife } from '../../support/network/money-life.ts'
 
 const ETH = parseEther('1')

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther } from 'ethers'
-import { CdtStakingModel } from '../../support/cdt-staking-model.ts'
+import { CdtStakingModel } from '../../support/contracts/cdt-staking-model.ts'
+import { signPermit } from '../../support/contracts/permit.ts'
 import { SECONDS_PER_EPOCH } from '../../support/network/money.ts'
 import { type MoneyLife, moneyLife } from '../../support/network/money-life.ts'
-import { signPermit } from '../../support/permit.ts'
 import { randomFrom } from '../../support/randomness.ts'
 
 const CDT = parseEther('1')

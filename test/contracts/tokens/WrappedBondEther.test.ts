@@ -3,9 +3,9 @@ import { expect } from 'chai'
 import { parseEther } from 'ethers'
 import { network } from 'hardhat'
 import { WrappedBondEther__factory } from '../../../typechain-types/factories/contracts/tokens/WrappedBondEther__factory.ts'
+import { signPermit } from '../../support/contracts/permit.ts'
 import { type MoneyLife, moneyLife } from '../../support/network/money-life.ts'
 import { startNetwork } from '../../support/network/network.ts'
-import { signPermit } from '../../support/permit.ts'
 import { randomFrom } from '../../support/randomness.ts'
 
 const ETH = parseEther('1')

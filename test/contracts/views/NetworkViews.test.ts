@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { keccak256 } from 'ethers'
 import { network } from 'hardhat'
 import { NetworkViews__factory } from '../../../typechain-types/factories/contracts/views/NetworkViews__factory.ts'
-import { withinGas } from '../../support/gas-bounds.ts'
+import { withinGas } from '../../support/contracts/gas-bounds.ts'
 import { resultOf } from '../../support/network/network.ts'
 import { type PoolLife, startPool } from '../../support/network/pool-life.ts'
 

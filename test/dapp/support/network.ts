@@ -4,8 +4,8 @@ import { deployNetwork } from '../../../deploy/deploy.ts'
 import { readParameters } from '../../../deploy/parameters.ts'
 import systemContracts from '../../../devnet/chain/execution/system-contracts.json' with { type: 'json' }
 import { Counts__factory } from '../../../typechain-types/factories/contracts/staking/Counts__factory.ts'
+import { serveRpc } from '../../support/chain/rpc-server.ts'
 import { beaconState, MAINNET } from '../../support/network/beacon-state.ts'
-import { serveRpc } from '../../support/rpc-server.ts'
 
 const SECONDS_PER_SLOT = 12
 const GENESIS_VALIDATORS_ROOT = `0x${'67'.repeat(32)}`

@@ -8,7 +8,7 @@ import { MAX_VALUE_BYTES } from '../../../operator/duties/consensus.ts'
 import { attestationData } from '../../operator/unit/duties/support.ts'
 import { sendJson, TestServer } from '../../support/adapters/http.ts'
 import { recordingLog } from '../../support/adapters/log.ts'
-import { MAINNET_GENESIS, MAINNET_SPEC } from '../../support/spec-server.ts'
+import { MAINNET_GENESIS, MAINNET_SPEC } from '../../support/chain/spec-server.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 const HEAD = toRoot(`0x${'77'.repeat(32)}`)

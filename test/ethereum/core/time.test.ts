@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
-import { passBlocks } from '../../../operator/core/pass-blocks.ts'
+import { passBlocks } from '../../../operator/core/wait-for-blocks.ts'
 import type { ChainFollower } from '../../../upkeep/core/ports/chain.ts'
 import { TestClock } from '../../operator/unit/duties/support.ts'
 

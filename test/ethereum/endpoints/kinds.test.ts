@@ -4,7 +4,7 @@ import { loadBeaconSpec } from '../../../ethereum/beacon/api/spec.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
 import { ChainRpc } from '../../../ethereum/execution/rpc.ts'
 import { sendJson, TestServer } from '../../support/adapters/http.ts'
-import { MAINNET_SPEC, specServer } from '../../support/spec-server.ts'
+import { MAINNET_SPEC, specServer } from '../../support/chain/spec-server.ts'
 
 describe('a URL of the other kind', () => {
   const execution = new TestServer((request, response, body) => {

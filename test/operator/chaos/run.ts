@@ -3,12 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Count, DutyCounts } from '../../../devnet/life/watch/duty-watch.ts'
 import { loadPerCore, MachineWatch, ticksOfAllCores } from '../../../devnet/life/watch/machine.ts'
 import { residentMb } from '../../../devnet/life/watch/memory.ts'
-import { RunningCluster } from '../../support/running-cluster.ts'
+import { RunningCluster } from '../../support/processes/running-cluster.ts'
 import type { Random } from '../simulation/random.ts'
+import { Troublemaker } from './fault-injector.ts'
 import { couldQuorum, type Trouble, troublesIn } from './plan.ts'
 import { SignatureReader } from './signatures.ts'
 import { blockOf, Tap, voteOf } from './tap.ts'
-import { Troublemaker } from './troublemaker.ts'
 
 /** Whole ETH of each pool: two pools have more duties than one. */
 const STAKES = [96, 64]

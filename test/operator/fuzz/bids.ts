@@ -3,7 +3,7 @@ import { createServer, get } from 'node:http'
 import { createRelay } from '../../../ethereum/beacon/blocks/relay.ts'
 import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
 import { blst } from '../../../operator/protocol/bls/backend.ts'
-import { endOf, listen } from './places.ts'
+import { endOf, listen } from './resources.ts'
 import { refusedBy, type Target } from './target.ts'
 
 const SPEC = { genesisForkVersion: '0x00000000' } as const

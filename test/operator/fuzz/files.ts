@@ -10,7 +10,7 @@ import { createDatabase, openDatabase } from '../../../operator/signer/protectio
 import { createInterchange } from '../../../operator/signer/protection/interchange.ts'
 import { createSlashingProtection } from '../../../operator/signer/protection/slashing-protection.ts'
 import { password, rootOf, unannounced } from '../unit/signer/support.ts'
-import { newFolder } from './places.ts'
+import { newFolder } from './resources.ts'
 import { refusedBy, type Target } from './target.ts'
 
 /** The cost of scrypt. It is low, so that many files can be read. */

@@ -15,7 +15,7 @@ import { parsePeerAddress, privateKeyFromSeed } from '../../../operator/adapters
 import { askForDial, PORT_CHECK, servePortChecks } from '../../../operator/adapters/p2p/port-check.ts'
 import type { Connection, Stream } from '../../../operator/adapters/p2p/types.ts'
 import { peerIdOf, registeredAt, seedOf } from '../../support/adapters/peers.ts'
-import { endOf, listen } from './places.ts'
+import { endOf, listen } from './resources.ts'
 import { type After, type Noise, refusedBy, type Target } from './target.ts'
 
 const HOST = '127.0.0.1'

@@ -6,8 +6,8 @@ import { openRedisQueue } from '../../../operator/adapters/queue/redis-queue.ts'
 import type { Job } from '../../../operator/core/ports/queue.ts'
 import { recordingLog } from '../../support/adapters/log.ts'
 import { until } from '../../support/adapters/wait.ts'
-import { startRedis, WITHOUT_REDIS } from '../../support/redis.ts'
-import { listen } from './places.ts'
+import { startRedis, WITHOUT_REDIS } from '../../support/processes/redis.ts'
+import { listen } from './resources.ts'
 import type { After, Noise, Target } from './target.ts'
 
 async function newRedis(after: After) {

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import type { Random } from '../simulation/random.ts'
-import { spoil, spoilJson } from './noise.ts'
+import { spoil, spoilJson } from './mutations.ts'
 
 /** Headers that belong to the answer as it came, not to the one that goes on. */
 const OWN = ['content-length', 'content-encoding', 'transfer-encoding', 'connection', 'keep-alive']

@@ -7,7 +7,7 @@ import { startHttp } from '../../../operator/app/http.ts'
 import type { NodeMetrics } from '../../../operator/app/metrics.ts'
 import type { OperatorStatus } from '../../../operator/app/status.ts'
 import { rpcServer } from '../../support/adapters/json-rpc.ts'
-import { endOf } from './places.ts'
+import { endOf } from './resources.ts'
 import type { Target } from './target.ts'
 
 /** Stands for a key in the URL of the execution client. */

@@ -1,6 +1,6 @@
 import { Random } from '../simulation/random.ts'
 import type { Decoder } from './messages.ts'
-import { spoil } from './noise.ts'
+import { spoil } from './mutations.ts'
 
 /** Milliseconds of a processor that reading one message may take. It is a few KB. */
 const MOST_MS = 250

@@ -7,9 +7,9 @@ import { ENCRYPTION } from '../../../operator/adapters/remote-signer/channel.ts'
 import { toText } from '../../../operator/adapters/remote-signer/codec.ts'
 import { connectSigner } from '../../../operator/adapters/remote-signer/connect.ts'
 import { readAccessKey } from '../../../operator/signer/keys/access-key.ts'
-import { NETWORK, startSigner } from '../../support/signer-process.ts'
+import { NETWORK, startSigner } from '../../support/processes/signer-process.ts'
 import { rootOf } from '../unit/signer/support.ts'
-import { endOf, newFolder } from './places.ts'
+import { endOf, newFolder } from './resources.ts'
 import { refusedBy, type Target } from './target.ts'
 
 const NAMES = Object.entries(CALLS).flatMap(([part, { now, later }]) => [...now, ...later].map((call) => `${part}.${call}`))

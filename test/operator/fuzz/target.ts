@@ -1,7 +1,7 @@
 import { OpenPoolsError } from '../../../client/errors.ts'
 import { until } from '../../support/adapters/wait.ts'
 import { Random } from '../simulation/random.ts'
-import { spoil, spoilJson } from './noise.ts'
+import { spoil, spoilJson } from './mutations.ts'
 
 /** Spoils an input. The noise of an honest attempt changes nothing. */
 export type Noise = {

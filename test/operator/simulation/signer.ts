@@ -2,7 +2,7 @@ import type { Epoch, MemberIndex, PartialSignature, PoolId, Root } from '../../.
 import type { AttestationToSign, OperatorKey, Said, ShareSigner } from '../../../operator/core/ports/signer.ts'
 import type { Announced } from '../../../operator/signer/protection/announcements.ts'
 import type { SimCrypto, SimPoolKeys } from './crypto.ts'
-import type { Vote } from './referee.ts'
+import type { Vote } from './invariants.ts'
 
 /** What survives a member's death: the gate's records and the slashing history. */
 export type Disk = {

@@ -5,7 +5,7 @@ import { type ProtocolParameters, readParameters } from '../../../deploy/paramet
 import systemContracts from '../../../devnet/chain/execution/system-contracts.json' with { type: 'json' }
 import type { Clusters } from '../../../typechain-types/contracts/pools/Clusters.ts'
 import type { Producers } from '../../../typechain-types/contracts/producers/Producers.ts'
-import { g1, newKey, operatorSignature, proofOfPossession } from '../block-producers.ts'
+import { g1, newKey, operatorSignature, proofOfPossession } from '../contracts/signatures.ts'
 import { randomWallet } from '../randomness.ts'
 import { beaconState, MINIMAL, type StateContent, type StateLayout } from './beacon-state.ts'
 

@@ -17,8 +17,8 @@ import { Counts__factory } from '../../../typechain-types/factories/contracts/st
 import { StakingPool__factory } from '../../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
 import { WindDown__factory } from '../../../typechain-types/factories/contracts/staking/WindDown__factory.ts'
 import { WithdrawalQueue__factory } from '../../../typechain-types/factories/contracts/staking/WithdrawalQueue__factory.ts'
-import { g1, newKey, operatorSignature, proofOfPossession } from '../block-producers.ts'
-import { deployerOn } from '../deployer.ts'
+import { deployerOn } from '../contracts/deployer.ts'
+import { g1, newKey, operatorSignature, proofOfPossession } from '../contracts/signatures.ts'
 import { randomWallet } from '../randomness.ts'
 import type { Member } from './chain.ts'
 

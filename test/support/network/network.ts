@@ -17,8 +17,8 @@ import { StakingPool__factory } from '../../../typechain-types/factories/contrac
 import { WindDown__factory } from '../../../typechain-types/factories/contracts/staking/WindDown__factory.ts'
 import { WithdrawalQueue__factory } from '../../../typechain-types/factories/contracts/staking/WithdrawalQueue__factory.ts'
 import { at } from '../at.ts'
-import { aggregateG2, digestOf, dkgDigest, g1, g2, newKey } from '../block-producers.ts'
-import { compressed, depositSigningRoot, randomRoot } from '../pools.ts'
+import { compressed, depositSigningRoot, randomRoot } from '../contracts/deposits.ts'
+import { aggregateG2, digestOf, dkgDigest, g1, g2, newKey } from '../contracts/signatures.ts'
 import { randomBytes } from '../randomness.ts'
 import { type Member, servantsOf, startChain } from './chain.ts'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
 import { applyPreset } from '../../../../ethereum/beacon/api/preset.ts'
 import { BeaconError, type ChainSpec } from '../../../../ethereum/core/ports/beacon.ts'
-import { spoil } from '../../../operator/fuzz/noise.ts'
+import { spoil } from '../../../operator/fuzz/mutations.ts'
 import { Random } from '../../../operator/simulation/random.ts'
 
 const MAINNET_GAS = 60_000_000

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { faultsOf } from '../../../../client/cluster.ts'
-import { LIE_NAMES } from './lies.ts'
+import { LIE_NAMES } from './attacks.ts'
 import { type Fate, firstLeaderOf, runCeremonySeed } from './run.ts'
 import { describeCeremonyFailure, deviation, runCeremonySeeds } from './seeds.ts'
 

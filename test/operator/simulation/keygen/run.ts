@@ -11,8 +11,8 @@ import { ADDRESSES, CeremonyChain, POOL, producerOf, SLOT_MS } from '../../unit/
 import { SimNetwork, type Weather } from '../network.ts'
 import { Random } from '../random.ts'
 import { Scheduler } from '../scheduler.ts'
+import { LIE_NAMES, LIES, type LieName } from './attacks.ts'
 import { keysOf } from './keys.ts'
-import { LIE_NAMES, LIES, type LieName } from './lies.ts'
 import { SimMember } from './member.ts'
 import type { SimWorld } from './world.ts'
 

@@ -20,8 +20,8 @@ import { EPOCH_MS, type FullTerm, RotationChain, SLOT_MS, START } from './chain.
 import { firstShares } from './crypto.ts'
 import { keepShare } from './disk.ts'
 import { FAULTS, type Fault, tamperOf } from './faults.ts'
+import { RotationReferee } from './invariants.ts'
 import { Node, operatorKeyOf, signingSecretOf } from './node.ts'
-import { RotationReferee } from './referee.ts'
 
 const SIZE = 4
 const THRESHOLD = thresholdOf(SIZE)

@@ -8,7 +8,7 @@ import { Readiness, STANDING_BY } from '../../../../operator/app/status/readines
 import { sendJson, TestServer } from '../../../support/adapters/http.ts'
 import { recordingLog } from '../../../support/adapters/log.ts'
 import { until } from '../../../support/adapters/wait.ts'
-import { MAINNET_GENESIS, MAINNET_SPEC } from '../../../support/spec-server.ts'
+import { MAINNET_GENESIS, MAINNET_SPEC } from '../../../support/chain/spec-server.ts'
 import { folderOf } from '../signer/support.ts'
 
 const directory = toAddress(`0x${'11'.repeat(20)}`)

@@ -9,7 +9,7 @@ import { type Checkup, examine } from '../../../../operator/app/doctor.ts'
 import { publicKeysOf } from '../../../../operator/signer/open.ts'
 import { sendJson, TestServer } from '../../../support/adapters/http.ts'
 import { rpcServer } from '../../../support/adapters/json-rpc.ts'
-import { MAINNET_GENESIS, MAINNET_SPEC } from '../../../support/spec-server.ts'
+import { MAINNET_GENESIS, MAINNET_SPEC } from '../../../support/chain/spec-server.ts'
 import { folderOf, newSigner } from '../signer/support.ts'
 
 const NOWHERE = 'http://127.0.0.1:9'

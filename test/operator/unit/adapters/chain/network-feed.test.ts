@@ -11,7 +11,7 @@ import { openStore, type SqliteStore } from '../../../../../operator/adapters/st
 import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
 import type { NetworkState } from '../../../../../upkeep/core/network.ts'
 import { SimulatedChain } from '../../../../support/adapters/simulated-chain.ts'
-import { randomAct } from '../../../../support/network/draws-acts.ts'
+import { randomAct } from '../../../../support/network/draws-actions.ts'
 import { ContractLife, performAlike } from '../../../../support/network/draws-life.ts'
 import { DrawsModel } from '../../../../support/network/draws-model.ts'
 import { startNetwork } from '../../../../support/network/network.ts'

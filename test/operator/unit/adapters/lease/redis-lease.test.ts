@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 import { type Lease, openLease } from '../../../../../operator/adapters/lease/redis-lease.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
-import { startRedis, WITHOUT_REDIS } from '../../../../support/redis.ts'
+import { startRedis, WITHOUT_REDIS } from '../../../../support/processes/redis.ts'
 
 describe('a lease in Redis', { skip: WITHOUT_REDIS, timeout: 60_000 }, () => {
   const signal = new AbortController().signal

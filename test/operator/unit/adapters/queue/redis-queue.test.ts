@@ -8,7 +8,7 @@ import { openRedisQueue } from '../../../../../operator/adapters/queue/redis-que
 import type { Job, JobHandler } from '../../../../../operator/core/ports/queue.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { until } from '../../../../support/adapters/wait.ts'
-import { startRedis, WITHOUT_REDIS } from '../../../../support/redis.ts'
+import { startRedis, WITHOUT_REDIS } from '../../../../support/processes/redis.ts'
 
 const PACE_MS = 400
 const PATIENCE_MS = 30_000

@@ -15,7 +15,7 @@ import { connectSigner, type RemoteSigner } from '../../../../../operator/adapte
 import type { ProducerKeys } from '../../../../../operator/core/ports/keys.ts'
 import { verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
 import { readAccessKey } from '../../../../../operator/signer/keys/access-key.ts'
-import { NETWORK, type SignerProcess, startSigner } from '../../../../support/signer-process.ts'
+import { NETWORK, type SignerProcess, startSigner } from '../../../../support/processes/signer-process.ts'
 import { newSigner, rootOf, withCode } from '../../signer/support.ts'
 
 const vote = (targetEpoch: number, byte: number) => ({

@@ -8,7 +8,7 @@ import { makeKeys } from '../../../../../operator/app/account/keys.ts'
 import { register, registrations } from '../../../../../operator/app/account/register.ts'
 import { restoreBond, restoringTransaction } from '../../../../../operator/app/account/restore-bond.ts'
 import { publicKeysOf } from '../../../../../operator/signer/open.ts'
-import { ETH, type LivingNetwork, startLivingNetwork } from '../../../../dapp/support/living.ts'
+import { ETH, type LivingNetwork, startLivingNetwork } from '../../../../dapp/support/active-network.ts'
 import { folderWithPassword } from '../../../../support/passwords.ts'
 
 describe('what an owner does for a producer', () => {

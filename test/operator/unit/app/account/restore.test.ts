@@ -10,8 +10,8 @@ import { producerFolder, producerRoutes } from '../../../../../operator/app/fold
 import { backUp } from '../../../../../operator/signer/backup.ts'
 import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
 import { createSigner, openSigner } from '../../../../../operator/signer/open.ts'
+import { MAINNET_SPEC, slotNow, specServer } from '../../../../support/chain/spec-server.ts'
 import { folderWithPassword } from '../../../../support/passwords.ts'
-import { MAINNET_SPEC, slotNow, specServer } from '../../../../support/spec-server.ts'
 import { startMainnet } from './support.ts'
 
 const password = 'correct horse battery'

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { it } from 'node:test'
 import { exportRecords, importRecords } from '../../../../../operator/app/account/signing-records.ts'
 import { createSigner } from '../../../../../operator/signer/open.ts'
-import { MAINNET_GENESIS, slotNow } from '../../../../support/spec-server.ts'
+import { MAINNET_GENESIS, slotNow } from '../../../../support/chain/spec-server.ts'
 import { startMainnet } from './support.ts'
 
 it('signing records go from one operator to another as EIP-3076 says, and none is lost on the way', async (t) => {

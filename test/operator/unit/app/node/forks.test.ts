@@ -4,7 +4,7 @@ import { loadBeaconSpec } from '../../../../../ethereum/beacon/api/spec.ts'
 import { watchForks } from '../../../../../operator/app/node/forks.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { until } from '../../../../support/adapters/wait.ts'
-import { MAINNET_SPEC, specServer } from '../../../../support/spec-server.ts'
+import { MAINNET_SPEC, specServer } from '../../../../support/chain/spec-server.ts'
 
 it('warns of an unknown fork that only the last beacon node knows, while the first one is down', async (t) => {
   const [old, updated] = [specServer(MAINNET_SPEC), specServer({ ...MAINNET_SPEC, HEZE_FORK_EPOCH: '500000' })]

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { openSharedKeys } from '../../../../../operator/app/node/shared-keys.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
-import { WITHOUT_REDIS } from '../../../../support/redis.ts'
-import { assertSound, shareWork } from '../../../../support/shared-work.ts'
-import { NETWORK, startSigner } from '../../../../support/signer-process.ts'
+import { WITHOUT_REDIS } from '../../../../support/processes/redis.ts'
+import { assertSound, shareWork } from '../../../../support/processes/shared-work.ts'
+import { NETWORK, startSigner } from '../../../../support/processes/signer-process.ts'
 import { folderOf } from '../../signer/support.ts'
 
 it('processes that are killed and paused never contradict each other', { skip: WITHOUT_REDIS, timeout: 300_000 }, async () => {

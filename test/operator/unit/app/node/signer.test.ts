@@ -9,7 +9,7 @@ import { folderOf } from '../../signer/support.ts'
 const canMount = spawnSync('unshare', ['-rm', 'mount', '-t', 'tmpfs', 'none', '/mnt']).status === 0
 
 it('a signer process outlives a full disk, and signs again when there is room', { skip: !canMount, timeout: 120_000 }, async (test) => {
-  const script = fileURLToPath(new URL('../../../../support/full-disk.ts', import.meta.url))
+  const script = fileURLToPath(new URL('../../../../support/processes/full-disk.ts', import.meta.url))
   const mounted = 'mount -t tmpfs -o size=3m none "$0" && exec "$@" "$0"'
   const node = [process.execPath, '--disable-warning=ExperimentalWarning', script]
   const { stdout } = await promisify(execFile)('unshare', ['-rm', 'sh', '-c', mounted, folderOf(test), ...node])

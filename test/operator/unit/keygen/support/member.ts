@@ -14,8 +14,8 @@ import { ProcessClock } from '../../../simulation/scheduler.ts'
 import { password } from '../../signer/support.ts'
 import { GENESIS_MS, SLOT_MS, SLOTS_PER_EPOCH } from './chain.ts'
 import { depositRoot } from './deposits.ts'
+import type { Surroundings } from './environment.ts'
 import { type JobDisk, jobQueue } from './queue.ts'
-import type { Surroundings } from './surroundings.ts'
 
 /** Changes what a faulty member does: any port of its own. */
 export type Tamper = (ports: CeremonyPorts) => Partial<CeremonyPorts>

@@ -9,8 +9,8 @@ import { Random } from '../../../simulation/random.ts'
 import { Scheduler } from '../../../simulation/scheduler.ts'
 import { folderOf, password, scryptCost } from '../../signer/support.ts'
 import { CeremonyChain, producerOf, type SendFailure } from './chain.ts'
+import type { Surroundings } from './environment.ts'
 import { Member, type Tamper } from './member.ts'
-import type { Surroundings } from './surroundings.ts'
 
 const START = 1_000_000
 

@@ -1,0 +1,175 @@
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { encryptKeystoreJson, HDNodeWallet, type JsonRpcProvider, type TransactionRequest, Wallet } from 'ethers'
+import { readChainFacts } from '../../../deploy/chain.ts'
+import { deployNetwork } from '../../../deploy/deploy.ts'
+import { readParameters } from '../../../deploy/parameters.ts'
+import { CONTRACT_NAMES, type NetworkAddresses } from '../../../deploy/plan.ts'
+import { verifyDeployment } from '../../../deploy/verify/verify.ts'
+import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
+import { connectProvider } from '../../../ethereum/execution/provider.ts'
+import { badLine } from '../../support/adapters/bad-line.ts'
+
+const devnet = readParameters('devnet')
+const PASSWORD = 'correct horse battery staple'
+
+type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
+
+function run(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
+  return new Promise((resolve) => {
+    const options = { env: { ...process.env, ...env } }
+    execFile(process.execPath, ['cli/deployer/main.ts', ...args], options, (error, stdout, stderr) =>
+      resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
+    )
+  })
+}
+
+/** Replaces what one of the deployment's transactions creates. */
+class Tampering extends Wallet {
+  tamper: (data: string, place: number) => string = (data) => data
+  #place = 0
+
+  override populateTransaction(transaction: TransactionRequest) {
+    return super.populateTransaction({ ...transaction, data: this.tamper(String(transaction.data), this.#place++) })
+  }
+}
+
+describe('a deployment on a real chain', { timeout: 120_000 }, () => {
+  const folder = mkdtempSync(join(tmpdir(), 'open-pools-verify-'))
+  const [keyFile, passwordFile] = [join(folder, 'key.json'), join(folder, 'password')]
+  let chain: RunningChain
+  let provider: JsonRpcProvider
+  let addresses: NetworkAddresses
+  let clients: readonly string[]
+  const wallet = (place: number) => HDNodeWallet.fromPhrase(chain.mnemonic, undefined, `m/44'/60'/0'/0/${place}`)
+
+  before(async () => {
+    chain = await startChain()
+    provider = await connectProvider(chain.executionUrl)
+    clients = ['--rpc-url', chain.executionUrl, '--beacon-url', chain.beaconUrl]
+    const { address, privateKey } = wallet(0)
+    writeFileSync(keyFile, await encryptKeystoreJson({ address, privateKey }, PASSWORD, { scrypt: { N: 1_024 } }))
+    writeFileSync(passwordFile, `${PASSWORD}\n`)
+  })
+  after(async () => {
+    provider?.destroy()
+    await chain?.stop()
+    rmSync(folder, { recursive: true, force: true })
+  })
+
+  it('is made with an encrypted wallet and flags from the environment, over a line that loses requests', async () => {
+    let sent = 0
+    const line = badLine(chain.executionUrl, (method) => {
+      if (sent > 0 || method === 'eth_sendRawTransaction') sent++
+      return sent % 8 === 7 ? 'unheard' : undefined
+    })
+    await line.start()
+    const { code, stdout, stderr } = await run([], {
+      OPENPOOLS_RPC_URL: line.url,
+      OPENPOOLS_BEACON_URL: chain.beaconUrl,
+      OPENPOOLS_KEY_FILE: keyFile,
+      OPENPOOLS_PASSWORD_FILE: passwordFile,
+      OPENPOOLS_NETWORK: 'devnet',
+    })
+    await line.stop()
+    assert.equal(code, 0, stderr)
+    addresses = JSON.parse(stdout) as NetworkAddresses
+    // Known before anything is sent: whatever happens then, one can look there.
+    assert.ok(stderr.startsWith(`the directory will be ${addresses.directory};`), stderr)
+    assert.deepEqual(Object.keys(addresses).sort(), [...CONTRACT_NAMES].sort())
+  })
+
+  it('is verified, with every contract and every parameter in a table', async () => {
+    const flags = [...clients, '--directory', addresses.directory]
+    const { code, stdout, stderr } = await run(['verify', ...flags])
+    assert.equal(code, 0, stdout + stderr)
+    assert.match(stdout, /^chain \d+, deployed at block \d+ with the parameters of devnet$/m)
+    for (const name of CONTRACT_NAMES) assert.match(stdout, new RegExp(`^${name} +${addresses[name]} +0x[0-9a-f]{64} +as compiled$`, 'm'))
+    assert.match(stdout, /^poolMax +96 ETH$/m)
+    assert.match(stdout, /^fee +10 %$/m)
+    assert.match(stdout, /^meanSeats +6 seats$/m)
+    assert.match(stdout, /^cdtEmission +150000000 CDT a year$/m)
+    assert.match(stdout, /^slotsPerEpoch +4 slots$/m)
+    const { parameters } = JSON.parse((await run(['verify', ...flags, '--json'])).stdout) as { readonly parameters: Record<string, string> }
+    for (const name of Object.keys(parameters)) assert.match(stdout, new RegExp(`^${name} `, 'm'))
+    assert.equal(parameters.poolMax, String(devnet.poolMax))
+  })
+
+  it('with parameters of its own is verified with their file, which is named as the author’s', async () => {
+    const own = join(folder, 'own.json')
+    const content = JSON.parse(readFileSync('deploy/parameters/devnet.json', 'utf8')) as Record<string, object>
+    content.wei = { ...content.wei, minDeposit: String(2n * 10n ** 16n) }
+    content.numbers = { ...content.numbers, minProducers: 9 }
+    writeFileSync(own, JSON.stringify(content))
+    const account = ['--key-file', keyFile, '--password-file', passwordFile]
+    const deployed = await run([...clients, ...account, '--parameters', own])
+    assert.equal(deployed.code, 0, deployed.stderr)
+    const flags = ['verify', ...clients, '--directory', (JSON.parse(deployed.stdout) as NetworkAddresses).directory]
+    const verified = await run([...flags, '--parameters', own])
+    assert.equal(verified.code, 0, verified.stderr)
+    assert.match(verified.stdout, /with the parameters of \S+own\.json: a set of its author, not of this project\./)
+    assert.match(verified.stdout, /^minDeposit +0\.02 ETH$/m)
+    const { stderr } = await run(flags)
+    assert.match(stderr, /neither the chain’s nor those of devnet: minDeposit, minProducers\n$/)
+  })
+
+  it('is not found where there is none', async () => {
+    for (const other of [addresses.stakingPool, `0x${'11'.repeat(20)}`]) {
+      const { code, stderr } = await run(['verify', ...clients, '--directory', other])
+      assert.equal(code, 1)
+      assert.match(stderr, /^deploy verify: expected the directory of a deployment of this source at 0x[0-9a-fA-F]{40}, found none\n$/)
+    }
+  })
+
+  it('fails when one contract is another, or was created with other arguments', async () => {
+    const facts = await readChainFacts(chain.beaconUrl)
+    const signer = new Tampering(wallet(1).privateKey, provider)
+    const [windDown, adapter] = [CONTRACT_NAMES.indexOf('windDown'), CONTRACT_NAMES.indexOf('rateAdapter')]
+    const views = CONTRACT_NAMES.indexOf('views')
+    const created: string[] = []
+    signer.tamper = (data, place) => {
+      created.push(data)
+      // The first is this source with another parameter: the same code. The second is another, smaller contract.
+      if (place === windDown) return `${data.slice(0, -1)}3`
+      return place === views ? (created[adapter] ?? '') : data
+    }
+    const { addresses: tampered } = await deployNetwork({ signer, chain: facts, parameters: devnet })
+    const { contracts } = await verifyDeployment(provider, tampered.directory)
+    const faulty = Object.fromEntries(
+      contracts.filter(({ faults }) => faults.length > 0).map(({ name, faults }) => [name, faults.join('; ')]),
+    )
+    assert.deepEqual(Object.keys(faulty).sort(), ['views', 'windDown'])
+    assert.match(faulty.windDown ?? '', /^it was not created by this source/)
+    assert.match(faulty.views ?? '', /its code is not this source’s/)
+    const { code, stdout, stderr } = await run(['verify', ...clients, '--directory', tampered.directory])
+    assert.equal(code, 1)
+    assert.match(stdout, /^windDown .*it was not created by this source/m)
+    assert.match(stderr, /^deploy verify: this is not what this source deploys: /)
+  })
+
+  it('fails when a thief deploys this very source with a deposit contract of his own', async () => {
+    const facts = await readChainFacts(chain.beaconUrl)
+    const forged = { ...facts, depositContract: `0x${'11'.repeat(20)}` }
+    const thief = wallet(2).connect(provider)
+    const { addresses: stolen, contracts } = await deployNetwork({ signer: thief, chain: forged, parameters: devnet })
+    const { code, stdout, stderr } = await run(['verify', ...clients, '--directory', stolen.directory])
+    assert.equal(code, 1)
+    assert.equal(stdout.match(/ as compiled$/gm)?.length, contracts.length)
+    assert.match(stdout, new RegExp(`^depositContract +${forged.depositContract} +expected ${facts.depositContract}$`, 'm'))
+    assert.match(stderr, /^deploy verify: .*neither the chain’s nor those of devnet: depositContract\n$/)
+  })
+
+  it('is refused before anything is sent when the account is too poor', async () => {
+    const chainFacts = await readChainFacts(chain.beaconUrl)
+    const poor = Wallet.createRandom(provider)
+    await assert.rejects(deployNetwork({ signer: poor, chain: chainFacts, parameters: devnet }), {
+      code: 'TOO_POOR',
+      message: /holds 0 ETH, .*fund it/,
+    })
+    assert.equal(await poor.getNonce('pending'), 0)
+  })
+})

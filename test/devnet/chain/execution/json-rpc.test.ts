@@ -1,0 +1,246 @@
+// What wallets and libraries ask of the local execution client. geth 1.17.11 gives the same answers.
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { fromHex } from '@lodestar/utils'
+import { AbiCoder, getCreateAddress, HDNodeWallet, keccak256, parseEther, type TransactionRequest, toBeHex, toQuantity } from 'ethers'
+import { type ExecutionClient, startExecutionClient } from '../../../../devnet/chain/execution/client.ts'
+import { CHAIN_ID, MNEMONIC } from '../../../../devnet/chain/execution/constants.ts'
+import { Engine } from '../../../../devnet/chain/execution/engine.ts'
+import { jsonRpc } from '../../../../devnet/chain/execution/json-rpc.ts'
+import { freePorts } from '../../../../ethereum/endpoints/free-ports.ts'
+
+const GWEI = 10n ** 9n
+const root = HDNodeWallet.fromPhrase(MNEMONIC, undefined, "m/44'/60'/0'/0")
+const word = (value: number): string => toBeHex(value, 32).slice(2)
+
+const CODES = {
+  /** Logs the first three words of its input as topics. */
+  logger: '6040356020355f355f5fa300',
+  /** Stores its input. Storing 0 gives gas back. */
+  store: '5f355f5500',
+  /** Reverts with its input. */
+  reverter: '365f5f37365ffd',
+  /** Calls itself as often as its input says, and then fills four slots. Reverts if the inner call fails. */
+  deep: '5f358015601e57600190035f525f5f60205f5f305af1601c575f5ffd5b005b60015f5560016001556001600255600160035500',
+  endless: '5b5f56',
+  /** Returns the balance of its caller. */
+  mirror: '33315f5260205ff3',
+} as const
+
+type Json = Record<string, string>
+type Receipt = Json & { readonly logs: readonly Json[] }
+
+describe('JSON-RPC of the local execution client', { timeout: 600_000 }, () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'json-rpc-'))
+  const at = {} as Record<keyof typeof CODES, string>
+  let client: ExecutionClient
+  let accounts = 0
+  const someone = (): HDNodeWallet => root.deriveChild(accounts++)
+  const ask = <T = string>(method: string, ...params: unknown[]) => jsonRpc(client.executionUrl)(method, params) as Promise<T>
+  const receiptOf = (hash: string) => ask<Receipt | null>('eth_getTransactionReceipt', hash)
+  const statusOf = async (hash: string) => (await receiptOf(hash))?.status
+
+  async function send(wallet: HDNodeWallet, request: TransactionRequest): Promise<string> {
+    const fees = request.type === 0 ? {} : { maxFeePerGas: 3n * GWEI, maxPriorityFeePerGas: GWEI }
+    const usual = { chainId: CHAIN_ID, nonce: 0, to: root.address, gasLimit: 200_000, ...fees }
+    return ask('eth_sendRawTransaction', await wallet.signTransaction({ ...usual, ...request }))
+  }
+
+  async function mine(): Promise<void> {
+    const engine = new Engine(client)
+    const parent = await ask<Json>('eth_getBlockByNumber', 'latest', false)
+    const [head, zero] = [fromHex(String(parent.hash)), new Uint8Array(32)]
+    const attributes = { prevRandao: zero, feeRecipient: new Uint8Array(20), withdrawals: [], parentBeaconBlockRoot: zero }
+    const id = await engine.forkchoiceUpdated(
+      { head, safe: head, finalized: head },
+      { ...attributes, timestamp: Number(parent.timestamp) + 1 },
+    )
+    const { payload, requests } = await engine.getPayload(String(id))
+    await engine.newPayload({ executionPayload: payload, executionRequests: requests, blobKzgCommitments: [], parentRoot: zero })
+    await engine.forkchoiceUpdated({ head: payload.blockHash, safe: head, finalized: head })
+    // Clients note where transactions are a moment later.
+    for (const bytes of payload.transactions) while ((await receiptOf(keccak256(bytes))) === null) await sleep(10)
+  }
+
+  before(async () => {
+    const [rpcPort = 0, enginePort = 0] = await freePorts({ host: '127.0.0.1', count: 2 })
+    client = await startExecutionClient({
+      dataDir,
+      host: '127.0.0.1',
+      rpcPort,
+      enginePort,
+      genesisTime: Math.floor(Date.now() / 1000) - 100,
+    })
+    await mine()
+    const deployer = someone()
+    for (const [nonce, [name, code]] of Object.entries(CODES).entries()) {
+      await send(deployer, { nonce, to: null, data: `0x60${toBeHex(code.length / 2).slice(2)}8060095f395ff3${code}` })
+      at[name as keyof typeof CODES] = getCreateAddress({ from: deployer.address, nonce }).toLowerCase()
+    }
+    await mine()
+  })
+
+  after(async () => {
+    await client?.stop()
+    rmSync(dataDir, { recursive: true, force: true })
+  })
+
+  it('finds logs by all their topics, by any name of a block, and by filters', async () => {
+    const [a, b, c] = [1, 2, 3].map((value) => `0x${word(value)}`)
+    const filters = [await ask('eth_newFilter', { topics: [a, c] }), await ask('eth_newBlockFilter')]
+    const wallet = someone()
+    await send(wallet, { to: at.logger, data: `0x${word(1)}${word(2)}${word(3)}` })
+    await send(wallet, { to: at.logger, data: `0x${word(1)}${word(3)}${word(3)}`, nonce: 1 })
+    await mine()
+    const { hash, number } = await ask<Json>('eth_getBlockByNumber', 'latest', false)
+    const found = async (query: object) => (await ask<Json[]>('eth_getLogs', query)).map(({ logIndex }) => Number(logIndex))
+    for (const [topics, expected] of [
+      [[a], [0, 1]],
+      [[a, b], [0]],
+      [[null, c], [1]],
+      [
+        [[], [b, c], c],
+        [0, 1],
+      ],
+      [[a, null, b], []],
+      [[a, null, null, null], []],
+    ])
+      assert.deepEqual(await found({ fromBlock: 'earliest', topics }), expected, JSON.stringify(topics))
+    assert.deepEqual(await found({ blockHash: hash, address: [at.store, at.logger] }), [0, 1])
+    assert.deepEqual(await found({ address: at.store }), [])
+    assert.deepEqual(await found({ fromBlock: '0x0', toBlock: 'finalized' }), [])
+    assert.deepEqual(await found({ fromBlock: 'safe' }), [0, 1])
+    await assert.rejects(found({ fromBlock: number, toBlock: '0x1' }), /invalid block range/)
+    await assert.rejects(found({ fromBlock: '0x0', toBlock: '0xffff' }), /beyond current head/)
+    assert.deepEqual(await ask('eth_getFilterChanges', filters[0]), await ask('eth_getLogs', { topics: [a, c] }))
+    assert.deepEqual(await ask('eth_getFilterChanges', filters[0]), [])
+    assert.deepEqual(await ask('eth_getFilterChanges', filters[1]), [hash])
+    assert.equal(await ask('eth_uninstallFilter', filters[0]), true)
+    await assert.rejects(ask('eth_getFilterChanges', filters[0]), /filter not found/)
+  })
+
+  it('estimates gas that is enough, and not much more: with refunds, inner calls, much data, and for a creation', async () => {
+    for (const call of [
+      { to: at.store, data: `0x${word(1)}` },
+      { to: at.store, data: `0x${word(0)}` },
+      { to: at.deep, data: `0x${word(20)}` },
+      { to: at.store, data: `0x${word(0)}${'ff'.repeat(2_000)}` },
+      { to: null, data: '0x60015f55' },
+    ]) {
+      const wallet = someone()
+      // As viem asks: with fees, a nonce and a type, and without gas.
+      const fees = { maxFeePerGas: toQuantity(3n * GWEI), maxPriorityFeePerGas: toQuantity(GWEI), nonce: '0x0', type: '0x2' }
+      const gasLimit = BigInt(await ask('eth_estimateGas', { ...call, ...fees, from: wallet.address }, 'pending'))
+      await assert.rejects(ask('eth_call', { ...call, gas: toQuantity((gasLimit * 96n) / 100n) }))
+      const hash = await send(wallet, { ...call, gasLimit })
+      await mine()
+      assert.equal(await statusOf(hash), '0x1')
+    }
+    assert.equal(Number(await ask('eth_estimateGas', { from: someone().address, to: root.address, value: '0x1' })), 21_000)
+  })
+
+  it('says why a call fails', async () => {
+    const reason = `0x08c379a0${AbiCoder.defaultAbiCoder().encode(['string'], ['no']).slice(2)}`
+    for (const method of ['eth_call', 'eth_estimateGas']) {
+      await assert.rejects(ask(method, { to: at.reverter, input: reason }), { code: 3, message: /execution reverted: no \("0x08c379a0/ })
+      await assert.rejects(ask(method, { to: at.reverter, data: '0x12345678' }), { code: 3, message: /execution reverted \("0x12345678"/ })
+      await assert.rejects(ask(method, { to: at.reverter }), { code: 3, message: /execution reverted/ })
+      await assert.rejects(ask(method, { from: root.address, to: at.store, value: '0x1' }), {
+        code: -32_000,
+        message: /insufficient funds/,
+      })
+      await assert.rejects(ask(method, { to: at.endless, gas: '0x6000' }), { code: -32_000, message: /out of gas|exceeds allowance/ })
+      await assert.rejects(ask(method, { to: at.store }, '0xffff'), { code: -32_000, message: /header not found/ })
+    }
+  })
+
+  it('reads the state of a block by any name, also as a contract or with other balances', async () => {
+    const { hash, number } = await ask<Json>('eth_getBlockByNumber', 'latest', false)
+    for (const block of ['pending', hash, { blockHash: hash }, { blockNumber: number }]) {
+      assert.equal(await ask('eth_getCode', at.store, block), `0x${CODES.store}`)
+      assert.equal(await ask('eth_getBalance', at.store, block), '0x0')
+      assert.equal(await ask('eth_call', { from: at.store, to: at.mirror }, block, { [at.store]: { balance: '0x7' } }), `0x${word(7)}`)
+    }
+    assert.equal(await ask('eth_call', { from: at.store, to: at.mirror }), `0x${word(0)}`)
+    assert.equal(await ask('eth_getBlockByNumber', '0xffff', false), null)
+  })
+
+  it('goes on beside transactions that cannot be included yet, and takes them when they can', async () => {
+    const [cheap, early, other] = [someone(), someone(), someone()]
+    const underpriced = await send(cheap, { maxFeePerGas: 2n, maxPriorityFeePerGas: 1n })
+    const behind = await send(cheap, { nonce: 1 })
+    const beyondGap = await send(early, { nonce: 1 })
+    const plain = await send(other, { type: 0, gasPrice: 2n * GWEI })
+    await mine()
+    assert.deepEqual(await Promise.all([underpriced, behind, beyondGap, plain].map(statusOf)), [undefined, undefined, undefined, '0x1'])
+    assert.equal((await ask<Json>('eth_getTransactionByHash', underpriced)).blockNumber, null)
+    assert.equal(await ask('eth_getTransactionCount', early.address, 'pending'), '0x0')
+    await assert.rejects(send(cheap, { maxFeePerGas: 3n, maxPriorityFeePerGas: 1n }), /replacement transaction underpriced/)
+    await Promise.all([send(cheap, {}), send(early, {})])
+    await mine()
+    assert.deepEqual(await Promise.all([underpriced, behind, beyondGap].map(statusOf)), [undefined, '0x1', '0x1'])
+    assert.equal(await ask('eth_getTransactionByHash', underpriced), null)
+  })
+
+  it('refuses transactions that can never be included', async () => {
+    const wallet = someone()
+    await send(wallet, {})
+    await mine()
+    await send(wallet, { nonce: 1, value: parseEther('6000') })
+    for (const [request, message] of [
+      [{ nonce: 0, value: 1 }, /nonce too low/],
+      [{ nonce: 1, value: parseEther('6000') }, /already known/],
+      [{ gasLimit: 20_999 }, /intrinsic gas too low/],
+      [{ gasLimit: 40_000, data: `0x${'ff'.repeat(1_000)}` }, /floor data gas/],
+      [{ gasLimit: 40_000_000 }, /exceeds block gas limit/],
+      [{ gasLimit: 2_000_000, data: `0x${'00'.repeat(131_000)}` }, /oversized data/],
+      [{ value: parseEther('20000') }, /insufficient funds/],
+      [{ value: parseEther('6000') }, /insufficient funds.*queued cost/],
+      [{ maxPriorityFeePerGas: 0 }, /below minimum/],
+      [{ maxFeePerGas: 10_000n * GWEI }, /exceeds the configured cap/],
+      [{ chainId: 1 }, /invalid chain id/],
+      [{ type: 0, gasPrice: GWEI, chainId: 0 }, /replay-protected/],
+    ] as const)
+      await assert.rejects(send(wallet, { nonce: 2, ...request }), { code: -32_000, message })
+    await mine()
+  })
+
+  it('takes a delegation (EIP-7702), and goes on with a sender whose nonce it has used', async () => {
+    const [payer, owner] = [someone(), someone()]
+    await send(owner, { maxFeePerGas: 2n, maxPriorityFeePerGas: 1n })
+    const authorizationList = [owner.authorizeSync({ address: at.logger, chainId: CHAIN_ID, nonce: 0 })]
+    const hash = await send(payer, { type: 4, to: owner.address, authorizationList })
+    await mine()
+    assert.equal((await receiptOf(hash))?.logs[0]?.address, owner.address.toLowerCase())
+    const next = await send(owner, { nonce: 1 })
+    await mine()
+    assert.equal(await statusOf(next), '0x1')
+  })
+
+  it('tells what a transaction has cost, and what others should pay', async () => {
+    const wallet = someone()
+    const created = await send(wallet, { to: null, data: '0x60015f55' })
+    const failed = await send(wallet, { nonce: 1, to: at.reverter, maxPriorityFeePerGas: 2n * GWEI })
+    await mine()
+    const receipts = await ask<Receipt[]>('eth_getBlockReceipts', 'latest')
+    assert.deepEqual(receipts, [await receiptOf(created), await receiptOf(failed)])
+    assert.equal(receipts[0]?.contractAddress, getCreateAddress({ from: wallet.address, nonce: 0 }).toLowerCase())
+    assert.equal(receipts[1]?.status, '0x0')
+    const paid = receipts.reduce((sum, { gasUsed = 0, effectiveGasPrice = 0 }) => sum + BigInt(gasUsed) * BigInt(effectiveGasPrice), 0n)
+    assert.equal(BigInt(await ask('eth_getBalance', wallet.address, 'latest')), parseEther('10000') - paid)
+    assert.equal((await ask<Json>('eth_getTransactionByHash', failed)).gasPrice, receipts[1]?.effectiveGasPrice)
+    const history = await ask<{ readonly oldestBlock: string; readonly reward: string[][] }>(
+      'eth_feeHistory',
+      '0x100',
+      'latest',
+      [10.5, 99],
+    )
+    assert.equal(history.oldestBlock, '0x0')
+    assert.deepEqual(history.reward.at(-1)?.map(BigInt), [GWEI, 2n * GWEI])
+    assert.ok(BigInt(await ask('eth_gasPrice')) > BigInt(await ask('eth_maxPriorityFeePerGas')))
+  })
+})

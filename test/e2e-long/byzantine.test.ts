@@ -1,0 +1,108 @@
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ProducerId } from '../../client/ids.ts'
+import { measureVerification, slotSecondsFor } from '../../devnet/life/slot-time.ts'
+import { BeaconApi } from '../../devnet/life/watch/beacon-api.ts'
+import { DutyWatch } from '../../devnet/life/watch/duty-watch.ts'
+import { Heads } from '../../devnet/life/watch/heads.ts'
+import { silentLog } from '../../ethereum/core/ports/log.ts'
+import type { Network } from '../../operator/core/ports/network.ts'
+import { SignatureReader } from '../operator/chaos/signatures.ts'
+import { blockOf, Tap, voteOf } from '../operator/chaos/tap.ts'
+import { recordingLog } from '../operator/unit/duties/support.ts'
+import { until } from '../support/adapters/wait.ts'
+import { floodOthers, lyingNetwork } from '../support/processes/byzantine.ts'
+import { type ChainCluster, MEMBERS, startChainCluster } from '../support/processes/chain-cluster.ts'
+
+const LIAR = 4 as ProducerId
+/** Epochs with an attestation on the chain that show that duties go on. */
+const ENOUGH = 2
+const PATIENCE_MS = 900_000
+const PAUSE_MS = 200
+
+type Line = { readonly message: string; readonly data: Readonly<Record<string, unknown>> }
+/** What the log of an honest member says about each kind of lie. */
+const WORDS: Readonly<Record<string, (line: Line) => boolean>> = {
+  'a wrong value': ({ data }) => data.fault === 'refused-value',
+  contradictions: ({ data }) => data.fault === 'equivocation',
+  'stale rounds': ({ data }) => data.fault === 'stale-round',
+  'bad partial signatures': ({ message }) => message === 'a cluster member sent a bad partial signature',
+  'a pool that does not exist': ({ data }) => data.reason === 'unknown-pool',
+  'duties that nobody has': ({ data }) => data.reason === 'no-such-duty',
+}
+
+// A member with its own keys and its own peer identity lies to three others. They need each other for every signature.
+describe('a member that lies on real sockets', { timeout: 2_400_000 }, () => {
+  const logs = new Map(MEMBERS.map((member) => [member, recordingLog()] as const))
+  const reader = new SignatureReader()
+  let cluster: ChainCluster
+  let network: Network
+  let tap: Tap
+  let duties: DutyWatch
+  let heads: Heads
+
+  before(async () => {
+    cluster = await startChainCluster(
+      { slotSeconds: slotSecondsFor(measureVerification()) },
+      {
+        async between(url) {
+          tap = await new Tap(url, reader).open()
+          return tap.url
+        },
+        logOf: (member) => logs.get(member)?.log ?? silentLog,
+        portsOf(ports) {
+          if (ports.network.self !== LIAR) return ports
+          network = ports.network
+          return { ...ports, network: lyingNetwork(ports) }
+        },
+      },
+    )
+    const { chain, node } = cluster
+    const beacon = new BeaconApi(chain.beaconUrl)
+    duties = new DutyWatch(beacon, {
+      slotsPerEpoch: node.spec.slotsPerEpoch,
+      onVote: (validator, { data }) => reader.vote(voteOf(validator, data)),
+    })
+    heads = new Heads(beacon)
+    heads.each(async (head) => {
+      reader.block(blockOf(head))
+      await duties.catchUp(head.slot)
+    })
+    void heads.follow(cluster.signal)
+  })
+  after(async () => {
+    await cluster?.stop()
+    tap?.close()
+  })
+
+  const named = (fits: (line: Line) => boolean): readonly unknown[] =>
+    MEMBERS.filter((member) => member !== LIAR).flatMap((member) =>
+      (logs.get(member)?.lines ?? []).filter(fits).flatMap(({ data }) => data.producer ?? data.from),
+    )
+  const eventually = (what: string, condition: () => boolean): Promise<void> =>
+    until(what, async () => sleep(PAUSE_MS, condition()), PATIENCE_MS)
+  const attestOn = async (): Promise<void> => {
+    const { validatorIndex: validator, node } = cluster
+    const epoch = Math.floor((heads.latest?.slot ?? 0) / node.spec.slotsPerEpoch) + 1
+    const isDone = (): boolean => duties.attestationsSince({ validator, epoch, head: heads.latest?.slot ?? 0 }).included >= ENOUGH
+    await eventually('attestations on the chain', isDone)
+  }
+
+  it('is named in the logs for each kind of lie, and duties go on', async () => {
+    for (const [lie, fits] of Object.entries(WORDS)) await eventually(`${lie} in the log`, () => named(fits).includes(LIAR))
+    await attestOn()
+  })
+
+  it('is named and shut out when it floods the others, and duties go on', async () => {
+    const stop = floodOthers(network, MEMBERS)
+    await eventually('the flood in the log', () => named(({ message }) => message === 'peer refused for a while').includes(LIAR))
+    stop()
+    await attestOn()
+  })
+
+  it('has not made the others sign anything slashable', () => {
+    assert.deepEqual([reader.violations, tap.unread], [[], 0])
+    assert.ok(tap.read > 0)
+  })
+})

@@ -1,0 +1,124 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type Circumstances, type Endpoints, type Operator, startOperator, type Watchers } from '../../../devnet/life/operators.ts'
+import { Outlet } from '../../support/processes/tcp-proxy.ts'
+import type { Random } from '../simulation/random.ts'
+import { flood } from './connection-flood.ts'
+import { HUB, hostOf, Links, launcherOf, outerHostOf } from './links.ts'
+import type { Kind, Trouble } from './plan.ts'
+
+/** An operator's process with the clients that it alone uses. */
+type Seat = {
+  readonly operator: Operator
+  readonly network: Endpoints
+  readonly circumstances: Circumstances
+  readonly beacon: Outlet
+  readonly execution: Outlet
+  /** Brings the operator's HTTP port to 127.0.0.1 of this process. */
+  readonly http: Outlet
+  readonly clock: string
+}
+
+type Setting = { readonly watchers: Watchers; readonly random: Random; readonly faketime: string | undefined }
+
+/** Starts operators in a way that lets it break everything around them, and breaks it. */
+export class Troublemaker {
+  readonly #setting: Setting
+  readonly #links = new Links()
+  readonly #seats = new Map<number, Seat>()
+  readonly #floods = new Map<number, AbortController>()
+
+  constructor(setting: Setting) {
+    this.#setting = setting
+  }
+
+  async seat(operator: Operator, network: Endpoints): Promise<void> {
+    const { producerId, p2pPort, httpPort, folder } = operator
+    const host = hostOf(producerId)
+    const [beacon, execution] = [new Outlet(network.beaconUrl, { host: HUB }), new Outlet(network.executionUrl, { host: HUB })]
+    const http = new Outlet(`http://${host}:${httpPort}`, { port: httpPort })
+    await Promise.all([beacon.plugIn(), execution.plugIn(), http.plugIn(), this.#links.open(producerId, p2pPort)])
+    const clock = join(folder, 'clock')
+    const seat: Seat = {
+      ...{ operator, beacon, execution, http, clock },
+      network: { ...network, beaconUrl: beacon.url, executionUrl: execution.url },
+      circumstances: {
+        launcher: launcherOf(producerId),
+        flags: [
+          ...['--listen', `/ip4/${host}/tcp/${p2pPort}`, '--http-host', host],
+          ...['--address', `/ip4/${outerHostOf(producerId)}/tcp/${p2pPort}`],
+        ],
+        env: this.#clockVariables(clock),
+      },
+    }
+    this.#setClock(seat, 0)
+    this.#seats.set(producerId, seat)
+    this.#start(seat)
+  }
+
+  begin(trouble: Trouble): unknown {
+    return this.#acts[trouble.kind].begin(this.#seatOf(trouble), trouble)
+  }
+
+  end(trouble: Trouble): unknown {
+    return this.#acts[trouble.kind].end(this.#seatOf(trouble), trouble)
+  }
+
+  /** Puts away everything but the processes. */
+  async close(): Promise<void> {
+    this.#links.close()
+    for (const strangers of this.#floods.values()) strangers.abort()
+    await Promise.all(
+      [...this.#seats.values()].flatMap(({ beacon, execution, http }) => [beacon.unplug(), execution.unplug(), http.unplug()]),
+    )
+  }
+
+  readonly #acts: Readonly<Record<Kind, Record<'begin' | 'end', (seat: Seat, trouble: Trouble) => unknown>>> = {
+    killed: {
+      begin: ({ operator }) => {
+        operator.state = 'killed'
+        operator.process?.signal('SIGKILL')
+        return operator.process?.ended
+      },
+      end: (seat) => this.#start(seat),
+    },
+    paused: { begin: ({ operator }) => operator.process?.signal('SIGSTOP'), end: ({ operator }) => operator.process?.signal('SIGCONT') },
+    'clock moved': { begin: (seat, { amount }) => this.#setClock(seat, amount), end: (seat) => this.#setClock(seat, 0) },
+    'beacon node restarted': { begin: ({ beacon }) => beacon.unplug(), end: ({ beacon }) => beacon.plugIn() },
+    'execution client restarted': { begin: ({ execution }) => execution.unplug(), end: ({ execution }) => execution.plugIn() },
+    'link cut': { begin: (_, { members }) => this.#links.cut(members), end: (_, { members }) => this.#links.heal(members) },
+    'link slow': {
+      begin: (_, { members, amount }) => this.#links.slow(members, amount),
+      end: (_, { members }) => this.#links.slow(members, 0),
+    },
+    'flooded by strangers': {
+      begin: ({ operator: { producerId, p2pPort: port } }) => {
+        const strangers = new AbortController()
+        this.#floods.set(producerId, strangers)
+        void flood({ host: hostOf(producerId), port }, this.#setting.random, strangers.signal)
+      },
+      end: ({ operator }) => this.#floods.get(operator.producerId)?.abort(),
+    },
+  }
+
+  #seatOf({ members: [first = 0] }: Trouble): Seat {
+    const seat = this.#seats.get(first)
+    if (seat === undefined) throw new Error(`no operator ${first}`)
+    return seat
+  }
+
+  #start({ operator, network, circumstances }: Seat): void {
+    startOperator(operator, network, this.#setting.watchers, circumstances)
+  }
+
+  /** The wall clock of the process follows a file. Its timers go on as before, as in a real machine. */
+  #clockVariables(file: string): NodeJS.ProcessEnv {
+    const { faketime } = this.#setting
+    if (faketime === undefined) return {}
+    return { LD_PRELOAD: faketime, FAKETIME_TIMESTAMP_FILE: file, FAKETIME_CACHE_DURATION: '1', FAKETIME_DONT_FAKE_MONOTONIC: '1' }
+  }
+
+  #setClock({ clock }: Pick<Seat, 'clock'>, seconds: number): void {
+    writeFileSync(clock, `${seconds < 0 ? '' : '+'}${seconds}\n`)
+  }
+}

@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import { CHANNEL_LIMITS } from '../../../../operator/adapters/p2p/limits.ts'
+import type { Channel } from '../../../../operator/core/ports/network.ts'
+import { settle } from '../duties/support.ts'
+import { ceremonyFloods, openCeremony, openRotation, rotationFloods } from './ceremonies.ts'
+import { countWork, weightOf } from './cost-meter.ts'
+import { dutyFloods, openDuties } from './duties.ts'
+import { openPay, payFloods } from './pay.ts'
+import type { Flood } from './qbft.ts'
+
+/** An eighth of a processor, in microseconds a second: what one peer may take. */
+const MOST = 125_000
+
+type Row = {
+  readonly channel: Channel
+  readonly flood: Flood<Uint8Array>
+  readonly open: (test: TestContext) => Promise<{ readonly receive: (bytes: Uint8Array) => void; readonly after?: () => Promise<void> }>
+}
+
+/** All that the channel lets through of a flood in a second. */
+function secondOf({ channel, flood }: Row): readonly Uint8Array[] {
+  const { framesPerSecond, bytesPerSecond } = CHANNEL_LIMITS[channel]
+  const frames: Uint8Array[] = []
+  for (let bytes = 0; frames.length < framesPerSecond; ) {
+    const frame = flood(frames.length)
+    bytes += frame.length
+    if (bytes > bytesPerSecond) break
+    frames.push(frame)
+  }
+  return frames
+}
+
+const ofDuties: Row['open'] = async () => {
+  const { receive, clock } = openDuties()
+  return { receive, after: () => clock.advanceTo(1_000) }
+}
+
+const rowsOf = (channel: Channel, name: string, open: Row['open'], floods: Readonly<Record<string, Flood<Uint8Array>>>) =>
+  Object.entries(floods).map(([kind, flood]) => [`${name}: ${kind}`, { channel, flood, open }] as const)
+
+/** Every kind of message there is: the types of the floods see to it. */
+const ROWS: readonly (readonly [string, Row])[] = [
+  ...rowsOf('duty', 'duty', ofDuties, dutyFloods()),
+  ...rowsOf('ceremony', 'key generation', () => openCeremony(), ceremonyFloods()),
+  ...rowsOf('ceremony', 'rotation', () => openRotation(), rotationFloods()),
+  ...rowsOf('pay', 'pay sheet', openPay, payFloods()),
+]
+
+describe('the work that one peer can cause is bounded, whatever it sends', () => {
+  for (const [name, row] of ROWS) {
+    it(name, async (test) => {
+      const { receive, after } = await row.open(test)
+      const frames = secondOf(row)
+      const work = countWork(test)
+      for (const frame of frames) receive(frame)
+      await settle()
+      await after?.()
+      const done = work()
+      test.diagnostic(`${frames.length} frames: ${Math.round(weightOf(done) / 1000)} ms ${JSON.stringify(done)}`)
+      assert.ok(weightOf(done) > 0, 'nothing came')
+      assert.ok(weightOf(done) <= MOST, `${weightOf(done)} µs: ${JSON.stringify(done)}`)
+    })
+  }
+})

@@ -1,0 +1,16 @@
+import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
+import type { AnchoredState } from '../../../ethereum/proofs/anchored-state.ts'
+import { openState } from '../../../ethereum/proofs/provable-state.ts'
+
+/** Returns the state before a block. Undefined when the node does not have all that this takes. */
+export async function captureState(beacon: BeaconNode, blockId: string): Promise<(AnchoredState & { bytes: Uint8Array }) | undefined> {
+  const child = await beacon.header(blockId)
+  const header = child && (await beacon.header(child.parentRoot))
+  const served = header && (await beacon.stateSsz(header.stateRoot))
+  if (child === undefined || header === undefined || served === undefined) return undefined
+  const state = openState({ ...served, slotsPerEpoch: beacon.spec.slotsPerEpoch })
+  const { slot, proposerIndex, parentRoot, stateRoot, bodyRoot } = header
+  const block = { slot, proposerIndex, parentRoot, stateRoot, bodyRoot }
+  const { genesisTimeMs, slotDurationMs } = beacon.spec
+  return { timestamp: (genesisTimeMs + child.slot * slotDurationMs) / 1_000, header: block, state, bytes: served.bytes }
+}

@@ -1,0 +1,64 @@
+import { aggregatePublicKeys, aggregateSignatures, type PublicKey, SecretKey, type Signature } from '@chainsafe/blst'
+import { getBytes, SigningKey, TypedDataEncoder } from 'ethers'
+import { randomBytes } from '../randomness.ts'
+import { type G1Words, type G2Words, g1FromBlst, g2FromBlst } from './eip2537.ts'
+
+/** The contract that judges an EIP-712 message. */
+export type Judge = { readonly chainId: bigint; readonly verifyingContract: string }
+
+export const newKey = (): SecretKey => SecretKey.fromKeygen(randomBytes(32))
+export const g1 = (key: PublicKey): G1Words => g1FromBlst(key.toBytes(false))
+export const g2 = (signature: Signature): G2Words => g2FromBlst(signature.toBytes(false))
+export const aggregateG2 = (signatures: readonly Signature[]): G2Words => g2(aggregateSignatures([...signatures]))
+export const aggregateG1 = (keys: readonly PublicKey[]): G1Words => g1(aggregatePublicKeys([...keys]))
+
+/** The 128 bytes of a point, as the contracts hash it. */
+export const g1Bytes = ({ xHi, xLo, yHi, yLo }: G1Words): string => `0x${[xHi, xLo, yHi, yLo].map((word) => word.slice(2)).join('')}`
+
+/** The EIP-712 digest of a struct under the protocol's domain, as bytes to sign with BLS. */
+export function digestOf(judge: Judge, types: Record<string, { name: string; type: string }[]>, value: object): Uint8Array {
+  return getBytes(TypedDataEncoder.hash({ name: 'Open Pools', version: '1', ...judge }, types, value))
+}
+
+type Registration = { readonly owner: string; readonly operator: string; readonly key: SecretKey }
+
+/** The proof that the owner of `key` registers it. */
+export const proofOfPossession = (judge: Judge, registration: Registration): G2Words =>
+  g2(registration.key.sign(registrationDigest(judge, registration)))
+
+/** The proof that the owner of the operator key registers it. */
+export const operatorSignature = (judge: Judge, registration: Registration, operatorKey: string): string =>
+  new SigningKey(operatorKey).sign(registrationDigest(judge, registration)).serialized
+
+function registrationDigest(judge: Judge, { owner, operator, key }: Registration): Uint8Array {
+  const types = {
+    ProofOfPossession: [
+      { name: 'owner', type: 'address' },
+      { name: 'operator', type: 'address' },
+      { name: 'signingKey', type: 'bytes' },
+    ],
+  }
+  return digestOf(judge, types, { owner, operator, signingKey: g1Bytes(g1(key.toPublicKey())) })
+}
+
+export type DkgOutcome = {
+  readonly poolId: number
+  readonly round: number
+  readonly groupKey: G1Words
+  readonly publicSharesHash: string
+  readonly transcriptRoot: string
+}
+
+/** What the cluster's members sign of a ceremony. */
+export function dkgDigest(judge: Judge, { groupKey, ...rest }: DkgOutcome): Uint8Array {
+  const types = {
+    DkgResult: [
+      { name: 'poolId', type: 'uint32' },
+      { name: 'round', type: 'uint32' },
+      { name: 'groupKey', type: 'bytes' },
+      { name: 'publicSharesHash', type: 'bytes32' },
+      { name: 'transcriptRoot', type: 'bytes32' },
+    ],
+  }
+  return digestOf(judge, types, { ...rest, groupKey: g1Bytes(groupKey) })
+}

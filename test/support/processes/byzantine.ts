@@ -1,0 +1,138 @@
+import type { PartialSignature, ProducerId } from '../../../client/ids.ts'
+import type { Network } from '../../../operator/core/ports/network.ts'
+import { MAX_VALUE_BYTES } from '../../../operator/duties/consensus.ts'
+import type { DutyServicePorts } from '../../../operator/duties/service.ts'
+import { DUTY_CODES } from '../../../operator/duties/types.ts'
+import {
+  type DutyPlace,
+  encodePartialFrame,
+  encodeQbftFrame,
+  openDutyFrame,
+  readPartialBody,
+  readQbftBody,
+} from '../../../operator/protocol/messages/duty.ts'
+import { qbftDigest } from '../../../operator/protocol/messages/qbft.ts'
+import { leaderOf } from '../../../operator/protocol/qbft/identity.ts'
+import { valueRoot } from '../../../operator/protocol/qbft/session.ts'
+import {
+  type QbftMessage,
+  type SignedStatement,
+  type Statement,
+  type StatementMessage,
+  ZERO_ROOT,
+} from '../../../operator/protocol/qbft/types.ts'
+
+const SIZE = 4
+const FLOOD = { frames: 1_500, everyMs: 50 }
+/** What a leader lies about, and what any member does. Each agreement gets the next of them. */
+const OF_LEADERS = ['a wrong value', 'two proposals'] as const
+const OF_MEMBERS = ['two prepares', 'two commits', 'stale rounds', 'wrong duties'] as const
+type Lie = (typeof OF_LEADERS)[number] | (typeof OF_MEMBERS)[number]
+
+const OTHER = valueRoot(Buffer.from('another value'))
+
+/** Returns a network on which everything that a member says about duties becomes a lie. */
+export function lyingNetwork(ports: Pick<DutyServicePorts, 'network' | 'operatorKey' | 'settings'>): Network {
+  const { network } = ports
+  const liar = new Liar(ports)
+  const liesOf = (bytes: Uint8Array): readonly Uint8Array[] => {
+    const { kind, instance, body } = openDutyFrame(bytes)
+    if (kind === 'qbft') return liar.aboutValue(instance, readQbftBody(body, { size: SIZE, maxValueBytes: MAX_VALUE_BYTES.proposal }))
+    return kind === 'partial' ? liar.aboutSignature(instance, bytes) : [bytes]
+  }
+  return {
+    self: network.self,
+    onMessage: (channel, handler) => network.onMessage(channel, handler),
+    send(to, channel, bytes) {
+      for (const lie of channel === 'duty' ? liesOf(bytes) : [bytes]) network.send(to, channel, lie)
+    },
+  }
+}
+
+/** Sends garbage to all others, faster than the network allows. Returns a function that ends it. */
+export function floodOthers(network: Network, others: readonly ProducerId[]): () => void {
+  const flood = (): void => {
+    for (const to of others) for (let sent = 0; sent < FLOOD.frames; sent++) network.send(to, 'duty', Buffer.from('garbage'))
+  }
+  const timer = setInterval(flood, FLOOD.everyMs)
+  return () => clearInterval(timer)
+}
+
+/** Turns what an honest member would say into lies. All are signed with the producer's own key. */
+class Liar {
+  readonly #ports: Pick<DutyServicePorts, 'operatorKey' | 'settings'>
+  readonly #lies = new Map<string, Lie>()
+  #signature: PartialSignature | undefined
+
+  constructor(ports: Pick<DutyServicePorts, 'operatorKey' | 'settings'>) {
+    this.#ports = ports
+  }
+
+  aboutValue(place: DutyPlace, message: QbftMessage): readonly Uint8Array[] {
+    const honest = encodeQbftFrame(place, message)
+    if (message.kind !== 'statement' || message.signed.type !== 'prepare' || message.signed.round !== 1) return [honest]
+    const { signed, value } = message
+    const say = (change: Partial<Statement>): SignedStatement => this.#sign(place, { ...signed, ...change })
+    const bare = (change: Partial<Statement>): Uint8Array =>
+      encodeQbftFrame(place, { kind: 'statement', signed: say(change), roundChanges: [], prepares: [], value: undefined })
+    const change = (round: number) => bare({ type: 'round-change', round, value: ZERO_ROOT })
+    switch (this.#lieAbout(place, signed)) {
+      case 'a wrong value':
+        return value === undefined ? [honest] : [this.#propose(place, message, spoiled(value))]
+      case 'two proposals':
+        return value === undefined ? [honest] : [honest, this.#propose(place, message, spoiled(value))]
+      case 'two prepares':
+        return [bare({ value: OTHER }), honest]
+      case 'two commits':
+        return [bare({ type: 'commit' }), bare({ type: 'commit', value: OTHER })]
+      case 'stale rounds':
+        return [change(4), change(3), honest]
+      case 'wrong duties':
+        return [...strayPlaces(place).map((stray) => encodeQbftFrame(stray, message)), honest]
+    }
+  }
+
+  /** Passes off an earlier signature as that of this duty. */
+  aboutSignature(place: DutyPlace, frame: Uint8Array): readonly Uint8Array[] {
+    const message = readPartialBody(openDutyFrame(frame).body)
+    const earlier = this.#signature
+    this.#signature ??= message.signature
+    return [earlier === undefined ? frame : encodePartialFrame(place, { ...message, signature: earlier })]
+  }
+
+  /** Returns the lie of an agreement: the one that was told least so far. */
+  #lieAbout(place: DutyPlace, { sender }: SignedStatement): Lie {
+    const id = `${place.poolId}/${place.height}/${place.duty}`
+    const told = (lie: Lie): number => [...this.#lies.values()].filter((one) => one === lie).length
+    const lies = leaderOf(place, SIZE)(1) === sender ? OF_LEADERS : OF_MEMBERS
+    const lie = this.#lies.get(id) ?? [...lies].sort((a, b) => told(a) - told(b))[0] ?? 'two prepares'
+    this.#lies.set(id, lie)
+    return lie
+  }
+
+  #propose(place: DutyPlace, message: StatementMessage, value: Uint8Array): Uint8Array {
+    const signed = this.#sign(place, { ...message.signed, value: valueRoot(value) })
+    return encodeQbftFrame(place, { ...message, signed, value })
+  }
+
+  /** Signs with the real key. Its gate refuses a second word in one place, so each lie gets a place of its own. */
+  #sign(place: DutyPlace, statement: SignedStatement): SignedStatement {
+    const { operatorKey, settings } = this.#ports
+    const digest = qbftDigest(settings.domainSeparator, place, statement)
+    return { ...statement, signature: operatorKey.signOnce({ domain: 'Lie', instance: digest, round: 0, type: '' }, digest) }
+  }
+}
+
+/** Returns places of duties that this pool does not have, mostly, and as many of a pool that does not exist. */
+function strayPlaces(place: DutyPlace): readonly DutyPlace[] {
+  const slots = [-1, 0, 1].map((distance) => place.height + distance)
+  const duties = [DUTY_CODES.proposal, DUTY_CODES.aggregate, DUTY_CODES['sync-contribution']]
+  const strays = slots.flatMap((height) => duties.map((duty) => ({ ...place, height, duty })))
+  return [...strays, ...strays.map((stray) => ({ ...stray, poolId: place.poolId + 99 }))]
+}
+
+function spoiled(value: Uint8Array): Uint8Array {
+  const copy = Uint8Array.from(value)
+  copy.set([(copy.at(-1) ?? 0) ^ 0xff], copy.length - 1)
+  return copy
+}

@@ -1,0 +1,189 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Contract, HDNodeWallet, parseEther } from 'ethers'
+import { thresholdOf } from '../../../client/cluster.ts'
+import type { Address, Gwei, MemberIndex, PoolId, ProducerId, Root, ValidatorIndex } from '../../../client/ids.ts'
+import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
+import { createRelay, type Relay } from '../../../ethereum/beacon/blocks/relay.ts'
+import { connectBeaconNode } from '../../../ethereum/beacon/connect.ts'
+import type { BeaconNodeClient } from '../../../ethereum/beacon/node.ts'
+import { hexToBytes } from '../../../ethereum/core/parse.ts'
+import { BeaconError } from '../../../ethereum/core/ports/beacon.ts'
+import { type Log, silentLog } from '../../../ethereum/core/ports/log.ts'
+import { connectProvider } from '../../../ethereum/execution/provider.ts'
+import { systemClock } from '../../../operator/adapters/clock.ts'
+import { addressToRegister } from '../../../operator/adapters/p2p/identity.ts'
+import { type P2pNetwork, startNetwork } from '../../../operator/adapters/p2p/network.ts'
+import { relaysOf } from '../../../operator/app/relays.ts'
+import { DutyService, type DutyServicePorts } from '../../../operator/duties/service.ts'
+import type { DutyPool } from '../../../operator/duties/types.ts'
+import { NEWEST_PROTOCOL } from '../../../operator/protocol/state/protocols.ts'
+import { realCrypto, sha } from '../../operator/simulation/crypto.ts'
+import { gatedKey, newDisk, protectedSigner } from '../../operator/simulation/signer.ts'
+import { seedOf } from '../adapters/peers.ts'
+import { until } from '../adapters/wait.ts'
+
+const SIZE = 4
+export const MEMBERS = Array.from({ length: SIZE }, (_, at) => (at + 1) as ProducerId)
+/** Not the address that the chain's own blocks pay. */
+export const FEE_RECIPIENT = `0x${'5e'.repeat(20)}` as Address
+/** A fifth of the chain's ETH, so that the validator is often drawn. */
+const ETHER = 128
+const PAUSE_MS = 200
+/** A busy machine takes long. */
+const PATIENCE_MS = 600_000
+
+const DEPOSIT_ABI = ['function deposit(bytes pubkey, bytes withdrawal_credentials, bytes signature, bytes32 deposit_data_root) payable']
+
+export type ChainCluster = {
+  readonly chain: RunningChain
+  readonly node: BeaconNodeClient
+  /** Aborts when the cluster ends. */
+  readonly signal: AbortSignal
+  readonly validatorIndex: ValidatorIndex
+  readonly services: readonly DutyService[]
+  /** The way to the chain's own builder. The beacon node takes it if `builderUrl` leads there. */
+  readonly relay: Relay
+  readonly stop: () => Promise<void>
+}
+
+/** Returns a condition that does not hold while the beacon node is too busy to answer. */
+export const patiently = (condition: () => Promise<boolean>) => (): Promise<boolean> =>
+  condition().catch((error: unknown) => {
+    if (error instanceof BeaconError && error.code !== 'MALFORMED') return false
+    throw error
+  })
+
+type Circumstances = {
+  /** Returns what stands between the members and the beacon node. */
+  readonly between?: (url: string) => Promise<string>
+  readonly logOf?: (member: ProducerId) => Log
+  /** Returns what a member works with. A member without ports is silent. */
+  readonly portsOf?: (ports: DutyServicePorts) => DutyServicePorts | undefined
+}
+
+/**
+ * Starts a local Ethereum with a validator of a cluster, and the shipped duty services of its
+ * members on the shipped network. None of them has the validator's key, and one member stays
+ * silent, if `portsOf` says nothing else. Resolves when the validator is active.
+ */
+export async function startChainCluster(
+  options: Parameters<typeof startChain>[0] = {},
+  {
+    between = async (url) => url,
+    logOf = () => silentLog,
+    portsOf = (ports) => (ports.network.self === MEMBERS.at(-1) ? undefined : ports),
+  }: Circumstances = {},
+): Promise<ChainCluster> {
+  const crypto = await realCrypto()
+  const keys = crypto.poolKeys({ name: 'cluster', size: SIZE, threshold: thresholdOf(SIZE) })
+  const end = new AbortController()
+  const networks = new Map<ProducerId, P2pNetwork>()
+  const chain = await startChain(options)
+  const stop = async (): Promise<void> => {
+    end.abort()
+    await Promise.all([...networks.values()].map((network) => network.close()))
+    await chain.stop()
+  }
+
+  /** Connects all members. Each knows the others as registered producers, with their peer ids. */
+  async function connect(): Promise<void> {
+    const registered = await Promise.all(
+      MEMBERS.map(async (producer) => {
+        const seed = seedOf(producer)
+        const network = await startNetwork({ selves: [producer], seed, listen: ['/ip4/127.0.0.1/tcp/0'], log: logOf(producer) })
+        networks.set(producer, network)
+        const operator = crypto.operator(`operator ${producer}`).address
+        const [address = ''] = network.addresses()[0]?.split('/p2p/') ?? []
+        return { producer, operator, address: await addressToRegister({ address, seed, operator }) }
+      }),
+    )
+    for (const network of networks.values()) network.setPeers(registered)
+    const isConnected = (): boolean => [...networks.values()].every((one) => one.status().every(({ connected }) => connected))
+    await until('all members connected', isConnected, PATIENCE_MS)
+  }
+
+  async function deposit(node: BeaconNodeClient): Promise<void> {
+    const message = { publicKey: keys.groupKey, withdrawalCredentials: `0x02${'00'.repeat(11)}${'ab'.repeat(20)}` as Root }
+    const root = node.signingRoots.deposit({ ...message, amount: (BigInt(ETHER) * 10n ** 9n) as Gwei })
+    const partials = MEMBERS.map((at) => ({ index: at as number as MemberIndex, signature: keys.sign(at as number as MemberIndex, root) }))
+    const data = {
+      pubkey: hexToBytes(keys.groupKey),
+      withdrawalCredentials: hexToBytes(message.withdrawalCredentials),
+      amount: ETHER * 10 ** 9,
+      signature: hexToBytes(crypto.scheme.combine(partials.slice(1), thresholdOf(SIZE))),
+    }
+    // The beacon node sets the preset, which comes before anything of Lodestar's.
+    const { ssz } = await import('@lodestar/types')
+    const provider = await connectProvider(chain.executionUrl)
+    const wallet = HDNodeWallet.fromPhrase(chain.mnemonic, undefined, "m/44'/60'/0'/0/0").connect(provider)
+    const call = new Contract(chain.depositContract, DEPOSIT_ABI, wallet).getFunction('deposit')
+    const sent = await call(data.pubkey, data.withdrawalCredentials, data.signature, ssz.phase0.DepositData.hashTreeRoot(data), {
+      value: parseEther(String(ETHER)),
+    })
+    await sent.wait()
+    provider.destroy()
+  }
+
+  function startMember(self: ProducerId, { node, validatorIndex }: Pick<ChainCluster, 'node' | 'validatorIndex'>): DutyService[] {
+    const member = self as number as MemberIndex
+    const pool: DutyPool = {
+      // Pool 6 registers with builders soon after its validator is active.
+      ...{ poolId: 6 as PoolId, round: 0, protocol: NEWEST_PROTOCOL, members: MEMBERS, self: member, quorum: thresholdOf(SIZE) },
+      ...{ validatorIndex, groupKey: keys.groupKey, publicShares: keys.publicShares, feeRecipient: FEE_RECIPIENT },
+      operators: MEMBERS.map((at) => crypto.operator(`operator ${at}`).address),
+    }
+    const nothing = (): void => {}
+    const disk = newDisk()
+    const network = networks.get(self)?.of(self)
+    if (network === undefined) throw new Error(`member ${self} is not connected`)
+    const ports = portsOf({
+      clock: systemClock,
+      stopwatch: () => performance.now(),
+      beacon: node,
+      network,
+      signer: protectedSigner({ disk, shareOf: () => ({ keys, member }), onSigned: nothing, afterWrite: nothing }),
+      operatorKey: gatedKey({ disk, operator: crypto.operator(`operator ${self}`), afterWrite: nothing }),
+      verifyEcdsa: crypto.verifyEcdsa,
+      scheme: crypto.scheme,
+      pools: { at: () => [pool] },
+      witness: { signed: nothing, included: nothing },
+      log: logOf(self),
+      metrics: {
+        ...{ due: nothing, stage: nothing, latency: nothing, decided: nothing, missed: nothing },
+        ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, chainSplit: nothing, completed: nothing },
+      },
+      settings: {
+        domainSeparator: sha('domain') as Root,
+        firstRoundMs: chain.slotSeconds * 125,
+        relays: relaysOf(BigInt(chain.chainId), options.builderUrl && chain.relayUrl),
+      },
+    })
+    if (ports === undefined) return []
+    const service = new DutyService(ports)
+    service.start(end.signal)
+    return [service]
+  }
+
+  try {
+    const relay = createRelay(chain.relayUrl)
+    const url = await between(chain.beaconUrl)
+    const node = await connectBeaconNode({ url, log: silentLog, ...(options.builderUrl !== undefined && { relay }) })
+    await deposit(node)
+    let validatorIndex: ValidatorIndex | undefined
+    const isActive = async (): Promise<boolean> => {
+      await sleep(PAUSE_MS)
+      const [found] = await node.validators([keys.groupKey], 'head')
+      validatorIndex = found?.index
+      return found?.status === 'active_ongoing'
+    }
+    await until('the validator active', patiently(isActive), PATIENCE_MS)
+    if (validatorIndex === undefined) throw new Error('the validator has no index')
+    await connect()
+    const place = { node, validatorIndex }
+    const services = MEMBERS.flatMap((self) => startMember(self, place))
+    return { chain, ...place, services, relay, signal: end.signal, stop }
+  } catch (error) {
+    await stop()
+    throw error
+  }
+}

@@ -1,0 +1,190 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { JsonRpcProvider, parseEther } from 'ethers'
+import { readChainFacts } from '../../../deploy/chain.ts'
+import { deployNetwork } from '../../../deploy/deploy.ts'
+import { type ProtocolParameters, readParameters } from '../../../deploy/parameters.ts'
+import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
+import { contractsAt } from '../../../devnet/life/contracts.ts'
+import { createOperator, type Endpoints, type Operator, registerOperator, startOperator } from '../../../devnet/life/operators.ts'
+import { accountAt, createPerson } from '../../../devnet/life/people.ts'
+import { Processes } from '../../../devnet/life/processes.ts'
+import { measureVerification, slotSecondsFor } from '../../../devnet/life/slot-time.ts'
+import { until } from '../../../devnet/life/wait.ts'
+import { BeaconApi } from '../../../devnet/life/watch/beacon-api.ts'
+import { DutyWatch } from '../../../devnet/life/watch/duty-watch.ts'
+import { Heads } from '../../../devnet/life/watch/heads.ts'
+import { MemoryWatch } from '../../../devnet/life/watch/memory.ts'
+import { Deaths } from '../../../devnet/life/watch/process-exits.ts'
+import type { OperatorStatus } from '../../../operator/app/status.ts'
+
+/** A busy machine needs longer to make a key. */
+const CEREMONY_EPOCHS = 40n
+/** Producers of each operator. */
+const PRODUCERS = [1, 1, 1, 1]
+/** Attestations on chain that show that duties go on. */
+const ENOUGH = 3
+
+type Clients = Pick<Endpoints, 'executionUrl' | 'beaconUrl'>
+type Options = {
+  /** How many producers each operator serves: four together. */
+  readonly producers?: readonly number[]
+  /** Whole ETH that are deposited for each pool. */
+  readonly stakes?: readonly number[]
+  readonly slotSeconds?: number
+  /** Parameters of the protocol that differ from those of the devnet. */
+  readonly choices?: Partial<ProtocolParameters>
+  /** Returns where operators reach the clients. */
+  readonly clientsOf?: (chain: RunningChain) => Promise<Clients>
+  /** Is called for each operator when it is registered. */
+  readonly start?: (operator: Operator, network: Endpoints) => Promise<void> | void
+  /** Is told each vote that a block includes. */
+  readonly onVote?: ConstructorParameters<typeof DutyWatch>[1]['onVote']
+}
+
+type Parts = {
+  readonly chain: RunningChain
+  readonly network: Endpoints
+  /** In the order of their numbers. */
+  readonly operators: readonly Operator[]
+  readonly beacon: BeaconApi
+  readonly duties: DutyWatch
+  readonly heads: Heads
+  readonly slotsPerEpoch: number
+  /** The indices of the pools' validators. */
+  readonly validators: readonly number[]
+}
+
+/** One cluster of four producers and their real operators on a local Ethereum, with a pool or more that attest. */
+export class RunningCluster {
+  readonly folder = mkdtempSync(join(tmpdir(), 'openpools-running-'))
+  readonly watchers = { processes: new Processes(), memory: new MemoryWatch(), deaths: new Deaths() }
+  readonly #over = new AbortController()
+  #chain: RunningChain | undefined
+  #provider: JsonRpcProvider | undefined
+  #parts: Parts | undefined
+
+  get signal(): AbortSignal {
+    return this.#over.signal
+  }
+
+  get parts(): Parts {
+    if (this.#parts === undefined) throw new Error('the cluster has not started')
+    return this.#parts
+  }
+
+  /** Resolves when the validators of all pools are active. */
+  async start(options: Options = {}): Promise<void> {
+    this.#parts = await this.#begin(options)
+  }
+
+  eventually<T>(probe: () => Promise<T | undefined>): Promise<T> {
+    return until(probe, this.signal)
+  }
+
+  slotNow(): number {
+    return this.parts.heads.latest?.slot ?? 0
+  }
+
+  /** Waits until the chain has attestations of the first pool from an epoch that begins only now. */
+  async attestOn(): Promise<void> {
+    const { duties, slotsPerEpoch, validators } = this.parts
+    const epoch = Math.floor(this.slotNow() / slotsPerEpoch) + 1
+    const validator = validators[0] ?? 0
+    await this.eventually(async () => duties.attestationsSince({ validator, epoch, head: this.slotNow() }).included >= ENOUGH || undefined)
+  }
+
+  async statusOf({ httpPort }: Operator): Promise<OperatorStatus | undefined> {
+    const answer = await fetch(`http://127.0.0.1:${httpPort}/status`, { signal: AbortSignal.timeout(2_000) }).catch(() => undefined)
+    return answer?.ok ? ((await answer.json()) as OperatorStatus) : undefined
+  }
+
+  /** Breaks off everything that waits. */
+  end(reason: Error): void {
+    this.#over.abort(reason)
+  }
+
+  async stop({ keep = false } = {}): Promise<void> {
+    this.end(new Error('the test is over'))
+    await this.watchers.processes.stopAll()
+    this.#provider?.destroy()
+    await this.#chain?.stop()
+    if (!keep) rmSync(this.folder, { recursive: true, force: true })
+  }
+
+  async #begin({
+    producers = PRODUCERS,
+    stakes = [40],
+    slotSeconds,
+    choices = {},
+    clientsOf = async (chain) => chain,
+    start,
+    onVote,
+  }: Options): Promise<Parts> {
+    const { folder, watchers, signal } = this
+    const { processes } = watchers
+    const dataDir = join(folder, 'chain')
+    const chain = await startChain({
+      slotSeconds: slotSeconds ?? slotSecondsFor(measureVerification()),
+      dataDir,
+      logFile: join(dataDir, 'beacon.log'),
+    })
+    this.#chain = chain
+    const { mnemonic } = chain
+    void chain.ended.then((status) => this.#over.abort(new Error(`the chain ended with status ${status}`)))
+    watchers.deaths.onDeath((reason) => this.#over.abort(new Error(reason)))
+    const provider = new JsonRpcProvider(chain.executionUrl, undefined, { pollingInterval: 250, cacheTimeout: -1 })
+    this.#provider = provider
+    const facts = await readChainFacts(chain.beaconUrl)
+    const whole = stakes.reduce((sum, stake) => sum + stake, 0)
+    const parameters = {
+      ...readParameters('devnet'),
+      ...{
+        minProducers: BigInt(producers.reduce((sum, count) => sum + count, 0)),
+        sparePools: BigInt(stakes.length),
+        maxIdle: parseEther(String(2 * whole)),
+        ceremonyDeadline: CEREMONY_EPOCHS,
+      },
+      ...choices,
+    }
+    const { addresses } = await deployNetwork({ signer: accountAt(mnemonic, 0).connect(provider), chain: facts, parameters })
+    const { executionUrl, beaconUrl } = await clientsOf(chain)
+    const network: Endpoints = { executionUrl, beaconUrl, directory: addresses.directory, pageUrl: '' }
+
+    const person = (name: string, place: number) => createPerson({ name, mnemonic, place, folder })
+    const owners = await Promise.all(producers.map((_, at) => person(`new-owner-${at}`, at + 1)))
+    const operators = await Promise.all(
+      owners.map((owner, at) => createOperator({ name: `new-${at}`, owner, folder, processes, producers: producers[at] })),
+    )
+    await Promise.all(operators.map((operator) => registerOperator(operator, network, processes)))
+    operators.sort((a, b) => a.producerId - b.producerId)
+    for (const operator of operators) {
+      if (start === undefined) startOperator(operator, network, watchers)
+      else await start(operator, network)
+    }
+    const staker = await person('staker', 20)
+    await processes.run('cli/staker/main.ts', [
+      ...['deposit', '--amount', String(whole), '--rpc-url', network.executionUrl, '--directory', network.directory],
+      ...['--key-file', staker.keyFile, '--password-file', staker.passwordFile],
+    ])
+
+    const beacon = new BeaconApi(chain.beaconUrl)
+    const slotsPerEpoch = Number(facts.slotsPerEpoch)
+    const duties = new DutyWatch(beacon, { slotsPerEpoch, onVote })
+    const heads = new Heads(beacon)
+    heads.each(({ slot }) => duties.catchUp(slot))
+    void heads.follow(signal)
+    const { pools } = contractsAt(addresses, provider)
+    const filled = await this.eventually(async () => {
+      const [found] = await pools.filledPools(0, stakes.length)
+      return found.length === stakes.length ? [...found] : undefined
+    })
+    const keys = await Promise.all(filled.map((pool) => pools.publicKey(pool)))
+    const validators = await this.eventually(async () => {
+      const active = (await beacon.validators('head', keys)).filter(({ status }) => status === 'active_ongoing')
+      return active.length === keys.length ? active.map(({ index }) => index) : undefined
+    })
+    return { chain, network, operators, beacon, duties, heads, slotsPerEpoch, validators }
+  }
+}

@@ -1,0 +1,68 @@
+// A work process that signs in each slot, when it is its turn. It signs a random root, so that any
+// second signature for a slot contradicts the first.
+import { randomBytes } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { reasonOf } from '../../../client/errors.ts'
+import type { Epoch, PoolId, Slot } from '../../../client/ids.ts'
+import { bytesToHex, toRoot } from '../../../ethereum/core/parse.ts'
+import { Heartbeats } from '../../../operator/adapters/p2p/heartbeats.ts'
+import { privateKeyFromSeed } from '../../../operator/adapters/p2p/identity.ts'
+import type { SignerPlace } from '../../../operator/app/config.ts'
+import { assertAlone } from '../../../operator/app/node/doppelganger.ts'
+import { live } from '../../../operator/app/node/lifecycle.ts'
+import { openSharedKeys } from '../../../operator/app/node/shared-keys.ts'
+import { registeredAt } from '../adapters/peers.ts'
+import { NETWORK } from './signer-process.ts'
+
+export type Settings = {
+  readonly place: SignerPlace
+  readonly leaseMs: number
+  readonly slotMs: number
+  readonly genesis: number
+  /** The port of a peer that takes connections and says nothing. A look for a doppelganger waits for it. */
+  readonly silentPort: number | undefined
+}
+/** What the process says, a line each. */
+export type Said =
+  | { readonly said: 'ready' }
+  | { readonly said: 'refused'; readonly reason: string }
+  | {
+      readonly said: 'vote' | 'block' | 'message'
+      readonly slot: number
+      readonly at: number
+      readonly root: string
+      readonly signature: string
+    }
+
+const say = (line: Said): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
+const { place, leaseMs, slotMs, genesis, silentPort } = JSON.parse(process.argv[2] ?? '') as Settings
+
+await live('warn', async ({ log, lifecycle }) => {
+  const { producers, seed, takeOver } = await openSharedKeys(place, { log, lifecycle, leaseMs })
+  const [keys] = producers
+  if (keys === undefined) throw new Error('expected a producer')
+  say({ said: 'ready' })
+  await takeOver({ network: NETWORK, canWork: () => true, enter: () => {} })
+  if (silentPort !== undefined) {
+    const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: 'test', since: Date.now() })
+    const peers = [await registeredAt(2, `/ip4/127.0.0.1/tcp/${silentPort}`)]
+    await assertAlone({ heartbeats, selves: [], peers, listen: '/ip4/127.0.0.1/tcp/0', log })
+  }
+  const pool = { poolId: 1 as PoolId, round: 0 }
+  for (;;) {
+    const slot = Math.floor((Date.now() - genesis) / slotMs) as Slot
+    const [target, sourceEpoch] = [slot as number as Epoch, 0 as Epoch]
+    const sign = (said: 'vote' | 'block' | 'message', by: (root: ReturnType<typeof toRoot>) => string): void => {
+      const root = toRoot(bytesToHex(randomBytes(32)))
+      try {
+        say({ said, slot, root, signature: by(root), at: Date.now() })
+      } catch (error) {
+        say({ said: 'refused', reason: reasonOf(error) })
+      }
+    }
+    sign('message', (root) => keys.operatorKey.signOnce({ domain: 'Test', instance: '1', round: 0, type: 'prepare', slot }, root))
+    sign('vote', (signingRoot) => keys.shares.signAttestation({ ...pool, slot, sourceEpoch, targetEpoch: target, signingRoot }))
+    sign('block', (signingRoot) => keys.shares.signBlock({ ...pool, slot, epoch: target, signingRoot }))
+    await sleep(Math.max(1, genesis + (slot + 1) * slotMs - Date.now()))
+  }
+})

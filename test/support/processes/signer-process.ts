@@ -1,0 +1,47 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import type { PublicKey } from '../../../client/ids.ts'
+import { freePorts } from '../../../ethereum/endpoints/free-ports.ts'
+import { createPeerIdentity } from '../../../operator/signer/keys/peer-identity.ts'
+import { createSigner } from '../../../operator/signer/open.ts'
+import { password, scryptCost, withShare } from '../../operator/unit/signer/support.ts'
+
+const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url))
+
+/** The network that its keys belong to. */
+export const NETWORK = { chainId: '1', genesis: '0x00', directory: '0x11' }
+
+/** A running `openpools signer` that holds one share: that of pool 1, in a cluster of one. */
+export type SignerProcess = {
+  readonly child: ChildProcess
+  readonly host: string
+  readonly port: number
+  readonly accessKeyFile: string
+  readonly groupKey: PublicKey
+}
+
+/** Makes keys and a share in an empty folder, and starts `openpools signer` on it. */
+export async function startSigner(dataDir: string): Promise<SignerProcess> {
+  await createSigner({ dataDir, password, scryptCost })
+  await createPeerIdentity({ dataDir, password, scryptCost })
+  const groupKey = await withShare(dataDir)
+  const passwordFile = join(dataDir, 'password')
+  writeFileSync(passwordFile, password)
+  const [port = 0] = await freePorts({ host: '127.0.0.1', count: 1 })
+  const flags = ['--data-dir', dataDir, '--password-file', passwordFile, '--signer-port', String(port)]
+  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', MAIN, 'signer', ...flags], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  let said = ''
+  child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    said += text
+  })
+  while (!said.includes('"signer runs"')) {
+    await Promise.race([once(child.stdout, 'data'), once(child, 'close')])
+    if (child.exitCode !== null) throw new Error(`the signer process ended: ${said}`)
+  }
+  return { child, host: '127.0.0.1', port, accessKeyFile: join(dataDir, 'signer-access.key'), groupKey }
+}
