@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 import hardhatToolboxMochaEthers from '@nomicfoundation/hardhat-toolbox-mocha-ethers'
 import { defineConfig } from 'hardhat/config'
 import type { HardhatPlugin } from 'hardhat/types/plugins'
-import { steadyChains } from './test/support/contracts/block-times.ts'
+import { fixBlockTimes } from './test/support/contracts/block-times.ts'
 
 // The compiler comes from npm: nothing is downloaded at build time.
 const solc = fileURLToPath(import.meta.resolve('./scripts/contracts/solc.js'))
@@ -57,7 +57,7 @@ const runnableBindings: HardhatPlugin = {
 const GAS_OF_EACH = process.env.COVERAGE_RUN === undefined ? 16_777_216 : 'auto'
 
 export default defineConfig({
-  plugins: [chosenArtifacts, steadyChains, hardhatToolboxMochaEthers, runnableBindings],
+  plugins: [chosenArtifacts, fixBlockTimes, hardhatToolboxMochaEthers, runnableBindings],
   solidity: {
     version: '0.8.37',
     path: solc,

@@ -88,7 +88,7 @@ function received(statement: CeremonyStatement): CeremonyStatement {
  * check the messages and proofs of all others. Only one member publishes the result, so its work
  * counts in part.
  */
-export async function dkgFloorMs(size: number): Promise<number> {
+export async function dkgLowerBoundMs(size: number): Promise<number> {
   const qualified = Array.from({ length: size }, (_, at) => (at + 1) as MemberIndex)
   const place = { chainId: 1n, contract: ADDRESSES.keyGeneration, poolId: toPoolId(1), attempt: 0, round: 1 } as const
   const parties = qualified.map((self): Party => {

@@ -13,7 +13,7 @@ import { benchBeaconServer, benchChain, FIRST_MS, SLOT_MS, SLOTS_PER_EPOCH } fro
 import { benchExecution } from './seats/execution.ts'
 import { makePools, OTHERS, OWN, operatorKeys, storeShares } from './seats/pools.ts'
 import { RECORDED_FROM_MS, record } from './seats/record.ts'
-import { openOthers, replay } from './seats/replay.ts'
+import { openOtherNodes, replay } from './seats/replay.ts'
 import { type BenchResult, figure } from './support/figures.ts'
 
 const HOST = '127.0.0.1'
@@ -53,7 +53,7 @@ async function assertFollowed(operator: OperatorProcess, duties: readonly string
 
 /**
  * Measures one operator with 200 seats on mainnet's times. It is the shipped program, with its
- * disk, connections and nodes. This process plays both nodes, and replays all other members.
+ * disk, connections and nodes. This process simulates both nodes, and replays all other members.
  */
 export async function benchSeats({ epochs }: { readonly epochs: number }): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-seats-'))
@@ -64,7 +64,7 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
   const keys = await makeKeys({ dataDir, passwordFile, count: OWN.length, lightKdf: true })
   await storeShares(pools, { dataDir, password })
   const slots = epochs * SLOTS_PER_EPOCH
-  // The votes of the last slot are in the next block.
+  // The attestations of the last slot are in the next block.
   const untilMs = FIRST_MS + (slots + 1) * SLOT_MS
   const startMs = Math.ceil((Date.now() + ((untilMs - RECORDED_FROM_MS) / SLOT_MS) * RECORD_MS) / 1_000) * 1_000
   const genesisTimeMs = startMs + START_MS - RECORDED_FROM_MS
@@ -81,14 +81,14 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
       address: await addressToRegister({ address: listen, seed, operator }),
     })),
   )
-  const others = await openOthers()
+  const others = await openOtherNodes()
   const peers = [...measured, ...others.map(({ card }) => card)]
 
   const firstMs = genesisTimeMs + FIRST_MS
   const chain = benchChain(genesisTimeMs, systemClock)
-  const votes: number[] = []
+  const attestations: number[] = []
   const publicKeys = pools.map(({ publicKey }) => publicKey)
-  const beacon = benchBeaconServer(chain, publicKeys, (ms) => votes.push(ms))
+  const beacon = benchBeaconServer(chain, publicKeys, (ms) => attestations.push(ms))
   const execution = benchExecution(chain, { pools, peers })
   await Promise.all([beacon.start(), execution.start()])
   for (const { node } of others) node.setPeers(measured)
@@ -124,7 +124,7 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
           'CPU time in a slot',
           used.slice(1).map((ms, at) => ms - (used[at] ?? 0)),
         ),
-        figure('into the slot, an attestation leaves', votes),
+        figure('into the slot, an attestation leaves', attestations),
         figure('memory, at most', [operator.peakMb()], 'MB'),
       ],
       notes: [

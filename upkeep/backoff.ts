@@ -7,8 +7,8 @@ const LONGEST = 64
 const MOST = 10_000
 
 /**
- * Remembers what was tried in vain. It rests until the next epoch, then for two epochs, then for
- * four, and so on.
+ * Backs off exponentially from what has failed. It is not tried until the next epoch, then for two
+ * epochs, then for four, and so on.
  */
 export class Backoff {
   readonly #delays = new BoundedMap<string, { readonly until: number; readonly length: number }>(MOST)

@@ -32,17 +32,17 @@ export async function performUpkeep(ports: UpkeepPorts, { view, backoff, sentIn,
   const moment = await provableMoment(ports.beacon, view.head, signal)
   if (moment === undefined || signal.aborted) return
   const due = tasksAt(moment, ports).filter(turnsAt(ports, view))
-  const runInTurn = async (task: Task): Promise<void> => {
+  const runWhenDue = async (task: Task): Promise<void> => {
     const turn = Math.floor(view.headBlock / turnBlocksOf(task, ports))
     const hasSent = (): boolean => sentIn.get(task.id) === turn
-    const sendInTurn = async (call: Call): Promise<TransactionOutcome> => {
+    const sendWhenDue = async (call: Call): Promise<TransactionOutcome> => {
       const outcome = await send(ports, { ...(task.urgency && { urgency: task.urgency }), ...call }, signal)
       if (outcome.hash !== undefined) sentIn.set(task.id, turn)
       return outcome
     }
-    if (!hasSent()) await run(task, { ...ports, ...moment, backoff, signal, hasSent, send: sendInTurn })
+    if (!hasSent()) await run(task, { ...ports, ...moment, backoff, signal, hasSent, send: sendWhenDue })
   }
-  await Promise.all(due.map(runInTurn))
+  await Promise.all(due.map(runWhenDue))
 }
 
 /** Returns all that may be due now. The tasks themselves look whether it is. */

@@ -125,7 +125,7 @@ export async function proven({ proofs, signal }: Work, call: ProofCall, value = 
 
 /**
  * Sends as much of a batch as fits into a transaction. A call that cannot be proven, or is refused,
- * rests for some epochs: beacon states are large.
+ * backs off for some epochs: beacon states are large.
  * @param id Names what the call is about.
  */
 export async function sendBatch(work: Work, id: string, batch: Batch<Call>): Promise<TransactionOutcome | undefined> {

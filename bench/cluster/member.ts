@@ -12,7 +12,7 @@ import { type P2pNetwork, startNetwork } from '../../operator/adapters/p2p/netwo
 import type { Network } from '../../operator/core/ports/network.ts'
 import { createSigner, openSigner, type Signer } from '../../operator/signer/open.ts'
 import { proveInThread } from '../../upkeep/proofs/prover.ts'
-import { dkgFloorMs } from '../dkg-lower-bound.ts'
+import { dkgLowerBoundMs } from '../dkg-lower-bound.ts'
 import { watchLoop } from '../support/loop.ts'
 import { BareThreshold } from '../threshold.ts'
 import { startBenchCeremonies } from './ceremonies.ts'
@@ -92,7 +92,7 @@ async function answer(request: Request): Promise<unknown> {
     case 'report':
       return there(report)()
     case 'floor':
-      return dkgFloorMs(request.size)
+      return dkgLowerBoundMs(request.size)
     case 'threshold': {
       const prepared = bare.prepare()
       const start = performance.now()

@@ -24,7 +24,7 @@ export type Request =
   | { readonly kind: 'report' }
   /** CPU time that the process has used, milliseconds. */
   | { readonly kind: 'cpu' }
-  /** What a member of a DKG must calculate, done in this process: see `dkgFloorMs`. */
+  /** What a member of a DKG must calculate, done in this process: see `dkgLowerBoundMs`. */
   | { readonly kind: 'floor'; readonly size: number }
   /** A group signature by cryptography alone: how long it takes, milliseconds. */
   | { readonly kind: 'threshold' }

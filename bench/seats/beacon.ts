@@ -28,7 +28,9 @@ export const FIRST_EPOCH = 10
 /** Milliseconds from genesis to the first slot that counts. */
 export const FIRST_MS = FIRST_EPOCH * SLOTS_PER_EPOCH * SLOT_MS
 
-/** Returns a chain that has a block in each slot. Its roots and votes follow from the slot. */
+/**
+ * Returns a chain that has a block in each slot. Its roots and attestations follow from the slot.
+ */
 export function benchChain(genesisTimeMs: number, clock: Clock) {
   const head = (): number => Math.floor((clock.now() - genesisTimeMs - BLOCK_MS) / SLOT_MS)
   const epoch = (): number => Math.floor(head() / SLOTS_PER_EPOCH)
@@ -56,8 +58,8 @@ export function benchChain(genesisTimeMs: number, clock: Clock) {
     validatorAt: (at: number): number => FIRST_VALIDATOR + at,
     /** Returns the block that decides the attesters of an epoch. */
     dependentRoot: (at: number): Root => blockBefore(at - 1),
-    /** Returns what everybody votes for in a slot. */
-    vote: (slot: Slot): AttestationDataValue => {
+    /** Returns what everybody attests to in a slot. */
+    attestation: (slot: Slot): AttestationDataValue => {
       const target = Math.floor(slot / SLOTS_PER_EPOCH)
       return { slot, index: 0, beaconBlockRoot: rootOf(1, slot), source: checkpoint(target - 1), target: checkpoint(target) }
     },
@@ -77,7 +79,8 @@ function dutyOf(index: string, epoch: number) {
 const bits = (length: number) => BitArray.fromBoolArray(Array.from({ length }, () => true))
 
 /**
- * Returns blocks as large as mainnet's. Each has the votes of all validators of the slot before.
+ * Returns blocks as large as mainnet's. Each has the attestations of all validators of the slot
+ * before.
  */
 function blocksOf(chain: BenchChain) {
   const block = ssz.fulu.SignedBeaconBlock.defaultValue()
@@ -87,7 +90,7 @@ function blocksOf(chain: BenchChain) {
   body.executionPayload.transactions = [new Uint8Array(PAYLOAD_BYTES)]
   const [aggregationBits, committeeBits] = [bits(COMMITTEES * COMMITTEE_SIZE), bits(COMMITTEES)]
   return (slot: number): Uint8Array => {
-    const data = attestationDataToSsz(chain.vote((slot - 1) as Slot))
+    const data = attestationDataToSsz(chain.attestation((slot - 1) as Slot))
     body.attestations = Array.from({ length: ATTESTATIONS }, () => ({
       aggregationBits,
       committeeBits,
@@ -102,9 +105,10 @@ function blocksOf(chain: BenchChain) {
 }
 
 /**
- * Returns a synced beacon node. `onVote` hears how late in its slot an attestation comes, in ms.
+ * Returns a synced beacon node. `onAttestation` hears how late in its slot an attestation comes, in
+ * ms.
  */
-export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[], onVote: (ms: number) => void): TestServer {
+export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[], onAttestation: (ms: number) => void): TestServer {
   const blockOf = blocksOf(chain)
   const listeners = new Set<ServerResponse>()
   const served = ({ epoch, root }: { readonly epoch: number; readonly root: Root }) => ({ epoch: String(epoch), root })
@@ -129,7 +133,7 @@ export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[],
   })
   type Asked = { readonly id: string; readonly query: URLSearchParams; readonly body: string }
   const indices = ({ body }: Asked) => JSON.parse(body) as readonly string[]
-  const voteOf = ({ query }: Asked) => attestationDataToSsz(chain.vote(Number(query.get('slot')) as Slot))
+  const attestationOf = ({ query }: Asked) => attestationDataToSsz(chain.attestation(Number(query.get('slot')) as Slot))
   // The first path that fits answers. The id is what stands in the place of the star.
   const answers: readonly (readonly [path: string, answer: (asked: Asked) => unknown])[] = [
     ['/eth/v1/config/spec', () => spec],
@@ -177,13 +181,18 @@ export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[],
           .filter((index) => Number(index) === FIRST_VALIDATOR)
           .map((index) => ({ pubkey: keyOf(index), validator_index: index, validator_sync_committee_indices: ['17'] })),
     ],
-    ['/eth/v1/validator/attestation_data', (asked) => ssz.phase0.AttestationData.toJson(voteOf(asked))],
+    ['/eth/v1/validator/attestation_data', (asked) => ssz.phase0.AttestationData.toJson(attestationOf(asked))],
     [
       '/eth/v2/validator/aggregate_attestation',
       (asked) => {
         const committeeBits = BitArray.fromSingleBit(COMMITTEES, Number(asked.query.get('committee_index')))
-        const sum = { aggregationBits: bits(COMMITTEE_SIZE), committeeBits, data: voteOf(asked), signature: new Uint8Array(96) }
-        return ssz.electra.Attestation.toJson(sum)
+        const aggregate = {
+          aggregationBits: bits(COMMITTEE_SIZE),
+          committeeBits,
+          data: attestationOf(asked),
+          signature: new Uint8Array(96),
+        }
+        return ssz.electra.Attestation.toJson(aggregate)
       },
     ],
     [
@@ -229,7 +238,7 @@ export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[],
       return wanted.length === parts.length && wanted.every((part, at) => part === '*' || part === parts[at])
     })
     if (found === undefined) {
-      if (pathname === '/eth/v2/beacon/pool/attestations') onVote((Date.now() - chain.genesisTimeMs) % SLOT_MS)
+      if (pathname === '/eth/v2/beacon/pool/attestations') onAttestation((Date.now() - chain.genesisTimeMs) % SLOT_MS)
       // The node takes what is published, and everything that prepares duties.
       sendJson(response, {}, method === 'POST' ? 200 : 404)
       return

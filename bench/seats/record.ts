@@ -137,7 +137,7 @@ function sharedBeacon(client: BeaconNode, { chain, scheduler, all }: Sharing): B
     },
     proposerDuties: (epoch) => once(`proposers/${epoch}`, () => client.proposerDuties(epoch)),
     header: (id) => once(`header/${id}/${chain.head()}`, () => client.header(id)),
-    attestationData: async (slot) => chain.vote(slot),
+    attestationData: async (slot) => chain.attestation(slot),
     includedAttesters: async () => [],
     includedSyncPositions: async () => [],
     ...{
@@ -172,7 +172,7 @@ function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: S
     ...{ clock, beacon, network, log, stopwatch: () => performance.now(), verifyEcdsa: () => true, pools: { at: () => own } },
     signer: {
       ...{ pools: () => [], checkAttestation: allows, checkBlock: allows },
-      ...{ signAttestation: (vote) => sign({ ...vote, epoch: vote.targetEpoch }), signBlock: sign, signRoot: sign },
+      ...{ signAttestation: (attestation) => sign({ ...attestation, epoch: attestation.targetEpoch }), signBlock: sign, signRoot: sign },
     },
     operatorKey: {
       ...{ address: addressOf(key), together: (work) => work(), announce: nothing, settled: () => undefined, recall: () => [] },

@@ -12,7 +12,7 @@ import type { Recorded } from './record.ts'
 type Other = { readonly node: P2pNetwork; readonly card: RegisteredPeer }
 
 /** Opens a node for each of the other producers. These nodes ignore what they hear. */
-export function openOthers(): Promise<readonly Other[]> {
+export function openOtherNodes(): Promise<readonly Other[]> {
   return Promise.all(
     OTHERS.map(async (producer) => {
       const seed = hash('sha256', `peer ${producer}`, 'buffer')

@@ -26,7 +26,7 @@ export const REASONS = {
   },
   CHAIN_SPLIT: {
     short: 'chain split',
-    long: 'The members’ beacon nodes, or your own, are on different chains. A vote for the wrong one could not be taken back without slashing, so the pool waits. See the runbook before you change anything.',
+    long: 'The members’ beacon nodes, or your own, are on different chains. An attestation for the wrong one could not be taken back without slashing, so the pool waits. See the runbook before you change anything.',
   },
   SIGNER_REFUSED: {
     short: 'signer refused',

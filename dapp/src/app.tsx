@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
 import { chainName, shortAddress } from './format.ts'
-import { Guarded } from './parts/error-boundary.tsx'
+import { ErrorBoundary } from './parts/error-boundary.tsx'
 import { WalletButton } from './parts/wallet-button.tsx'
 import { Cdt } from './screens/cdt.tsx'
 import { End } from './screens/end.tsx'
@@ -64,9 +64,9 @@ export function App() {
         <p class="trouble" role="status">
           {trouble.value}
         </p>
-        <Guarded key={`${title}${connection.value?.account}`}>
+        <ErrorBoundary key={`${title}${connection.value?.account}`}>
           <Content />
-        </Guarded>
+        </ErrorBoundary>
       </main>
       <footer>
         <p>Open Pools is not audited, and has known faults that lose money. Use test ETH only.</p>

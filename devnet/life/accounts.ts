@@ -10,7 +10,7 @@ const FIRST_OWNER = 1
 const FIRST_STAKER = 20
 
 /** Makes the keys of all stakers, owners and operators. */
-export async function createEverybody(
+export async function createAccounts(
   { screen, processes, folder }: Ground,
   mnemonic: string,
 ): Promise<{ readonly stakers: readonly Person[]; readonly operators: Operator[] }> {

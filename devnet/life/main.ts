@@ -7,11 +7,11 @@ import { parsePath, refuseKeptFlags } from '../../cli/support/arguments.ts'
 import { connectPrivateChain } from '../../deploy/chain.ts'
 import { LifeError } from './failure.ts'
 import { Processes } from './processes.ts'
-import { hintsOf, type Standing } from './report/hints.ts'
+import { hintsOf, type RunningWorld } from './report/hints.ts'
 import { Screen } from './report/screen.ts'
-import { pulseOf } from './report/status-line.ts'
+import { statusLineOf } from './report/status-line.ts'
 import { tableOf } from './report/table.ts'
-import { LOCAL_EPOCH, measureSlowdown, measureVerification, paceOf, slotSecondsFor } from './slot-time.ts'
+import { LOCAL_EPOCH, measureSlowdown, measureVerification, slotSecondsFor, timeScaleOf } from './slot-time.ts'
 import { activationStage } from './stages/activation.ts'
 import { booksStage } from './stages/books.ts'
 import { departureStage } from './stages/departure.ts'
@@ -26,7 +26,7 @@ import { startChainStage } from './stages/start-chain.ts'
 import { withdrawalsStage } from './stages/withdrawals.ts'
 import { loadPerCore, MachineWatch, ticksOfAllCores, usageOf } from './watch/machine.ts'
 import { MemoryWatch } from './watch/memory.ts'
-import { Deaths } from './watch/process-exits.ts'
+import { ProcessExits } from './watch/process-exits.ts'
 import type { AfterWithdrawals, Ground, Stage } from './world.ts'
 
 const SAMPLE_MS = 400
@@ -76,11 +76,11 @@ type Course = {
   readonly foreign: Awaited<ReturnType<typeof foreignOf>>
   readonly shutdown: AbortSignal
   /** Called when people can use the network. */
-  readonly onStanding: (world: Standing) => void
+  readonly onRunning: (world: RunningWorld) => void
 }
 
 /** Runs the stages in their order. Each finds what the stages before it have added. */
-async function live({ ground, foreign, shutdown, onStanding }: Course): Promise<AfterWithdrawals> {
+async function live({ ground, foreign, shutdown, onRunning }: Course): Promise<AfterWithdrawals> {
   const then = <Found extends Ground, Added>(stage: Stage<Found, Added>, world: Found): Promise<Found & Added> =>
     runStage(stage, world, shutdown)
   const onEthereum = await then(foreign === undefined ? startChainStage : joinChainStage(foreign), ground)
@@ -88,14 +88,14 @@ async function live({ ground, foreign, shutdown, onStanding }: Course): Promise<
   ground.screen.showPulse(() => {
     const position = heads.latest
     if (position === undefined) return ''
-    return pulseOf({ operators, position, slotsPerEpoch, slotSeconds: ground.slotSeconds, now: performance.now() })
+    return statusLineOf({ operators, position, slotsPerEpoch, slotSeconds: ground.slotSeconds, now: performance.now() })
   })
   const following = heads.follow(shutdown)
   ground.atEnd(() => following)
   const deployed = await then(deployAndRegisterStage, onEthereum)
   const withKeys = await then(keysStage, deployed)
   const funded = await then(depositsStage, withKeys)
-  onStanding(funded)
+  onRunning(funded)
   const active = await then(activationStage, funded)
   const leaving = await then(departureStage, active)
   const afterDuties = await then(dutiesStage, leaving)
@@ -116,17 +116,17 @@ async function runStage<Found extends Ground, Added>(
   world: Found,
   shutdown: AbortSignal,
 ): Promise<Found & Added> {
-  const { screen, deaths, machine } = world
+  const { screen, exits, machine } = world
   screen.begin(stage.name)
   const failed = new AbortController()
-  const seconds = stage.seconds * world.pace
+  const seconds = stage.seconds * world.timeScale
   const signal = AbortSignal.any([shutdown, failed.signal])
   // Only the time that the machine has given to the life counts.
   const limit = machine.timeHad() + seconds * 1000
   const timing = setInterval(() => {
     if (machine.timeHad() > limit) failed.abort(new Error(`not done after ${seconds} s; ${screen.lastStatus || 'nothing has happened'}`))
   }, SAMPLE_MS)
-  const stopListening = deaths.onDeath((reason) => failed.abort(new Error(reason)))
+  const stopListening = exits.onDeath((reason) => failed.abort(new Error(reason)))
   try {
     // Raced: what a stage waits for may never answer once its processes are gone.
     const { added, summary } = await Promise.race([stage.run(world, signal), rejectedBy(signal)])
@@ -196,17 +196,17 @@ async function main(): Promise<void> {
   const closers: (() => unknown)[] = []
   const atEnd = (close: () => unknown): void => void closers.push(close)
   const slotSeconds = Number(foreign?.chain.secondsPerSlot ?? flags.slotSeconds ?? slotSecondsFor(measureVerification(), measureSlowdown()))
-  const pace = paceOf({ slotSeconds, slotsPerEpoch: Number(foreign?.chain.slotsPerEpoch ?? LOCAL_EPOCH) })
+  const timeScale = timeScaleOf({ slotSeconds, slotsPerEpoch: Number(foreign?.chain.slotsPerEpoch ?? LOCAL_EPOCH) })
   const ground: Ground = {
     startedAt: Date.now(),
     folder,
     slotSeconds,
-    pace,
+    timeScale,
     screen,
     processes,
     memory,
     machine,
-    deaths: new Deaths(),
+    exits: new ProcessExits(),
     atEnd,
   }
   let interruptedAt = 0
@@ -241,22 +241,22 @@ async function main(): Promise<void> {
   let status = 0
   let lastLine: string | undefined
   let lastWords: string | undefined
-  let standing: Standing | undefined
+  let running: RunningWorld | undefined
   const tellFailure = (error: unknown): void => {
     const where = error instanceof LifeError ? ` in “${error.stage}”` : ''
     screen.line(`the life failed${where}: ${(error as Error).message}`)
     machine.beat()
-    const excuse = ground.deaths.happened ? undefined : machine.excuse()
+    const excuse = ground.exits.happened ? undefined : machine.excuse()
     if (excuse !== undefined) screen.line(excuse)
     const ofChain = foreign === undefined ? ', of the chain in chain/beacon.log and chain/execution.log' : ''
     screen.line(`logs: ${folder}: of each operator in operator-N/operator.log${ofChain}`)
     status = 1
   }
   try {
-    const onStanding = (reached: Standing): void => {
-      standing = reached
+    const onRunning = (reached: RunningWorld): void => {
+      running = reached
     }
-    const world = await live({ ground, foreign, shutdown: shutdown.signal, onStanding })
+    const world = await live({ ground, foreign, shutdown: shutdown.signal, onRunning })
     try {
       const { outcome } = await runStage(booksStage, world, shutdown.signal)
       screen.line(`\n${tableOf(outcome)}\n`)
@@ -278,7 +278,7 @@ async function main(): Promise<void> {
       status = 130
     } else {
       tellFailure(error)
-      if (!flags.once && standing !== undefined) await stayUp(screen, standing, shutdown.signal)
+      if (!flags.once && running !== undefined) await stayUp(screen, running, shutdown.signal)
     }
   } finally {
     await stopEverything()
@@ -299,7 +299,7 @@ async function remove(folder: string): Promise<void> {
 }
 
 /** The network goes on; says how to use it. */
-async function stayUp(screen: Screen, world: Standing, signal: AbortSignal): Promise<void> {
+async function stayUp(screen: Screen, world: RunningWorld, signal: AbortSignal): Promise<void> {
   screen.line(hintsOf(world).join('\n'))
   await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
 }

@@ -2,9 +2,9 @@ import { mkdirSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
 import type { Person } from './people.ts'
-import type { Processes, Running, Surroundings } from './processes.ts'
+import type { Environment, Processes, Running } from './processes.ts'
 import type { MemoryWatch } from './watch/memory.ts'
-import type { Deaths } from './watch/process-exits.ts'
+import type { ProcessExits } from './watch/process-exits.ts'
 
 type Registered = { readonly producers: readonly { readonly producerId: number }[] }
 
@@ -110,10 +110,10 @@ export async function leave({ folder, owner }: Operator, network: Endpoints, pro
   ])
 }
 
-export type Watchers = { readonly processes: Processes; readonly memory: MemoryWatch; readonly deaths: Deaths }
+export type Watchers = { readonly processes: Processes; readonly memory: MemoryWatch; readonly exits: ProcessExits }
 
 /** What tests change about an operator's process: its surroundings and its last flags. */
-export type Circumstances = Surroundings & { readonly flags?: readonly string[] }
+export type ProcessOverrides = Environment & { readonly flags?: readonly string[] }
 
 /**
  * Starts an operator's process, for the first time or again. If the process ends and was not killed
@@ -122,8 +122,8 @@ export type Circumstances = Surroundings & { readonly flags?: readonly string[] 
 export function startOperator(
   operator: Operator,
   network: Endpoints,
-  { processes, memory, deaths }: Watchers,
-  { flags = [], ...surroundings }: Circumstances = {},
+  { processes, memory, exits }: Watchers,
+  { flags = [], ...surroundings }: ProcessOverrides = {},
 ): void {
   const process = processes.start(
     operator.name,
@@ -141,7 +141,7 @@ export function startOperator(
   operator.process = process
   operator.state = 'running'
   memory.watch('operator', process.pid)
-  deaths.watch({
+  exits.watch({
     name: operator.name,
     process,
     isExpected: () => operator.process !== process || operator.state !== 'running',

@@ -18,7 +18,7 @@ export type Running = {
   readonly lastWords: () => string
 }
 
-export type Surroundings = {
+export type Environment = {
   /** Variables that are added to those of this process. */
   readonly env?: NodeJS.ProcessEnv
   /** A command that runs Node under its own process id, such as `nsenter` with its flags. */
@@ -60,7 +60,7 @@ export class Processes {
   }
 
   /** Starts a program that goes on; its output goes to a log file. */
-  start(name: string, script: string, args: readonly string[], logFile: string, { env = {}, launcher = [] }: Surroundings = {}): Running {
+  start(name: string, script: string, args: readonly string[], logFile: string, { env = {}, launcher = [] }: Environment = {}): Running {
     const log = createWriteStream(logFile, { flags: 'a' })
     const [command = '', ...words] = [...launcher, process.execPath, ...NODE_FLAGS, ...ENDS_WITH_LIFE, script, ...args]
     const child = spawn(command, words, {

@@ -11,7 +11,7 @@ const SLOWDOWN_SAMPLE_MS = 500
 export const LOCAL_EPOCH = 4
 
 /** Returns how much longer an epoch lasts than with four slots of one second. */
-export const paceOf = ({ slotSeconds, slotsPerEpoch }: { readonly slotSeconds: number; readonly slotsPerEpoch: number }): number =>
+export const timeScaleOf = ({ slotSeconds, slotsPerEpoch }: { readonly slotSeconds: number; readonly slotsPerEpoch: number }): number =>
   (slotSeconds * slotsPerEpoch) / LOCAL_EPOCH
 
 /**

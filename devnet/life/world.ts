@@ -11,7 +11,7 @@ import type { DutyWatch } from './watch/duty-watch.ts'
 import type { Heads } from './watch/heads.ts'
 import type { MachineWatch } from './watch/machine.ts'
 import type { MemoryWatch } from './watch/memory.ts'
-import type { Deaths } from './watch/process-exits.ts'
+import type { ProcessExits } from './watch/process-exits.ts'
 
 export type PoolFacts = {
   readonly poolId: number
@@ -27,18 +27,18 @@ export type Ground = {
   readonly folder: string
   readonly slotSeconds: number
   /** How much longer an epoch lasts than with four slots of one second. */
-  readonly pace: number
+  readonly timeScale: number
   readonly screen: Screen
   readonly processes: Processes
   readonly memory: MemoryWatch
   readonly machine: MachineWatch
-  readonly deaths: Deaths
+  readonly exits: ProcessExits
   /** Has something put away when the life is over, however it ends; last opened first. */
   readonly atEnd: (close: () => unknown) => void
 }
 
 /** An Ethereum, and what watches it. */
-export type Sight = Connected & {
+export type Watched = Connected & {
   readonly beacon: BeaconApi
   readonly slotsPerEpoch: number
   readonly heads: Heads
@@ -46,7 +46,7 @@ export type Sight = Connected & {
 }
 
 /** The people on an Ethereum, with their keys. */
-export type Ethereum = Sight & {
+export type Ethereum = Watched & {
   /** Pays for the contracts. */
   readonly deployer: BaseWallet
   /** In the order of their numbers once they are registered. */

@@ -33,9 +33,9 @@ function isChosen(proof: BlsSignature, among: number): boolean {
 /** Returns the work of aggregators of the sync committee (altair/validator.md). */
 export function syncContributions(session: BeaconSession): BeaconNode['contributions'] {
   const domain = (slot: number, type: Uint8Array): Uint8Array => session.config.getDomain(slot, type)
-  const withProof = ({ validatorIndex }: SyncDuty, { sum, proof }: Selected): altair.ContributionAndProof => ({
+  const withProof = ({ validatorIndex }: SyncDuty, { aggregate, proof }: Selected): altair.ContributionAndProof => ({
     aggregatorIndex: validatorIndex,
-    contribution: SyncCommitteeContribution.deserialize(sum),
+    contribution: SyncCommitteeContribution.deserialize(aggregate),
     selectionProof: hexToBytes(proof),
   })
   return {
@@ -54,10 +54,10 @@ export function syncContributions(session: BeaconSession): BeaconNode['contribut
         signal,
       })
     },
-    fits(task, head, sum) {
-      if (sum.length !== SyncCommitteeContribution.fixedSize) return false
+    fits(task, head, aggregate) {
+      if (aggregate.length !== SyncCommitteeContribution.fixedSize) return false
       try {
-        const { slot, subcommitteeIndex, beaconBlockRoot } = SyncCommitteeContribution.deserialize(sum)
+        const { slot, subcommitteeIndex, beaconBlockRoot } = SyncCommitteeContribution.deserialize(aggregate)
         return slot === task.slot && subcommitteeIndex === subcommitteeOf(task) && bytesToHex(beaconBlockRoot) === head
       } catch {
         return false
@@ -80,9 +80,9 @@ export function syncContributions(session: BeaconSession): BeaconNode['contribut
 export function attestationAggregates(session: BeaconSession): BeaconNode['aggregates'] {
   const domain = (slot: number, type: Uint8Array): Uint8Array => session.config.getDomain(slot, type)
   const rootOf = (data: AttestationDataValue): Uint8Array => ssz.phase0.AttestationData.hashTreeRoot(attestationDataToSsz(data))
-  const withProof = ({ validatorIndex }: AttesterDuty, { sum, proof }: Selected): electra.AggregateAndProof => ({
+  const withProof = ({ validatorIndex }: AttesterDuty, { aggregate, proof }: Selected): electra.AggregateAndProof => ({
     aggregatorIndex: validatorIndex,
-    aggregate: Attestation.deserialize(sum),
+    aggregate: Attestation.deserialize(aggregate),
     selectionProof: hexToBytes(proof),
   })
   return {
@@ -98,12 +98,12 @@ export function attestationAggregates(session: BeaconSession): BeaconNode['aggre
         signal,
       })
     },
-    fits({ committeeIndex, committeeLength }, data, sum) {
+    fits({ committeeIndex, committeeLength }, data, aggregate) {
       try {
-        const aggregate = Attestation.deserialize(sum)
-        const committees = aggregate.committeeBits.getTrueBitIndexes()
-        const isOwn = committees.length === 1 && committees[0] === committeeIndex && aggregate.aggregationBits.bitLen === committeeLength
-        return isOwn && Buffer.compare(ssz.phase0.AttestationData.hashTreeRoot(aggregate.data), rootOf(data)) === 0
+        const decoded = Attestation.deserialize(aggregate)
+        const committees = decoded.committeeBits.getTrueBitIndexes()
+        const isOwn = committees.length === 1 && committees[0] === committeeIndex && decoded.aggregationBits.bitLen === committeeLength
+        return isOwn && Buffer.compare(ssz.phase0.AttestationData.hashTreeRoot(decoded.data), rootOf(data)) === 0
       } catch {
         return false
       }

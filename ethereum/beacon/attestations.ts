@@ -38,7 +38,7 @@ export async function includedCommittees(
   const root = toRoot(bytesToHex(ssz.phase0.AttestationData.hashTreeRoot(attestation.data)))
   const committees = attestation.committeeBits.getTrueBitIndexes()
   const { aggregationBits: bits } = attestation
-  const voters = bits.getTrueBitIndexes()
+  const attesters = bits.getTrueBitIndexes()
   const sizes = committees.length === 1 ? undefined : await sizesOf(slot)
   const included: IncludedCommittee[] = []
   let [offset, next] = [0, 0]
@@ -46,7 +46,8 @@ export async function includedCommittees(
     const size = sizes === undefined ? bits.bitLen : sizes[committeeIndex]
     if (size === undefined) throw new BeaconError('MALFORMED', `slot ${slot} has no committee ${committeeIndex}`, { slot, committeeIndex })
     const positions: number[] = []
-    for (let voter = voters[next]; voter !== undefined && voter < offset + size; voter = voters[++next]) positions.push(voter - offset)
+    for (let attester = attesters[next]; attester !== undefined && attester < offset + size; attester = attesters[++next])
+      positions.push(attester - offset)
     included.push({ slot, committeeIndex, positions, root })
     offset += size
   }

@@ -9,6 +9,6 @@ export const FORGOTTEN = 'drawn before the records came back from a backup'
  * have spoken in it, and no longer knows what it said.
  * @param since The epoch of the draw.
  */
-export function isForgotten({ restoredIn, beacon }: Pick<CeremonyPorts, 'restoredIn' | 'beacon'>, since: Epoch): boolean {
+export function beganBeforeRestore({ restoredIn, beacon }: Pick<CeremonyPorts, 'restoredIn' | 'beacon'>, since: Epoch): boolean {
   return restoredIn !== undefined && since <= restoredIn / beacon.spec.slotsPerEpoch
 }

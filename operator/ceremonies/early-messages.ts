@@ -2,7 +2,7 @@
  * Keeps messages that come before anybody listens, up to a number for each sender. Later messages
  * go straight through.
  */
-export class Early<From, Message> {
+export class EarlyMessages<From, Message> {
   readonly #most: number
   readonly #kept = new Map<From, Message[]>()
   #handler: ((from: From, message: Message) => void) | undefined

@@ -1,5 +1,5 @@
 import type { MemberIndex } from '../../client/ids.ts'
-import { type FaultKind, isDoubt } from '../protocol/qbft/types.ts'
+import { type FaultKind, isSuspected } from '../protocol/qbft/types.ts'
 
 /**
  * The rules of a ceremony that a member can break.
@@ -27,7 +27,7 @@ export type JudgedComplaint = {
 const COMES_TO_ALL: ReadonlySet<CeremonyRule> = new Set(['EQUIVOCATION', 'BAD_DEALING', 'BAD_SHARE', 'FALSE_COMPLAINT'])
 
 /** Keeps the first breach of each rule by each member. */
-export class FaultBook {
+export class FaultLog {
   readonly #faults = new Map<string, CeremonyFault>()
 
   /** Returns whether this breach is new. */
@@ -60,4 +60,4 @@ export class FaultBook {
  * Returns the level at which a fault in an agreement is logged. Ceremonies send their messages
  * again, so an honest member's earlier round often comes after a later one.
  */
-export const levelOf = (fault: FaultKind): 'debug' | 'warn' => (isDoubt(fault) ? 'debug' : 'warn')
+export const levelOf = (fault: FaultKind): 'debug' | 'warn' => (isSuspected(fault) ? 'debug' : 'warn')

@@ -7,7 +7,7 @@ import type { OperatorKey } from '../core/ports/signer.ts'
  * Returns a network that sends a message only when all records are on disk. One write to the disk
  * serves all messages that wait.
  */
-export function afterRecords({
+export function sendAfterSync({
   network,
   operatorKey,
   log,

@@ -6,10 +6,10 @@ import type { Producer } from '../../upkeep/core/network.ts'
 import type { Call } from '../../upkeep/core/ports/chain.ts'
 import { HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import { TURN_BLOCKS } from '../../upkeep/core/turns.ts'
-import { passBlocks } from '../core/wait-for-blocks.ts'
+import { waitForBlocks } from '../core/wait-for-blocks.ts'
 import type { AbsenceMessage } from '../protocol/messages/ceremony-codec.ts'
 import type { CeremonyPorts, RollCallProgress } from './types.ts'
-import { Credit } from './verification-budget.ts'
+import { VerificationBudget } from './verification-budget.ts'
 
 /**
  * The part of an epoch in which members hear each other before anybody is named. A signature cannot
@@ -69,7 +69,7 @@ export class RollCall {
   readonly #patience: number
   readonly #present = new Map<ProducerId, AbsenceMessage>()
   readonly #signed = new Map<ProducerId, AbsenceMessage>()
-  readonly #credit: Credit
+  readonly #budget: VerificationBudget
   #isCalled = false
   #isSending = false
   #onProgress: (progress: RollCallProgress) => void = () => {}
@@ -78,7 +78,7 @@ export class RollCall {
   constructor(ports: RollCallPorts, roll: Roll) {
     this.#ports = ports
     this.#roll = roll
-    this.#credit = new Credit(VAIN_A_MEMBER * roll.members.length)
+    this.#budget = new VerificationBudget(VAIN_A_MEMBER * roll.members.length)
     this.#patience = Math.max(1, Math.floor(ports.beacon.spec.slotsPerEpoch * PATIENCE))
   }
 
@@ -113,11 +113,11 @@ export class RollCall {
     const isPresence = message.absent === 0n
     // Only the author itself may bring its names, because it may change its mind.
     if (isPresence ? this.#present.has(author.id) : author.id !== from || this.#signed.get(from)?.absent === message.absent) return
-    if (!this.#credit.has(from)) return
+    if (!this.#budget.has(from)) return
     const isSigned = this.#ports.scheme.verify(author.signingKey, this.#roll.digest(message.absent), message.signature)
     // A correct signature on names counts too, because names may change with each member that turns
     // up.
-    if (!isSigned || !isPresence) this.#credit.spend(from)
+    if (!isSigned || !isPresence) this.#budget.spend(from)
     if (isSigned) this.#take(message)
   }
 
@@ -197,10 +197,10 @@ export class RollCall {
     if (first === undefined) return
     this.#isSending = true
     try {
-      await passBlocks(this.#ports, first.turn * TURN_BLOCKS, signal)
+      await waitForBlocks(this.#ports, first.turn * TURN_BLOCKS, signal)
       const naming = this.#naming()
       if (naming !== undefined && this.#roll.isOpen()) await this.#send(naming, signal)
-      await passBlocks(this.#ports, TURN_BLOCKS, signal)
+      await waitForBlocks(this.#ports, TURN_BLOCKS, signal)
     } finally {
       this.#isSending = false
     }
@@ -223,14 +223,14 @@ export class RollCall {
 
 type Caller = {
   readonly roll: Roll
-  readonly room: { listenForAbsence(handler: (from: ProducerId, message: AbsenceMessage) => void): void }
+  readonly session: { listenForAbsence(handler: (from: ProducerId, message: AbsenceMessage) => void): void }
   readonly onProgress: (progress: RollCallProgress) => void
 }
 
 /** Runs the roll call of a ceremony after its deadline, until the signal aborts. */
-export function callRoll(ports: RollCallPorts, { roll, room, onProgress }: Caller, signal: AbortSignal): void {
+export function callRoll(ports: RollCallPorts, { roll, session, onProgress }: Caller, signal: AbortSignal): void {
   const rollCall = new RollCall(ports, roll)
   rollCall.listen(onProgress)
-  room.listenForAbsence((from, message) => rollCall.receive(from, message))
+  session.listenForAbsence((from, message) => rollCall.receive(from, message))
   rollCall.run(signal).catch(logged(ports.log, 'roll call', signal))
 }

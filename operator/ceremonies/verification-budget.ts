@@ -10,7 +10,7 @@ export const VAIN_JOINS = 8
  * Limits checks that cost time and may be in vain. An honest producer never reaches the limit.
  * Nothing more is checked for a producer that has.
  */
-export class Credit {
+export class VerificationBudget {
   readonly #limit: number
   readonly #spent = new Map<ProducerId, number>()
 

@@ -11,13 +11,13 @@ const HEADS_KEPT = 64
 const LATEST = 4
 
 /**
- * The pause between the first two requests for a vote, as a part of a slot. Each pause is twice the
- * one before, up to a slot.
+ * The pause between the first two requests for an attestation, as a part of a slot. Each pause is
+ * twice the one before, up to a slot.
  */
 const FIRST_PAUSE = 1 / 48
 
-/** The votes that the beacon node gave for a slot, and the latest request. */
-type Votes = {
+/** The attestations that the beacon node gave for a slot, and the latest request. */
+type SlotData = {
   readonly views: AttestationDataValue[]
   pending: Promise<AttestationDataValue>
   hasFailed: boolean
@@ -26,12 +26,14 @@ type Votes = {
   pauseMs: number
 }
 
-/** Remembers what this node's beacon node says: recent blocks, and the vote for each slot. */
+/**
+ * Remembers what this node's beacon node says: recent blocks, and the attestation for each slot.
+ */
 export class BeaconView {
   readonly #beacon: BeaconNode
   readonly #time: SlotClock
   readonly #heads = new BoundedMap<Root, Slot>(HEADS_KEPT)
-  readonly #votes = new Map<Slot, Votes>()
+  readonly #bySlot = new Map<Slot, SlotData>()
   readonly #sought = new Set<Root>()
   readonly #listeners = new Set<() => void>()
   #headSlot = -1
@@ -47,7 +49,7 @@ export class BeaconView {
     return this.#headSlot
   }
 
-  /** The newest source epoch that the beacon node gave, among votes that are possible. */
+  /** The newest source epoch that the beacon node gave, among attestations that are possible. */
   get sourceEpoch(): Epoch | undefined {
     return this.#sourceEpoch
   }
@@ -64,8 +66,8 @@ export class BeaconView {
   onHead({ slot, block }: Pick<HeadEvent, 'slot' | 'block'>): void {
     this.#headSlot = slot
     this.#remember(block, slot)
-    // A vote that was requested before this block came is out of date.
-    if (this.#votes.has(slot)) this.#ask(slot).catch(() => undefined)
+    // An attestation that was requested before this block came is out of date.
+    if (this.#bySlot.has(slot)) this.#ask(slot).catch(() => undefined)
     this.#changed()
   }
 
@@ -96,7 +98,7 @@ export class BeaconView {
   /** Resolves when the slot's block is the head, or when attestations are due. */
   attestable(slot: Slot, signal: AbortSignal): Promise<void> {
     const { clock } = this.#time
-    const time = this.#time.startOf(slot + dueIn(this.#beacon, slot).vote)
+    const time = this.#time.startOf(slot + dueIn(this.#beacon, slot).attestation)
     if (this.#headSlot >= slot || clock.now() >= time) return Promise.resolve()
     return new Promise((resolve, reject) => {
       const finish = (): void => {
@@ -117,21 +119,21 @@ export class BeaconView {
   }
 
   /**
-   * Returns this node's vote for a slot. One request serves all pools. `isRefreshed` asks for a
-   * newer vote after a pause.
+   * Returns this node's attestation for a slot. One request serves all pools. `isRefreshed` asks
+   * for a newer attestation after a pause.
    */
   attestationData(slot: Slot, isRefreshed: boolean): Promise<AttestationDataValue> {
-    const known = this.#votes.get(slot)
+    const known = this.#bySlot.get(slot)
     const isEnough = known !== undefined && (this.#time.clock.now() < known.nextAt || !(isRefreshed || known.hasFailed))
     return isEnough ? known.pending : this.#ask(slot)
   }
 
   /**
-   * Returns whether this node would cast this vote: it has the same source and target, and a block
-   * that this node knows.
+   * Returns whether this node would sign this attestation: it has the same source and target, and a
+   * block that this node knows.
    */
   supports(data: AttestationDataValue): boolean {
-    const views = this.#votes.get(data.slot)?.views ?? []
+    const views = this.#bySlot.get(data.slot)?.views ?? []
     return views.some(
       (view) =>
         view.source.epoch === data.source.epoch &&
@@ -143,14 +145,15 @@ export class BeaconView {
     )
   }
 
-  /** Returns whether the beacon node's latest vote for a slot has this target. */
+  /** Returns whether the beacon node's latest attestation for a slot has this target. */
   hasTarget(slot: Slot, target: Checkpoint): boolean {
-    return this.#votes.get(slot)?.views.at(-1)?.target.root === target.root
+    return this.#bySlot.get(slot)?.views.at(-1)?.target.root === target.root
   }
 
   /**
-   * Beacon nodes refuse a vote whose block is later than its slot, or before its target. They also
-   * refuse a vote for a payload before Gloas, or with a block of the same slot (EIP-7732).
+   * Beacon nodes refuse an attestation whose block is later than its slot, or before its target.
+   * They also refuse an attestation for a payload before Gloas, or with a block of the same slot
+   * (EIP-7732).
    */
   #isVotable({ slot, index, target, beaconBlockRoot }: AttestationDataValue): boolean {
     const at = this.#heads.get(beaconBlockRoot)
@@ -161,28 +164,28 @@ export class BeaconView {
 
   /** Forgets the slots before this one. */
   prune(before: number): void {
-    for (const slot of this.#votes.keys()) if (slot < before) this.#votes.delete(slot)
+    for (const slot of this.#bySlot.keys()) if (slot < before) this.#bySlot.delete(slot)
   }
 
   async #ask(slot: Slot): Promise<AttestationDataValue> {
     const isLate = slot < this.#time.now()
     const pending = isLate ? lateAttestation(this.#beacon, slot) : this.#beacon.attestationData(slot)
     const { slotMs, clock } = this.#time
-    const votes = this.#votes.get(slot) ?? { views: [], pending, hasFailed: false, nextAt: 0, pauseMs: slotMs * FIRST_PAUSE }
-    this.#votes.set(slot, votes)
-    votes.pending = pending
-    votes.hasFailed = false
-    votes.nextAt = clock.now() + votes.pauseMs
-    votes.pauseMs = Math.min(slotMs, votes.pauseMs * 2)
+    const entry = this.#bySlot.get(slot) ?? { views: [], pending, hasFailed: false, nextAt: 0, pauseMs: slotMs * FIRST_PAUSE }
+    this.#bySlot.set(slot, entry)
+    entry.pending = pending
+    entry.hasFailed = false
+    entry.nextAt = clock.now() + entry.pauseMs
+    entry.pauseMs = Math.min(slotMs, entry.pauseMs * 2)
     try {
       const view = await pending
-      votes.views.push(view)
-      if (votes.views.length > 4) votes.views.shift()
+      entry.views.push(view)
+      if (entry.views.length > 4) entry.views.shift()
       if (!isLate && view.source.epoch <= this.#time.epochOf(slot)) this.#sourceEpoch = view.source.epoch
       this.#changed()
       return view
     } catch (failure) {
-      if (votes.pending === pending) votes.hasFailed = true
+      if (entry.pending === pending) entry.hasFailed = true
       throw failure
     }
   }

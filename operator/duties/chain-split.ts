@@ -11,7 +11,7 @@ import { DutyError } from './reasons.ts'
 import { pause, type SlotClock } from './time.ts'
 import type { AttestationDuty } from './types.ts'
 
-/** Slots after which votes are compared. By then a late block is everywhere, or lost. */
+/** Slots after which attestations are compared. By then a late block is everywhere, or lost. */
 const SETTLED_SLOTS = 2
 
 type Ports = {
@@ -22,7 +22,7 @@ type Ports = {
   readonly log: Log
 }
 
-/** Watches the votes of one attestation. */
+/** Watches what the members prepare for one attestation. */
 export type SplitWatch = {
   readonly hear: (from: MemberIndex, message: QbftMessage) => void
   /** Ends the watch, after one last look. Returns the split that it has found. */
@@ -30,8 +30,8 @@ export type SplitWatch = {
 }
 
 /**
- * Notices chain splits, and tells the operator. It only tells: the agreement is what keeps a vote
- * off the wrong chain (docs/decisions/0042-chain-splits.md).
+ * Notices chain splits, and tells the operator. It only tells: the agreement is what keeps an
+ * attestation off the wrong chain (docs/decisions/0042-chain-splits.md).
  */
 export class ChainSplits {
   readonly #ports: Ports
@@ -53,7 +53,7 @@ export class ChainSplits {
   }
 
   /**
-   * Looks whether so many members vote on other chains that this node's chain can have no quorum.
+   * Looks whether so many members attest on other chains that this node's chain can have no quorum.
    * Liars alone are too few for that. `targetOf` reads a value.
    */
   watch({ pool, slot }: AttestationDuty, targetOf: (value: Uint8Array) => Checkpoint | undefined, signal: AbortSignal): SplitWatch {
@@ -70,8 +70,8 @@ export class ChainSplits {
         return target === undefined || view.hasTarget(slot, target) ? [] : [[valueRoot(value), target.root] as const]
       })
       const targets = new Map(others)
-      const votes = [...prepared.values()].flatMap((root) => targets.get(root) ?? [])
-      const count = votes.length > spare ? await this.#countElsewhere(slot, votes, signal) : 0
+      const attestations = [...prepared.values()].flatMap((root) => targets.get(root) ?? [])
+      const count = attestations.length > spare ? await this.#countElsewhere(slot, attestations, signal) : 0
       if (count > spare) found = this.report(slot, `${count} of ${pool.members.length} members are on another chain than this node`)
     }
     const keepLooking = async (): Promise<void> => {

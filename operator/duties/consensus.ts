@@ -10,7 +10,7 @@ import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
 import { leaderOf, qbftIdentity } from '../protocol/qbft/identity.ts'
 import { QbftSession } from '../protocol/qbft/session.ts'
 import type { Decision, QbftInstance, QbftMessage } from '../protocol/qbft/types.ts'
-import { INSTANCE_CODES, isDoubt } from '../protocol/qbft/types.ts'
+import { INSTANCE_CODES, isSuspected } from '../protocol/qbft/types.ts'
 import { DutyError } from './reasons.ts'
 import type { AggregateDuty, AttestationDuty, DutyPool, PayloadAttestationDuty, ProposalDuty, SyncContributionDuty } from './types.ts'
 import { dutyId } from './types.ts'
@@ -18,7 +18,7 @@ import { dutyId } from './types.ts'
 /**
  * The largest value that members accept from each other, in bytes. An attestation is an SSZ
  * AttestationData, and a payload attestation its data. A proposal is a block of 10 MiB without its
- * blobs (docs/decisions/0009-blocks-of-any-size.md). The sums of aggregators have a bit for each
+ * blobs (docs/decisions/0009-blocks-of-any-size.md). Aggregates have a bit for each
  * validator: at most 2,048 in a committee.
  */
 export const MAX_VALUE_BYTES = {
@@ -42,10 +42,10 @@ const EARLY_BYTES_PER_PRODUCER = MAX_VALUE_BYTES.proposal + EARLY_SLACK_BYTES
 /** Bytes that all early messages may take, whoever sent them. */
 const EARLY_BYTES = 8 * EARLY_BYTES_PER_PRODUCER
 /**
- * Bytes that each producer has beside that, for early votes. Otherwise eight liars could take the
- * room of all others.
+ * Bytes that each producer has beside that, for early attestations. Otherwise eight liars could
+ * take the room of all others.
  */
-const EARLY_BYTES_OF_VOTES = 2 * EARLY_SLACK_BYTES
+const EARLY_BYTES_OF_ATTESTATIONS = 2 * EARLY_SLACK_BYTES
 
 /**
  * Pauses before the beacon node is asked again for a value, in lengths of the first round. Each is
@@ -59,8 +59,8 @@ const RETRY = { first: 1 / 8, longest: 4 } as const
  */
 const BLOCK_ROUND_MS = 700
 /**
- * Rounds that last as long as the first. By then the third leader has a block. And a vote is
- * decided before aggregators need it, though the second leader lacked a late block.
+ * Rounds that last as long as the first. By then the third leader has a block. And an attestation
+ * is decided before aggregators need it, though the second leader lacked a late block.
  */
 const EVEN_ROUNDS: Partial<Record<ConsensusType, number>> = { proposal: 2, attestation: 3 }
 /**
@@ -106,12 +106,12 @@ export type AgreeQuestion = {
   readonly onChange: (listener: () => void) => () => void
 }
 
-type Early = { readonly producer: ProducerId; readonly bodies: Uint8Array[]; bytes: number }
+type EarlyMessages = { readonly producer: ProducerId; readonly bodies: Uint8Array[]; bytes: number }
 
 type Instance = {
   readonly type: ConsensusType
   readonly slot: number
-  readonly early: Map<MemberIndex, Early>
+  readonly early: Map<MemberIndex, EarlyMessages>
   readonly decided: PromiseWithResolvers<Uint8Array>
   receive: ((from: MemberIndex, body: Uint8Array) => void) | undefined
   close: () => void
@@ -124,7 +124,7 @@ export class Consensus {
   readonly #earlyBytes = new Map<ProducerId, number>()
   #earlySum = 0
   /** When each producer was last heard, or first had a common duty with this node. */
-  readonly #heard = new Map<ProducerId, number>()
+  readonly #lastSeen = new Map<ProducerId, number>()
 
   constructor(ports: ConsensusPorts) {
     this.#ports = ports
@@ -138,7 +138,7 @@ export class Consensus {
     const instance = this.#instanceOf(key)
     const producer = key.pool.members[from - 1]
     if (producer === undefined) return
-    this.#heard.set(producer, this.#ports.clock.now())
+    this.#lastSeen.set(producer, this.#ports.clock.now())
     if (instance.receive !== undefined) {
       instance.receive(from, body)
       return
@@ -147,7 +147,7 @@ export class Consensus {
     const size = body.length + EARLY_FRAME_BYTES
     const inAll = (this.#earlyBytes.get(producer) ?? 0) + size
     if (early.bytes + size > MAX_VALUE_BYTES[key.type] + EARLY_SLACK_BYTES || inAll > EARLY_BYTES_PER_PRODUCER) return
-    if (this.#earlySum + size > EARLY_BYTES && inAll > EARLY_BYTES_OF_VOTES) return
+    if (this.#earlySum + size > EARLY_BYTES && inAll > EARLY_BYTES_OF_ATTESTATIONS) return
     this.#earlySum += size
     early.bytes += size
     early.bodies.push(body)
@@ -159,7 +159,7 @@ export class Consensus {
   async agree(question: AgreeQuestion, signal: AbortSignal): Promise<Decision> {
     const { duty, always, input, onChange } = question
     const instance = this.#instanceOf(duty)
-    for (const producer of duty.pool.members) if (!this.#heard.has(producer)) this.#heard.set(producer, this.#ports.clock.now())
+    for (const producer of duty.pool.members) if (!this.#lastSeen.has(producer)) this.#lastSeen.set(producer, this.#ports.clock.now())
     const progress = {
       heard: new Set<MemberIndex>(),
       refused: new Set<Uint8Array>(),
@@ -315,7 +315,7 @@ export class Consensus {
       onDecided: callbacks.onDecided,
       onFault: ({ member, fault }) => {
         const producer = pool.members[member - 1]
-        if (isDoubt(fault)) log.info('a cluster member lies or lags behind', { duty: id, producer, fault })
+        if (isSuspected(fault)) log.info('a cluster member lies or lags behind', { duty: id, producer, fault })
         else log.warn('a cluster member broke consensus rules', { duty: id, member, producer, fault })
       },
       onRound: callbacks.onRound,
@@ -324,7 +324,7 @@ export class Consensus {
 
   #isAway(producer: ProducerId | undefined): boolean {
     const { clock, awayAfterMs, network } = this.#ports
-    const heard = producer === undefined || producer === network.self ? undefined : this.#heard.get(producer)
+    const heard = producer === undefined || producer === network.self ? undefined : this.#lastSeen.get(producer)
     return heard !== undefined && clock.now() - heard > awayAfterMs
   }
 
@@ -379,7 +379,7 @@ type Progress = {
 function failureOf({ heard, refused, input, inputFailure, silenced }: Progress, pool: DutyPool): DutyError {
   if (silenced !== undefined) return new DutyError('SIGNER_REFUSED', reasonOf(silenced))
   if (input === undefined && inputFailure instanceof DutyError) return inputFailure
-  const voices = heard.size + 1
-  if (voices < pool.quorum) return new DutyError('MEMBERS_SILENT', `${voices} of ${pool.members.length}, expected ${pool.quorum}`)
+  const present = heard.size + 1
+  if (present < pool.quorum) return new DutyError('MEMBERS_SILENT', `${present} of ${pool.members.length}, expected ${pool.quorum}`)
   return new DutyError(refused.size > 0 ? 'VALUE_REFUSED' : 'NO_CONSENSUS')
 }

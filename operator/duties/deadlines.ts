@@ -4,11 +4,13 @@ import type { SlotClock } from './time.ts'
 import type { DutyType } from './types.ts'
 
 type Due = {
-  /** When to vote for the head, also if the slot has no block yet. */
-  readonly vote: number
-  /** When aggregators sum up the signatures. */
-  readonly sumUp: number
-  /** When to look whether the payload came: after it is due, and before the vote on it is. */
+  /** When to attest to the head, also if the slot has no block yet. */
+  readonly attestation: number
+  /** When aggregates are due. */
+  readonly aggregate: number
+  /**
+   * When to look whether the payload came: after it is due, and before the payload attestation is.
+   */
   readonly payload: number
 }
 
@@ -25,8 +27,8 @@ export function dueIn(beacon: Pick<BeaconNode, 'spec' | 'hasSeparatePayloads'>, 
   }
   const payload = (part('PAYLOAD_DUE_BPS', 1 / 2) + part('PAYLOAD_ATTESTATION_DUE_BPS', 3 / 4)) / 2
   return beacon.hasSeparatePayloads(slot)
-    ? { vote: part('ATTESTATION_DUE_BPS_GLOAS', 1 / 4), sumUp: part('AGGREGATE_DUE_BPS_GLOAS', 1 / 2), payload }
-    : { vote: part('ATTESTATION_DUE_BPS', 1 / 3), sumUp: part('AGGREGATE_DUE_BPS', 2 / 3), payload }
+    ? { attestation: part('ATTESTATION_DUE_BPS_GLOAS', 1 / 4), aggregate: part('AGGREGATE_DUE_BPS_GLOAS', 1 / 2), payload }
+    : { attestation: part('ATTESTATION_DUE_BPS', 1 / 3), aggregate: part('AGGREGATE_DUE_BPS', 2 / 3), payload }
 }
 
 /** Slots before an attestation in which its aggregators are selected: their nodes need peers. */

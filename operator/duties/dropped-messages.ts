@@ -12,7 +12,7 @@ const TOLD = /^10+$/
  * Counts messages that this node could not use, and names producers that send many. A few are
  * usual: clocks differ, and nodes restart.
  */
-export class UnusedMessages {
+export class DroppedMessages {
   readonly #ports: { readonly metrics: Pick<DutyMetrics, 'messageDropped'>; readonly log: Log }
   readonly #counts = new BoundedMap<string, number>(KEPT)
 

@@ -65,7 +65,7 @@ export class DutyTable {
     return this.proposalsIn(epoch).map((duty) => ({ ...duty, type: 'preferences', dependentRoot }))
   }
 
-  /** Returns the votes of an epoch on payloads. */
+  /** Returns the payload attestations of an epoch. */
   payloadAttestationsIn(epoch: Epoch): readonly PayloadAttestationDuty[] {
     return this.#ofPools(epoch, this.#known['payload committee']).map(([pool, { slot }]) => ({ type: 'payload-attestation', pool, slot }))
   }

@@ -118,8 +118,8 @@ export class HeadChoice {
 
   /** Returns when members stop waiting for one head to win. */
   #lateIn({ slot }: SyncMessageDuty): Milliseconds {
-    const { vote, sumUp } = dueIn(this.#ports.beacon, slot)
-    return this.#ports.time.startOf(slot + (vote + sumUp) / 2)
+    const { attestation, aggregate } = dueIn(this.#ports.beacon, slot)
+    return this.#ports.time.startOf(slot + (attestation + aggregate) / 2)
   }
 
   /** Returns the heads that this member should sign now, beside those that it has signed. */

@@ -5,7 +5,7 @@ import { openDutyFrame, readBlobsBody, readPartialBody } from '../protocol/messa
 import type { Blobs } from './blobs.ts'
 import type { Consensus, ConsensusType } from './consensus.ts'
 import { MAX_VALUE_BYTES } from './consensus.ts'
-import type { UnusedMessages } from './dropped-messages.ts'
+import type { DroppedMessages } from './dropped-messages.ts'
 import type { HeadChoice } from './head-choice.ts'
 import type { DropReason } from './metrics.ts'
 import type { Partials } from './partials.ts'
@@ -22,7 +22,7 @@ export type RouterPorts = {
   readonly partials: Partials
   readonly blobs: Blobs
   readonly heads: HeadChoice
-  readonly unused: UnusedMessages
+  readonly unused: DroppedMessages
   /** Returns whether any member can be at work on a duty of this slot now. */
   readonly isCurrent: (type: DutyType, slot: Slot) => boolean
   readonly epochOf: (slot: Slot) => Epoch

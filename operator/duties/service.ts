@@ -14,7 +14,7 @@ import { Builders } from './builders.ts'
 import { ChainSplits } from './chain-split.ts'
 import { Consensus } from './consensus.ts'
 import { isCurrent, SELECTED_AHEAD } from './deadlines.ts'
-import { UnusedMessages } from './dropped-messages.ts'
+import { DroppedMessages } from './dropped-messages.ts'
 import { DutyTable } from './duty-table.ts'
 import { HeadChoice } from './head-choice.ts'
 import type { DutyMetrics } from './metrics.ts'
@@ -93,7 +93,7 @@ export class DutyService {
   readonly #builders: Builders
   readonly #heads: HeadChoice
   readonly #tracker: DutyTracker
-  readonly #unused: UnusedMessages
+  readonly #unused: DroppedMessages
   readonly #perform: Perform<Duty>
   /** Aborts when this service ends. */
   readonly #end = new AbortController()
@@ -118,7 +118,7 @@ export class DutyService {
     const { signer } = ports
     this.#heads = new HeadChoice({ beacon, signer, partials: this.#partials, view: this.#view, time: this.#time })
     this.#tracker = new DutyTracker(ports)
-    this.#unused = new UnusedMessages(ports)
+    this.#unused = new DroppedMessages(ports)
     this.#perform = this.#pipelines()
   }
 
@@ -289,7 +289,7 @@ export class DutyService {
     this.#beginPayloadAttestations(signal)
   }
 
-  /** Starts the votes on this slot's payload. Without a block there is nothing to vote on. */
+  /** Starts this slot's payload attestations. Without a block there is nothing to attest to. */
   #beginPayloadAttestations(signal: AbortSignal): void {
     const slot = this.#time.now() as Slot
     if (signal.aborted || this.#view.headSlot !== slot) return

@@ -66,7 +66,10 @@ export type ProposalDuty = Of<'proposal'>
 export type BlockWithPayload = ProducedBlock & { readonly payloadRoot: Root }
 /** The payload of a block that this member has signed. */
 export type PayloadDuty = Of<'payload'> & { readonly block: BlockWithPayload }
-/** A vote on whether a slot's payload came in time, by a member of the payload committee. */
+/**
+ * A payload attestation: whether a slot's payload came in time, by a member of the payload
+ * committee.
+ */
 export type PayloadAttestationDuty = Of<'payload-attestation'>
 /**
  * Tells nodes whom the payload of a coming proposal has to pay. The block `dependentRoot` decided
@@ -79,11 +82,11 @@ export type RandaoDuty = Of<'randao'>
 export type SyncMessageDuty = Of<'sync-message'> & { readonly member: SyncDuty }
 /** The signature of the slot. It decides whether the validator also publishes a contribution. */
 export type SyncSelectionDuty = Of<'sync-selection'> & Pick<SyncMessageDuty, 'member'>
-/** The sum of the signatures of the validator's subcommittee. */
+/** The aggregate of the signatures of the validator's subcommittee. */
 export type SyncContributionDuty = Of<'sync-contribution'> & Pick<SyncMessageDuty, 'member'> & { readonly proof: BlsSignature }
 /** The signature of an attestation's slot. It decides whether the validator is an aggregator. */
 export type SelectionDuty = Of<'selection'> & Pick<AttestationDuty, 'attester'>
-/** The sum of the attestations of the validator's committee. */
+/** The aggregate of the attestations of the validator's committee. */
 export type AggregateDuty = Of<'aggregate'> & Pick<AttestationDuty, 'attester'> & { readonly proof: BlsSignature }
 /** The registration with builders, in the first slot of an epoch. */
 export type RegistrationDuty = Of<'registration'>

@@ -1,5 +1,5 @@
 import type { MemberIndex } from '../../client/ids.ts'
-import { Early } from '../ceremonies/early-messages.ts'
+import { EarlyMessages } from '../ceremonies/early-messages.ts'
 import { levelOf } from '../ceremonies/faults.ts'
 import { agreedBytes, type Subject } from '../protocol/messages/ceremony-codec.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
@@ -13,7 +13,7 @@ import { type KeygenRun, slotsInMs } from './run.ts'
 const EARLY_MESSAGES = 8
 
 export type AgreementOptions = {
-  readonly run: Pick<KeygenRun, 'ports' | 'ceremony' | 'room'>
+  readonly run: Pick<KeygenRun, 'ports' | 'ceremony' | 'session'>
   readonly about: Subject
   /** Returns the value that this node would propose now. Undefined while there is none. */
   readonly input: () => Uint8Array | undefined
@@ -30,7 +30,7 @@ export class Agreement {
   readonly #options: AgreementOptions
   readonly #identity: QbftIdentity
   readonly #session: QbftSession
-  readonly #early = new Early<MemberIndex, QbftMessage>(EARLY_MESSAGES)
+  readonly #early = new EarlyMessages<MemberIndex, QbftMessage>(EARLY_MESSAGES)
   readonly #decided = Promise.withResolvers<Uint8Array>()
   /** Members that reported a decision without a proof. No other report of theirs is checked. */
   readonly #liars = new Set<MemberIndex>()
@@ -43,7 +43,7 @@ export class Agreement {
   constructor(options: AgreementOptions) {
     this.#options = options
     const { run, about } = options
-    const { ports, ceremony, room } = run
+    const { ports, ceremony, session } = run
     const { members, context } = ceremony
     const { poolId, round: height, size, threshold, self } = context
     const { log } = ports
@@ -67,8 +67,8 @@ export class Agreement {
       isValid: (value, vouched) => this.#within(() => options.isValid(value, vouched)),
       identity: this.#identity,
       clock: ports.clock,
-      broadcast: (message) => room.sayQbft(about, message),
-      send: (to, message) => room.sayQbft(about, message, to),
+      broadcast: (message) => session.sayQbft(about, message),
+      send: (to, message) => session.sayQbft(about, message, to),
       onDecided: ({ proof, value }) => this.#decide({ kind: 'decided', proof, value }),
       onFault: ({ member, fault }) =>
         log[levelOf(fault)]('fault in an agreement', { ...instance, producer: members[member - 1]?.id, fault }),
@@ -77,7 +77,7 @@ export class Agreement {
         this.#propose()
       },
     })
-    room.listen(about, (from, message) => this.#receive(from, message))
+    session.listen(about, (from, message) => this.#receive(from, message))
   }
 
   /** The decision as a message, for members that have not heard it. */

@@ -28,12 +28,12 @@ export class Dealings {
 
   /** Opens one after the other until the signal aborts. */
   async run(): Promise<never> {
-    const { room, signal } = this.#run
+    const { session, signal } = this.#run
     for (;;) {
-      const next = await room.board.until(() => this.#unopened(), signal)
-      this.#verdicts.set(room.hashOf(next.dealing), await this.#open(next))
+      const next = await session.board.until(() => this.#unopened(), signal)
+      this.#verdicts.set(session.hashOf(next.dealing), await this.#open(next))
       signal.throwIfAborted()
-      room.board.wake()
+      session.board.wake()
     }
   }
 
@@ -47,16 +47,16 @@ export class Dealings {
    * name no key that its owner has not signed, unless that owner is out anyway.
    */
   accepted(dealer: MemberIndex): Dealing | undefined {
-    const { room, ceremony } = this.#run
+    const { session, ceremony } = this.#run
     const members = this.#roster.members
-    const [first] = room.board.said('dealing', dealer)
+    const [first] = session.board.said('dealing', dealer)
     if (members === undefined || first === undefined || !members.includes(dealer)) return undefined
     const { dealing } = first
-    const verdict = this.#verdicts.get(room.hashOf(dealing))
+    const verdict = this.#verdicts.get(session.hashOf(dealing))
     if (verdict !== 'good' && !(verdict === 'other' && !members.includes(ceremony.context.self))) return undefined
     const areSigned = dealing.joinKeys.every((key, at) => {
       const member = (at + 1) as MemberIndex
-      return key === null || room.faults.isDisqualified(member) || room.joinOf(member, key) !== undefined
+      return key === null || session.faults.isDisqualified(member) || session.joinOf(member, key) !== undefined
     })
     const isForAll = members.every((member) => (dealing.joinKeys[member - 1] ?? null) !== null)
     return areSigned && isForAll ? dealing : undefined
@@ -64,10 +64,10 @@ export class Dealings {
 
   /** Returns whether there is nothing to wait for from this member. */
   isSettled(dealer: MemberIndex): boolean {
-    const { room } = this.#run
-    if (room.faults.isDisqualified(dealer) || this.accepted(dealer) !== undefined) return true
-    const [first] = room.board.said('dealing', dealer)
-    return first !== undefined && this.#verdicts.get(room.hashOf(first.dealing)) === 'bad'
+    const { session } = this.#run
+    if (session.faults.isDisqualified(dealer) || this.accepted(dealer) !== undefined) return true
+    const [first] = session.board.said('dealing', dealer)
+    return first !== undefined && this.#verdicts.get(session.hashOf(first.dealing)) === 'bad'
   }
 
   /**
@@ -75,21 +75,21 @@ export class Dealings {
    * key.
    */
   #unopened(): SignedDealing | undefined {
-    const { room } = this.#run
-    for (const dealer of room.board.authors()) {
-      for (const said of room.board.said('dealing', dealer)) {
-        if (this.#verdicts.has(room.hashOf(said.dealing))) continue
-        if (room.joinOf(dealer, said.dealing.joinKeys[dealer - 1]) !== undefined) return said
+    const { session } = this.#run
+    for (const dealer of session.board.authors()) {
+      for (const said of session.board.said('dealing', dealer)) {
+        if (this.#verdicts.has(session.hashOf(said.dealing))) continue
+        if (session.joinOf(dealer, said.dealing.joinKeys[dealer - 1]) !== undefined) return said
       }
     }
     return undefined
   }
 
   async #open(said: SignedDealing): Promise<Verdict> {
-    const { ports, ceremony, room } = this.#run
+    const { ports, ceremony, session } = this.#run
     const { context } = ceremony
     const { dealing } = said
-    const ownKey = room.board.said('join', context.self)[0]?.joinKey
+    const ownKey = session.board.said('join', context.self)[0]?.joinKey
     if (ownKey === undefined || dealing.joinKeys[context.self - 1] !== ownKey) {
       const reason = shownFault(dealing, context)
       if (reason === undefined) return 'other'
@@ -104,29 +104,29 @@ export class Dealings {
   }
 
   #accuse(said: SignedDealing, reason: string): void {
-    const { room } = this.#run
+    const { session } = this.#run
     const { dealer } = said.dealing
     const place = badCommitment(said.dealing)
-    room.accuse({ member: dealer, rule: 'BAD_DEALING', reason: `member ${dealer} dealt badly: ${reason}` })
+    session.accuse({ member: dealer, rule: 'BAD_DEALING', reason: `member ${dealer} dealt badly: ${reason}` })
     // A member that has not got it yet sees it too.
-    room.board.show('dealing', dealer)
-    if (place !== undefined) room.raiseCommitment(said, place)
+    session.board.show('dealing', dealer)
+    if (place !== undefined) session.raiseCommitment(said, place)
   }
 
   async #complain(dealing: Dealing, reason: string): Promise<void> {
-    const { ports, ceremony, room } = this.#run
+    const { ports, ceremony, session } = this.#run
     const { context } = ceremony
     const { dealer } = dealing
-    const join = room.joinOf(dealer, dealing.joinKeys[dealer - 1])
+    const join = session.joinOf(dealer, dealing.joinKeys[dealer - 1])
     const producer = ceremony.members[dealer - 1]?.id
     ports.log.warn('bad share received', { pool: context.poolId, round: context.round, producer, reason })
-    if (join === undefined || room.faults.isDisqualified(dealer)) return
+    if (join === undefined || session.faults.isDisqualified(dealer)) return
     const complaint = await ports.secrets.complain(context, dealing, join.proof)
     if (complaint === null) return
-    const about = room.hashOf(dealing)
+    const about = session.hashOf(dealing)
     const digest = complaintDigest(context, complaint, about)
     const signature = ports.operatorKey.signOnce(complaintOnceKey(context, dealer, about), digest)
-    room.complain({ kind: 'complaint', complaint, signature })
+    session.complain({ kind: 'complaint', complaint, signature })
   }
 }
 

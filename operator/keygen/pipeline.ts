@@ -14,7 +14,7 @@ import { Dealings } from './dealings.ts'
 import { publish } from './publish.ts'
 import { Reveals } from './reveals.ts'
 import { Roster } from './roster.ts'
-import { type KeygenRun, patiently, pause, slotsInMs } from './run.ts'
+import { type KeygenRun, pause, slotsInMs, waitForSlots } from './run.ts'
 import { Transcripts } from './transcripts.ts'
 
 /** Slots in which all that take part can deal. */
@@ -29,7 +29,7 @@ const CREDENTIALS_PREFIX = `0x02${'00'.repeat(11)}`
 type Stages = { readonly roster: Roster; readonly dealings: Dealings; readonly transcripts: Transcripts }
 
 /**
- * Plays a key generation from its first message to its publication (docs/dkg.md). join → deal →
+ * Runs a key generation from its first message to its publication (docs/dkg.md). join → deal →
  * verify → agree → reveal → result → participate → publish → confirm. Bad and silent members are
  * left out on the way. A restarted or late member goes on where the others are. Rejects with the
  * signal's reason when the round is over.
@@ -47,7 +47,7 @@ export async function runCeremony(run: KeygenRun): Promise<never> {
 }
 
 async function runStages(run: KeygenRun, stages: Stages): Promise<never> {
-  const { ports, room, signal } = run
+  const { ports, session, signal } = run
   const began = ports.clock.now()
   await join(run, stages)
   await deal(run, stages)
@@ -55,22 +55,22 @@ async function runStages(run: KeygenRun, stages: Stages): Promise<never> {
   const transcript = await agree(run, stages)
   const { reveals, holdsShare } = await reveal(run, stages, transcript)
   // Late reveals are judged too, so that the author of a wrong one is named.
-  room.board.until(() => (reveals.judge().size === run.ceremony.members.length ? true : undefined), signal).catch(() => undefined)
+  session.board.until(() => (reveals.judge().size === run.ceremony.members.length ? true : undefined), signal).catch(() => undefined)
 
   run.progress.enter('result')
   const result = reveals.result()
   // A member without a share has nothing to sign with. The others do the rest.
-  if (!holdsShare) return room.board.until<never>(() => undefined, signal)
+  if (!holdsShare) return session.board.until<never>(() => undefined, signal)
   const outcome = await participate(run, result)
   ports.observer.onSigned(run.ceremony.context, ports.clock.now() - began)
   return publish(run, { outcome, participants: receiversOf(transcript) })
 }
 
-function say({ ports, ceremony, room, signal }: KeygenRun, statement: CeremonyStatement): void {
+function say({ ports, ceremony, session, signal }: KeygenRun, statement: CeremonyStatement): void {
   signal.throwIfAborted()
   const { context } = ceremony
   const signature = ports.operatorKey.signOnce(ceremonyOnceKey(context, statement.kind), ceremonyDigest(context, statement))
-  room.say({ ...statement, signature })
+  session.say({ ...statement, signature })
 }
 
 async function join(run: KeygenRun, { roster, transcripts }: Stages): Promise<void> {
@@ -82,7 +82,7 @@ async function join(run: KeygenRun, { roster, transcripts }: Stages): Promise<vo
 }
 
 async function deal(run: KeygenRun, { roster, dealings, transcripts }: Stages): Promise<void> {
-  const { ports, ceremony, progress, room } = run
+  const { ports, ceremony, progress, session } = run
   const { context } = ceremony
   progress.enter('deal', slotsInMs(run, DEAL_SLOTS))
   const decided = transcripts.decided()
@@ -97,20 +97,20 @@ async function deal(run: KeygenRun, { roster, dealings, transcripts }: Stages): 
     progress.waitFor(waitingFor)
     return waitingFor.length === 0 || transcripts.decided() !== undefined ? true : undefined
   }
-  await patiently(run, isDone, DEAL_SLOTS)
+  await waitForSlots(run, isDone, DEAL_SLOTS)
   // Fewer than t dealings make no key. Then there is nothing to say about them.
   const accepted = (): number => (roster.members ?? []).filter((member) => dealings.accepted(member) !== undefined).length
-  await room.board.until(() => (accepted() >= context.threshold ? true : isDone()), run.signal)
+  await session.board.until(() => (accepted() >= context.threshold ? true : isDone()), run.signal)
 }
 
 async function verify(run: KeygenRun, { roster, dealings, transcripts }: Stages): Promise<void> {
-  const { ports, ceremony, progress, room } = run
+  const { ports, ceremony, progress, session } = run
   const { context } = ceremony
   progress.enter('verify', slotsInMs(run, CHECK_SLOTS))
   if (transcripts.decided() === undefined && roster.includes(context.self)) {
-    const good = room.board.authors().map((dealer): Root | null => {
+    const good = session.board.authors().map((dealer): Root | null => {
       const dealing = dealings.accepted(dealer)
-      return dealing === undefined ? null : room.hashOf(dealing)
+      return dealing === undefined ? null : session.hashOf(dealing)
     })
     say(run, { kind: 'checked', member: context.self, dealings: await ports.secrets.check(context, good) })
   }
@@ -119,7 +119,7 @@ async function verify(run: KeygenRun, { roster, dealings, transcripts }: Stages)
     progress.waitFor(waitingFor)
     return waitingFor.length === 0 || transcripts.decided() !== undefined ? true : undefined
   }
-  const isComplete = await patiently(run, isDone, CHECK_SLOTS)
+  const isComplete = await waitForSlots(run, isDone, CHECK_SLOTS)
   if (isComplete === undefined) transcripts.expire()
   // What is complete here may not be so for others.
   else
@@ -130,16 +130,16 @@ async function verify(run: KeygenRun, { roster, dealings, transcripts }: Stages)
 }
 
 async function agree(run: KeygenRun, { transcripts }: Stages): Promise<Transcript> {
-  const { ceremony, progress, room, ports } = run
+  const { ceremony, progress, session, ports } = run
   const { agreement } = transcripts
   progress.enter('agree')
   agreement.start()
-  const transcript = await room.board.until(() => {
+  const transcript = await session.board.until(() => {
     progress.waitFor(transcripts.unchecked())
     agreement.reconsider()
     return transcripts.decided()
   }, run.signal)
-  if (agreement.decision !== undefined) room.keepDecision('transcript', agreement.decision)
+  if (agreement.decision !== undefined) session.keepDecision('transcript', agreement.decision)
   progress.agreed({ qualified: transcript.qualified })
   const { size, poolId, round } = ceremony.context
   if (transcript.qualified.length < size) {
@@ -154,12 +154,12 @@ async function agree(run: KeygenRun, { transcripts }: Stages): Promise<Transcrip
 }
 
 async function reveal(run: KeygenRun, { dealings }: Stages, transcript: Transcript) {
-  const { ports, ceremony, progress, room, signal } = run
+  const { ports, ceremony, progress, session, signal } = run
   const { context } = ceremony
   const { qualified, dealingHashes } = transcript
   progress.enter('reveal')
-  room.expect(dealingHashes)
-  const chosen = await room.board.until(() => {
+  session.expect(dealingHashes)
+  const chosen = await session.board.until(() => {
     const lacking = qualified.filter((dealer) => dealings.verdictOn(dealingHashes[dealer - 1] ?? NONE) === undefined)
     progress.waitFor(lacking)
     return lacking.length > 0 ? undefined : dealingHashes.map((hash, at) => dealingAt(run, at, hash))
@@ -180,19 +180,19 @@ async function reveal(run: KeygenRun, { dealings }: Stages, transcript: Transcri
   }
   // Any t reveals make the key, so nobody can stop or change it now. The others get a moment,
   // because it costs more to calculate what they would say.
-  await patiently(run, isRevealedBy(receivers.length), REVEAL_SLOTS)
-  await room.board.until(isRevealedBy(context.threshold), signal)
+  await waitForSlots(run, isRevealedBy(receivers.length), REVEAL_SLOTS)
+  await session.board.until(isRevealedBy(context.threshold), signal)
   return { reveals, holdsShare }
 }
 
 const NONE: Root = toRoot(`0x${'00'.repeat(32)}`)
 
-function dealingAt({ room }: KeygenRun, at: number, hash: Root | null): Dealing | null {
-  return hash === null ? null : (room.dealingOf((at + 1) as MemberIndex, hash)?.dealing ?? null)
+function dealingAt({ session }: KeygenRun, at: number, hash: Root | null): Dealing | null {
+  return hash === null ? null : (session.dealingOf((at + 1) as MemberIndex, hash)?.dealing ?? null)
 }
 
 async function participate(run: KeygenRun, result: CeremonyResult) {
-  const { ports, ceremony, room, signal, progress } = run
+  const { ports, ceremony, session, signal, progress } = run
   const { context } = ceremony
   const { secrets } = ports
   progress.enter('participate')
@@ -203,6 +203,6 @@ async function participate(run: KeygenRun, result: CeremonyResult) {
   // The share is on disk before anyone may count on this member to sign with it.
   await secrets.commit(context, { ...result, members: ceremony.members.map(({ id }) => id) })
   signal.throwIfAborted()
-  room.say({ kind: 'participation', member: context.self, partial, participation: ports.signingKey.sign(resultDigest) })
+  session.say({ kind: 'participation', member: context.self, partial, participation: ports.signingKey.sign(resultDigest) })
   return { result, depositRoot, resultDigest }
 }

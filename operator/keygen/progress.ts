@@ -1,6 +1,6 @@
 import type { MemberIndex, Milliseconds } from '../../client/ids.ts'
 import type { CeremonyStage } from '../../client/operator/ceremony-stages.ts'
-import type { FaultBook, JudgedComplaint } from '../ceremonies/faults.ts'
+import type { FaultLog, JudgedComplaint } from '../ceremonies/faults.ts'
 import type { Ceremony, CeremonyPorts, CeremonyProgress } from '../ceremonies/types.ts'
 
 type Changing = Pick<CeremonyProgress, 'stage' | 'since' | 'waitingFor' | 'patienceUntil' | 'roster' | 'qualified'>
@@ -11,12 +11,12 @@ export class Progress {
   hindrance: string | undefined
   readonly #ports: Pick<CeremonyPorts, 'observer' | 'clock'>
   readonly #ceremony: Ceremony
-  readonly #faults: FaultBook
+  readonly #faults: FaultLog
   readonly #complaints: JudgedComplaint[] = []
   #changing: Changing
   #told = ''
 
-  constructor(ports: Pick<CeremonyPorts, 'observer' | 'clock'>, ceremony: Ceremony, faults: FaultBook) {
+  constructor(ports: Pick<CeremonyPorts, 'observer' | 'clock'>, ceremony: Ceremony, faults: FaultLog) {
     this.#ports = ports
     this.#ceremony = ceremony
     this.#faults = faults

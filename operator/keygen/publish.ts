@@ -4,16 +4,16 @@ import type { MemberIndex, Root } from '../../client/ids.ts'
 import type { Call } from '../../upkeep/core/ports/chain.ts'
 import { HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import { TURN_BLOCKS } from '../../upkeep/core/turns.ts'
-import { passBlocks } from '../core/wait-for-blocks.ts'
+import { waitForBlocks } from '../core/wait-for-blocks.ts'
 import { publicKeyToEip2537, signatureToEip2537 } from '../protocol/bls/points.ts'
 import { wordsOf } from '../protocol/bls/words.ts'
 import type { CeremonyResult } from '../protocol/messages/ceremony.ts'
 import type { ParticipationMessage } from '../protocol/messages/ceremony-codec.ts'
 import { packedShares } from '../protocol/messages/public-shares.ts'
-import { type KeygenRun, patiently, pause } from './run.ts'
+import { type KeygenRun, pause, waitForSlots } from './run.ts'
 
 /** Slots that t signatures wait for the others, so that a slow member is not left out. */
-const REST_SLOTS = 1
+const GRACE_SLOTS = 1
 /** The contract refuses for now: the network takes no new pool at present. */
 const NOT_YET = ['NotEnoughFreeEther', 'EnoughSparePools']
 
@@ -29,8 +29,8 @@ export type Publishing = {
  * turns until the chain shows it. Never resolves. Rejects with the signal's reason.
  */
 export async function publish(run: KeygenRun, publishing: Publishing): Promise<never> {
-  const { ports, ceremony, room, progress, signal } = run
-  const { board } = room
+  const { ports, ceremony, session, progress, signal } = run
+  const { board } = session
   const { self, size, threshold, poolId, round } = ceremony.context
 
   progress.enter('publish')
@@ -43,10 +43,10 @@ export async function publish(run: KeygenRun, publishing: Publishing): Promise<n
     progress.waitFor(missing)
     return missing.length === 0 ? true : undefined
   }
-  await patiently(run, isComplete, REST_SLOTS)
+  await waitForSlots(run, isComplete, GRACE_SLOTS)
   // In each round another member has the first turn.
   const turn = (((self - 1 - round) % size) + size) % size
-  await passBlocks(ports, turn * TURN_BLOCKS, signal)
+  await waitForBlocks(ports, turn * TURN_BLOCKS, signal)
 
   const judged = new Map<MemberIndex, boolean>()
   for (;;) {
@@ -63,7 +63,7 @@ export async function publish(run: KeygenRun, publishing: Publishing): Promise<n
     } else {
       ports.log.warn('ceremony not published yet', facts)
     }
-    await passBlocks(ports, size * TURN_BLOCKS, signal)
+    await waitForBlocks(ports, size * TURN_BLOCKS, signal)
   }
 }
 
@@ -87,11 +87,11 @@ async function goodOnes(
   publishing: Publishing,
   judged: Map<MemberIndex, boolean>,
 ): Promise<readonly ParticipationMessage[]> {
-  const { room, ceremony, signal } = run
+  const { session, ceremony, signal } = run
   for (;;) {
-    const said = await room.board.until(() => {
+    const said = await session.board.until(() => {
       if (run.isRegistered()) return undefined
-      const all = [...room.board.got('participation').values()]
+      const all = [...session.board.got('participation').values()]
       const isNews = all.some(({ member }) => !judged.has(member))
       const good = all.filter(({ member }) => judged.get(member))
       return isNews || good.length >= ceremony.context.threshold ? all : undefined

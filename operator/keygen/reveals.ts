@@ -28,9 +28,9 @@ export class Reveals {
 
   /** Returns the members that have proven their public share. */
   judge(): ReadonlyMap<MemberIndex, RevealedPoints> {
-    const { room } = this.#run
-    for (const member of room.board.authors()) {
-      for (const { reveal } of room.board.said('reveal', member)) {
+    const { session } = this.#run
+    for (const member of session.board.authors()) {
+      for (const { reveal } of session.board.said('reveal', member)) {
         if (this.#judged.has(reveal)) continue
         this.#judged.add(reveal)
         this.#open(reveal)
@@ -45,13 +45,13 @@ export class Reveals {
   }
 
   #open(reveal: Reveal): void {
-    const { room, ceremony } = this.#run
+    const { session, ceremony } = this.#run
     const { member } = reveal
     try {
       this.#points.set(member, openReveal(ceremony.context, this.#polynomials, reveal))
     } catch (error) {
       if (!(error instanceof DkgError)) throw error
-      room.accuse({
+      session.accuse({
         member,
         rule: 'BAD_REVEAL',
         reason: `member ${member} revealed what it cannot prove: ${error.message} (${error.code})`,

@@ -3,7 +3,7 @@ import { logged } from '../../ethereum/core/background.ts'
 import { CodecError } from '../protocol/messages/bytes.ts'
 import { decodeRoster, encodeRoster, type SignedJoin } from '../protocol/messages/ceremony-codec.ts'
 import { Agreement } from './agreement.ts'
-import { type KeygenRun, patiently, pause, slotsInMs } from './run.ts'
+import { type KeygenRun, pause, slotsInMs, waitForSlots } from './run.ts'
 
 /**
  * Slots in which members can join. If all join in time, no agreement on the participants is needed.
@@ -32,12 +32,12 @@ export class Roster {
 
   constructor(run: KeygenRun) {
     this.#run = run
-    const { room } = run
+    const { session } = run
     const { size, threshold } = run.ceremony.context
     this.#agreement = new Agreement({
       run,
       about: 'roster',
-      input: () => (room.board.got('join').size < threshold ? undefined : encodeRoster(room.board.got('join'), size)),
+      input: () => (session.board.got('join').size < threshold ? undefined : encodeRoster(session.board.got('join'), size)),
       isValid: (value, vouched) => this.#isValid(value, vouched),
     })
     this.#decided = this.#agreement.decided.then((value) => this.#decide(value))
@@ -54,16 +54,16 @@ export class Roster {
 
   /** The join keys in the order of places. Null for members that do not take part. */
   get joinKeys(): readonly (Hex | null)[] {
-    return this.#run.room.board.authors().map((member) => this.#joins?.get(member)?.joinKey ?? null)
+    return this.#run.session.board.authors().map((member) => this.#joins?.get(member)?.joinKey ?? null)
   }
 
   /** Resolves when the participants are known, or when they are no longer needed. */
   async settle(isNeedless: () => boolean): Promise<void> {
-    const { room, progress } = this.#run
-    const { board } = room
+    const { session, progress } = this.#run
+    const { board } = session
     progress.enter('join', slotsInMs(this.#run, JOIN_SLOTS))
     const isKnown = (): true | undefined => (this.#joins !== undefined || isNeedless() ? true : undefined)
-    await patiently(
+    await waitForSlots(
       this.#run,
       () => {
         const missing = board.missing('join')
@@ -78,9 +78,9 @@ export class Roster {
       this.#helpOthers().catch(logged(this.#run.ports.log, 'agreeing on who takes part', this.#run.signal))
       return
     }
-    await patiently(this.#run, isKnown, SPREAD_SLOTS)
+    await waitForSlots(this.#run, isKnown, SPREAD_SLOTS)
     this.#required = [...board.got('join').keys()]
-    await patiently(this.#run, isKnown, SPREAD_SLOTS)
+    await waitForSlots(this.#run, isKnown, SPREAD_SLOTS)
     this.#agreement.start()
     await board.until(() => {
       progress.waitFor(board.missing('join'))
@@ -100,7 +100,7 @@ export class Roster {
   async #helpOthers(): Promise<void> {
     try {
       await pause(this.#run, JOIN_SLOTS + 2 * SPREAD_SLOTS)
-      if (this.#run.room.board.missing('dealing').length > 0) this.#agreement.start()
+      if (this.#run.session.board.missing('dealing').length > 0) this.#agreement.start()
       await this.#decided
     } catch {
       // The round is over.
@@ -108,17 +108,17 @@ export class Roster {
   }
 
   #isValid(value: Uint8Array, vouched: boolean): boolean {
-    const { room, ceremony } = this.#run
+    const { session, ceremony } = this.#run
     const { size, threshold } = ceremony.context
     try {
       const joins = decodeRoster(value, size)
       // A member that signed a different join for each of the others is out. Its joins must not
       // stop the agreement.
-      const isOut = (member: MemberIndex): boolean => room.faults.isDisqualified(member)
-      const stands = (join: SignedJoin): boolean => room.learnJoin(join) || (isOut(join.member) && room.isGenuine(join))
+      const isOut = (member: MemberIndex): boolean => session.faults.isDisqualified(member)
+      const stands = (join: SignedJoin): boolean => session.learnJoin(join) || (isOut(join.member) && session.isGenuine(join))
       if (joins.length < threshold || !joins.every(stands)) return false
       const named = new Set(joins.map(({ member }) => member))
-      const required = this.#required ?? [...room.board.got('join').keys()]
+      const required = this.#required ?? [...session.board.got('join').keys()]
       return vouched || required.every((member) => named.has(member) || isOut(member))
     } catch (error) {
       if (error instanceof CodecError) return false
@@ -127,14 +127,14 @@ export class Roster {
   }
 
   #decide(value: Uint8Array): void {
-    const { room, ceremony, ports } = this.#run
+    const { session, ceremony, ports } = this.#run
     const joins = decodeRoster(value, ceremony.context.size)
-    for (const join of joins) room.learnJoin(join)
-    if (this.#agreement.decision !== undefined) room.keepDecision('roster', this.#agreement.decision)
+    for (const join of joins) session.learnJoin(join)
+    if (this.#agreement.decision !== undefined) session.keepDecision('roster', this.#agreement.decision)
     this.#set(new Map(joins.map((join) => [join.member, join])))
     const { poolId, round } = ceremony.context
     ports.log.info('agreed on who takes part in a ceremony', { pool: poolId, round, members: this.members })
-    room.board.wake()
+    session.board.wake()
   }
 
   #set(joins: Joins): void {

@@ -2,13 +2,13 @@ import type { Milliseconds } from '../../client/ids.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import type { Ceremony, CeremonyPorts } from '../ceremonies/types.ts'
 import type { Progress } from './progress.ts'
-import type { CeremonyRoom } from './session.ts'
+import type { KeygenSession } from './session.ts'
 
 /** What every stage of a key generation works with. The signal aborts when the round is over. */
 export type KeygenRun = {
   readonly ports: CeremonyPorts
   readonly ceremony: Ceremony
-  readonly room: CeremonyRoom
+  readonly session: KeygenSession
   readonly progress: Progress
   /**
    * Returns whether the head shows the pool's key. Then there is nothing to publish, but late
@@ -29,9 +29,9 @@ export function pause(run: KeygenRun, slots: number): Promise<void> {
  * Resolves with the probe's first answer (see `Board.until`). After some slots it resolves with
  * undefined.
  */
-export async function patiently<T>(run: KeygenRun, probe: () => T | undefined, slots: number): Promise<T | undefined> {
+export async function waitForSlots<T>(run: KeygenRun, probe: () => T | undefined, slots: number): Promise<T | undefined> {
   const { clock } = run.ports
-  const { board } = run.room
+  const { board } = run.session
   let isOver = false
   const cancel = clock.at((clock.now() + slotsInMs(run, slots)) as Milliseconds, () => {
     isOver = true

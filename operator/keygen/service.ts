@@ -5,8 +5,8 @@ import { logged } from '../../ethereum/core/background.ts'
 import { toEpoch, toPoolId, toProducerId } from '../../ethereum/core/parse.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import type { NetworkState } from '../../upkeep/core/network.ts'
-import { FORGOTTEN, isForgotten } from '../ceremonies/after-restore.ts'
-import { afterRecords } from '../ceremonies/outbox.ts'
+import { beganBeforeRestore, FORGOTTEN } from '../ceremonies/after-restore.ts'
+import { sendAfterSync } from '../ceremonies/outbox.ts'
 import { callRoll } from '../ceremonies/roll-call.ts'
 import { type Ceremony, type CeremonyPorts, ceremonyKey } from '../ceremonies/types.ts'
 import type { CeremonyContext } from '../core/ports/ceremony.ts'
@@ -15,7 +15,7 @@ import { peekCeremony } from '../protocol/messages/ceremony-codec.ts'
 import { runCeremony } from './pipeline.ts'
 import { Progress } from './progress.ts'
 import { keygenRoll } from './roll.ts'
-import { CeremonyRoom } from './session.ts'
+import { KeygenSession } from './session.ts'
 
 const QUEUE = 'keygen'
 /** Key generations at a time. Each mostly waits, so a few that hang do not delay the others. */
@@ -23,13 +23,13 @@ const CONCURRENCY = 32
 
 /** One round of a pool's key generation. */
 type Entry = { readonly poolId: PoolId; readonly round: number; readonly since: Epoch; readonly members: readonly ProducerId[] }
-type Standing = 'to come' | 'open' | 'made' | 'over'
+type Phase = 'to come' | 'open' | 'made' | 'over'
 
 /**
  * Returns where a state of the chain has a key generation. `made`: there is a key, and this cluster
  * still signs with it.
  */
-function standingOf({ pools }: NetworkState, { poolId, round }: Pick<Entry, 'poolId' | 'round'>): Standing {
+function phaseOf({ pools }: NetworkState, { poolId, round }: Pick<Entry, 'poolId' | 'round'>): Phase {
   const pool = pools.get(poolId)
   if (pool === undefined || pool.replacement.lastDraw < round) return 'to come'
   if (pool.ceremony?.attempt === 0 && pool.ceremony.round === round) return 'open'
@@ -51,19 +51,19 @@ const readEntry = ({ poolId, round, since, members }: Job['data']): Entry => ({
  * once the outcome is final.
  */
 export function startKeygen(given: CeremonyPorts, signal: AbortSignal): void {
-  const ports: CeremonyPorts = { ...given, network: afterRecords(given) }
+  const ports: CeremonyPorts = { ...given, network: sendAfterSync(given) }
   const { self, chain, clock, contracts, queue, network, secrets, log, observer, disputes } = ports
   const { genesisTimeMs, slotDurationMs: slotMs, slotsPerEpoch } = ports.beacon.spec
   const epochMs = slotsPerEpoch * slotMs
   const { ceremonyDeadline } = contracts.parameters
-  const rooms = new Map<string, CeremonyRoom>()
+  const sessions = new Map<string, KeygenSession>()
   const queued = new Set<string>()
   /** Key generations whose result every member has signed. Nobody needs their messages any more. */
   const signedByAll = new Set<string>()
 
   const later = (reason: string): JobOutcome => ({ done: false, retryInMs: epochMs, reason })
   const epochNow = (): number => Math.floor((clock.now() - genesisTimeMs) / epochMs)
-  const finalStanding = (entry: Pick<Entry, 'poolId' | 'round'>): Standing => standingOf(chain.view().finalized, entry)
+  const finalPhase = (entry: Pick<Entry, 'poolId' | 'round'>): Phase => phaseOf(chain.view().finalized, entry)
 
   function contextOf({ poolId, round, members }: Entry): CeremonyContext {
     const place = memberIndexOf(members, self)
@@ -86,14 +86,14 @@ export function startKeygen(given: CeremonyPorts, signal: AbortSignal): void {
   async function forgetEnded(): Promise<void> {
     for (const begun of secrets.begun()) {
       const isOurs = begun.chainId === contracts.chainId && begun.contract === contracts.addresses.keyGeneration
-      if (isOurs && ['made', 'over'].includes(finalStanding(begun))) await secrets.erase(begun)
+      if (isOurs && ['made', 'over'].includes(finalPhase(begun))) await secrets.erase(begun)
     }
   }
 
   async function work(entry: Entry, jobSignal: AbortSignal): Promise<JobOutcome> {
     const context = contextOf(entry)
     const { finalized, head } = chain.view()
-    const [final, present] = [standingOf(finalized, entry), standingOf(head, entry)]
+    const [final, present] = [phaseOf(finalized, entry), phaseOf(head, entry)]
     const deadline = (entry.since + ceremonyDeadline) as Epoch
     const holdsShare = await secrets.isCommitted(context)
     // A member without a share was absent. The others name it.
@@ -107,13 +107,13 @@ export function startKeygen(given: CeremonyPorts, signal: AbortSignal): void {
     // others.
     const isSettled = final === 'made' || (present === 'made' && signedByAll.has(ceremonyKey(entry)))
     if (isSettled && epochNow() < deadline) return later('absent members are named after the deadline')
-    if (isForgotten(ports, entry.since)) return later(FORGOTTEN)
+    if (beganBeforeRestore(ports, entry.since)) return later(FORGOTTEN)
     const members = entry.members.flatMap((id) => head.producers.get(id) ?? [])
     return takePart({ context, members, deadline }, jobSignal)
   }
 
   /**
-   * Plays one key generation until the chain shows that it has failed, or until its key is final or
+   * Runs one key generation until the chain shows that it has failed, or until its key is final or
    * signed by all. After the deadline it goes on as long as the chain accepts the names of absent
    * members.
    */
@@ -121,38 +121,38 @@ export function startKeygen(given: CeremonyPorts, signal: AbortSignal): void {
     const { context, deadline } = ceremony
     const key = ceremonyKey(context)
     const over = new AbortController()
-    const isMade = (): boolean => standingOf(chain.view().head, context) === 'made'
-    const isFinal = (): boolean => finalStanding(context) === 'made'
+    const isMade = (): boolean => phaseOf(chain.view().head, context) === 'made'
+    const isFinal = (): boolean => finalPhase(context) === 'made'
     const isOnlyNaming = isFinal()
     let isTold = isOnlyNaming
     const look = (): void => {
-      const standing = standingOf(chain.view().head, context)
-      if (standing === 'made' && !isTold) observer.onEnded(context, { registered: true })
+      const phase = phaseOf(chain.view().head, context)
+      if (phase === 'made' && !isTold) observer.onEnded(context, { registered: true })
       // The key was registered, even if it has rotated since.
-      if (standing !== 'over') isTold = standing === 'made'
-      if (room.board.missing('participation').length === 0) signedByAll.add(key)
+      if (phase !== 'over') isTold = phase === 'made'
+      if (session.board.missing('participation').length === 0) signedByAll.add(key)
       const epoch = epochNow()
       const isSettled = epoch < deadline ? isFinal() || signedByAll.has(key) : isFinal() && epoch > deadline + ceremonyDeadline
-      if (standing === 'over' || (isTold && isSettled)) over.abort()
-      else room.board.wake()
+      if (phase === 'over' || (isTold && isSettled)) over.abort()
+      else session.board.wake()
     }
-    const room: CeremonyRoom = new CeremonyRoom(ports, ceremony, {
+    const session: KeygenSession = new KeygenSession(ports, ceremony, {
       onFault: () => progress.tell(),
       onComplaint: (complaint) => progress.judged(complaint),
       onEvidence: (dispute) => {
         disputes.raise(dispute).catch(logged(log, 'keeping evidence'))
       },
     })
-    const progress = new Progress(ports, ceremony, room.faults)
-    rooms.set(key, room)
+    const progress = new Progress(ports, ceremony, session.faults)
+    sessions.set(key, session)
     const signal = AbortSignal.any([jobSignal, over.signal])
     const stopWatching = chain.onChange(look)
-    const holdsShare = (): boolean => isOnlyNaming || room.board.has('participation', context.self)
-    const mayName = (): boolean => (isMade() ? holdsShare() : standingOf(chain.view().head, context) === 'open')
-    callRoll(ports, { roll: keygenRoll(ceremony, mayName), room, onProgress: (roll) => observer.onRollCall(context, roll) }, signal)
+    const holdsShare = (): boolean => isOnlyNaming || session.board.has('participation', context.self)
+    const mayName = (): boolean => (isMade() ? holdsShare() : phaseOf(chain.view().head, context) === 'open')
+    callRoll(ports, { roll: keygenRoll(ceremony, mayName), session, onProgress: (roll) => observer.onRollCall(context, roll) }, signal)
     look()
     try {
-      if (!isOnlyNaming) return await runCeremony({ ports, ceremony, room, progress, isRegistered: isMade, signal })
+      if (!isOnlyNaming) return await runCeremony({ ports, ceremony, session, progress, isRegistered: isMade, signal })
       await sleep(clock, genesisTimeMs + (deadline + ceremonyDeadline + 1) * epochMs - clock.now(), signal)
       return later('the chain takes no names any more')
     } catch (error) {
@@ -161,8 +161,8 @@ export function startKeygen(given: CeremonyPorts, signal: AbortSignal): void {
       return later('the outcome is not final')
     } finally {
       stopWatching()
-      room.close()
-      rooms.delete(key)
+      session.close()
+      sessions.delete(key)
       over.abort() // ends what still waits
     }
   }
@@ -171,7 +171,7 @@ export function startKeygen(given: CeremonyPorts, signal: AbortSignal): void {
 
   const stopListening = network.onMessage('ceremony', (from, bytes) => {
     try {
-      rooms.get(ceremonyKey(peekCeremony(bytes)))?.receive(from, bytes)
+      sessions.get(ceremonyKey(peekCeremony(bytes)))?.receive(from, bytes)
     } catch (error) {
       log.debug('ceremony message dropped', { from, reason: reasonOf(error) })
     }

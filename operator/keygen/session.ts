@@ -1,9 +1,9 @@
 import { reasonOf } from '../../client/errors.ts'
 import type { Hex, MemberIndex, ProducerId, Root } from '../../client/ids.ts'
 import { Board, type Posting } from '../ceremonies/board.ts'
-import { type CeremonyFault, FaultBook, type JudgedComplaint } from '../ceremonies/faults.ts'
+import { type CeremonyFault, FaultLog, type JudgedComplaint } from '../ceremonies/faults.ts'
 import type { Ceremony, CeremonyPorts } from '../ceremonies/types.ts'
-import { Credit, VAIN_JOINS } from '../ceremonies/verification-budget.ts'
+import { VAIN_JOINS, VerificationBudget } from '../ceremonies/verification-budget.ts'
 import type { Dealing } from '../core/ports/ceremony.ts'
 import type { DealingDispute } from '../core/ports/disputes.ts'
 import { judgeComplaint } from '../protocol/dkg/complaint.ts'
@@ -30,8 +30,8 @@ import type { DkgKinds, StatementOf } from './statements.ts'
  */
 const JUDGED_A_MEMBER = 4
 
-/** What a room reports beside its board. */
-export type RoomEvents = {
+/** What a session reports beside its board. */
+export type SessionEvents = {
   /** A member broke a rule. */
   readonly onFault: (fault: CeremonyFault) => void
   readonly onComplaint: (complaint: JudgedComplaint) => void
@@ -47,26 +47,26 @@ const authorOf = (message: SignedCeremonyStatement): MemberIndex =>
  * agreements. No message of a member ends the ceremony. A bad message only shows which member broke
  * a rule.
  */
-export class CeremonyRoom {
+export class KeygenSession {
   readonly board: Board<DkgKinds>
-  readonly faults = new FaultBook()
+  readonly faults = new FaultLog()
   readonly #ceremony: Ceremony
   readonly #ports: CeremonyPorts
-  readonly #events: RoomEvents
+  readonly #events: SessionEvents
   readonly #agreements = new Map<Subject, (from: MemberIndex, message: QbftMessage) => void>()
   readonly #lateMembers: LateMembers
-  readonly #complaintCredit: Credit
-  readonly #joinCredit: Credit
+  readonly #complaintBudget: VerificationBudget
+  readonly #joinBudget: VerificationBudget
   /** The complaints that were judged, by digest and signature. */
   readonly #judged = new Set<string>()
   #onAbsence: (from: ProducerId, message: AbsenceMessage) => void = () => {}
 
-  constructor(ports: CeremonyPorts, ceremony: Ceremony, events: RoomEvents) {
+  constructor(ports: CeremonyPorts, ceremony: Ceremony, events: SessionEvents) {
     this.#ports = ports
     this.#ceremony = ceremony
     this.#events = events
-    this.#complaintCredit = new Credit(JUDGED_A_MEMBER * ceremony.context.size)
-    this.#joinCredit = new Credit(VAIN_JOINS)
+    this.#complaintBudget = new VerificationBudget(JUDGED_A_MEMBER * ceremony.context.size)
+    this.#joinBudget = new VerificationBudget(VAIN_JOINS)
     this.board = new Board({
       participants: ceremony.members,
       network: ports.network,
@@ -271,10 +271,10 @@ export class CeremonyRoom {
 
   #isFitToJoin(from: ProducerId, join: SignedJoin): boolean {
     // The board keeps only two statements of an author that signed many.
-    if (!this.#joinCredit.has(from) || this.board.isFull('join', join.member, join)) return false
+    if (!this.#joinBudget.has(from) || this.board.isFull('join', join.member, join)) return false
     const isFit = this.#mayJoin(from, join)
     // This node itself brings joins from the leaders' proposals.
-    if (!isFit && from !== this.#ports.self) this.#joinCredit.spend(from)
+    if (!isFit && from !== this.#ports.self) this.#joinBudget.spend(from)
     return isFit
   }
 
@@ -305,7 +305,7 @@ export class CeremonyRoom {
     const { complaint, signature } = message
     const { dealer, member } = complaint
     const isNews = !this.faults.has(dealer, 'BAD_SHARE') || !this.faults.has(member, 'FALSE_COMPLAINT')
-    if (!isNews || !this.#complaintCredit.has(from)) return
+    if (!isNews || !this.#complaintBudget.has(from)) return
     const address = members[member - 1]?.operator
     for (const said of this.board.said('dealing', dealer)) {
       const { dealing } = said
@@ -316,7 +316,7 @@ export class CeremonyRoom {
       // Complaints are repeated. A repetition must not count against an honest member.
       if (this.#judged.has(`${digest}/${signature}`)) return
       if (!this.#ports.verifyEcdsa({ digest, signature, address })) continue
-      this.#complaintCredit.spend(from)
+      this.#complaintBudget.spend(from)
       this.#judged.add(`${digest}/${signature}`)
       const guilty = this.#judge(message, dealing)
       if (guilty === undefined) return

@@ -34,7 +34,7 @@ export class Transcripts {
       input: () => this.#candidate(),
       isValid: (value, vouched) => this.#isValid(value, vouched),
     })
-    this.agreement.decided.then(() => run.room.board.wake()).catch(logged(run.ports.log, 'agreeing on a transcript', run.signal))
+    this.agreement.decided.then(() => run.session.board.wake()).catch(logged(run.ports.log, 'agreeing on a transcript', run.signal))
   }
 
   /** Returns the members whose verdict on the dealings is missing. */
@@ -46,7 +46,7 @@ export class Transcripts {
   /** Stops waiting for silent members. */
   expire(): void {
     this.#isLate = true
-    this.#run.room.board.wake()
+    this.#run.session.board.wake()
   }
 
   /** Returns the agreed transcript. Undefined before the decision. */
@@ -60,21 +60,21 @@ export class Transcripts {
    * says whether a member has found a dealing good.
    */
   #view() {
-    const { room } = this.#run
+    const { session } = this.#run
     const members = this.#roster.members ?? []
-    const live = members.filter((member) => !room.faults.isDisqualified(member))
+    const live = members.filter((member) => !session.faults.isDisqualified(member))
     const hashes = new Map(
       live.flatMap((dealer) => {
         const dealing = this.#dealings.accepted(dealer)
-        return dealing === undefined ? [] : [[dealer, room.hashOf(dealing)] as const]
+        return dealing === undefined ? [] : [[dealer, session.hashOf(dealing)] as const]
       }),
     )
     // A member that gave two verdicts gave none, but its dealing still counts. Otherwise each liar
     // could change what the others propose, and spoil a round.
-    const heard = live.filter((member) => room.board.said('checked', member).length < 2)
+    const heard = live.filter((member) => session.board.said('checked', member).length < 2)
     const finds = (member: MemberIndex, dealer: MemberIndex): boolean => {
       const hash = hashes.get(dealer)
-      const [said, other] = room.board.said('checked', member)
+      const [said, other] = session.board.said('checked', member)
       return hash !== undefined && other === undefined && said?.dealings[dealer - 1] === hash
     }
     return { members, live, heard, finds }
@@ -90,11 +90,11 @@ export class Transcripts {
   }
 
   #encode(qualified: readonly MemberIndex[]): Uint8Array | undefined {
-    const { room, ceremony } = this.#run
+    const { session, ceremony } = this.#run
     const { context } = ceremony
-    const dealings = room.board.authors().map((member) => this.#dealings.accepted(member) ?? null)
+    const dealings = session.board.authors().map((member) => this.#dealings.accepted(member) ?? null)
     const id = dealings
-      .map((dealing, at) => (dealing !== null && qualified.includes((at + 1) as MemberIndex) ? room.hashOf(dealing) : ''))
+      .map((dealing, at) => (dealing !== null && qualified.includes((at + 1) as MemberIndex) ? session.hashOf(dealing) : ''))
       .join()
     if (id === this.#last.id) return this.#last.value
     const transcript = transcriptOf({ context, dealings, qualified })
@@ -114,13 +114,13 @@ export class Transcripts {
    * have sent others first.
    */
   #isWhole(value: Uint8Array): boolean {
-    const { room, ceremony } = this.#run
+    const { session, ceremony } = this.#run
     const { context } = ceremony
     try {
       const { qualified, dealingHashes } = decodeTranscript(value, context.size)
-      room.expect(dealingHashes)
+      session.expect(dealingHashes)
       const dealings = dealingHashes.map((hash, at) =>
-        hash === null ? null : (room.dealingOf((at + 1) as MemberIndex, hash)?.dealing ?? null),
+        hash === null ? null : (session.dealingOf((at + 1) as MemberIndex, hash)?.dealing ?? null),
       )
       const transcript = transcriptOf({ context, dealings, qualified })
       const isEnough = qualified.length >= context.threshold && receiversOf(transcript).length >= context.threshold

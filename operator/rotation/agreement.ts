@@ -8,7 +8,7 @@ import { QbftSession } from '../protocol/qbft/session.ts'
 import { INSTANCE_CODES, type QbftInstance } from '../protocol/qbft/types.ts'
 import { type ChosenDealings, choiceBytes, decodeChoice, encodeChoice } from '../protocol/resharing/transcript.ts'
 import { chooseDealings, servedBy } from './dealing-selection.ts'
-import type { Candidate, RotationRoom } from './session.ts'
+import type { Candidate, RotationSession } from './session.ts'
 import type { RotationPorts, RotationSetup } from './types.ts'
 
 /** Slots of the first round in which the choice is agreed on. */
@@ -35,12 +35,12 @@ export const choiceInstance = ({ poolId, round, attempt }: Pick<RotationContext,
 type Agreeing = {
   readonly context: RotationContext
   readonly members: RotationSetup['members']
-  readonly room: RotationRoom
+  readonly session: RotationSession
   readonly receiver: MemberIndex
   /** Dealings with a good share for this member. */
   readonly usable: () => readonly Candidate[]
   /** Tells whether all others have had the time to complain about a dealing. */
-  readonly isRested: (candidate: Candidate) => boolean
+  readonly isUndisputed: (candidate: Candidate) => boolean
   /** Next members that joined early enough for this member to insist on them. */
   readonly early: () => ReadonlySet<MemberIndex>
   /** Next members that joined early enough to be served by this member's own choice. */
@@ -62,7 +62,7 @@ export function agreeOnDealings(
   agreeing: Agreeing,
   signal: AbortSignal,
 ): { readonly decided: Promise<ChosenDealings>; readonly close: () => void } {
-  const { context, members, room, receiver, usable, isRested, early, prompt } = agreeing
+  const { context, members, session, receiver, usable, isUndisputed, early, prompt } = agreeing
   const { poolId, round, size, threshold, presentThreshold } = context
   const slotMs = ports.beacon.spec.slotDurationMs
   const instance = choiceInstance(context)
@@ -73,17 +73,17 @@ export function agreeOnDealings(
 
   /** Returns what this member would choose from all that it holds. */
   const choice = (): readonly Candidate[] | undefined =>
-    chooseDealings({ presentThreshold, threshold, joinKeys: room.joinKeys(), prompt: prompt(), candidates: usable() })
+    chooseDealings({ presentThreshold, threshold, joinKeys: session.joinKeys(), prompt: prompt(), candidates: usable() })
   const isValid = (value: Uint8Array, vouched: boolean): boolean => {
     try {
       const chosen = decodeChoice(context, value)
       if (vouched) return true
-      const known = usable().filter(isRested)
+      const known = usable().filter(isUndisputed)
       const found = chosen.flatMap(({ hash }) => known.find((one) => one.hash === hash) ?? [])
       if (found.length !== chosen.length) return false
-      const served = servedBy(room.joinKeys(), found)
+      const served = servedBy(session.joinKeys(), found)
       if (served.size < threshold) return false
-      const wanted = isInsisting ? servedBy(room.joinKeys(), choice() ?? found) : served
+      const wanted = isInsisting ? servedBy(session.joinKeys(), choice() ?? found) : served
       return [...early()].every((member) => served.has(member) || !wanted.has(member))
     } catch {
       return false
@@ -91,19 +91,19 @@ export function agreeOnDealings(
   }
   const ready = (): readonly Candidate[] | undefined => {
     const own = choice()
-    return own?.every(isRested) ? own : undefined
+    return own?.every(isUndisputed) ? own : undefined
   }
   const propose = (): void => {
     const own = ready()
     if (own !== undefined)
-      session.propose(
+      qbft.propose(
         encodeChoice(
           context,
           own.map(({ dealing, hash }) => ({ dealer: dealing.dealer, hash })),
         ),
       )
   }
-  const session = new QbftSession({
+  const qbft = new QbftSession({
     size,
     quorum: threshold,
     self: receiver,
@@ -120,8 +120,8 @@ export function agreeOnDealings(
       onRefused: (reason) => ports.log.error('the gate refused a rotation message', { pool: poolId, round, reason: String(reason) }),
     }),
     clock: ports.clock,
-    broadcast: (message) => room.sayQbft(message),
-    send: (to: MemberIndex, message) => room.sayQbft(message, to),
+    broadcast: (message) => session.sayQbft(message),
+    send: (to: MemberIndex, message) => session.sayQbft(message, to),
     onDecided: ({ value }) => {
       try {
         resolve(decodeChoice(context, value))
@@ -138,25 +138,25 @@ export function agreeOnDealings(
         ports.log.info('round change in the agreement on dealings', { pool: poolId, round: entered })
         // Some members may lack what the last leader proposed.
         const dealers = usable().map(({ dealing }) => dealing.dealer)
-        for (let to = 1; to <= size; to++) if (to !== receiver) room.board.passOn(to as MemberIndex, 'dealing', dealers)
+        for (let to = 1; to <= size; to++) if (to !== receiver) session.board.passOn(to as MemberIndex, 'dealing', dealers)
       }
       propose()
       // Proposals of the first round without insisting were judged before. They are judged again.
-      if (!isInsisting) session.reconsider()
+      if (!isInsisting) qbft.reconsider()
     },
   })
 
   const start = async (): Promise<void> => {
-    await room.board.until(ready, signal)
-    session.start()
-    room.qbft.listen((from, message) => session.receive(from, message))
+    await session.board.until(ready, signal)
+    qbft.start()
+    session.qbft.listen((from, message) => qbft.receive(from, message))
     // Later messages may make a proposal acceptable, or an own one possible.
-    await room.board.until<never>(() => {
-      session.reconsider()
+    await session.board.until<never>(() => {
+      qbft.reconsider()
       propose()
       return undefined
     }, signal)
   }
   start().catch(reject)
-  return { decided: promise, close: () => session.close() }
+  return { decided: promise, close: () => qbft.close() }
 }

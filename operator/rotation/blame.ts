@@ -18,7 +18,7 @@ import type { RotationPorts, RotationSetup } from './types.ts'
  * Judges who is at fault in a rotation, by the statements on the board. A dealer at fault is left
  * out, and the chain gets the evidence.
  */
-export class Verdicts {
+export class Blame {
   readonly #ports: Pick<RotationPorts, 'log' | 'disputes'>
   readonly #setup: RotationSetup
   readonly #board: Board<Kinds>

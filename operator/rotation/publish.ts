@@ -6,15 +6,15 @@ import { sleep } from '../../ethereum/core/time.ts'
 import { type Call, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import { TURN_BLOCKS } from '../../upkeep/core/turns.ts'
 import type { RotationView } from '../core/ports/rotation.ts'
-import { passBlocks } from '../core/wait-for-blocks.ts'
+import { waitForBlocks } from '../core/wait-for-blocks.ts'
 import { g1FromCompressed, g1FromPublicShare, signatureToEip2537 } from '../protocol/bls/points.ts'
 import { haveDegreeBelow } from '../protocol/bls/polynomials.ts'
 import { wordsOf } from '../protocol/bls/words.ts'
 import { packedShares } from '../protocol/messages/public-shares.ts'
-import { lastCertainEpoch, standingOf } from '../protocol/state/terms.ts'
+import { lastCertainEpoch, phaseOf } from '../protocol/state/terms.ts'
 import type { Kinds, ResultBody } from './postings.ts'
 import { byCluster } from './roll.ts'
-import { membersTo, type Playing } from './session.ts'
+import { membersTo, type RotationRun } from './session.ts'
 import type { RotationPorts } from './types.ts'
 
 /**
@@ -34,12 +34,12 @@ type Signed = { readonly signers: bigint; readonly call: Call }
  * the producers take turns at sending the result until the chain shows it. Never resolves: rejects
  * with the signal's reason.
  */
-export async function publishRotation(ports: RotationPorts, playing: Playing, signal: AbortSignal): Promise<never> {
-  const { setup, room, enter } = playing
-  const { board } = room
+export async function publishRotation(ports: RotationPorts, run: RotationRun, signal: AbortSignal): Promise<never> {
+  const { setup, session, enter } = run
+  const { board } = session
   const { view, members } = setup
   const slots = (count: number): Promise<void> => sleep(ports.clock, count * ports.beacon.spec.slotDurationMs, signal)
-  const results = provenResults(ports, playing)
+  const results = provenResults(ports, run)
   // A next member signs once it has its share. A present member without a new share signs for its
   // present seat.
   const mayHelp = (): boolean => view.dealer !== undefined || (view.receiver !== undefined && board.has('result', view.receiver))
@@ -59,18 +59,18 @@ export async function publishRotation(ports: RotationPorts, playing: Playing, si
     signal.throwIfAborted()
   }
   const self = (view.receiver ?? view.dealer) as MemberIndex
-  room.say({ kind: 'signature', member: self, signature: ports.signingKey.sign(result.digest) })
+  session.say({ kind: 'signature', member: self, signature: ports.signingKey.sign(result.digest) })
 
-  const signed = signatures(ports, playing, result)
+  const signed = signatures(ports, run, result)
   const completion = (): Signed | undefined => signed(results.holders(result))
   await board.until(completion, signal)
   const producers = [...new Set(members.map(({ id }) => id))]
   // In each round another producer has the first turn.
   const turn = (producers.indexOf(ports.self) + view.round) % producers.length
-  await passBlocks(ports, turn * TURN_BLOCKS, signal)
+  await waitForBlocks(ports, turn * TURN_BLOCKS, signal)
   const isOpen = (): boolean => {
     const pool = ports.chain.view().head.pools.get(view.poolId)
-    return pool !== undefined && standingOf(pool, view) === 'open'
+    return pool !== undefined && phaseOf(pool, view) === 'open'
   }
   // A reorganization can take the result back. Then it is sent again.
   for (;;) {
@@ -125,7 +125,7 @@ function after({ clock, beacon }: RotationPorts, epoch: number, signal: AbortSig
  * Returns a search for the result for which enough next members have shown their shares. Checks
  * each member's proof once.
  */
-function provenResults({ scheme, log }: RotationPorts, { setup, room }: Playing) {
+function provenResults({ scheme, log }: RotationPorts, { setup, session }: RotationRun) {
   const { size, threshold, groupKey, poolId, round } = setup.view
   const judged = new Map<ResultBody, boolean>()
   const holdsShare = (result: ResultBody): boolean => {
@@ -137,7 +137,7 @@ function provenResults({ scheme, log }: RotationPorts, { setup, room }: Playing)
     judged.set(result, holds)
     return holds
   }
-  const said = (): readonly ResultBody[] => membersTo(size).flatMap((member) => room.board.said('result', member)[0] ?? [])
+  const said = (): readonly ResultBody[] => membersTo(size).flatMap((member) => session.board.said('result', member)[0] ?? [])
   const holders = ({ digest }: Pick<ResultBody, 'digest'>): readonly MemberIndex[] =>
     said()
       .filter((one) => one.digest === digest && holdsShare(one))
@@ -175,7 +175,7 @@ function provenResults({ scheme, log }: RotationPorts, { setup, room }: Playing)
  * cluster lacks t of them. A next member counts only if it holds its share. The signature of a
  * producer in both clusters is added twice.
  */
-function signatures({ scheme, log }: RotationPorts, { setup, room }: Playing, result: ResultBody) {
+function signatures({ scheme, log }: RotationPorts, { setup, session }: RotationRun, result: ResultBody) {
   const { view, members } = setup
   const { size, threshold, presentThreshold, poolId, round } = view
   const judged = new Map<Kinds['signature'], boolean>()
@@ -190,7 +190,7 @@ function signatures({ scheme, log }: RotationPorts, { setup, room }: Playing, re
   }
   return (holders: readonly MemberIndex[]): Signed | undefined => {
     const byProducer = new Map<ProducerId, Kinds['signature']>()
-    for (const said of room.board.got('signature').values()) {
+    for (const said of session.board.got('signature').values()) {
       const id = members[said.member - 1]?.id
       if (id !== undefined && isGood(said)) byProducer.set(id, said)
     }

@@ -5,16 +5,16 @@ import { logged } from '../../ethereum/core/background.ts'
 import { toPoolId } from '../../ethereum/core/parse.ts'
 import type { NetworkState, Pool } from '../../upkeep/core/network.ts'
 import type { ChainView } from '../../upkeep/core/ports/chain.ts'
-import { FORGOTTEN, isForgotten } from '../ceremonies/after-restore.ts'
-import { afterRecords } from '../ceremonies/outbox.ts'
+import { beganBeforeRestore, FORGOTTEN } from '../ceremonies/after-restore.ts'
+import { sendAfterSync } from '../ceremonies/outbox.ts'
 import { callRoll } from '../ceremonies/roll-call.ts'
 import type { Job, JobOutcome } from '../core/ports/queue.ts'
 import type { RotationView } from '../core/ports/rotation.ts'
 import { peekRotation } from '../protocol/messages/rotation-codec.ts'
-import { standingOf } from '../protocol/state/terms.ts'
+import { phaseOf } from '../protocol/state/terms.ts'
 import { runRotation } from './pipeline.ts'
 import { rotationRoll } from './roll.ts'
-import { RotationRoom } from './session.ts'
+import { RotationSession } from './session.ts'
 import type { RotationPorts, RotationSetup } from './types.ts'
 
 const QUEUE = 'rotation'
@@ -28,9 +28,9 @@ type Entry = Pick<RotationView, 'poolId' | 'round' | 'attempt'>
 
 const keyOf = ({ poolId, round, attempt }: Entry): string => `${poolId}/${round}/${attempt}`
 
-const standingIn = ({ pools }: NetworkState, entry: Entry): ReturnType<typeof standingOf> => {
+const phaseIn = ({ pools }: NetworkState, entry: Entry): ReturnType<typeof phaseOf> => {
   const pool = pools.get(entry.poolId)
-  return pool === undefined ? 'to come' : standingOf(pool, entry)
+  return pool === undefined ? 'to come' : phaseOf(pool, entry)
 }
 
 /**
@@ -65,10 +65,10 @@ function viewOf(pool: Pool, { self, contracts }: Pick<RotationPorts, 'self' | 'c
  * final until the chain shows its outcome. Erases the secrets once that is final.
  */
 export function startRotations(given: RotationPorts, signal: AbortSignal): void {
-  const ports: RotationPorts = { ...given, network: afterRecords(given) }
+  const ports: RotationPorts = { ...given, network: sendAfterSync(given) }
   const { chain, contracts, queue, network, secrets, log, observer } = ports
   const { slotDurationMs: slotMs, slotsPerEpoch } = ports.beacon.spec
-  const rooms = new Map<string, { readonly room: RotationRoom; readonly producers: ReadonlySet<ProducerId> }>()
+  const sessions = new Map<string, { readonly session: RotationSession; readonly producers: ReadonlySet<ProducerId> }>()
   const queued = new Set<string>()
   const later = (reason: string): JobOutcome => ({ done: false, retryInMs: slotsPerEpoch * slotMs, reason })
 
@@ -86,21 +86,21 @@ export function startRotations(given: RotationPorts, signal: AbortSignal): void 
   async function forgetEnded(): Promise<void> {
     for (const begun of secrets.begun()) {
       const isOurs = begun.chainId === contracts.chainId && begun.contract === contracts.addresses.keyGeneration
-      if (isOurs && standingIn(chain.view().finalized, begun) === 'over') await secrets.erase(begun)
+      if (isOurs && phaseIn(chain.view().finalized, begun) === 'over') await secrets.erase(begun)
     }
   }
 
   async function work(entry: Entry, jobSignal: AbortSignal): Promise<JobOutcome> {
     const { finalized, head } = chain.view()
-    const standing = standingIn(finalized, entry)
-    if (standing === 'over') {
+    const phase = phaseIn(finalized, entry)
+    if (phase === 'over') {
       queued.delete(keyOf(entry))
       return { done: true }
     }
-    const setup = standing === 'open' ? setupOf(finalized.pools.get(entry.poolId), head) : undefined
+    const setup = phase === 'open' ? setupOf(finalized.pools.get(entry.poolId), head) : undefined
     if (setup === undefined) return later('the attempt is not final')
-    if (standingIn(head, entry) !== 'open' && takeoverOf(head, entry) === undefined) return later('the outcome is not final')
-    if (isForgotten(ports, (setup.deadline - contracts.parameters.ceremonyDeadline) as Epoch)) return later(FORGOTTEN)
+    if (phaseIn(head, entry) !== 'open' && takeoverOf(head, entry) === undefined) return later('the outcome is not final')
+    if (beganBeforeRestore(ports, (setup.deadline - contracts.parameters.ceremonyDeadline) as Epoch)) return later(FORGOTTEN)
     return takePart(setup, jobSignal)
   }
 
@@ -113,7 +113,7 @@ export function startRotations(given: RotationPorts, signal: AbortSignal): void 
   }
 
   /**
-   * Plays one attempt until its outcome is final, or until the head shows that it has failed. Until
+   * Runs one attempt until its outcome is final, or until the head shows that it has failed. Until
    * then, late members can still get their shares, and a reorganization may take the result back.
    */
   async function takePart(setup: RotationSetup, jobSignal: AbortSignal): Promise<JobOutcome> {
@@ -125,21 +125,21 @@ export function startRotations(given: RotationPorts, signal: AbortSignal): void 
       const takeover = takeoverOf(head, view)
       if (takeover !== undefined && !isTold) log.info('rotation completed', { ...facts, takeover })
       isTold = takeover !== undefined
-      if (standingIn(finalized, view) === 'over' || (standingIn(head, view) !== 'open' && !isTold)) over.abort()
+      if (phaseIn(finalized, view) === 'over' || (phaseIn(head, view) !== 'open' && !isTold)) over.abort()
     }
     const stopWatching = chain.onChange(look)
-    const room = new RotationRoom(ports, setup, slotMs)
-    rooms.set(keyOf(view), { room, producers: new Set(members.map(({ id }) => id)) })
+    const session = new RotationSession(ports, setup, slotMs)
+    sessions.set(keyOf(view), { session, producers: new Set(members.map(({ id }) => id)) })
     const observed = { ...view, self: (view.receiver ?? view.dealer) as MemberIndex }
     const signal = AbortSignal.any([jobSignal, over.signal])
-    const isOpen = (): boolean => standingIn(chain.view().head, view) === 'open'
-    callRoll(ports, { roll: rotationRoll(setup, isOpen), room, onProgress: (called) => observer.onRollCall(observed, called) }, signal)
+    const isOpen = (): boolean => phaseIn(chain.view().head, view) === 'open'
+    callRoll(ports, { roll: rotationRoll(setup, isOpen), session, onProgress: (called) => observer.onRollCall(observed, called) }, signal)
     try {
-      return await runRotation(ports, setup, room, signal)
+      return await runRotation(ports, setup, session, signal)
     } catch (error) {
       if (over.signal.aborted) {
         log.info('rotation over', { ...facts, completed: isTold })
-        const reason = ['no result on the chain', ...room.verdicts.faults().map((fault) => fault.reason)].join('; ')
+        const reason = ['no result on the chain', ...session.blame.faults().map((fault) => fault.reason)].join('; ')
         observer.onEnded(observed, isTold ? { registered: true } : { registered: false, reason })
         return work(view, jobSignal)
       }
@@ -149,8 +149,8 @@ export function startRotations(given: RotationPorts, signal: AbortSignal): void 
       return later(error.message)
     } finally {
       stopWatching()
-      room.close()
-      rooms.delete(keyOf(view))
+      session.close()
+      sessions.delete(keyOf(view))
       over.abort() // ends what still waits
     }
   }
@@ -164,8 +164,8 @@ export function startRotations(given: RotationPorts, signal: AbortSignal): void 
 
   const stopListening = network.onMessage('ceremony', (from, bytes) => {
     try {
-      const found = rooms.get(keyOf(peekRotation(bytes)))
-      if (found?.producers.has(from)) found.room.receive(from, bytes)
+      const found = sessions.get(keyOf(peekRotation(bytes)))
+      if (found?.producers.has(from)) found.session.receive(from, bytes)
     } catch (error) {
       log.debug('rotation message dropped', { from, reason: reasonOf(error) })
     }

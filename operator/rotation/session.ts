@@ -2,15 +2,15 @@ import { reasonOf } from '../../client/errors.ts'
 import type { Hex, MemberIndex, ProducerId, Root } from '../../client/ids.ts'
 import type { CeremonyStage } from '../../client/operator/ceremony-stages.ts'
 import { Board } from '../ceremonies/board.ts'
-import { Early } from '../ceremonies/early-messages.ts'
-import { Credit, VAIN_JOINS } from '../ceremonies/verification-budget.ts'
+import { EarlyMessages } from '../ceremonies/early-messages.ts'
+import { VAIN_JOINS, VerificationBudget } from '../ceremonies/verification-budget.ts'
 import type { Dealing } from '../core/ports/ceremony.ts'
 import { joinKeyPoint } from '../protocol/dkg/dealing.ts'
 import { mayHold } from '../protocol/dkg/join.ts'
 import type { AbsenceMessage } from '../protocol/messages/ceremony-codec.ts'
 import { decodeRotation, encodeRotation } from '../protocol/messages/rotation-codec.ts'
 import type { QbftMessage } from '../protocol/qbft/types.ts'
-import { Verdicts } from './blame.ts'
+import { Blame } from './blame.ts'
 import { type BoardMessage, type Kinds, post } from './postings.ts'
 import type { RotationPorts, RotationSetup } from './types.ts'
 
@@ -20,10 +20,10 @@ const EARLY_QBFT_MESSAGES = 8
 /** A dealing without a visible fault. Its dealer has proven that it holds its join key. */
 export type Candidate = { readonly dealing: Dealing; readonly hash: Root }
 
-/** One rotation as it is played. */
-export type Playing = {
+/** One rotation as it runs. */
+export type RotationRun = {
   readonly setup: RotationSetup
-  readonly room: RotationRoom
+  readonly session: RotationSession
   readonly enter: (stage: CeremonyStage, waitingFor?: readonly MemberIndex[]) => void
 }
 
@@ -32,13 +32,13 @@ export const membersTo = (size: number, from = 1): readonly MemberIndex[] =>
   Array.from({ length: size }, (_, at) => (from + at) as MemberIndex)
 
 /** Exchanges the messages of one rotation, and passes on what others lack. */
-export class RotationRoom {
+export class RotationSession {
   readonly board: Board<Kinds>
-  readonly verdicts: Verdicts
-  readonly qbft = new Early<MemberIndex, QbftMessage>(EARLY_QBFT_MESSAGES)
+  readonly blame: Blame
+  readonly qbft = new EarlyMessages<MemberIndex, QbftMessage>(EARLY_QBFT_MESSAGES)
   readonly #setup: RotationSetup
   readonly #log: RotationPorts['log']
-  readonly #joinCredit = new Credit(VAIN_JOINS)
+  readonly #joinBudget = new VerificationBudget(VAIN_JOINS)
   /**
    * `dealer/member`: the dealer names another key for the member than the member's join does, and
    * all know it.
@@ -60,15 +60,15 @@ export class RotationRoom {
     // A member may complain about two dealings of one dealer.
     const isEvidence = (kind: string): boolean => !kind.startsWith('complaint/')
     this.board = new Board<Kinds>({ participants, network, clock, verifyEcdsa, repeatMs, isEvidence, onRepeat: () => this.#passOn() })
-    this.verdicts = new Verdicts(ports, setup, this.board)
+    this.blame = new Blame(ports, setup, this.board)
     this.board.onConflict((author, kind, digests) =>
-      this.verdicts.blame(author, 'EQUIVOCATION', `signed two different ${kind}s: ${digests.join(' and ')}`),
+      this.blame.blame(author, 'EQUIVOCATION', `signed two different ${kind}s: ${digests.join(' and ')}`),
     )
   }
 
   say(message: BoardMessage): void {
     post(this.#setup, { message, bytes: encodeRotation(this.#setup.view, message) }, (posting) => this.board.say(posting))
-    this.verdicts.judgeComplaints()
+    this.blame.judgeComplaints()
   }
 
   sayQbft(message: QbftMessage, to?: MemberIndex): void {
@@ -115,8 +115,8 @@ export class RotationRoom {
   candidates(all = false): readonly Candidate[] {
     const { size, presentSize } = this.#setup.view
     return membersTo(presentSize, size + 1).flatMap((dealer) => {
-      if (!all && this.verdicts.faultOf(dealer) !== undefined) return []
-      return this.board.said('dealing', dealer).filter(({ dealing }) => this.verdicts.isFit(dealing))
+      if (!all && this.blame.faultOf(dealer) !== undefined) return []
+      return this.board.said('dealing', dealer).filter(({ dealing }) => this.blame.isFit(dealing))
     })
   }
 
@@ -159,16 +159,16 @@ export class RotationRoom {
     const received = post(this.#setup, { message, bytes }, (posting) => this.board.receive(from, posting))
     if (received !== 'new' && received !== 'conflict') return
     if (message.kind === 'dealing') {
-      this.verdicts.look(message.dealing)
+      this.blame.look(message.dealing)
       this.#showOtherKeys(message.dealing)
     }
     if (message.kind === 'join') this.#welcome(from, message, received === 'new')
-    if (message.kind === 'join' || message.kind === 'dealing' || message.kind === 'complaint') this.verdicts.judgeComplaints()
+    if (message.kind === 'join' || message.kind === 'dealing' || message.kind === 'complaint') this.blame.judgeComplaints()
   }
 
   #welcome(from: ProducerId, { member, joinKey }: Extract<BoardMessage, { kind: 'join' }>, isNew: boolean): void {
     // A dealing that came before the join with its key could not be shown to the chain until now.
-    for (const { dealing } of this.board.said('dealing', member)) if (dealing.joinKeys[member - 1] === joinKey) this.verdicts.look(dealing)
+    for (const { dealing } of this.board.said('dealing', member)) if (dealing.joinKeys[member - 1] === joinKey) this.blame.look(dealing)
     for (const dealer of this.board.authors()) for (const { dealing } of this.board.said('dealing', dealer)) this.#showOtherKeys(dealing)
     if (isNew) this.#passOnJoin(member)
     // A member that has just come has missed what was said before.
@@ -182,13 +182,13 @@ export class RotationRoom {
   #isFitToJoin(from: ProducerId, join: Extract<BoardMessage, { kind: 'join' }>): boolean {
     // Present members bring the public shares of their cluster. So a member that has a dealer's
     // join can judge its dealing.
-    if (join.member > this.#setup.view.size && !this.verdicts.learn(join.publicShares)) return false
+    if (join.member > this.#setup.view.size && !this.blame.learn(join.publicShares)) return false
     const held = this.board.said('join', join.member)
     if (held.some(({ joinKey }) => joinKey === join.joinKey)) return true
     // The board keeps only two statements of an author that signed many.
-    if (!this.#joinCredit.has(from) || this.board.isFull('join', join.member, join)) return false
+    if (!this.#joinBudget.has(from) || this.board.isFull('join', join.member, join)) return false
     if (mayHold(this.#setup.view, join)) return true
-    this.#joinCredit.spend(from)
+    this.#joinBudget.spend(from)
     const reason = `member ${join.member} does not show that it holds its join key`
     this.#log.debug('rotation message dropped', { from, reason })
     return false
@@ -211,7 +211,7 @@ export class RotationRoom {
       const isOther = typeof named === 'string' && held.length > 0 && held.every(({ joinKey }) => joinKey !== named)
       return isOther && !this.#otherKeysShown.has(`${dealer}/${member}`)
     })
-    if (differ.length === 0 || !this.verdicts.isFlawless(dealing)) return
+    if (differ.length === 0 || !this.blame.isFlawless(dealing)) return
     for (const member of differ) {
       this.#otherKeysShown.add(`${dealer}/${member}`)
       this.board.tell('join', member)

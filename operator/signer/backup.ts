@@ -3,11 +3,11 @@ import { dirname, join } from 'node:path'
 import { KeyFileError } from '../../ethereum/keys/errors.ts'
 import { readNamed } from '../../ethereum/keys/file-errors.ts'
 import { realPath } from '../../ethereum/keys/real-path.ts'
-import type { Occasion } from '../core/ports/signer.ts'
+import type { SigningScope } from '../core/ports/signer.ts'
 import { makePrivateFolder, readIfPresent, shred, syncFolder, writeDurably } from './files.ts'
 import { PEER_IDENTITY } from './keys/peer-identity.ts'
 import { FILES, FOLDER, readManifest } from './open.ts'
-import { restoredMarks } from './protection/announcements.ts'
+import { restoredMetadata } from './protection/announcements.ts'
 import { createDatabase } from './protection/database.ts'
 
 const SHARE = /^(pool-\d+-round-\d+)\.json$/
@@ -84,12 +84,12 @@ function shredKeys(folder: string): void {
  * Puts new signing records in the place of lost ones, which are kept beside them. Everything
  * up to `upTo` counts as signed in them, as after `Signer.restore`.
  */
-export function renewRecords(dataDir: string, upTo: Occasion): void {
+export function renewRecords(dataDir: string, upTo: SigningScope): void {
   const folder = join(dataDir, FOLDER)
   const { databaseId } = readManifest(folder)
   const path = realPath(join(folder, FILES.database))
   const aside = `${path}.lost-${Date.now()}`
   for (const ending of ['', '-wal', '-shm']) if (existsSync(path + ending)) renameSync(path + ending, aside + ending)
-  createDatabase(path, databaseId, restoredMarks(upTo))
+  createDatabase(path, databaseId, restoredMetadata(upTo))
   syncFolder(dirname(path))
 }

@@ -42,10 +42,10 @@ export type SlashingRule =
  * - OTHER_TERM: another cluster signs for this epoch
  * - CLOCK_JUMPED: the clock of this machine jumped, and the records must be marked first
  * - FINALITY_BEHIND: the chain must finalize before it is certain which cluster signs
- * - SOURCE_AFTER_TARGET: the vote goes backwards
- * - DOUBLE_VOTE: the key has signed another vote for this epoch
- * - SURROUNDING_VOTE: the vote surrounds a signed vote
- * - SURROUNDED_VOTE: a signed vote surrounds this vote
+ * - SOURCE_AFTER_TARGET: the attestation goes backwards
+ * - DOUBLE_VOTE: the key has signed another attestation for this epoch
+ * - SURROUNDING_VOTE: the attestation surrounds a signed attestation
+ * - SURROUNDED_VOTE: a signed attestation surrounds this attestation
  * - SOURCE_TOO_OLD: the source lies before the records
  * - TARGET_TOO_OLD: the target lies before the records
  * - DOUBLE_BLOCK: the key has signed another block for this slot

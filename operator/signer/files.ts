@@ -143,7 +143,7 @@ export function shredUnfinished(folder: string): void {
 }
 
 /** Does the same as `shred`, off the main thread. */
-export async function shredAside(path: string): Promise<void> {
+export async function shredAsync(path: string): Promise<void> {
   const descriptor = overwrite(path)
   if (descriptor === undefined) return
   try {

@@ -7,7 +7,7 @@ import { KeyFileError } from '../../ethereum/keys/errors.ts'
 import { stretch } from '../../ethereum/keys/scrypt.ts'
 import { sealWallet, unsealWallet } from '../../ethereum/keys/wallet-file.ts'
 import type { ProducerKeys } from '../core/ports/keys.ts'
-import type { Occasion } from '../core/ports/signer.ts'
+import type { SigningScope } from '../core/ports/signer.ts'
 import { assertNativeBls, blst } from '../protocol/bls/backend.ts'
 import { addressOf } from '../protocol/messages/ecdsa.ts'
 import { createCeremonySecrets } from './ceremonies/ceremony-secrets.ts'
@@ -17,7 +17,7 @@ import { createRotationStates } from './ceremonies/rotation-state.ts'
 import { openSealedStates } from './ceremonies/sealed-states.ts'
 import { yieldBetweenSteps } from './ceremonies/yield-between-steps.ts'
 import { makePrivateFolder, readIfPresent, syncFolder, writeDurably } from './files.ts'
-import { readKeystore, stretchPassword, writeKeystore } from './keys/keystore.ts'
+import { deriveKey, readKeystore, writeKeystore } from './keys/keystore.ts'
 import { assertPrivateKey, createOperatorKey, createTransactionSigner, randomOperatorKey } from './keys/operator-key.ts'
 import { openShareStore } from './keys/share-store.ts'
 import { createSigningKey } from './keys/signing-key.ts'
@@ -63,7 +63,7 @@ const manifestFile = z.object({
 export type Signer = ProducerKeys & {
   readonly interchange: Interchange
   /** Marks the records as an old copy. Everything up to here counts as signed. */
-  restore(upTo: Occasion): void
+  restore(upTo: SigningScope): void
   /** Closes the folder. Nothing can be signed afterwards. */
   close(): void
 }
@@ -93,9 +93,9 @@ export async function createSigner(options: {
     const secret = blst.SecretKey.fromKeygen(randomBytes(32))
     const signingKey = createSigningKey(secret).publicKey
     const path = join(unfinished, FILES.signingKey)
-    const stretched = await stretchPassword(password, { kind: 'scrypt', cost })
-    await writeKeystore({ path, secret, password: stretched, description: 'Open Pools signing key' })
-    stretched.key.fill(0)
+    const derived = await deriveKey(password, { kind: 'scrypt', cost })
+    await writeKeystore({ path, secret, password: derived, description: 'Open Pools signing key' })
+    derived.key.fill(0)
     const databaseId = randomBytes(16).toString('hex')
     createDatabase(join(unfinished, FILES.database), databaseId)
     const storage = { salt: randomBytes(32).toString('hex'), cost }
@@ -163,7 +163,7 @@ export async function openSigner(options: {
     }
     // The machine may have lost what was announced before it stopped.
     if (announcements.lost.slot >= 0) database.together(raiseFloors)
-    const standstill = watchClockJumps()
+    const clockJumps = watchClockJumps()
     const terms = createShareTerms({ shares: shareStore, protection, pledges: rotations.pledges, restoredIn: announcements.restored })
     const gate = openGate(database, announcements)
     const operatorKey = createOperatorKey(privateKey, { database, announcements, gate })
@@ -180,7 +180,7 @@ export async function openSigner(options: {
       },
       transactionSigner: createTransactionSigner(privateKey),
       signingKey,
-      shares: createShareSigner({ shares: shareStore, protection, terms, standstill }),
+      shares: createShareSigner({ shares: shareStore, protection, terms, clockJumps }),
       ceremony: yieldBetweenSteps(createCeremonySecrets(createCeremonyStates(sealed), shareStore)),
       rotation: createRotationSecrets(rotations, shareStore),
       interchange: createInterchange(database, protection),
@@ -191,17 +191,17 @@ export async function openSigner(options: {
           raiseFloors()
         })
       },
-      isClockJumpSettled: () => standstill.isOver(),
+      isClockJumpSettled: () => clockJumps.isOver(),
       noteHeartbeat: announcements.noteHeartbeat,
       resume(present, expected) {
-        const isRecent = !standstill.isOver() && announcements.last >= expected.announced && announcements.heartbeat >= expected.heartbeat
+        const isRecent = !clockJumps.isOver() && announcements.last >= expected.announced && announcements.heartbeat >= expected.heartbeat
         if (!isRecent) {
           database.together(() => {
             announcements.lose(present)
             raiseFloors()
           })
         }
-        standstill.accept()
+        clockJumps.accept()
         return !isRecent
       },
       close: () => database.close(),

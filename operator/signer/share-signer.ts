@@ -17,14 +17,14 @@ export function createShareSigner({
   shares,
   protection,
   terms,
-  standstill,
+  clockJumps,
 }: {
   readonly shares: ShareStore
   readonly protection: SlashingProtection
   readonly terms: ShareTerms
-  readonly standstill: Pick<ClockJumps, 'isOver'>
+  readonly clockJumps: Pick<ClockJumps, 'isOver'>
 }): ShareSigner & ShareKeeper {
-  const vote = (share: Share, { sourceEpoch, targetEpoch, signingRoot }: AttestationToSign): SignedAttestation => ({
+  const attestation = (share: Share, { sourceEpoch, targetEpoch, signingRoot }: AttestationToSign): SignedAttestation => ({
     publicKey: share.info.groupKey,
     sourceEpoch,
     targetEpoch,
@@ -40,7 +40,7 @@ export function createShareSigner({
     reason: `this node holds no share of pool ${poolId} of round ${round}`,
   })
   /**
-   * The earlier cluster may have voted with sources up to two epochs before the takeover, and
+   * The earlier cluster may have attested with sources up to two epochs before the takeover, and
    * targets up to one before.
    */
   const tooOld = (share: Share, { sourceEpoch }: AttestationToSign): Refusal | undefined => {
@@ -54,7 +54,7 @@ export function createShareSigner({
   const judgeAttestation = (share: Share, request: AttestationToSign): Refusal | undefined => {
     const early = terms.refusal(share, request.targetEpoch) ?? tooOld(share, request)
     if (early !== undefined) return early
-    const verdict = protection.judgeAttestation(vote(share, request))
+    const verdict = protection.judgeAttestation(attestation(share, request))
     return verdict.kind === 'refused' ? verdict : undefined
   }
   const judgeProposal = (share: Share, request: BlockToSign): Refusal | undefined => {
@@ -66,7 +66,7 @@ export function createShareSigner({
   const refusalOf = (share: Share | undefined, place: Place, judge: (share: Share) => Refusal | undefined): Refusal | undefined => {
     if (share === undefined) return unknown(place)
     const reason = 'the clock jumped ahead: a copy of this machine may have signed meanwhile'
-    return standstill.isOver() ? { rule: 'CLOCK_JUMPED', reason } : judge(share)
+    return clockJumps.isOver() ? { rule: 'CLOCK_JUMPED', reason } : judge(share)
   }
   const check = (place: Place, judge: (share: Share) => Refusal | undefined): string | undefined => {
     const refusal = refusalOf(shares.get(place.poolId, place.round), place, judge)
@@ -90,7 +90,7 @@ export function createShareSigner({
     checkBlock: (request) => check(request, (share) => judgeProposal(share, request)),
     signAttestation: (request) => {
       const share = allowed(request, (one) => inTerm(request.targetEpoch)(one) ?? tooOld(one, request))
-      protection.recordAttestation(vote(share, request))
+      protection.recordAttestation(attestation(share, request))
       return signDutyWith(share.secret, request.signingRoot)
     },
     signBlock: (request) => {

@@ -22,7 +22,7 @@ const HELP = `Mutation testing of contracts/: changes one thing at a time and ex
   --trust     does not first run each contract's tests on the contract as it is: for sources whose tests have just passed
   --report    tries nothing: writes what is known of the sample to test/contracts/mutation/results.json
 
-Verdicts are kept in .data/mutation.jsonl: a run that was stopped goes on where it was, a fresh clone where that file ends. A mutant
+Blame are kept in .data/mutation.jsonl: a run that was stopped goes on where it was, a fresh clone where that file ends. A mutant
 is tried again when its contract changes, or the tests that it survived. Survivors that are understood stand in
 test/contracts/mutation/survivors.json with the reason. Changes that do not compile, or compile to the same code, do not count.
 `

@@ -4,18 +4,18 @@ import { type BaseWallet, formatEther } from 'ethers'
 import { Cdt__factory } from '../../typechain-types/factories/contracts/tokens/Cdt__factory.ts'
 import { g1, newKey, operatorSignature, proofOfPossession } from '../support/contracts/signatures.ts'
 import { randomWallet } from '../support/randomness.ts'
-import { ETH, type LivingNetwork, startLivingNetwork } from './support/active-network.ts'
+import { type ActiveNetwork, ETH, startActiveNetwork } from './support/active-network.ts'
 import { CHROMIUM } from './support/browser.ts'
 import { openVisit, type Visit } from './support/visit.ts'
 
 /** A network with pools, a producer that comes and goes, and the end. Each test goes on where the one before ended. */
 describe('the page of a network with pools', { skip: CHROMIUM === undefined && 'there is no Chromium here' }, () => {
-  let chain: LivingNetwork
+  let chain: ActiveNetwork
   let visit: Visit
   let person: BaseWallet
 
   before(async () => {
-    chain = await startLivingNetwork()
+    chain = await startActiveNetwork()
     person = await chain.personWith(100n * ETH)
     visit = await openVisit({ ...chain, directory: chain.addresses.directory, person })
   })

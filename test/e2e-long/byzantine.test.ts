@@ -9,10 +9,10 @@ import { Heads } from '../../devnet/life/watch/heads.ts'
 import { silentLog } from '../../ethereum/core/ports/log.ts'
 import type { Network } from '../../operator/core/ports/network.ts'
 import { SignatureReader } from '../operator/chaos/signatures.ts'
-import { blockOf, Tap, voteOf } from '../operator/chaos/tap.ts'
+import { attestationOf, blockOf, Tap } from '../operator/chaos/tap.ts'
 import { recordingLog } from '../operator/unit/duties/support.ts'
 import { until } from '../support/adapters/wait.ts'
-import { floodOthers, lyingNetwork } from '../support/processes/byzantine.ts'
+import { byzantineNetwork, floodOthers } from '../support/processes/byzantine.ts'
 import { type ChainCluster, MEMBERS, startChainCluster } from '../support/processes/chain-cluster.ts'
 
 const LIAR = 4 as ProducerId
@@ -54,7 +54,7 @@ describe('a member that lies on real sockets', { timeout: 2_400_000 }, () => {
         portsOf(ports) {
           if (ports.network.self !== LIAR) return ports
           network = ports.network
-          return { ...ports, network: lyingNetwork(ports) }
+          return { ...ports, network: byzantineNetwork(ports) }
         },
       },
     )
@@ -62,7 +62,7 @@ describe('a member that lies on real sockets', { timeout: 2_400_000 }, () => {
     const beacon = new BeaconApi(chain.beaconUrl)
     duties = new DutyWatch(beacon, {
       slotsPerEpoch: node.spec.slotsPerEpoch,
-      onVote: (validator, { data }) => reader.vote(voteOf(validator, data)),
+      onAttestation: (validator, { data }) => reader.attestation(attestationOf(validator, data)),
     })
     heads = new Heads(beacon)
     heads.each(async (head) => {

@@ -17,7 +17,7 @@ import { type ChainCluster, FEE_RECIPIENT, patiently, startChainCluster } from '
 
 /** The cluster's validator is active a few epochs before. */
 const GLOAS_EPOCH = 10
-/** Blocks, votes on payloads, and attestations of the cluster that the chain must have after the fork. */
+/** Blocks, payload attestations, and attestations of the cluster that the chain must have after the fork. */
 const WANTED = { blocks: 2, payloadAttestations: 2, attestations: 3 }
 const PAUSE_MS = 300
 /** The contract that knows the roots of beacon blocks (EIP-4788). */
@@ -39,7 +39,7 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
     minimal?.stop()
   })
 
-  it('attests before and after it, and then proposes blocks with separate payloads, and votes on payloads', async () => {
+  it('attests before and after it, and then proposes blocks with separate payloads, and payload attestations', async () => {
     const { node, validatorIndex, chain } = cluster
     const { slotsPerEpoch } = node.spec
     const { getClient } = await import('@lodestar/api')
@@ -69,7 +69,7 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
       }
     }
 
-    /** Notes whether a block builds on the payload of the cluster's block, and has its vote on a payload. */
+    /** Notes whether a block builds on the payload of the cluster's block, and has its payload attestation. */
     async function findPayloads(block: BeaconHeaderInfo, parent: BeaconHeaderInfo): Promise<void> {
       const body = await bodyOf(block.root)
       if (parent.proposerIndex === validatorIndex && parent.slot >= GLOAS_EPOCH * slotsPerEpoch) {
@@ -108,7 +108,7 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
       const { blocks, payloadAttestations, attestations } = WANTED
       return found.blocks.size >= blocks && found.payloadAttestations.size >= payloadAttestations && found.attestations.size >= attestations
     }
-    await until('blocks, votes on payloads and attestations of the cluster after the fork', patiently(isDone), 600_000).catch(
+    await until('blocks, payload attestations and attestations of the cluster after the fork', patiently(isDone), 600_000).catch(
       (error: unknown) => {
         throw new Error(
           `found ${Object.entries(found)

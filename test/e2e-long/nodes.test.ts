@@ -2,20 +2,20 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { startOperator } from '../../devnet/life/operators.ts'
 import { RunningCluster } from '../support/processes/running-cluster.ts'
-import { Outlet } from '../support/processes/tcp-proxy.ts'
+import { TcpProxy } from '../support/processes/tcp-proxy.ts'
 
 /** One cluster of real operators. Each has two beacon nodes and two execution clients, which the test unplugs. */
 describe('duties while nodes fail', { timeout: 2_400_000 }, () => {
   const cluster = new RunningCluster()
-  let beacons: readonly Outlet[] = []
-  let executions: readonly Outlet[] = []
+  let beacons: readonly TcpProxy[] = []
+  let executions: readonly TcpProxy[] = []
 
-  const outletsTo = async (url: string): Promise<readonly Outlet[]> => {
-    const outlets = [new Outlet(url), new Outlet(url)]
+  const outletsTo = async (url: string): Promise<readonly TcpProxy[]> => {
+    const outlets = [new TcpProxy(url), new TcpProxy(url)]
     await Promise.all(outlets.map((outlet) => outlet.plugIn()))
     return outlets
   }
-  const listOf = (outlets: readonly Outlet[]): string => outlets.map(({ url }) => url).join()
+  const listOf = (outlets: readonly TcpProxy[]): string => outlets.map(({ url }) => url).join()
 
   before(async () => {
     await cluster.start({

@@ -21,7 +21,7 @@ describe('a cluster in the sync committee', { timeout: 600_000 }, () => {
    * Notes the slots of contributions and aggregates that the chain has verified. Only the cluster uses
    * the API: the chain's own validators do not need it.
    */
-  async function followSums({ contributions, aggregates }: Record<'contributions' | 'aggregates', Set<number>>): Promise<void> {
+  async function followAggregates({ contributions, aggregates }: Record<'contributions' | 'aggregates', Set<number>>): Promise<void> {
     const { getClient, routes } = await import('@lodestar/api')
     const { createBeaconConfig } = await import('@lodestar/config')
     const client = getClient({ baseUrl: cluster.chain.beaconUrl }, { config: createBeaconConfig({}, new Uint8Array(32)) })
@@ -38,8 +38,8 @@ describe('a cluster in the sync committee', { timeout: 600_000 }, () => {
   it('signs heads, and publishes contributions and aggregates, though a member is silent, and the chain has them', async () => {
     const { node, validatorIndex } = cluster
     const signed = new Set<number>()
-    const sums = { contributions: new Set<number>(), aggregates: new Set<number>() }
-    await followSums(sums)
+    const aggregates = { contributions: new Set<number>(), aggregates: new Set<number>() }
+    await followAggregates(aggregates)
     const areSigned = async (): Promise<boolean> => {
       await sleep(PAUSE_MS)
       const head = await node.header('head')
@@ -50,8 +50,8 @@ describe('a cluster in the sync committee', { timeout: 600_000 }, () => {
       const positions = period?.duties[0]?.positions ?? []
       const included = await node.includedSyncPositions(head.root)
       if (positions.length > 0 && positions.every((position) => included.includes(position))) signed.add(head.slot)
-      return signed.size >= BLOCKS && sums.contributions.size >= BLOCKS && sums.aggregates.size >= AGGREGATES
+      return signed.size >= BLOCKS && aggregates.contributions.size >= BLOCKS && aggregates.aggregates.size >= AGGREGATES
     }
-    await until(`${BLOCKS} blocks with all signatures of the cluster, and its sums of others`, patiently(areSigned), 240_000)
+    await until(`${BLOCKS} blocks with all signatures of the cluster, and its aggregates`, patiently(areSigned), 240_000)
   })
 })

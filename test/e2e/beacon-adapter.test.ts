@@ -61,7 +61,7 @@ describe('beacon node adapter on a real chain', { timeout: 600_000 }, () => {
     assert.deepEqual(missing, [])
   })
 
-  it('puts together the very votes that blocks include, for slots of this epoch and the one before', async () => {
+  it('puts together the very attestations that blocks include, for slots of this epoch and the one before', async () => {
     // The chain's preset comes first.
     const { attestationDataToSsz } = await import('../../ethereum/beacon/attestations.ts')
     const { ssz } = await import('../../ethereum/ssz.ts')
@@ -74,19 +74,19 @@ describe('beacon node adapter on a real chain', { timeout: 600_000 }, () => {
     for (let header = head; header !== undefined && header.slot > first; header = await node.header(header.parentRoot)) {
       for (const { slot, root } of await node.includedAttesters(header.root)) if (slot >= first) included.set(slot, root)
     }
-    assert.ok(included.size > slotsPerEpoch, `votes for ${included.size} slots`)
+    assert.ok(included.size > slotsPerEpoch, `attestations for ${included.size} slots`)
     const isOver = (slot: number): boolean => (heads.at(-1)?.slot ?? 0) >= (Math.floor(slot / slotsPerEpoch) + 2) * slotsPerEpoch
     let compared = 0
     for (const [slot, root] of included) {
       const ask = () => lateAttestation(node, toSlot(slot))
-      const vote = await ask()
+      const attestation = await ask()
         .catch(ask)
         .catch((error: unknown) => {
-          // A busy machine may take longer than blocks take votes.
+          // A busy machine may take longer than blocks take attestations.
           if (!isOver(slot)) throw error
         })
-      if (vote === undefined) continue
-      assert.equal(bytesToHex(ssz.phase0.AttestationData.hashTreeRoot(attestationDataToSsz(vote))), root, `slot ${slot}`)
+      if (attestation === undefined) continue
+      assert.equal(bytesToHex(ssz.phase0.AttestationData.hashTreeRoot(attestationDataToSsz(attestation))), root, `slot ${slot}`)
       compared++
     }
     assert.ok(compared > 0)

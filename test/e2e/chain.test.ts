@@ -214,10 +214,13 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
     // The attestations of a slot are all in the next block, which means both the external and the local ones.
     for (const { message } of found.filter(({ message }) => validators.attested.includes(message.slot - 1))) {
       const last = message.body.attestations.filter(({ data }) => data.slot === message.slot - 1)
-      const votes = last.flatMap(({ aggregationBits }) => aggregationBits.toBoolArray())
+      const bits = last.flatMap(({ aggregationBits }) => aggregationBits.toBoolArray())
       const committees = (await client.beacon.getEpochCommittees({ stateId: message.slot, slot: message.slot - 1 })).value()
       const members = committees.reduce((sum, committee) => sum + committee.validators.length, 0)
-      assert.ok(votes.filter(Boolean).length >= members - 1, `slot ${message.slot}: ${votes.filter(Boolean).length} of ${members} votes`)
+      assert.ok(
+        bits.filter(Boolean).length >= members - 1,
+        `slot ${message.slot}: ${bits.filter(Boolean).length} of ${members} attestations`,
+      )
     }
     assert.deepEqual(validators.errors, [])
   })
@@ -257,7 +260,7 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
 
   it('slashes', async () => {
     const indices = [...validators.active.keys()].slice(-2)
-    const [twiceProposing, twiceVoting] = [indices[0] ?? assert.fail(), indices[1] ?? assert.fail()]
+    const [twiceProposing, twiceAttesting] = [indices[0] ?? assert.fail(), indices[1] ?? assert.fail()]
     const slot = slotNow()
     const header = (stateRoot: number) => {
       const message = ssz.phase0.BeaconBlockHeaderBigint.defaultValue()
@@ -268,13 +271,13 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
     const proposerSlashing = { signedHeader1: header(1), signedHeader2: header(2) }
     ;(await client.beacon.submitPoolProposerSlashings({ proposerSlashing })).assertOk()
 
-    const vote = (root: number) => {
+    const attestation = (root: number) => {
       const data = ssz.phase0.AttestationDataBigint.defaultValue()
       data.beaconBlockRoot = new Uint8Array(32).fill(root)
       const what = { type: ssz.phase0.AttestationDataBigint, value: data, domain: DOMAIN_BEACON_ATTESTER, slot: 0 }
-      return { attestingIndices: [twiceVoting], data, signature: validators.sign(twiceVoting, what) }
+      return { attestingIndices: [twiceAttesting], data, signature: validators.sign(twiceAttesting, what) }
     }
-    const attesterSlashing = { attestation1: vote(1), attestation2: vote(2) }
+    const attesterSlashing = { attestation1: attestation(1), attestation2: attestation(2) }
     ;(await client.beacon.submitPoolAttesterSlashingsV2({ attesterSlashing })).assertOk()
     await eventually('both slashings', 6, async () => {
       const found = (await client.beacon.postStateValidators({ stateId: 'head', validatorIds: indices })).value()
@@ -311,7 +314,7 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
   it('gives up no block when its execution client takes long, and goes on at once', async () => {
     const from = slotNow()
     process.kill(chain.executionPid, 'SIGSTOP')
-    // Validators vote on, in committees that the block under way draws again once it is there.
+    // Validators go on attesting, in committees that the block under way draws again once it is there.
     for (let slot = from + 1; slot <= from + PAUSE_SLOTS; slot++) {
       await sleep(Math.max(0, (chain.genesisTime + slot) * 1000 + 20 - Date.now()))
       await validators.attest(slot)

@@ -20,7 +20,7 @@ import type { Finding } from '../../operator/app/doctor.ts'
 import { versionText } from '../../operator/app/version.ts'
 import { CHROMIUM, openBrowser } from '../dapp/support/browser.ts'
 import { OperatorProcess, openpools } from '../support/processes/operator-process.ts'
-import { Outlet } from '../support/processes/tcp-proxy.ts'
+import { TcpProxy } from '../support/processes/tcp-proxy.ts'
 
 const PASSWORD = 'correct horse battery staple'
 /** Peak resident memory that an operator may have, MB. */
@@ -31,8 +31,8 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   const passwordFile = join(folder, 'password')
   const running: OperatorProcess[] = []
   let chain: RunningChain
-  let beacon: Outlet
-  let execution: Outlet
+  let beacon: TcpProxy
+  let execution: TcpProxy
   let directory: string
   let ports: readonly number[]
 
@@ -62,7 +62,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     ports = await freePorts({ host: '127.0.0.1', count: 20 })
     const made = Promise.all(['first', 'second', 'printed', 'stranger'].map((name) => openpools(['keys', ...keys(name)])))
     chain = await startChain()
-    ;[beacon, execution] = [new Outlet(chain.beaconUrl), new Outlet(chain.executionUrl)]
+    ;[beacon, execution] = [new TcpProxy(chain.beaconUrl), new TcpProxy(chain.executionUrl)]
     await Promise.all([beacon.plugIn(), execution.plugIn()])
     const provider = await connectProvider(chain.executionUrl)
     const facts = await readChainFacts(chain.beaconUrl)

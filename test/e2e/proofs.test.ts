@@ -30,7 +30,7 @@ const PACE_MS = 100
 
 const twisted = (hex: string): string => `0x${hex.slice(2, 4) === 'ff' ? '00' : 'ff'}${hex.slice(4)}`
 
-// The operator's proofs, and the contracts that judge them, on states, blocks and votes of a chain that runs.
+// The operator's proofs, and the contracts that judge them, on states, blocks and attestations of a chain that runs.
 describe('proofs on the local chain', { timeout: 900_000 }, () => {
   let chain: ForkingChain
   let provider: JsonRpcProvider
@@ -163,7 +163,7 @@ describe('proofs on the local chain', { timeout: 900_000 }, () => {
     if (keys.length > 1) assert.equal(await judge({ by: sumOf(keys.slice(1)) }), false)
   }
 
-  it('verify the signatures of the chain’s own blocks and votes, and only as they are', async () => {
+  it('verify the signatures of the chain’s own blocks and attestations, and only as they are', async () => {
     const { api, config } = await connect(chain.beaconUrl)
     const { slotsPerEpoch } = beacon.spec
     const validators = await beacon.validators(
@@ -180,15 +180,15 @@ describe('proofs on the local chain', { timeout: 900_000 }, () => {
       const epoch = Math.floor(slot / slotsPerEpoch)
       const randao = computeSigningRoot(ssz.Epoch, epoch, config.getDomain(slot, DOMAIN_RANDAO, slot))
       await verifies({ keys: [proposer], root: randao, signature: message.body.randaoReveal })
-      const [vote] = message.body.attestations
-      assert.ok(vote)
-      const voters = (await api.beacon.getEpochCommittees({ stateId: slot, slot: vote.data.slot })).value()
-      const members = voters.flatMap((committee) => committee.validators)
-      assert.equal(members.length, vote.aggregationBits.bitLen)
-      const present = members.filter((_, at) => vote.aggregationBits.get(at))
-      const voteDomain = config.getDomain(slot, DOMAIN_BEACON_ATTESTER, vote.data.slot)
-      const voteRoot = computeSigningRoot(ssz.phase0.AttestationData, vote.data, voteDomain)
-      await verifies({ keys: present.map(keyOf), root: voteRoot, signature: vote.signature })
+      const [attestation] = message.body.attestations
+      assert.ok(attestation)
+      const attesters = (await api.beacon.getEpochCommittees({ stateId: slot, slot: attestation.data.slot })).value()
+      const members = attesters.flatMap((committee) => committee.validators)
+      assert.equal(members.length, attestation.aggregationBits.bitLen)
+      const present = members.filter((_, at) => attestation.aggregationBits.get(at))
+      const attesterDomain = config.getDomain(slot, DOMAIN_BEACON_ATTESTER, attestation.data.slot)
+      const attestationRoot = computeSigningRoot(ssz.phase0.AttestationData, attestation.data, attesterDomain)
+      await verifies({ keys: present.map(keyOf), root: attestationRoot, signature: attestation.signature })
     }
   })
 })

@@ -65,13 +65,13 @@ describe('the network through a reorganization', { timeout: 600_000 }, () => {
     const first = await register()
     await until('the first', () => operatorsIn(follower.view().head).includes(first), PATIENCE_MS)
     const common = chain.slot
-    chain.votes = false
+    chain.attests = false
     const gone = await register()
     await until('the second on branch A', () => operatorsIn(follower.view().head).includes(gone), PATIENCE_MS)
     assert.ok(!operatorsIn(follower.view().finalized).includes(gone))
 
     await chain.leaveAfter(common)
-    chain.votes = true
+    chain.attests = true
     await until('branch B', () => !operatorsIn(follower.view().head).includes(gone), PATIENCE_MS)
     // What the branch took away, its nonces are free again.
     ;(live.producers.runner as NonceManager).reset()

@@ -71,7 +71,7 @@ async function withUrgency(work: Work): Promise<Work> {
 
 /**
  * Counts the balances of all pools, with a snapshot that somebody took if there is one that will
- * do. Each try may cost the gas of a snapshot, so a count that fails rests for some epochs.
+ * do. Each try may cost the gas of a snapshot, so a count that fails backs off for some epochs.
  */
 export async function countAll(work: Work, need: Need): Promise<void> {
   if (work.backoff.isDelayed('count', work.epoch)) return

@@ -46,7 +46,7 @@ export function Action({ children, calls, refusal, isWaiting = false, isSecond =
   }
   const act = (connected: Connection) =>
     run(async () => {
-      // The button rests while the calls are made.
+      // The button is disabled while the calls are made.
       step.value = 'signing'
       await send(await calls(connected), connected, (next) => {
         step.value = next

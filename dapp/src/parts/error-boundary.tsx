@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact'
 import { useErrorBoundary } from 'preact/hooks'
 
 /** Keeps the rest of the page alive if a screen cannot show what a node has answered. */
-export function Guarded({ children }: { readonly children: ComponentChildren }) {
+export function ErrorBoundary({ children }: { readonly children: ComponentChildren }) {
   const [error, tryAgain] = useErrorBoundary()
   if (error === undefined) return children
   return (

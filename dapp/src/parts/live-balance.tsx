@@ -17,7 +17,7 @@ function current(): bigint {
  * The balance, growing. It is written past the framework: ten times a second is too often to
  * render.
  */
-export function Growing() {
+export function LiveBalance() {
   const [large, small] = [useRef<HTMLSpanElement>(null), useRef<HTMLSpanElement>(null)]
   useLayoutEffect(() => {
     const show = () => {

@@ -3,7 +3,7 @@ import { network, reasonFor } from '../state.ts'
 import { type Verdict, verify } from '../verify.ts'
 
 /** Compares the deployment with the source that this page was built from. */
-export function Genuine() {
+export function VerifyDeployment() {
   const [verdict, isChecking, failure] = [useSignal<Verdict | undefined>(undefined), useSignal(false), useSignal('')]
   const known = network.value
   if (known === undefined) return null

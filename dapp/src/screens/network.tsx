@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals'
 import { life, type Pool, type PoolStage, type Producer, STAGES } from '../../../client/pool-lifecycle.ts'
 import { eth, ethColumn, moment } from '../format.ts'
 import { Fact } from '../parts/fact.tsx'
-import { Genuine } from '../parts/verify-deployment.tsx'
+import { VerifyDeployment } from '../parts/verify-deployment.tsx'
 import { history, now, useReading } from '../state.ts'
 
 const ABOUT: Readonly<Record<PoolStage, readonly [name: string, note: string]>> = {
@@ -166,7 +166,7 @@ export function NetworkScreen() {
         </table>
         {history.value.length === 0 && <p class="note">None yet. Operators make one every day or two.</p>}
       </section>
-      <Genuine />
+      <VerifyDeployment />
     </>
   )
 }

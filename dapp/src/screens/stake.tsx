@@ -8,7 +8,7 @@ import { Action } from '../parts/action.tsx'
 import { Amount } from '../parts/amount.tsx'
 import { Convert } from '../parts/convert.tsx'
 import { Facts } from '../parts/facts.tsx'
-import { Growing } from '../parts/live-balance.tsx'
+import { LiveBalance } from '../parts/live-balance.tsx'
 import { account, balance, network, now } from '../state.ts'
 import { connection } from '../wallet.ts'
 
@@ -28,8 +28,8 @@ async function most(): Promise<bigint> {
 }
 
 const TOKENS = [
-  { token: 'bETH', title: 'Growing balance', note: 'You see your rewards arrive. Best for most people.' },
-  { token: 'wbETH', title: 'Growing price', note: 'The number stays, its worth grows. For other apps.' },
+  { token: 'bETH', title: 'LiveBalance balance', note: 'You see your rewards arrive. Best for most people.' },
+  { token: 'wbETH', title: 'LiveBalance price', note: 'The number stays, its worth grows. For other apps.' },
 ] as const
 
 export function Stake() {
@@ -51,7 +51,7 @@ export function Stake() {
       {balance.value > 0n || (connection.value !== undefined && held === undefined) ? (
         <section class="hero">
           <h1>Your stake</h1>
-          {held === undefined ? <p class="growing">…</p> : <Growing />}
+          {held === undefined ? <p class="growing">…</p> : <LiveBalance />}
         </section>
       ) : (
         <section class="hero">

@@ -111,7 +111,8 @@ export function validatorMethods(context: ApiContext): Methods {
     },
 
     async producePayloadAttestationData({ slot }) {
-      if (slot !== chain.clock.slot) throw new ApiError(400, `A vote is wanted for slot ${slot}, but it is slot ${chain.clock.slot} now`)
+      if (slot !== chain.clock.slot)
+        throw new ApiError(400, `An attestation is wanted for slot ${slot}, but it is slot ${chain.clock.slot} now`)
       return { data: chain.payloadStatus(slot), meta: { version: ForkName.gloas } }
     },
 

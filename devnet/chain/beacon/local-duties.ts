@@ -75,7 +75,7 @@ export class LocalDuties {
     })
   }
 
-  /** Votes on the slot's payload, with the local members of its payload committee. */
+  /** Attests to the slot's payload, with the local members of its payload committee. */
   attestPayload(slot: number): void {
     const data = hasSeparatePayloads(this.#chain.config, slot) ? this.#chain.payloadStatus(slot) : undefined
     if (data === undefined) return

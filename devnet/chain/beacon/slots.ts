@@ -11,7 +11,7 @@ import type { StoredBlock } from './store.ts'
 /** When attesters stop waiting for the slot's block (ATTESTATION_DUE_BPS). */
 const ATTEST_AT = 1 / 3
 
-/** When members of the payload committee vote: before PAYLOAD_ATTESTATION_DUE_BPS. */
+/** When members of the payload committee attest: before PAYLOAD_ATTESTATION_DUE_BPS. */
 const PAYLOAD_ATTESTATION_AT = 5 / 8
 
 /**
@@ -26,7 +26,7 @@ const FINISH_PAYLOAD_AT = 2 / 3
  *   the slot
  * - when there is a block, or after a third of the slot, the attestations
  * - after each block and each separate payload, the preparation of the next block
- * - after the middle of the slot, the votes on a separate payload
+ * - after the middle of the slot, payload attestations
  * - after two thirds of the slot, the payload of the next block
  * A slot that could not begin in time stays empty.
  */

@@ -4,10 +4,10 @@ import type { World } from '../world.ts'
 import { addressLines, watchedOf, watchLines } from './addresses.ts'
 
 /** A network that people can use. */
-export type Standing = Pick<World, 'network' | 'stakers' | 'operators'>
+export type RunningWorld = Pick<World, 'network' | 'stakers' | 'operators'>
 
 /** Returns how to use a network that stays up, for a person to copy. */
-export function hintsOf({ network, stakers, operators }: Standing): readonly string[] {
+export function hintsOf({ network, stakers, operators }: RunningWorld): readonly string[] {
   const [staker] = stakers
   if (staker === undefined) throw new Error('expected a staker, found none')
   const operator = watchedOf(operators)

@@ -1,9 +1,9 @@
 import { formatEther, HDNodeWallet, parseEther, type Wallet } from 'ethers'
 import type { Connected } from '../../../deploy/chain.ts'
 import { readParameters } from '../../../deploy/parameters.ts'
-import { createEverybody } from '../accounts.ts'
+import { createAccounts } from '../accounts.ts'
 import { OPERATOR_GAS } from '../operators.ts'
-import { lookAt } from '../watch/watchers.ts'
+import { startWatchers } from '../watch/watchers.ts'
 import type { Ethereum, Ground, Stage } from '../world.ts'
 import { STAKES } from './deposits.ts'
 
@@ -18,7 +18,7 @@ export const joinChainStage = (foreign: Connected & { readonly account: Wallet }
     const { account: payer, provider, chain } = foreign
     world.atEnd(() => provider.destroy())
     const phrase = HDNodeWallet.createRandom().mnemonic?.phrase ?? ''
-    const { stakers, operators } = await createEverybody(world, phrase)
+    const { stakers, operators } = await createAccounts(world, phrase)
     const perOwner = readParameters('devnet').bond + parseEther(OPERATOR_GAS) + GAS
     const gifts = [
       ...operators.map(({ owner }) => ({ to: owner.address, value: perOwner })),
@@ -35,7 +35,7 @@ export const joinChainStage = (foreign: Connected & { readonly account: Wallet }
     await Promise.all(sent.map((transaction) => transaction.wait()))
     const { chainId } = await provider.getNetwork()
     return {
-      added: { ...(await lookAt(foreign)), deployer: payer, operators, stakers },
+      added: { ...(await startWatchers(foreign)), deployer: payer, operators, stakers },
       summary: `chain ${chainId}, ${chain.secondsPerSlot} s slots, ${chain.slotsPerEpoch} slots an epoch`,
     }
   },

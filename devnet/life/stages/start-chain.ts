@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { connectChain } from '../../../deploy/chain.ts'
 import { startChain } from '../../chain/start-chain.ts'
-import { createEverybody } from '../accounts.ts'
+import { createAccounts } from '../accounts.ts'
 import { accountAt } from '../people.ts'
-import { lookAt } from '../watch/watchers.ts'
+import { startWatchers } from '../watch/watchers.ts'
 import type { Ethereum, Ground, Stage } from '../world.ts'
 
 /** The accounts of this mnemonic have ETH on the local chain. */
@@ -16,19 +16,19 @@ export const startChainStage: Stage<Ground, Ethereum> = {
   name: 'a local Ethereum starts',
   seconds: 120,
   async run(world) {
-    const { screen, folder, slotSeconds, memory, deaths, atEnd } = world
-    const everybody = await createEverybody(world, MNEMONIC)
+    const { screen, folder, slotSeconds, memory, exits, atEnd } = world
+    const everybody = await createAccounts(world, MNEMONIC)
     screen.status('execution client and beacon chain')
     const dataDir = join(folder, 'chain')
     const running = await startChain({ slotSeconds, dataDir, logFile: join(dataDir, 'beacon.log') })
     atEnd(() => running.stop())
-    deaths.watch({ name: 'the chain', process: running, isExpected: () => false, lastWords: () => 'see chain/beacon.log' })
+    exits.watch({ name: 'the chain', process: running, isExpected: () => false, lastWords: () => 'see chain/beacon.log' })
     if (running.mnemonic !== MNEMONIC) throw new Error('the chain has prefunded the accounts of another mnemonic')
     memory.watch('beacon', running.pid)
     memory.watch('execution', running.executionPid)
     const connected = await connectChain({ rpcUrl: running.executionUrl, beaconUrl: running.beaconUrl })
     atEnd(() => connected.provider.destroy())
-    const seen = await lookAt(connected)
+    const seen = await startWatchers(connected)
     return {
       added: { ...seen, ...everybody, deployer: accountAt(MNEMONIC, 0).connect(connected.provider) },
       summary: `chain ${running.chainId}, ${slotSeconds} s slots, ${seen.slotsPerEpoch} slots an epoch`,

@@ -7,8 +7,8 @@ type WatchOptions = {
   readonly slotsPerEpoch: number
   /** The first slot whose block it reads. */
   readonly firstSlot?: number | undefined
-  /** Called for each vote that a block includes. */
-  readonly onVote?: ((validator: number, attestation: Block['attestations'][number]) => void) | undefined
+  /** Called for each attestation that a block includes. */
+  readonly onAttestation?: ((validator: number, attestation: Block['attestations'][number]) => void) | undefined
 }
 export type Count = { due: number; included: number }
 /** A duty that no block shows. */
@@ -27,7 +27,7 @@ export type DutyCounts = {
  */
 export class DutyWatch {
   readonly #beacon: BeaconApi
-  readonly #onVote: NonNullable<WatchOptions['onVote']>
+  readonly #onAttestation: NonNullable<WatchOptions['onAttestation']>
   readonly #slotsPerEpoch: number
   readonly #committees = new Map<number, readonly Committee[]>()
   readonly #proposers = new Map<number, readonly { readonly slot: number; readonly index: number }[]>()
@@ -45,8 +45,8 @@ export class DutyWatch {
   readonly #serial = new Serial()
   #nextSlot: number
 
-  constructor(beacon: BeaconApi, { slotsPerEpoch, firstSlot = 0, onVote = () => {} }: WatchOptions) {
-    this.#onVote = onVote
+  constructor(beacon: BeaconApi, { slotsPerEpoch, firstSlot = 0, onAttestation = () => {} }: WatchOptions) {
+    this.#onAttestation = onAttestation
     this.#beacon = beacon
     this.#slotsPerEpoch = slotsPerEpoch
     this.#nextSlot = firstSlot
@@ -90,12 +90,12 @@ export class DutyWatch {
       const { slot: attested, aggregationBits, committeeBits } = attestation
       const committees = (this.#committees.get(Math.floor(attested / this.#slotsPerEpoch)) ?? []).filter((one) => one.slot === attested)
       const included = setBits(committeeBits)
-      const voters = included.flatMap((index) => committees.find((one) => one.index === index)?.validators ?? [])
+      const attesters = included.flatMap((index) => committees.find((one) => one.index === index)?.validators ?? [])
       const set = new Set(setBits(aggregationBits))
-      voters.forEach((validator, place) => {
+      attesters.forEach((validator, place) => {
         if (!set.has(place)) return
         this.#attested.add(`${attested}/${validator}`)
-        this.#onVote(validator, attestation)
+        this.#onAttestation(validator, attestation)
       })
     }
   }

@@ -10,7 +10,7 @@ type Watched = {
 }
 
 /** Watches processes. If one ends by itself, the stage fails. */
-export class Deaths {
+export class ProcessExits {
   readonly #told = new Set<(reason: string) => void>()
   /** The end of a process between two stages. */
   #missed: string | undefined

@@ -84,7 +84,10 @@ export class BlockReader {
     return blockId.startsWith('0x') ? once(this.#bodies, blockId, ask) : ask()
   }
 
-  /** Returns the votes that a block includes. None if the node lacks it. Throws `BeaconError`. */
+  /**
+   * Returns the attestations that a block includes. None if the node lacks it. Throws
+   * `BeaconError`.
+   */
   async attesters(root: string): Promise<readonly IncludedCommittee[]> {
     const read = async () => {
       const block = await this.body(root)

@@ -13,9 +13,10 @@ const PATIENCE = 1 / 12
 type Request = (node: BeaconNodeClient) => Promise<AttestationDataValue>
 
 /**
- * Returns a function that asks all nodes for the vote of a slot. Source and target go by majority.
- * Among the votes that have them, the newest head wins. It keeps `disputes` up to date. It throws
- * `BeaconError` if no node gives a vote, and CHAIN_SPLIT if no chain has a majority.
+ * Returns a function that asks all nodes for the attestation of a slot. Source and target go by
+ * majority. Among the attestations that have them, the newest head wins. It keeps `disputes` up to
+ * date. It throws `BeaconError` if no node gives an attestation, and CHAIN_SPLIT if no chain has a
+ * majority.
  */
 export function createBestAttestation(
   ranking: NodeRanking,
@@ -26,18 +27,18 @@ export function createBestAttestation(
   const failing = new Set<BeaconNodeClient>()
   const patienceMs = Math.ceil(spec.slotDurationMs * PATIENCE)
 
-  /** Returns −1 if no node has shown the block, or if it is too young for the vote. */
+  /** Returns −1 if no node has shown the block, or if it is too young for the attestation. */
   const headSlotOf = ({ slot, beaconBlockRoot }: AttestationDataValue): number => {
     const found = ranking.slotOf(beaconBlockRoot) ?? -1
     return found <= slot ? found : -1
   }
   const bestOf = (answers: readonly Answer[]): AttestationDataValue | undefined =>
-    answers.map(({ vote }) => vote).toSorted((a, b) => headSlotOf(b) - headSlotOf(a))[0]
-  const isNewest = ({ vote }: Answer): boolean => headSlotOf(vote) >= Math.min(vote.slot, ranking.newestSlot())
+    answers.map(({ attestation }) => attestation).toSorted((a, b) => headSlotOf(b) - headSlotOf(a))[0]
+  const isNewest = ({ attestation }: Answer): boolean => headSlotOf(attestation) >= Math.min(attestation.slot, ranking.newestSlot())
 
   /**
-   * Returns the vote that wins, and notes the nodes that contradict it. A node in a dispute does
-   * not win because the others give no vote. Only a tie ends if they are gone.
+   * Returns the attestation that wins, and notes the nodes that contradict it. A node in a dispute
+   * does not win because the others give no attestation. Only a tie ends if they are gone.
    */
   async function judge(answers: readonly Answer[], areOthersGone: boolean): Promise<AttestationDataValue | undefined> {
     const isDoubted = ({ node }: Answer): boolean => disputes.get(node) === 'outvoted' || (disputes.has(node) && !areOthersGone)
@@ -53,17 +54,17 @@ export function createBestAttestation(
   return async (slot, request) => {
     const nodes = ranking.order()
     const busy = new Set(nodes)
-    const votes = new Map<BeaconNodeClient, AttestationDataValue>()
+    const attestations = new Map<BeaconNodeClient, AttestationDataValue>()
     const errors: unknown[] = []
     const answers = (): readonly Answer[] =>
-      [...votes].map(([node, vote]) => ({ node, vote })).sort((a, b) => nodes.indexOf(a.node) - nodes.indexOf(b.node))
+      [...attestations].map(([node, attestation]) => ({ node, attestation })).sort((a, b) => nodes.indexOf(a.node) - nodes.indexOf(b.node))
     const enough = Promise.withResolvers<void>()
     const timers: NodeJS.Timeout[] = []
     let isGraceOver = false
 
     /** Stops waiting if the other nodes cannot outvote a group, and have no newer head. */
     const look = (): void => {
-      const voters = votes.size + [...busy].filter((node) => !failing.has(node)).length
+      const voters = attestations.size + [...busy].filter((node) => !failing.has(node)).length
       const most = byCheckpoints(answers()).find((group) => 2 * group.length > voters)
       if (most !== undefined && (isGraceOver || most.some(isNewest))) enough.resolve()
     }
@@ -73,10 +74,10 @@ export function createBestAttestation(
     }
     const askOne = async (node: BeaconNodeClient): Promise<void> => {
       try {
-        const vote = await request(node)
-        assertPossible(vote, slot, Math.floor(slot / spec.slotsPerEpoch))
-        if (votes.size === 0) timers.push(setTimeout(endGrace, spec.slotDurationMs * GRACE), setTimeout(enough.resolve, patienceMs))
-        votes.set(node, vote)
+        const attestation = await request(node)
+        assertPossible(attestation, slot, Math.floor(slot / spec.slotsPerEpoch))
+        if (attestations.size === 0) timers.push(setTimeout(endGrace, spec.slotDurationMs * GRACE), setTimeout(enough.resolve, patienceMs))
+        attestations.set(node, attestation)
         failing.delete(node)
       } catch (error) {
         errors.push(error)
@@ -84,10 +85,10 @@ export function createBestAttestation(
       }
       busy.delete(node)
       look()
-      const vote = votes.get(node)
-      if (vote === undefined || headSlotOf(vote) >= 0) return
+      const attestation = attestations.get(node)
+      if (attestation === undefined || headSlotOf(attestation) >= 0) return
       // The event of this block has not come yet, but the node can show the block.
-      const header = await node.header(vote.beaconBlockRoot).catch(() => undefined)
+      const header = await node.header(attestation.beaconBlockRoot).catch(() => undefined)
       if (header !== undefined) ranking.learn(header.root, header.slot)
       look()
     }
@@ -97,16 +98,16 @@ export function createBestAttestation(
     for (const timer of timers) clearTimeout(timer)
     const early = isEarly ? await judge(answers(), false) : undefined
     const last = all.then(() => judge(answers(), errors.every(isSilent)))
-    const vote = early ?? (await last)
-    if (vote !== undefined) return vote
-    if (votes.size === 0) throw mostTelling(errors)
+    const attestation = early ?? (await last)
+    if (attestation !== undefined) return attestation
+    if (attestations.size === 0) throw mostTelling(errors)
     throw new BeaconError('CHAIN_SPLIT', `expected most of the ${nodes.length} beacon nodes on one chain, got no majority`)
   }
 }
 
-/** Throws `BeaconError` MALFORMED if no validator could cast this vote in this slot. */
+/** Throws `BeaconError` MALFORMED if no validator could sign this attestation in this slot. */
 function assertPossible({ slot, source, target }: AttestationDataValue, asked: Slot, epoch: number): void {
   if (slot === asked && target.epoch === epoch && (source.epoch < epoch || epoch === 0)) return
   const got = `slot ${slot}, source ${source.epoch}, target ${target.epoch}`
-  throw new BeaconError('MALFORMED', `expected a vote for slot ${asked} of epoch ${epoch}, got ${got}`)
+  throw new BeaconError('MALFORMED', `expected an attestation for slot ${asked} of epoch ${epoch}, got ${got}`)
 }

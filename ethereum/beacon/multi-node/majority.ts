@@ -2,7 +2,7 @@ import { isCanonical } from '../../core/canonical.ts'
 import type { AttestationDataValue } from '../../core/ports/beacon.ts'
 import type { BeaconNodeClient } from '../node.ts'
 
-export type Answer = { readonly node: BeaconNodeClient; readonly vote: AttestationDataValue }
+export type Answer = { readonly node: BeaconNodeClient; readonly attestation: AttestationDataValue }
 
 /** Says how a node stands in a split: most nodes are on another chain, or no chain has most. */
 export type Dispute = 'outvoted' | 'tied'
@@ -16,7 +16,7 @@ export type Majority = {
 
 /** Returns the answers in groups. Those of a group have the same source and target. */
 export function byCheckpoints(answers: readonly Answer[]): readonly (readonly Answer[])[] {
-  const nameOf = ({ vote: { source, target } }: Answer): string => [source.epoch, source.root, target.root].join()
+  const nameOf = ({ attestation: { source, target } }: Answer): string => [source.epoch, source.root, target.root].join()
   return [...Map.groupBy(answers, nameOf).values()]
 }
 
@@ -30,8 +30,8 @@ export async function majorityOf(answers: readonly Answer[], patienceMs: number)
   const signal = AbortSignal.timeout(patienceMs)
   const isOn = async (group: readonly Answer[], answer: Answer): Promise<boolean> => {
     if (group.includes(answer)) return true
-    const head = answer.vote.beaconBlockRoot
-    if (group.some(({ vote }) => vote.beaconBlockRoot === head)) return false
+    const head = answer.attestation.beaconBlockRoot
+    if (group.some(({ attestation }) => attestation.beaconBlockRoot === head)) return false
     const shown = group.map(({ node }) => isCanonical(node, head, signal).catch(() => false))
     return (await Promise.all(shown)).includes(true)
   }

@@ -12,7 +12,7 @@ import { NodeRanking } from './ranking.ts'
  * - `first`: the first healthy node, and the next when that fails or is late
  * - `any`: the same, and the next also when the node does not have what was asked for by its root
  * - `all`: all nodes at once. One that takes it is enough
- * - `best`: all nodes at once. The best vote of the majority counts
+ * - `best`: all nodes at once. The best attestation of the majority counts
  */
 type Way = 'first' | 'any' | 'all' | 'best'
 
@@ -63,7 +63,7 @@ export type BeaconNodes = BeaconNode & {
   health(): readonly EndpointHealth[]
 }
 
-export type SeveralOptions = {
+export type MultiNodeOptions = {
   /** The nodes in the order of preference. */
   readonly nodes: readonly BeaconNodeClient[]
   readonly spec: ChainSpec
@@ -71,7 +71,7 @@ export type SeveralOptions = {
 }
 
 /** Makes one beacon node out of several (docs/decisions/0033-several-nodes.md). */
-export function joinBeaconNodes({ nodes, spec, log }: SeveralOptions): BeaconNodes {
+export function joinBeaconNodes({ nodes, spec, log }: MultiNodeOptions): BeaconNodes {
   const [first] = nodes
   if (first === undefined) throw new Error('expected a beacon node, got none')
   if (nodes.length === 1) return { ...first, health: () => [first.health()] }
@@ -97,7 +97,7 @@ export function joinBeaconNodes({ nodes, spec, log }: SeveralOptions): BeaconNod
       onLate: (node) => ranking.late(node),
     })
   }
-  /** One node's sum is enough. Each node passes on what it takes. */
+  /** One node's aggregate is enough. Each node passes on what it takes. */
   const together = <Task, Subject>(of: (node: BeaconNode) => Aggregation<Task, Subject>): Aggregation<Task, Subject> => ({
     ...of(first),
     collect: (...args) => {

@@ -27,7 +27,7 @@ const DISPUTES: Readonly<Record<Dispute, string>> = {
 
 type Handlers = Parameters<BeaconNode['follow']>[0]
 
-type Standing = {
+type NodeStatus = {
   readonly node: BeaconNodeClient
   /** The last heads, the newest last. */
   readonly heads: HeadEvent[]
@@ -37,13 +37,13 @@ type Standing = {
 }
 
 /** What a follower was told last, and by which node. */
-type Told = { by: Standing | undefined; head: HeadEvent | undefined; finalized: Epoch | -1 }
+type Told = { by: NodeStatus | undefined; head: HeadEvent | undefined; finalized: Epoch | -1 }
 
 /** Keeps an order of several beacon nodes: healthy ones first, and then by preference. */
 export class NodeRanking {
-  /** The nodes that were not with a majority when votes were last compared. */
+  /** The nodes that were not with a majority when attestations were last compared. */
   readonly disputes = new Map<BeaconNodeClient, Dispute>()
-  readonly #all: readonly Standing[]
+  readonly #all: readonly NodeStatus[]
   readonly #spec: ChainSpec
   readonly #report: ReturnType<typeof createHealthReport>
   readonly #blocks = new BoundedMap<Root, Slot>(BLOCKS_KEPT)
@@ -103,19 +103,19 @@ export class NodeRanking {
     const tell = (): void => this.#tell(told, handlers)
     this.#followers.add(tell)
     signal.addEventListener('abort', () => this.#followers.delete(tell), { once: true })
-    for (const standing of this.#all) {
+    for (const status of this.#all) {
       const onHead = (head: HeadEvent): void => {
-        standing.heads.push(head)
-        if (standing.heads.length > HEADS_KEPT) standing.heads.shift()
+        status.heads.push(head)
+        if (status.heads.length > HEADS_KEPT) status.heads.shift()
         this.learn(head.block, head.slot)
         this.#endDisputes(head.block)
         this.compare()
       }
       const onFinalized = (event: FinalizedEvent): void => {
-        standing.finalized = event
+        status.finalized = event
         this.compare()
       }
-      standing.node.follow({ onHead, onFinalized }, signal)
+      status.node.follow({ onHead, onFinalized }, signal)
     }
   }
 
@@ -124,7 +124,9 @@ export class NodeRanking {
     return 1 + Math.floor((Date.now() - this.#spec.genesisTimeMs) / this.#spec.slotDurationMs)
   }
 
-  /** Ends the disputes of nodes that are up and have one head. Votes may be an epoch apart. */
+  /**
+   * Ends the disputes of nodes that are up and have one head. Attestations may be an epoch apart.
+   */
   #endDisputes(head: Root): void {
     const up = this.#all.filter(({ node }) => node.health().state === 'up')
     const isOneChain = up.every(({ heads }) => heads.at(-1)?.block === head)
@@ -138,13 +140,13 @@ export class NodeRanking {
   }
 
   /** Leaves out a node on another chain. Its newer blocks would make all others look old. */
-  #healthy(): readonly Standing[] {
+  #healthy(): readonly NodeStatus[] {
     return this.#all.filter(({ node }) => node.health().state === 'up' && !this.#isOutvoted(node))
   }
 
-  #ranked(): readonly Standing[] {
+  #ranked(): readonly NodeStatus[] {
     const now = Date.now()
-    const rank = ({ node, heads, behind, lateUntil }: Standing): number => {
+    const rank = ({ node, heads, behind, lateUntil }: NodeStatus): number => {
       if (this.#isOutvoted(node)) return 4
       if (node.health().state !== 'up') return 3
       if (behind !== undefined || lateUntil > now) return 2
@@ -157,9 +159,9 @@ export class NodeRanking {
   compare(): void {
     const [slot, last] = [this.newestSlot(), this.#lastSlot()]
     const epoch = Math.max(-1, ...this.#healthy().map(({ finalized }) => finalized?.epoch ?? -1))
-    for (const standing of this.#all) {
-      const dispute = this.disputes.get(standing.node)
-      standing.behind = behindFor(dispute ? DISPUTES[dispute] : reasonBehind(standing, { slot, epoch, last }), standing.behind)
+    for (const status of this.#all) {
+      const dispute = this.disputes.get(status.node)
+      status.behind = behindFor(dispute ? DISPUTES[dispute] : reasonBehind(status, { slot, epoch, last }), status.behind)
     }
     this.#report(this.health())
     for (const tell of [...this.#followers]) tell()
@@ -184,10 +186,10 @@ export class NodeRanking {
 }
 
 /** Returns the heads of a node that a follower does not know yet. */
-function newHeads(standing: Standing, { by, head }: Told): readonly HeadEvent[] {
-  const { heads } = standing
+function newHeads(status: NodeStatus, { by, head }: Told): readonly HeadEvent[] {
+  const { heads } = status
   if (head === undefined) return heads.slice(-1)
-  if (by === standing) return heads.slice(heads.findLastIndex(({ block }) => block === head.block) + 1)
+  if (by === status) return heads.slice(heads.findLastIndex(({ block }) => block === head.block) + 1)
   return heads.filter(({ slot, block }) => slot >= head.slot && block !== head.block)
 }
 
@@ -199,7 +201,7 @@ type Newest = {
 }
 
 /** Returns why a node is behind the others. Undefined if it is not. */
-function reasonBehind({ heads, finalized }: Standing, newest: Newest): string | undefined {
+function reasonBehind({ heads, finalized }: NodeStatus, newest: Newest): string | undefined {
   const head = heads.at(-1)
   if (head === undefined) return undefined
   if (head.slot > newest.last) return `its head is of slot ${head.slot}, which has not begun`

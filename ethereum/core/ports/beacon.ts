@@ -34,22 +34,22 @@ export type SyncPeriod = { readonly from: Epoch; readonly until: Epoch; readonly
 export type SyncMessage = SlotDuty & { readonly head: Root; readonly signature: BlsSignature }
 
 /**
- * The work of aggregators. They sum up the signatures of their committee and publish the sum. A
- * validator's signature of the slot decides whether it is an aggregator.
+ * The work of aggregators. They combine the signatures of their committee into an aggregate, and
+ * publish it. A validator's signature of the slot decides whether it is an aggregator.
  */
 export type Aggregation<Task, Subject> = {
   /** Returns the signing root of the selection proof. */
   selectionRoot(task: Task): Root
   isSelected(task: Task, proof: BlsSignature): boolean
-  /** Returns the sum of all signatures for the subject that the beacon node has, as SSZ. */
+  /** Returns the aggregate of all signatures for the subject that the beacon node has, as SSZ. */
   collect(task: Task, subject: Subject, signal?: AbortSignal): Promise<Uint8Array>
-  /** Returns whether a peer's sum is for this task and subject. False for other bytes. */
-  fits(task: Task, subject: Subject, sum: Uint8Array): boolean
-  /** Returns the signing root of the sum with its selection proof. */
+  /** Returns whether a peer's aggregate is for this task and subject. False for other bytes. */
+  fits(task: Task, subject: Subject, aggregate: Uint8Array): boolean
+  /** Returns the signing root of the aggregate with its selection proof. */
   signingRoot(task: Task, selected: Selected): Root
   publish(task: Task, selected: Selected & { readonly signature: BlsSignature }, signal?: AbortSignal): Promise<void>
 }
-export type Selected = { readonly sum: Uint8Array; readonly proof: BlsSignature }
+export type Selected = { readonly aggregate: Uint8Array; readonly proof: BlsSignature }
 
 /** The duties of an epoch. They are valid as long as the block `dependentRoot` is on the chain. */
 export type Duties<D> = { readonly dependentRoot: Root; readonly duties: readonly D[] }
@@ -173,8 +173,8 @@ export type ChainSpec = {
 }
 
 /**
- * The votes for `root` (of the AttestationData) that a block includes of one committee, by their
- * positions.
+ * The attestations for `root` (of the AttestationData) that a block includes of one committee, by
+ * their positions.
  */
 export type IncludedCommittee = {
   readonly slot: Slot
@@ -197,14 +197,14 @@ export type BeaconNode = {
   /** Returns the data to attest to. Beacon nodes give it only during the slot itself. */
   attestationData(slot: Slot, signal?: AbortSignal): Promise<AttestationDataValue>
   /**
-   * Has each of several beacon nodes put a vote together, and chooses as `attestationData` does.
-   * Undefined if there is one beacon node.
+   * Has each of several beacon nodes put an attestation together, and chooses as `attestationData`
+   * does. Undefined if there is one beacon node.
    */
-  byMajority?(slot: Slot, voteOf: (node: BeaconNode) => Promise<AttestationDataValue>): Promise<AttestationDataValue>
+  byMajority?(slot: Slot, attestationOf: (node: BeaconNode) => Promise<AttestationDataValue>): Promise<AttestationDataValue>
   /** Returns the status of a slot's payload. Undefined if the slot has no block. */
   payloadStatus(slot: Slot, signal?: AbortSignal): Promise<PayloadStatus | undefined>
   publishPayloadAttestation(
-    vote: { readonly status: PayloadStatus; readonly validatorIndex: ValidatorIndex; readonly signature: BlsSignature },
+    attestation: { readonly status: PayloadStatus; readonly validatorIndex: ValidatorIndex; readonly signature: BlsSignature },
     signal?: AbortSignal,
   ): Promise<void>
   /**
@@ -284,7 +284,7 @@ export type BeaconNode = {
   ): Promise<{ readonly number: number; readonly hash: Root; readonly timestamp: number } | undefined>
   /** Returns a whole beacon state as SSZ, with the name of its fork. */
   stateSsz(stateId: string, signal?: AbortSignal): Promise<{ readonly fork: string; readonly bytes: Uint8Array } | undefined>
-  /** Returns the votes that a block includes. */
+  /** Returns the attestations that a block includes. */
   includedAttesters(blockId: string, signal?: AbortSignal): Promise<readonly IncludedCommittee[]>
   /** Returns the positions of the sync committee whose signatures a block includes. */
   includedSyncPositions(blockId: string, signal?: AbortSignal): Promise<readonly number[]>

@@ -44,7 +44,7 @@ export function wantedOf(addresses: ContractAddresses): Wanted {
 export class DirtySet {
   readonly #blocks = { producers: new Map<number, number>(), pools: new Map<number, number>() }
 
-  /** DirtySet what these logs name. Returns whether anything is new. */
+  /** Marks what these logs name. Returns whether anything is new. */
   add(logs: readonly ServedLog[]): boolean {
     let isNew = false
     for (const { topics, blockNumber } of logs) {
@@ -59,7 +59,7 @@ export class DirtySet {
     return isNew
   }
 
-  /** DirtySet producers and pools as if an event of this block had told of them. */
+  /** Marks producers and pools as if an event of this block had told of them. */
   addAll(ids: Ids, block: number): void {
     for (const kind of ['producers', 'pools'] as const) {
       const blocks = this.#blocks[kind]

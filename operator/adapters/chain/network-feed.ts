@@ -12,7 +12,7 @@ import { type Ids, readLastIds, readNetwork } from '../../../upkeep/contracts/vi
 import type { NetworkState } from '../../../upkeep/core/network.ts'
 import { NO_NETWORK } from '../../../upkeep/core/network.ts'
 import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
-import { finalPartOf } from '../../protocol/state/finalized-state.ts'
+import { finalizedStateOf } from '../../protocol/state/finalized-state.ts'
 import { DirtySet, wantedOf } from './dirty-set.ts'
 import type { FinalBlock, FinalNetwork, NetworkStore } from './network-store.ts'
 
@@ -47,7 +47,7 @@ export class NetworkFeed {
   readonly #options: FeedOptions
   readonly #ranges: LogRanges
   readonly #wanted: ReturnType<typeof wantedOf>
-  readonly #marks = new DirtySet()
+  readonly #dirty = new DirtySet()
   /** Blocks whose events were read, by hash. */
   readonly #read = new Map<string, number>()
   #final: FinalNetwork = { block: { number: 0, hash: '0x' as FinalBlock['hash'], timestamp: 0 }, state: NO_NETWORK }
@@ -108,20 +108,21 @@ export class NetworkFeed {
 
   /**
    * Begins with what the head shows of the final state. Clients keep some 128 states, so they lack
-   * the final one while the chain does not finalize. That is the time when votes are needed most.
+   * the final one while the chain does not finalize. That is the time when attestations are needed
+   * most.
    */
   async #beginAtHead({ number, hash, timestamp }: FinalBlock, earlier: NetworkState, signal?: AbortSignal): Promise<void> {
     const { genesisTime, secondsPerSlot, slotsPerEpoch } = this.#options.deployment.chain
     const epoch = toEpoch(Math.max(0, Math.floor((timestamp - genesisTime) / (secondsPerSlot * slotsPerEpoch))))
     const { state } = await this.#readAll(await this.#required('latest', signal))
-    this.#final = { block: { number, hash, timestamp }, state: finalPartOf(state, epoch, earlier) }
+    this.#final = { block: { number, hash, timestamp }, state: finalizedStateOf(state, epoch, earlier) }
     // The head and the next final block are read as a whole.
     await this.#markAll(number + 1)
     this.#options.log.warn('the execution client has forgotten the state of the final block', { block: number })
   }
 
   async #markAll(block: number): Promise<void> {
-    this.#marks.addAll(idsUpTo(await readLastIds(this.#options.reader, 'latest')), block)
+    this.#dirty.addAll(idsUpTo(await readLastIds(this.#options.reader, 'latest')), block)
     this.#isStale = true
   }
 
@@ -160,7 +161,7 @@ export class NetworkFeed {
     if (first !== undefined && !isKnown(parent)) await this.#readRange(base.number + 1, first.number - 1, signal)
     for (const block of fresh.toReversed()) {
       const logs = await logsOfBlock(this.#options.rpc, { wanted: this.#wanted, block, isHead: block === head }, signal)
-      this.#marks.add(logs)
+      this.#dirty.add(logs)
       if (logs.length > 0) this.#isStale = true
       this.#read.set(block.hash, block.number)
     }
@@ -174,11 +175,11 @@ export class NetworkFeed {
     // These events are read a second time, because some clients name a head before its events can
     // be read.
     await this.#readRange(before.number + 1, block.number, signal)
-    const isChanged = this.#marks.size > 0
+    const isChanged = this.#dirty.size > 0
     // Clients have lost events for good. A share must not sign on when another cluster has taken
     // over the pool.
-    this.#marks.addAll({ producers: [], pools: this.#options.held?.() ?? [] }, block.number)
-    this.#isStale ||= this.#marks.size > 0
+    this.#dirty.addAll({ producers: [], pools: this.#options.held?.() ?? [] }, block.number)
+    this.#isStale ||= this.#dirty.size > 0
     try {
       const { number, hash, timestamp } = block
       this.#final = { block: { number, hash, timestamp }, state: await this.#readMarked(block) }
@@ -189,7 +190,7 @@ export class NetworkFeed {
       this.#options.log.warn('the execution client has forgotten the state of the final block', { block: block.number })
       return
     }
-    this.#marks.prune(block.number)
+    this.#dirty.prune(block.number)
     for (const [hash, number] of this.#read) if (number < block.number) this.#read.delete(hash)
     this.#save(isChanged)
   }
@@ -198,7 +199,7 @@ export class NetworkFeed {
     const since = Math.max(from, this.#options.deployment.deploymentBlock)
     if (since > to) return
     try {
-      if (this.#marks.add(await this.#ranges.read({ ...filterOf(this.#wanted), from: since, to }, signal))) this.#isStale = true
+      if (this.#dirty.add(await this.#ranges.read({ ...filterOf(this.#wanted), from: since, to }, signal))) this.#isStale = true
     } catch (error) {
       if (!isGone(error)) throw error
       // The client has pruned these events, or has no index of them. So anything may have changed.
@@ -220,8 +221,8 @@ export class NetworkFeed {
   async #readMarked({ number, hash }: Pick<BlockRef, 'number' | 'hash'>): Promise<NetworkState> {
     const { reader, deployment } = this.#options
     const { state } = this.#final
-    if (number < deployment.deploymentBlock || this.#marks.size === 0) return state
-    const marked = this.#marks.ids
+    if (number < deployment.deploymentBlock || this.#dirty.size === 0) return state
+    const marked = this.#dirty.ids
     // An abandoned branch may have had more producers and pools.
     const last = await readLastIds(reader, { number, hash })
     const ids = {

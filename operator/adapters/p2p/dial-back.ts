@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Reached } from '../../core/ports/network.ts'
 import type { PeerNode } from './address-book.ts'
-import { isAnswering } from './probe.ts'
+import { probePeer } from './probe.ts'
 import type { Connection, Stream } from './types.ts'
 
 /** A stream of this protocol asks for a dial. One byte answers: 1 if the node was there. */
@@ -39,7 +39,7 @@ export class DialBack {
   async answer(stream: Stream, { peerId, places }: PeerNode, own: readonly Multiaddr[]): Promise<void> {
     if (!this.admits(peerId, Date.now())) throw new Error('asked too often')
     stream.addEventListener('message', () => stream.abort(new Error('expected no bytes')))
-    const answers = await Promise.all(places.map((address) => isAnswering({ peerId, address }, DIAL_MS, own)))
+    const answers = await Promise.all(places.map((address) => probePeer({ peerId, address }, DIAL_MS, own)))
     stream.send(Uint8Array.of(answers.includes(true) ? 1 : 0))
     await stream.close()
   }

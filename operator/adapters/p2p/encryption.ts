@@ -24,7 +24,7 @@ export const budgetOf = (connection: object): PeerBudget => budgets.get(connecti
  * updates of the window are sent when they matter. Each connection is charged to a budget. `find`
  * returns that of a known peer.
  */
-export function frugalNoise(find?: (peerId: string) => PeerBudget | undefined): (components: Parameters<MakeNoise>[0]) => Encrypter {
+export function meteredNoise(find?: (peerId: string) => PeerBudget | undefined): (components: Parameters<MakeNoise>[0]) => Encrypter {
   const make = noise()
   return (components) => {
     const inner = make(components)

@@ -27,7 +27,7 @@ const NONE = Buffer.alloc(SIGNED_BYTES)
 const PROOF_MS = 1_500
 
 /** What peers have proven. */
-export type Heard = {
+export type HeartbeatReport = {
   /** Peers that have answered. */
   readonly answers: number
   /** The latest slot in which a node with this key ran. −1 if no peer knows. */
@@ -72,7 +72,7 @@ export class Heartbeats {
    * Asks peers, and leaves a heartbeat with them if there is a `slot`. Never throws. Returns what
    * has come when the signal aborts.
    */
-  async ask(peers: readonly (Connection | Promise<Connection>)[], signal: AbortSignal, slot?: Slot): Promise<Heard> {
+  async ask(peers: readonly (Connection | Promise<Connection>)[], signal: AbortSignal, slot?: Slot): Promise<HeartbeatReport> {
     setMaxListeners(0, signal)
     const challenge = randomBytes(CHALLENGE_BYTES)
     this.#open.add(challenge)

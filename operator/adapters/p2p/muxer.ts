@@ -24,7 +24,7 @@ type Factory = ReturnType<ReturnType<typeof yamux>>
 type Decrypted = Parameters<Factory['createStreamMuxer']>[0]
 type Muxer = ReturnType<Factory['createStreamMuxer']> & { onData(bytes: { subarray(): Uint8Array }): void }
 
-/** Returns libp2p's yamux, which reads only what the peer's budget allows. Needs `frugalNoise`. */
+/** Returns libp2p's yamux, which reads only what the peer's budget allows. Needs `meteredNoise`. */
 export function boundedYamux(): () => Factory {
   return () => {
     const inner = yamux({

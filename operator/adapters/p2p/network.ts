@@ -9,10 +9,10 @@ import { listenFailure } from '../../core/listen-failure.ts'
 import { CHANNELS, type Channel, type MessageHandler, type Network, type Reached } from '../../core/ports/network.ts'
 import { AddressBook, ownPlacesOf, type PeerNode, type RegisteredPeer } from './address-book.ts'
 import { DIAL_BACK, DialBack } from './dial-back.ts'
-import { frugalNoise, limitBytes } from './encryption.ts'
+import { limitBytes, meteredNoise } from './encryption.ts'
 import { type Envelope, protocolOf } from './envelopes.ts'
 import { FrameMemory } from './frame-memory.ts'
-import { answerHeartbeat, CHALLENGE, HEARTBEAT, type Heard, type Heartbeats } from './heartbeats.ts'
+import { answerHeartbeat, CHALLENGE, HEARTBEAT, type HeartbeatReport, type Heartbeats } from './heartbeats.ts'
 import { privateKeyFromSeed } from './identity.ts'
 import { HANDSHAKE_MS, InboundLimiter } from './inbound-limiter.ts'
 import { MessageScheduler } from './message-scheduler.ts'
@@ -71,7 +71,7 @@ export async function startNetwork({ selves, seed, listen, heartbeats, log }: Ne
     privateKey,
     addresses: { listen: [...listen] },
     transports: [tcp()],
-    connectionEncrypters: [frugalNoise((id) => peers.get(id)?.budget), servePortChecks(own)],
+    connectionEncrypters: [meteredNoise((id) => peers.get(id)?.budget), servePortChecks(own)],
     streamMuxers: [boundedYamux()],
     connectionGater: {
       denyDialPeer: stranger,
@@ -176,7 +176,7 @@ export async function startNetwork({ selves, seed, listen, heartbeats, log }: Ne
     reached: (): Reached | undefined => dialBack.reached,
 
     /** Leaves a heartbeat with some connected peers, and returns what they prove. */
-    async beat(slot: Slot, signal: AbortSignal): Promise<Heard | undefined> {
+    async beat(slot: Slot, signal: AbortSignal): Promise<HeartbeatReport | undefined> {
       const connected = [...peers].flatMap(([id, { connections }]) => connections.slice(-1).map((newest) => [id, newest] as const))
       return heartbeats?.ask(heartbeats.choose(new Map(connected), TOLD), signal, slot)
     },

@@ -5,8 +5,8 @@ import { createLibp2p } from 'libp2p'
 import type { ProducerId } from '../../../client/ids.ts'
 import { silentLog } from '../../../ethereum/core/ports/log.ts'
 import { AddressBook, ownPlacesOf, type RegisteredPeer } from './address-book.ts'
-import { frugalNoise } from './encryption.ts'
-import type { Heard, Heartbeats } from './heartbeats.ts'
+import { meteredNoise } from './encryption.ts'
+import type { HeartbeatReport, Heartbeats } from './heartbeats.ts'
 import type { PeerAddress } from './identity.ts'
 import { boundedYamux } from './muxer.ts'
 import { Dialable } from './reachability.ts'
@@ -25,14 +25,14 @@ async function targetsOf(places: readonly Multiaddr[], own: readonly Multiaddr[]
  * its own peer id. False after `timeoutMs`. Dials public addresses, and the kinds of addresses that
  * are in `own`.
  */
-export async function isAnswering({ peerId, address }: PeerAddress, timeoutMs: number, own: readonly Multiaddr[]): Promise<boolean> {
+export async function probePeer({ peerId, address }: PeerAddress, timeoutMs: number, own: readonly Multiaddr[]): Promise<boolean> {
   const signal = AbortSignal.timeout(timeoutMs)
   const targets = await targetsOf([address], own, signal)
   if (targets.length === 0) return false
   let isThere = false
   const stranger = await createLibp2p({
     transports: [tcp()],
-    connectionEncrypters: [frugalNoise()],
+    connectionEncrypters: [meteredNoise()],
     streamMuxers: [boundedYamux()],
     connectionGater: {
       denyOutboundEncryptedConnection: (id) => {
@@ -58,14 +58,14 @@ export type Question = {
 
 /**
  * Asks peers about this node, before it listens. Uses connections of its own, which carry no
- * messages. Returns what has come after `timeoutMs`. Dials the same addresses as `isAnswering`.
+ * messages. Returns what has come after `timeoutMs`. Dials the same addresses as `probePeer`.
  */
-export async function askPeers({ heartbeats, selves, peers, listen }: Question, timeoutMs: number): Promise<Heard> {
+export async function askPeers({ heartbeats, selves, peers, listen }: Question, timeoutMs: number): Promise<HeartbeatReport> {
   const privateKey = heartbeats.owner.key
   const asking = await createLibp2p({
     privateKey,
     transports: [tcp()],
-    connectionEncrypters: [frugalNoise()],
+    connectionEncrypters: [meteredNoise()],
     streamMuxers: [boundedYamux()],
   })
   const own = [multiaddr(listen), ...ownPlacesOf(selves, peers).map(({ address }) => address)]

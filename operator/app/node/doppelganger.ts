@@ -9,7 +9,7 @@ import { sleep } from '../../../ethereum/core/time.ts'
 import { ownPlacesOf } from '../../adapters/p2p/address-book.ts'
 import type { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
 import type { P2pNetwork } from '../../adapters/p2p/network.ts'
-import { askPeers, isAnswering, type Question } from '../../adapters/p2p/probe.ts'
+import { askPeers, probePeer, type Question } from '../../adapters/p2p/probe.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
 import { SlotClock } from '../../duties/time.ts'
 import { AppError } from '../errors.ts'
@@ -29,12 +29,12 @@ const WHY = 'as two at once can get validators slashed'
  * its peers. Returns the latest slot in which they heard this node, or −1. Throws `AppError`
  * DOPPELGANGER.
  */
-export async function assertAlone({ heartbeats, selves, peers, listen, log }: Question & { readonly log: Log }): Promise<number> {
+export async function assertNoDoppelganger({ heartbeats, selves, peers, listen, log }: Question & { readonly log: Log }): Promise<number> {
   const places = ownPlacesOf(selves, peers)
   const look = async () => {
     const [heard, ...answers] = await Promise.all([
       askPeers({ heartbeats, selves, peers, listen }, PATIENCE_MS),
-      ...places.map((place) => isAnswering(place, PATIENCE_MS, [place.address])),
+      ...places.map((place) => probePeer(place, PATIENCE_MS, [place.address])),
     ])
     const address = places.find((_, at) => answers[at])?.address.toString()
     if (address !== undefined) return { heard, doppelganger: `answers at ${address}` }
@@ -67,7 +67,8 @@ type Running = {
 /**
  * Leaves heartbeats with peers until the signal aborts. Ends this process if they prove a
  * doppelganger that began no later, or a heartbeat of a time that is still to come here. Distrusts
- * the records if another process has run. `heardAtStart` is what `assertAlone` has returned.
+ * the records if another process has run. `heardAtStart` is what `assertNoDoppelganger` has
+ * returned.
  */
 export async function watchDoppelgangers(running: Running, heardAtStart: number, signal: AbortSignal): Promise<void> {
   const { network, heartbeats, beacon, clock, log, signers, distrust, end } = running

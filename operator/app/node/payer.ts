@@ -37,10 +37,10 @@ export type Payer = ReturnType<typeof createPayer>
 
 /** Opens the account that pays the gas of all producers of this node. It ends with the signal. */
 export function createPayer({ rpc, deployment, store, log, slotMs, limits, keys }: Parts, signal: AbortSignal) {
-  const pace = { pollMs: slotMs / 2, bumpAfterMs: Math.max(BUMP_AFTER_MS, 3 * slotMs), bumpAfterBlocks: BUMP_AFTER_BLOCKS }
+  const timing = { pollMs: slotMs / 2, bumpAfterMs: Math.max(BUMP_AFTER_MS, 3 * slotMs), bumpAfterBlocks: BUMP_AFTER_BLOCKS }
   const budget = new GasBudget({ limits, store, log })
   const senderOf = ({ signer }: OwnKeys): TransactionSender =>
-    new TransactionSender({ rpc, signer: signer.transactionSigner, store, budget, log, ...pace }, signal)
+    new TransactionSender({ rpc, signer: signer.transactionSigner, store, budget, log, ...timing }, signal)
   const sender = senderOf(keys)
   const contracts = createContracts({ rpc, deployment, sender })
   const head = async () => {

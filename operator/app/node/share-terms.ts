@@ -32,7 +32,7 @@ export function termsIn(
 }
 
 /** Tells the shares what the chain says about their terms. Call it before anything signs. */
-export function keepToTerms(
+export function enforceShareTerms(
   {
     self,
     shares,

@@ -8,7 +8,7 @@ import { sleep } from '../../../ethereum/core/time.ts'
 import type { Signer } from '../../signer/open.ts'
 import { AppError } from '../errors.ts'
 
-/** The present slot, and the epochs that a vote can have now. */
+/** The present slot, and the epochs that an attestation can have now. */
 export type Present = { readonly slot: Slot; readonly sourceEpoch: Epoch; readonly targetEpoch: Epoch }
 
 /**

@@ -24,7 +24,7 @@ import { watchNodes } from '../status/node-checks.ts'
 import { Readiness, RUNNING } from '../status/readiness.ts'
 import { versionText } from '../version.ts'
 import { createBeaconHub } from './beacon-hub.ts'
-import { assertAlone, watchDoppelgangers } from './doppelganger.ts'
+import { assertNoDoppelganger, watchDoppelgangers } from './doppelganger.ts'
 import { connectExecution, knowingly } from './execution.ts'
 import { createFinalPayload } from './final-payload.ts'
 import { watchForks } from './forks.ts'
@@ -133,7 +133,7 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   // A signer process answers only the process that works.
   const assertWorking = () => first.signer.isClockJumpSettled()
   const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: networkName, since: clock.now(), assertWorking })
-  const heard = await assertAlone({ heartbeats, selves, peers: peersOf(chain.view().head), listen: config.listen, log })
+  const heard = await assertNoDoppelganger({ heartbeats, selves, peers: peersOf(chain.view().head), listen: config.listen, log })
   // Everything up to now may count as signed for good. So it must be certain which chain this is.
   const records = { signers: keys.map(({ signer }) => signer), beacon, clock, log }
   await waitFor(present, () => resume(records, signal, heard), signal)

@@ -31,7 +31,7 @@ import { createDutyPools } from './duty-pools.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { Payer } from './payer.ts'
 import type { OwnProducer } from './producers.ts'
-import { keepToTerms } from './share-terms.ts'
+import { enforceShareTerms } from './share-terms.ts'
 
 /** The BLS functions that workflows need. */
 const bls = {
@@ -82,7 +82,7 @@ function startProducer(ground: Ground & { readonly proofs: Proofs }, { self, ope
   const queue = queueOf(ground.queue, self)
 
   // Shares must know their terms before anything signs.
-  keepToTerms({ self, shares: signer.shares, chain, spec, log }, signal)
+  enforceShareTerms({ self, shares: signer.shares, chain, spec, log }, signal)
 
   const everyone = { self, clock, beacon, chain, contracts, network, queue, log }
   const attendance = new Attendance({ store, slotsPerEpoch: spec.slotsPerEpoch, payPeriod: contracts.parameters.payPeriod })

@@ -190,24 +190,24 @@ const slotsText = (count: number): string => (count === 1 ? '1 slot' : `${count}
 
 /** One good server of a kind is enough. */
 function endpointObstacles(code: ObstacleCode, kind: string, servers: readonly EndpointHealth[]): readonly Obstacle[] {
-  if (servers.some(isAnswering)) return []
+  if (servers.some(probePeer)) return []
   return servers.map(({ state, name, reason }) => {
     const which = servers.length === 1 ? kind : `${kind} ${name}`
     return { code, reason: `${which} is ${state === 'otherChain' ? 'on another chain' : 'down'}: ${reason}` }
   })
 }
 
-const isAnswering = ({ state }: EndpointHealth): boolean => state === 'up' || state === 'behind'
+const probePeer = ({ state }: EndpointHealth): boolean => state === 'up' || state === 'behind'
 
 /** Each check needs one server that answers and passes it. */
 function checkObstacles(kind: string, servers: readonly EndpointHealth[], checks: NodeFaults['beacon'] = []): readonly Obstacle[] {
   return checks.flatMap((faults) => {
     const failing = servers.flatMap((server, place): Obstacle[] => {
-      const fault = isAnswering(server) ? faults[place] : undefined
+      const fault = probePeer(server) ? faults[place] : undefined
       const which = servers.length === 1 ? kind : `${kind} ${server.name}`
       return fault === undefined ? [] : [{ code: 'NODE_CHECK', reason: `${which} ${fault.found}: ${fault.advice}` }]
     })
-    return failing.length === servers.filter(isAnswering).length ? failing : []
+    return failing.length === servers.filter(probePeer).length ? failing : []
   })
 }
 

@@ -155,7 +155,7 @@ export function statusTable(status: OperatorStatus, now = Date.now()): readonly 
     ['selection proofs', duties.selections],
     ['aggregates', duties.aggregates],
     ['payloads', duties.payloads],
-    ['payload votes', duties.payloadAttestations],
+    ['payload attestations', duties.payloadAttestations],
     ['preferences', duties.preferences],
   ] as const
   const counts = kinds

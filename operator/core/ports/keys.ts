@@ -2,7 +2,7 @@ import type { Slot } from '../../../client/ids.ts'
 import type { TransactionSigner } from '../../../ethereum/core/ports/transaction-signer.ts'
 import type { CeremonySecrets } from './ceremony.ts'
 import type { RotationSecrets } from './rotation.ts'
-import type { Occasion, OperatorKey, ShareKeeper, ShareSigner, SigningKey } from './signer.ts'
+import type { OperatorKey, ShareKeeper, ShareSigner, SigningKey, SigningScope } from './signer.ts'
 
 /** Everything that a producer's work needs of its keys. They can be in another process. */
 export type ProducerKeys = {
@@ -23,7 +23,7 @@ export type ProducerKeys = {
    * what is expected, the disk or the machine may be an old copy. Then everything up to now counts
    * as signed. Returns whether that is so.
    */
-  resume(present: Occasion, expected: Expected): boolean
+  resume(present: SigningScope, expected: Expected): boolean
 }
 
 /** The slots that the newest records have at least: the last announced one, and a heartbeat's. */

@@ -29,14 +29,14 @@ export type OnceKey = {
   readonly slot?: Slot
 }
 
-/** The two epochs by which EIP-3076 judges a vote. */
+/** The two epochs by which EIP-3076 judges an attestation. */
 export type AttestationEpochs = { readonly sourceEpoch: Epoch; readonly targetEpoch: Epoch }
 
-/** The slot of a duty. With a signature under the pool's key, also the vote. */
-export type Occasion = { readonly slot: Slot; readonly vote?: AttestationEpochs }
+/** The slot of a duty. With an attestation, also its FFG vote: source and target. */
+export type SigningScope = { readonly slot: Slot; readonly vote?: AttestationEpochs }
 
 /** A message of the past, as it is on record. */
-export type Said = {
+export type RecordedMessage = {
   readonly round: number
   readonly type: string
   readonly digest: Root
@@ -63,20 +63,20 @@ export type OperatorKey = {
    */
   together<T>(work: () => T): T
   /**
-   * Allows this node to speak for duties up to a slot, and to vote up to some epochs. It is on disk
-   * when the call returns. Records within these limits are written but not synced one by one
+   * Allows this node to speak for duties up to a slot, and to attest up to some epochs. It is on
+   * disk when the call returns. Records within these limits are written but not synced one by one
    * (docs/decisions/0008-announced-slots.md). If the machine stops, the node says nothing new
    * within the limits after its restart. Call it late in a slot, when nothing waits for the disk.
    * It tidies up old records too.
    */
-  announce(upTo: Occasion): void
+  announce(upTo: SigningScope): void
   /**
    * Resolves when all records are on disk. Undefined if they are there already. Rejects if records
    * are lost. Then no signature made since may leave this node.
    */
   settled(): Promise<void> | undefined
   /** Returns everything that this producer has said in one place, in any order. */
-  recall(instance: Pick<OnceKey, 'domain' | 'instance' | 'slot'>): readonly Said[]
+  recall(instance: Pick<OnceKey, 'domain' | 'instance' | 'slot'>): readonly RecordedMessage[]
 }
 
 /** Signs for the producer with its BLS key: results of ceremonies, and absences. */
@@ -127,19 +127,19 @@ export type KnownTerms = {
 }
 
 /**
- * Signs for validators with the shares of their keys. Checks and records each vote and block first
- * (EIP-3076).
+ * Signs for validators with the shares of their keys. Checks and records each attestation and block
+ * first (EIP-3076).
  */
 export type ShareSigner = {
   /** Returns all shares that this node holds. A pool whose key rotates may have two. */
   pools(): readonly PoolShareInfo[]
   /**
-   * Returns the rule that forbids this vote. Undefined if `signAttestation` would sign it. Records
-   * nothing.
+   * Returns the rule that forbids this attestation. Undefined if `signAttestation` would sign it.
+   * Records nothing.
    */
   checkAttestation(request: AttestationToSign): string | undefined
   checkBlock(request: BlockToSign): string | undefined
-  /** Signs a vote with this member's share. Throws `SlashingProtectionError`. */
+  /** Signs an attestation with this member's share. Throws `SlashingProtectionError`. */
   signAttestation(request: AttestationToSign): PartialSignature
   signBlock(request: BlockToSign): PartialSignature
   signRoot(request: RootToSign): PartialSignature

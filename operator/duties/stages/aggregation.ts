@@ -15,7 +15,7 @@ import { broadcasting, signRoot } from './ports.ts'
 
 const syncTask = ({ member, slot }: SyncSelectionDuty | SyncContributionDuty): SyncDuty & { readonly slot: Slot } => ({ ...member, slot })
 
-/** Returns the stages that sign a slot. The signature decides who sums up the attestations. */
+/** Returns the stages that sign a slot. The signature decides who aggregates the attestations. */
 export function selectionStages(ports: StagePorts): DutyStages<SelectionDuty, Root> {
   return knownRootStages(ports, ({ attester }) => ports.beacon.aggregates.selectionRoot(attester))
 }
@@ -49,8 +49,8 @@ export function syncContributionStages(ports: StagePorts & { readonly heads: Hea
 }
 
 /**
- * Waits until the committee has signed. Then the cluster agrees on the sum of its signatures and
- * signs it. Each beacon node has heard other signatures, so members must agree.
+ * Waits until the committee has signed. Then the cluster agrees on the aggregate of its signatures
+ * and signs it. Each beacon node has heard other signatures, so members must agree.
  */
 function summingUp<D extends AggregateDuty | SyncContributionDuty, Task, Subject>(
   ports: StagePorts,
@@ -67,10 +67,10 @@ function summingUp<D extends AggregateDuty | SyncContributionDuty, Task, Subject
 ): DutyStages<D, Uint8Array> {
   const { beacon, consensus, partials, time } = ports
   const signedBefore = (duty: D, signal: AbortSignal): Promise<Subject> =>
-    orAbort(subjectOf(duty), signal, () => new DutyError('NO_BEACON_DATA', 'the cluster has signed nothing to sum up'))
+    orAbort(subjectOf(duty), signal, () => new DutyError('NO_BEACON_DATA', 'the cluster has signed nothing to aggregate'))
   return {
     async wait({ slot }, signal) {
-      const left = time.startOf(slot + dueIn(beacon, slot).sumUp) - time.clock.now()
+      const left = time.startOf(slot + dueIn(beacon, slot).aggregate) - time.clock.now()
       if (left > 0) await pause(time.clock, left, signal, () => new DutyError('LATE'))
     },
     async fetch(duty, signal) {
@@ -85,10 +85,10 @@ function summingUp<D extends AggregateDuty | SyncContributionDuty, Task, Subject
       const isValid = (value: Uint8Array): boolean => work.fits(taskOf(duty), subject, value)
       return consensus.agree({ duty, isValid, input: fetch, always: false, onChange: () => () => {} }, signal)
     },
-    sign: (duty, sum) => signRoot(ports, duty, work.signingRoot(taskOf(duty), { sum, proof: duty.proof })),
+    sign: (duty, aggregate) => signRoot(ports, duty, work.signingRoot(taskOf(duty), { aggregate, proof: duty.proof })),
     share: (duty, signed, signal) => partials.share(duty, signed, signal),
     aggregate: (duty, signal) => partials.aggregate(duty, signal),
-    broadcast: (duty, sum, signature, signal) =>
-      broadcasting(() => work.publish(taskOf(duty), { sum, proof: duty.proof, signature }, signal), time, signal),
+    broadcast: (duty, aggregate, signature, signal) =>
+      broadcasting(() => work.publish(taskOf(duty), { aggregate, proof: duty.proof, signature }, signal), time, signal),
   }
 }

@@ -8,7 +8,7 @@ import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { AttestationDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
-import { broadcasting, noVote, signing } from './ports.ts'
+import { broadcasting, noAttestation, signing } from './ports.ts'
 
 /**
  * Values that are remembered. Members may propose different ones, and several slots are under way.
@@ -30,13 +30,16 @@ export const encodeAttestationData = (data: AttestationDataValue): Uint8Array =>
 /** Reverses `encodeAttestationData`. Undefined for any other bytes. */
 export const decodeAttestationData = (value: Uint8Array): AttestationDataValue | undefined => ssz.decodeIfValid(attestationData, value)
 
-/** Returns the stages of an attestation: wait for the slot's block, agree on the vote, sign it. */
+/**
+ * Returns the stages of an attestation: wait for the slot's block, agree on the attestation, sign
+ * it.
+ */
 export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty, AttestationDataValue> {
   const { beacon, signer, view, consensus, partials, splits, time } = ports
 
   const asked = new WeakSet<AttestationDuty>()
 
-  // All pools vote for the same data in a slot. So each value is read and hashed once.
+  // All pools attest to the same data in a slot. So each value is read and hashed once.
   const readings = new BoundedMap<string, AttestationDataValue>(VALUES_KEPT)
   const signingRoots = new WeakMap<AttestationDataValue, Root>()
 
@@ -93,7 +96,7 @@ export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty
       try {
         return await orAbort(data, signal, unavailable)
       } catch (cause) {
-        throw noVote(ports, duty.slot, cause)
+        throw noAttestation(ports, duty.slot, cause)
       }
     },
     async agree(duty, fetch, signal) {

@@ -21,8 +21,8 @@ export const decodePayloadStatus = (value: Uint8Array): PayloadStatus | undefine
 const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
 
 /**
- * Returns the stages of a vote on whether a slot's payload came in time. Two different votes would
- * make other nodes see different things, so the cluster agrees on one
+ * Returns the stages of a payload attestation: whether a slot's payload came in time. Two different
+ * attestations would make other nodes see different things, so the cluster agrees on one
  * (docs/decisions/0035-payloads-apart-from-blocks.md).
  */
 export function payloadAttestationStages(ports: StagePorts): DutyStages<PayloadAttestationDuty, PayloadStatus> {

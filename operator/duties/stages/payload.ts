@@ -6,7 +6,7 @@ import { pause } from '../time.ts'
 import type { PayloadDuty } from '../types.ts'
 import { knownRootStages } from './known-root.ts'
 import type { StagePorts } from './ports.ts'
-import { formsOf, hasBlock, LOOK, publishInTurn } from './publishing.ts'
+import { formsOf, hasBlock, LOOK, publishStaggered } from './publishing.ts'
 
 /**
  * Returns the stages that sign and publish the payload of a block, where it comes apart from the
@@ -31,7 +31,7 @@ export function payloadStages(ports: StagePorts): DutyStages<PayloadDuty, Root> 
       // Beacon nodes ignore the payload of a block that they do not have.
       const missing = (): DutyError => new DutyError('BROADCAST_REFUSED', 'the beacon node does not have the block of this payload')
       while (!(await hasBlock(ports, block, signal))) await pause(time.clock, time.slotMs * LOOK, signal, missing)
-      await publishInTurn(ports, duty, publication, signal)
+      await publishStaggered(ports, duty, publication, signal)
     },
   }
 }

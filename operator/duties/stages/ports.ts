@@ -27,8 +27,8 @@ export type StagePorts = {
   readonly time: SlotClock
 }
 
-/** Returns why the beacon node gave no vote for a slot. */
-export function noVote({ splits }: Pick<StagePorts, 'splits'>, slot: Slot, cause: unknown): DutyError {
+/** Returns why the beacon node gave no attestation for a slot. */
+export function noAttestation({ splits }: Pick<StagePorts, 'splits'>, slot: Slot, cause: unknown): DutyError {
   if (cause instanceof BeaconError && cause.code === 'CHAIN_SPLIT') return splits.report(slot, cause.message)
   return new DutyError('NO_BEACON_DATA', reasonOf(cause), { cause })
 }

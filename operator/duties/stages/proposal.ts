@@ -7,7 +7,7 @@ import { DutyError } from '../reasons.ts'
 import type { PayloadDuty, ProposalDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
 import { signing } from './ports.ts'
-import { formsOf, hasBlock, publishBlinded, publishInTurn } from './publishing.ts'
+import { formsOf, hasBlock, publishBlinded, publishStaggered } from './publishing.ts'
 
 const blockValue = container({ fork: anyBytes, blinded: bool, ssz: anyBytes })
 /** Bytes of a fork's name that are read. No known name is as long. */
@@ -144,7 +144,7 @@ export function proposalStages(
         isThere: () => hasBlock(ports, block, signal),
         missing: 'nobody has published the block, and its blobs are not here',
       }
-      return publishInTurn(ports, duty, publication, signal)
+      return publishStaggered(ports, duty, publication, signal)
     },
   }
 

@@ -67,7 +67,7 @@ export async function publishBlinded(
  * Publishes what all members have. The leaders of the first f + 1 rounds do it at once. The others
  * do it only if it does not come (docs/decisions/0031-blocks-in-time.md).
  */
-export async function publishInTurn<F>(
+export async function publishStaggered<F>(
   { time }: Pick<StagePorts, 'time'>,
   duty: Pick<DutyKey, 'pool' | 'slot'>,
   { forms, publish, isThere, missing }: Publication<F>,

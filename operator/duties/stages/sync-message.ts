@@ -6,7 +6,7 @@ import { DutyError } from '../reasons.ts'
 import { pause } from '../time.ts'
 import type { SyncMessageDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
-import { broadcasting, noVote } from './ports.ts'
+import { broadcasting, noAttestation } from './ports.ts'
 
 /**
  * Returns the stages of a sync committee message: wait for the slot's block, sign it as the head.
@@ -16,14 +16,16 @@ export function syncMessageStages(ports: StagePorts & { readonly heads: HeadChoi
   const { beacon, view, heads, time } = ports
   return {
     wait: ({ slot }, signal) => view.attestable(slot, signal),
-    /** Returns the block that this node votes for. A vote serves all duties of the slot. */
+    /**
+     * Returns the block that this node attests to. An attestation serves all duties of the slot.
+     */
     async fetch({ slot }, signal) {
       for (;;) {
         try {
-          const vote = await orAbort(view.attestationData(slot, false), signal, () => new DutyError('NO_BEACON_DATA'))
-          return vote.beaconBlockRoot
+          const attestation = await orAbort(view.attestationData(slot, false), signal, () => new DutyError('NO_BEACON_DATA'))
+          return attestation.beaconBlockRoot
         } catch (cause) {
-          await pause(time.clock, time.slotMs / 8, signal, () => noVote(ports, slot, cause))
+          await pause(time.clock, time.slotMs / 8, signal, () => noAttestation(ports, slot, cause))
         }
       }
     },

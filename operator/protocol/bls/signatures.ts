@@ -33,8 +33,8 @@ export function verifySignature(publicKey: PublicKey, message: Root, signature: 
 }
 
 /**
- * Verifies the sum of signatures by all of these keys over one root. The keys' possession must be
- * proven already. False for invalid points, and for an empty list of keys.
+ * Verifies the aggregate of signatures by all of these keys over one root. The keys' possession
+ * must be proven already. False for invalid points, and for an empty list of keys.
  */
 export function fastAggregateVerify(publicKeys: readonly PublicKey[], message: Root, signature: BlsSignature): boolean {
   if (publicKeys.length === 0) return false
@@ -66,7 +66,7 @@ export function verifyEach(signed: readonly SignedBy[], message: Root): boolean 
   }
 }
 
-/** Returns the sum of signatures. Throws `BlsError` for an empty list or an invalid point. */
+/** Returns the aggregate of signatures. Throws `BlsError` for an empty list or an invalid point. */
 export function aggregateSignatures(signatures: readonly (BlsSignature | PartialSignature)[]): BlsSignature {
   if (signatures.length === 0) throw new BlsError('TOO_FEW_PARTIALS', 'expected at least one signature to aggregate, got none')
   try {

@@ -19,8 +19,8 @@ export class DecidedReplies {
   readonly #effects: Effects
   readonly #given = new Map<MemberIndex, Given>()
 
-  constructor(voice: Effects) {
-    this.#effects = voice
+  constructor(effects: Effects) {
+    this.#effects = effects
   }
 
   /** Answers a round change with the decision. It shows that its sender has not decided. */

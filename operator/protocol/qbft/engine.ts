@@ -5,10 +5,10 @@ import { FirstRound } from './first-round.ts'
 import { highestPrepared, justifyDecision, justifyProposal } from './justify.ts'
 import { MessageLog } from './message-log.ts'
 import type {
-  Breach,
   DecidedMessage,
   Decision,
   PreparedCertificate,
+  ProvenFault,
   QbftEffect,
   QbftMessage,
   QbftSettings,
@@ -33,7 +33,7 @@ type Proposal = {
 export class QbftEngine {
   readonly #settings: QbftSettings
   readonly #effects: Effects
-  readonly #heard: MessageLog
+  readonly #messages: MessageLog
   readonly #answers: DecidedReplies
   readonly #first: FirstRound
   #round = 0
@@ -49,9 +49,9 @@ export class QbftEngine {
   constructor(settings: QbftSettings) {
     this.#settings = settings
     this.#effects = new Effects(settings)
-    this.#heard = new MessageLog(settings, this.#effects)
+    this.#messages = new MessageLog(settings, this.#effects)
     this.#answers = new DecidedReplies(this.#effects)
-    this.#first = new FirstRound(settings, { prepares: this.#heard.prepares, voice: this.#effects })
+    this.#first = new FirstRound(settings, { prepares: this.#messages.prepares, effects: this.#effects })
   }
 
   get round(): number {
@@ -94,7 +94,7 @@ export class QbftEngine {
   /** Ends a round whose time is over. Ignores timers of other rounds. */
   timeout(round: number): readonly QbftEffect[] {
     if (this.#decision !== undefined || round !== this.#round || round >= MAX_ROUND) return []
-    const own = this.#heard.roundChanges.of(this.#settings.self)
+    const own = this.#messages.roundChanges.of(this.#settings.self)
     if (own?.signed.round === round && this.#isAhead()) {
       this.#effects.broadcastChange(own)
       this.#effects.askForTimer(this.#round)
@@ -110,18 +110,18 @@ export class QbftEngine {
    * round.
    */
   #isAhead(): boolean {
-    return this.#proposal === undefined && this.#heard.roundChanges.countFrom(this.#round) < this.#settings.quorum
+    return this.#proposal === undefined && this.#messages.roundChanges.countFrom(this.#round) < this.#settings.quorum
   }
 
   /** Takes a message. The connection proves its sender. Ignored before `start`. Never throws. */
   receive(from: MemberIndex, message: QbftMessage): readonly QbftEffect[] {
-    if (this.#round === 0 || from === this.#settings.self || this.#heard.isDropped(from)) return []
+    if (this.#round === 0 || from === this.#settings.self || this.#messages.isDropped(from)) return []
     const fault = message.kind === 'decided' ? this.#onDecided(message) : this.#onStatement(from, message)
-    if (fault !== undefined) this.#heard.fault(from, fault)
+    if (fault !== undefined) this.#messages.fault(from, fault)
     return this.#advance()
   }
 
-  #onStatement(from: MemberIndex, message: StatementMessage): Breach | undefined {
+  #onStatement(from: MemberIndex, message: StatementMessage): ProvenFault | undefined {
     const { signed } = message
     if (signed.sender !== from) return 'bad-signature'
     if (this.#decision !== undefined) return this.#answers.give(signed, this.#decision)
@@ -130,48 +130,48 @@ export class QbftEngine {
       case 'prepare':
         return message.value === undefined ? this.#onPrepare(signed) : this.#onProposal(message, message.value)
       case 'commit':
-        return this.#heard.commit(signed)
+        return this.#messages.commit(signed)
       case 'round-change':
-        return this.#heard.roundChange(message, (root) => this.#valueOf(root))
+        return this.#messages.roundChange(message, (root) => this.#valueOf(root))
     }
   }
 
-  #onProposal({ signed, roundChanges, prepares }: StatementMessage, value: Uint8Array): Breach | undefined {
+  #onProposal({ signed, roundChanges, prepares }: StatementMessage, value: Uint8Array): ProvenFault | undefined {
     const { leaderOf, quorum, rootOf, isValid } = this.#settings
     const isLeader = signed.sender === leaderOf(signed.round)
     const isOffer = this.#first.isOpen(signed.round) && (!isLeader || this.#proposal !== undefined)
     if (!isLeader && !isOffer) return 'not-leader'
-    const standing = isOffer ? undefined : this.#proposal?.signed
-    if (standing?.round === signed.round) return this.#heard.compare(standing, signed)
+    const earlier = isOffer ? undefined : this.#proposal?.signed
+    if (earlier?.round === signed.round) return this.#messages.compare(earlier, signed)
     if (rootOf(value) !== signed.value) return 'bad-value'
     if (signed.round < this.#round) {
-      if (this.#heard.commits.quorumIn(signed.round, quorum)?.root === signed.value) this.#heard.offer(signed.value, value)
+      if (this.#messages.commits.quorumIn(signed.round, quorum)?.root === signed.value) this.#messages.offer(signed.value, value)
       return undefined
     }
     const question = { round: signed.round, root: signed.value, roundChanges, prepares, quorum }
-    const justified = justifyProposal(question, this.#heard.check)
+    const justified = justifyProposal(question, this.#messages.check)
     if (justified === undefined) return 'bad-justification'
     if (signed.round > this.#round) this.#enter(signed.round)
     const fault = this.#onPrepare(signed)
-    if (fault !== undefined || this.#heard.isDropped(signed.sender)) return fault
-    if (this.#first.isOpen(signed.round)) this.#heard.offer(signed.value, value)
+    if (fault !== undefined || this.#messages.isDropped(signed.sender)) return fault
+    if (this.#first.isOpen(signed.round)) this.#messages.offer(signed.value, value)
     if (isOffer) return undefined
     const vouched = justified === 'vouched'
     this.#proposal = { signed, value, vouched, valid: isValid(value, vouched), prepared: false }
     return undefined
   }
 
-  #onPrepare(signed: SignedStatement): Breach | undefined {
+  #onPrepare(signed: SignedStatement): ProvenFault | undefined {
     if (signed.round < this.#round || (signed.round === this.#round && this.#committed)) return undefined
-    return this.#heard.prepare(signed)
+    return this.#messages.prepare(signed)
   }
 
-  #onDecided({ proof, value }: DecidedMessage): Breach | undefined {
+  #onDecided({ proof, value }: DecidedMessage): ProvenFault | undefined {
     const first = proof[0]
     if (this.#decision !== undefined || first === undefined) return undefined
     if (this.#settings.rootOf(value) !== first.value) return 'bad-value'
-    if (!justifyDecision({ first, proof, quorum: this.#settings.quorum }, this.#heard.check)) return 'bad-justification'
-    this.#heard.compareAll(proof)
+    if (!justifyDecision({ first, proof, quorum: this.#settings.quorum }, this.#messages.check)) return 'bad-justification'
+    this.#messages.compareAll(proof)
     this.#decide({ round: first.round, root: first.value, value, proof })
     return undefined
   }
@@ -186,7 +186,7 @@ export class QbftEngine {
   /** Starts the time of a later round when a quorum has come to it. */
   #meet(): void {
     if (this.#round < 2 || this.#decision !== undefined || this.#isMet) return
-    if (this.#heard.roundChanges.countFrom(this.#round) < this.#settings.quorum) return
+    if (this.#messages.roundChanges.countFrom(this.#round) < this.#settings.quorum) return
     this.#isMet = true
     this.#effects.askForTimerOfLeader(this.#round)
   }
@@ -196,8 +196,8 @@ export class QbftEngine {
   }
 
   #tryDecide(): boolean {
-    for (const round of this.#heard.commits.rounds()) {
-      const found = this.#heard.commits.quorumIn(round, this.#settings.quorum)
+    for (const round of this.#messages.commits.rounds()) {
+      const found = this.#messages.commits.quorumIn(round, this.#settings.quorum)
       const value = found && this.#valueOf(found.root)
       if (found === undefined || value === undefined) continue
       this.#decide({ round, root: found.root, value, proof: found.statements })
@@ -208,7 +208,7 @@ export class QbftEngine {
 
   /** Goes to a later round if so many members have reached it that an honest one is among them. */
   #tryJump(): boolean {
-    const target = this.#heard.roundChanges.reachedByMoreThan(this.#settings.size - this.#settings.quorum, this.#round)
+    const target = this.#messages.roundChanges.reachedByMoreThan(this.#settings.size - this.#settings.quorum, this.#round)
     if (target === undefined) return false
     this.#changeRound(target)
     return true
@@ -219,7 +219,7 @@ export class QbftEngine {
     const isOpen = this.#first.isOpen(this.#round)
     if (this.#proposed || (isOpen ? this.#prepared !== undefined : leaderOf(this.#round) !== self)) return false
     if (this.#proposal !== undefined && (!isOpen || this.#proposal.valid)) return false
-    const changes = this.#heard.roundChanges.to(this.#round)
+    const changes = this.#messages.roundChanges.to(this.#round)
     if (this.#round > 1 && changes.length < quorum) return false
     const roundChanges = changes.map(({ signed }) => signed)
     const cause = highestPrepared(roundChanges)
@@ -248,24 +248,24 @@ export class QbftEngine {
 
   #sayPrepare(root: Root): SignedStatement | undefined {
     const signed = this.#effects.sign({ type: 'prepare', round: this.#round, value: root })
-    if (signed !== undefined) this.#heard.prepares.add(signed)
+    if (signed !== undefined) this.#messages.prepares.add(signed)
     return signed
   }
 
   #tryCommit(): boolean {
     if (this.#committed) return false
-    const found = this.#heard.prepares.quorumIn(this.#round, this.#settings.quorum)
+    const found = this.#messages.prepares.quorumIn(this.#round, this.#settings.quorum)
     if (found === undefined || (found.root !== this.#proposal?.signed.value && !this.#first.isOpen(this.#round))) return false
     const value = this.#valueOf(found.root)
     if (value === undefined) return false
-    if (this.#heard.dropUnsigned(found.statements) > 0) return true
+    if (this.#messages.dropUnsigned(found.statements) > 0) return true
     this.#committed = true
     this.#first.settle(this.#round)
     const certificate = { round: this.#round, root: found.root, value, prepares: found.statements }
     const signed = this.#effects.sign({ type: 'commit', round: this.#round, value: found.root }, certificate)
     if (signed === undefined) return true
     this.#prepared = certificate
-    this.#heard.commits.add(signed)
+    this.#messages.commits.add(signed)
     this.#effects.broadcastBare(signed)
     return true
   }
@@ -283,19 +283,19 @@ export class QbftEngine {
     const signed = this.#effects.sign({ ...statement, preparedRound: prepared?.round ?? 0, preparedValue: prepared?.root ?? ZERO_ROOT })
     if (signed === undefined) return
     const change = { signed, prepares: prepared?.prepares ?? [], value: prepared?.value }
-    this.#heard.roundChanges.set(change)
+    this.#messages.roundChanges.set(change)
     this.#effects.broadcastChange(change)
   }
 
   #enter(round: number): void {
-    if (this.#proposal?.valid === false) this.#heard.doubt(this.#proposal.signed.sender, 'refused-value')
+    if (this.#proposal?.valid === false) this.#messages.doubt(this.#proposal.signed.sender, 'refused-value')
     this.#round = round
     this.#input = undefined
     this.#proposal = undefined
     this.#proposed = false
     this.#isMet = false
     this.#committed = false
-    this.#heard.prepares.dropBelow(round)
+    this.#messages.prepares.dropBelow(round)
     // Everybody is in round 1. A later round waits for a quorum first.
     if (round === 1 && !this.#first.isOpen(round)) this.#effects.askForTimerOfLeader(round)
     else this.#effects.askForTimer(round)
@@ -305,13 +305,13 @@ export class QbftEngine {
   #decide(decision: Decision): void {
     this.#decision = decision
     this.#effects.ask({ kind: 'decided', decision })
-    this.#heard.clear()
+    this.#messages.clear()
     this.#proposal = undefined
   }
 
   #valueOf(root: Root): Uint8Array | undefined {
     if (this.#proposal?.signed.value === root) return this.#proposal.value
     if (this.#prepared?.root === root) return this.#prepared.value
-    return this.#heard.valueOf(root)
+    return this.#messages.valueOf(root)
   }
 }

@@ -15,10 +15,10 @@ export class FirstRound {
   /** Whether the round ends early, because no value has a quorum. */
   #isParting = false
 
-  constructor(settings: Settings, heard: { readonly prepares: Tally; readonly voice: Effects }) {
+  constructor(settings: Settings, parts: { readonly prepares: Tally; readonly effects: Effects }) {
     this.#settings = settings
-    this.#prepares = heard.prepares
-    this.#effects = heard.voice
+    this.#prepares = parts.prepares
+    this.#effects = parts.effects
   }
 
   /** Returns whether all members propose in this round. */

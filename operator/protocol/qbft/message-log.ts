@@ -2,9 +2,9 @@ import type { MemberIndex, Root } from '../../../client/ids.ts'
 import type { Effects } from './effects.ts'
 import { justifyRoundChange } from './justify.ts'
 import { RoundChanges } from './round-changes.ts'
-import { isSameWord, SignatureCache } from './signature-cache.ts'
+import { isSameStatement, SignatureCache } from './signature-cache.ts'
 import { Tally } from './tally.ts'
-import type { Breach, Doubt, QbftSettings, SignedStatement, StatementMessage } from './types.ts'
+import type { ProvenFault, QbftSettings, SignedStatement, StatementMessage, SuspectedFault } from './types.ts'
 import { MAX_ROUND, ZERO_ROOT } from './types.ts'
 
 /** Returns the value with this root, if this member has it. */
@@ -28,9 +28,9 @@ export class MessageLog {
   readonly #dropped = new Set<MemberIndex>()
   readonly #doubted = new Set<MemberIndex>()
 
-  constructor(settings: QbftSettings, voice: Effects) {
+  constructor(settings: QbftSettings, effects: Effects) {
     this.#settings = settings
-    this.#effects = voice
+    this.#effects = effects
     this.#verified = new SignatureCache(settings)
   }
 
@@ -41,27 +41,27 @@ export class MessageLog {
    * Takes a prepare. Its signature is verified only when others have to see it. The connection has
    * proven the sender.
    */
-  prepare(signed: SignedStatement): Breach | undefined {
-    const standing = this.prepares.get(signed.round, signed.sender)
-    if (standing !== undefined) return this.compare(standing, signed)
+  prepare(signed: SignedStatement): ProvenFault | undefined {
+    const earlier = this.prepares.get(signed.round, signed.sender)
+    if (earlier !== undefined) return this.compare(earlier, signed)
     this.prepares.add(signed)
     return undefined
   }
 
-  commit(signed: SignedStatement): Breach | undefined {
-    const standing = this.commits.get(signed.round, signed.sender)
-    if (standing !== undefined) return this.compare(standing, signed)
+  commit(signed: SignedStatement): ProvenFault | undefined {
+    const earlier = this.commits.get(signed.round, signed.sender)
+    if (earlier !== undefined) return this.compare(earlier, signed)
     if (!this.check(signed)) return 'bad-signature'
     this.commits.add(signed)
     return undefined
   }
 
   /** Takes a round change. Many members send the same value, so one copy of it is kept. */
-  roundChange({ signed, prepares, value }: StatementMessage, find: FindValue): Breach | undefined {
+  roundChange({ signed, prepares, value }: StatementMessage, find: FindValue): ProvenFault | undefined {
     const { quorum, rootOf } = this.#settings
-    const standing = this.roundChanges.of(signed.sender)?.signed
-    if (standing?.round === signed.round) return this.compare(standing, signed)
-    if (standing !== undefined && standing.round > signed.round) return this.doubt(signed.sender, 'stale-round')
+    const earlier = this.roundChanges.of(signed.sender)?.signed
+    if (earlier?.round === signed.round) return this.compare(earlier, signed)
+    if (earlier !== undefined && earlier.round > signed.round) return this.doubt(signed.sender, 'stale-round')
     if (!this.check(signed)) return 'bad-signature'
     if (!justifyRoundChange({ statement: signed, prepares, quorum }, this.check)) return 'bad-justification'
     const named = value === undefined ? ZERO_ROOT : rootOf(value)
@@ -74,9 +74,9 @@ export class MessageLog {
    * Compares two statements for one place. The same one is a repetition. Another one is a fault if
    * its signature holds.
    */
-  compare(standing: SignedStatement, signed: SignedStatement): Breach | undefined {
-    if (isSameWord(standing, signed)) return undefined
-    if (!this.check(standing) || !this.check(signed)) return 'bad-signature'
+  compare(earlier: SignedStatement, signed: SignedStatement): ProvenFault | undefined {
+    if (isSameStatement(earlier, signed)) return undefined
+    if (!this.check(earlier) || !this.check(signed)) return 'bad-signature'
     this.fault(signed.sender, 'equivocation')
     return undefined
   }
@@ -87,8 +87,8 @@ export class MessageLog {
    */
   compareAll(proof: readonly SignedStatement[]): void {
     for (const signed of proof) {
-      const standing = this.commits.get(signed.round, signed.sender)
-      if (standing !== undefined) this.compare(standing, signed)
+      const earlier = this.commits.get(signed.round, signed.sender)
+      if (earlier !== undefined) this.compare(earlier, signed)
     }
   }
 
@@ -103,13 +103,13 @@ export class MessageLog {
   }
 
   /** Names a faulty member. Nothing is taken from it any more. */
-  fault(member: MemberIndex, fault: Breach): void {
+  fault(member: MemberIndex, fault: ProvenFault): void {
     this.#dropped.add(member)
     this.#effects.ask({ kind: 'fault', member, fault })
   }
 
   /** Names a member that may be honest. */
-  doubt(member: MemberIndex, fault: Doubt): undefined {
+  doubt(member: MemberIndex, fault: SuspectedFault): undefined {
     if (!this.#doubted.has(member)) this.#effects.ask({ kind: 'fault', member, fault })
     this.#doubted.add(member)
   }

@@ -80,14 +80,14 @@ export type Decision = {
 }
 
 /** Faults that an honest member never has. Nothing is taken from its sender any more. */
-export type Breach = 'bad-signature' | 'bad-justification' | 'bad-value' | 'not-leader' | 'equivocation'
+export type ProvenFault = 'bad-signature' | 'bad-justification' | 'bad-value' | 'not-leader' | 'equivocation'
 /**
  * Faults that an honest member can have: its beacon node sees another chain, or its messages came
  * out of order. Its sender is named once, and still heard.
  */
-export type Doubt = 'refused-value' | 'stale-round'
-export type FaultKind = Breach | Doubt
-export const isDoubt = (fault: FaultKind): fault is Doubt => fault === 'refused-value' || fault === 'stale-round'
+export type SuspectedFault = 'refused-value' | 'stale-round'
+export type FaultKind = ProvenFault | SuspectedFault
+export const isSuspected = (fault: FaultKind): fault is SuspectedFault => fault === 'refused-value' || fault === 'stale-round'
 
 export type QbftFault = {
   readonly member: MemberIndex

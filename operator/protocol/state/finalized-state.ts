@@ -7,7 +7,7 @@ import { type NetworkState, type Pool, TAKEOVER_DELAY } from '../../../upkeep/co
  * `earlier` is a state that was final before. What is left out only makes the node wait: it joins
  * no ceremony for it, and erases no secret (docs/decisions/0041-no-old-data.md).
  */
-export function finalPartOf(head: NetworkState, finalizedEpoch: Epoch, earlier: NetworkState): NetworkState {
+export function finalizedStateOf(head: NetworkState, finalizedEpoch: Epoch, earlier: NetworkState): NetworkState {
   const producers = [...head.producers].filter(([, { registered }]) => registered < finalizedEpoch)
   // The beacon chain makes a validator only of a final deposit. So the key of its pool is final.
   const pools = [...head.pools.values()]

@@ -35,7 +35,7 @@ export type RotatingPool = Pick<Pool, 'terms' | 'ceremony' | 'isEnding' | 'isClo
  * Returns where a state of the chain has an attempt to rotate a pool's key. Numbers of draws and
  * attempts only grow, so an older state never passes for the end.
  */
-export function standingOf(pool: RotatingPool, { round, attempt }: Pick<OpenCeremony, 'round' | 'attempt'>): 'to come' | 'open' | 'over' {
+export function phaseOf(pool: RotatingPool, { round, attempt }: Pick<OpenCeremony, 'round' | 'attempt'>): 'to come' | 'open' | 'over' {
   const { ceremony, terms, replacement } = pool
   if (pool.isEnding || pool.isClosed || replacement.lastDraw > round || terms.some((term) => term.round === round)) return 'over'
   if (replacement.lastDraw < round || ceremony === undefined || ceremony.attempt < attempt) return 'to come'

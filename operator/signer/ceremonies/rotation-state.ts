@@ -3,7 +3,7 @@ import type { Complaint, Dealing, Dleq } from '../../core/ports/ceremony.ts'
 import type { RotationView } from '../../core/ports/rotation.ts'
 import { ceremonyId, ceremonyNamed, type PublicContext } from '../../protocol/dkg/context.ts'
 import { CeremonyError } from '../errors.ts'
-import type { Pledge } from '../protection/share-terms.ts'
+import type { SignedRotation } from '../protection/share-terms.ts'
 import { createDurableStates } from './durable-states.ts'
 import type { SealedStates } from './sealed-states.ts'
 
@@ -37,7 +37,7 @@ export type RotationStates = ReturnType<typeof createRotationStates>
 export function createRotationStates(sealed: SealedStates) {
   const nameOf = (context: PublicContext) => ceremonyId(context).slice(2)
   const states = createDurableStates<RotationState>(sealed)
-  const pledges = new Map<string, Pledge>()
+  const pledges = new Map<string, SignedRotation>()
   /** Returns the rotations that have a state. */
   const begun = (): readonly PublicContext[] =>
     sealed
@@ -82,6 +82,6 @@ export function createRotationStates(sealed: SealedStates) {
     },
     begun,
     /** Returns the rotations whose result this node may have signed for the present cluster. */
-    pledges: (): readonly Pledge[] => [...pledges.values()],
+    pledges: (): readonly SignedRotation[] => [...pledges.values()],
   }
 }

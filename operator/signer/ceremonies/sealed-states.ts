@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject, rand
 import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { CeremonyError } from '../errors.ts'
-import { readIfPresent, shred, shredAside, shredUnfinished, writeDurably } from '../files.ts'
+import { readIfPresent, shred, shredAsync, shredUnfinished, writeDurably } from '../files.ts'
 import type { ProtectionDatabase } from '../protection/database.ts'
 
 const NONCE = 12
@@ -116,7 +116,7 @@ export function openSealedStates({
       // A key that is being made must be there before it can be erased.
       await keys.get(id)?.catch(() => undefined)
       keys.delete(id)
-      await shredAside(keyPath(id))
+      await shredAsync(keyPath(id))
     },
   }
 }

@@ -24,13 +24,13 @@ export type KeystoreKdf = { readonly kind: 'scrypt'; readonly cost: number } | {
 type Kdf = Keystore['crypto']['kdf']
 
 /** A key made from a password, and how it was made. The keystore tells the second part. */
-export type StretchedPassword = { readonly key: Buffer; readonly kdf: Kdf }
+export type DerivedKey = { readonly key: Buffer; readonly kdf: Kdf }
 
 /** The keys of one password, by how they were made. Most shares of a folder have the same. */
-export type StretchedKeys = Map<string, Promise<Buffer>>
+export type DerivedKeys = Map<string, Promise<Buffer>>
 
 /** Makes a key from a password, off the main thread. One key serves any number of keystores. */
-export async function stretchPassword(password: string, way: KeystoreKdf): Promise<StretchedPassword> {
+export async function deriveKey(password: string, way: KeystoreKdf): Promise<DerivedKey> {
   const { function: name, params } = way.kind === 'scrypt' ? defaultScryptModule() : defaultPbkdfModule()
   const kdf = { function: name, params: { ...params, ...(way.kind === 'scrypt' && { n: way.cost }) }, message: '' } as Kdf
   return { key: await stretch(password, kdf), kdf }
@@ -48,7 +48,7 @@ const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 export async function writeKeystore(options: {
   readonly path: string
   readonly secret: NativeSecretKey
-  readonly password: StretchedPassword
+  readonly password: DerivedKey
   readonly description: string
 }): Promise<void> {
   const { path, secret, description } = options
@@ -70,7 +70,7 @@ export async function writeKeystore(options: {
  * Reads an EIP-2335 file. Throws `KeyFileError` BAD_FILE or WRONG_PASSWORD.
  * @param known is filled, and makes the next file of the same password quick
  */
-export async function readKeystore(path: string, password: string, known: StretchedKeys = new Map()): Promise<NativeSecretKey> {
+export async function readKeystore(path: string, password: string, known: DerivedKeys = new Map()): Promise<NativeSecretKey> {
   const text = readIfPresent(path)?.toString('utf8')
   if (text === undefined) throw new KeyFileError('BAD_FILE', `expected an EIP-2335 keystore at ${path}, found none`, { path })
   try {

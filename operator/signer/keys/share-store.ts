@@ -7,14 +7,7 @@ import { KeyFileError } from '../../../ethereum/keys/errors.ts'
 import type { PoolShareInfo } from '../../core/ports/signer.ts'
 import { ProtectionLostError } from '../errors.ts'
 import { readIfPresent, shred, shredUnfinished, syncFolder, writeDurably } from '../files.ts'
-import {
-  type NativeSecretKey,
-  readKeystore,
-  type StretchedKeys,
-  type StretchedPassword,
-  stretchPassword,
-  writeKeystore,
-} from './keystore.ts'
+import { type DerivedKey, type DerivedKeys, deriveKey, type NativeSecretKey, readKeystore, writeKeystore } from './keystore.ts'
 
 const publicKey = z.string().transform(toPublicKey)
 const shareFile = z.object({
@@ -49,8 +42,8 @@ export async function openShareStore(options: { readonly folder: string; readonl
   shredUnfinished(folder)
   const shares = new Map<string, Share>()
   // All shares have one password. It is turned into a key once, because that takes time.
-  let stretched: Promise<StretchedPassword> | undefined
-  const known: StretchedKeys = new Map()
+  let derived: Promise<DerivedKey> | undefined
+  const known: DerivedKeys = new Map()
   for (const name of readdirSync(folder).filter((file) => /^pool-\d+-round-\d+\.json$/.test(file))) {
     const share = await readShare(join(folder, name), { ...options, known })
     shares.set(nameOf(share.info), share)
@@ -103,8 +96,8 @@ export async function openShareStore(options: { readonly folder: string; readonl
       const name = nameOf(info)
       const keystore = `${name}.keystore.json`
       const description = `Open Pools share ${info.memberIndex} of pool ${poolId}`
-      stretched ??= stretchPassword(password, { kind: 'pbkdf2' })
-      await writeKeystore({ path: join(folder, keystore), secret: share.secret, password: await stretched, description })
+      derived ??= deriveKey(password, { kind: 'pbkdf2' })
+      await writeKeystore({ path: join(folder, keystore), secret: share.secret, password: await derived, description })
       const file = { version: 1, ...info, origin, databaseId, keystore }
       await writeDurably(join(folder, `${name}.json`), `${JSON.stringify(file, null, 2)}\n`)
       if (origin === 'generated') for (const rival of rivals) remove(poolId, rival.info.round)
@@ -115,7 +108,7 @@ export async function openShareStore(options: { readonly folder: string; readonl
 
 async function readShare(
   path: string,
-  options: { readonly folder: string; readonly password: string; readonly databaseId: string; readonly known: StretchedKeys },
+  options: { readonly folder: string; readonly password: string; readonly databaseId: string; readonly known: DerivedKeys },
 ): Promise<Share> {
   const file = parseShareFile(path)
   if (file.databaseId !== options.databaseId) {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { Slot } from '../../../client/ids.ts'
-import type { AttestationEpochs, Occasion } from '../../core/ports/signer.ts'
+import type { AttestationEpochs, SigningScope } from '../../core/ports/signer.ts'
 import type { ProtectionDatabase } from './database.ts'
 import { assertIntegers } from './integers.ts'
 
@@ -20,8 +20,9 @@ const NOTHING: Announced = { slot: -1, sourceEpoch: -1, targetEpoch: -1 }
 export type Announcements = ReturnType<typeof openAnnouncements>
 
 /**
- * Keeps up to where this node may have spoken and voted (docs/decisions/0008-announced-slots.md).
- * `boot` is the machine's boot id. Without it, nothing is covered and every record is synced.
+ * Keeps up to where this node may have spoken and attested
+ * (docs/decisions/0008-announced-slots.md). `boot` is the machine's boot id. Without it, nothing is
+ * covered and every record is synced.
  */
 export function openAnnouncements(database: ProtectionDatabase, boot: string | undefined) {
   const read = database.prepare('SELECT value FROM meta WHERE key = ?')
@@ -38,7 +39,7 @@ export function openAnnouncements(database: ProtectionDatabase, boot: string | u
   let heartbeat = Number(read.get('heartbeat')?.value ?? -1)
   let announced = isSameBoot ? last : NOTHING
   /** Notes that records may be missing. Everything up to here counts as signed, for good. */
-  const lose = ({ slot, vote }: Occasion): void => {
+  const lose = ({ slot, vote }: SigningScope): void => {
     const next = greatest(lost, { ...NOTHING, ...vote, slot })
     assertIntegers(next.slot, next.sourceEpoch, next.targetEpoch)
     database.record(() => write.run('lost', JSON.stringify(next)))
@@ -70,12 +71,12 @@ export function openAnnouncements(database: ProtectionDatabase, boot: string | u
     restored: restored.slot,
     /** Returns whether the slot is announced. Then a record of it need not be synced. */
     covers: (slot: Slot): boolean => boot !== undefined && slot > lost.slot && slot <= announced.slot,
-    /** Returns whether the vote is announced. Then a record of it need not be synced. */
+    /** Returns whether the attestation is announced. Then a record of it need not be synced. */
     coversAttestation: ({ sourceEpoch, targetEpoch }: AttestationEpochs): boolean =>
       boot !== undefined && sourceEpoch <= announced.sourceEpoch && targetEpoch <= announced.targetEpoch,
     lose,
     /** Does the same as `lose`, and marks the records as an old copy. */
-    restore(upTo: Occasion): void {
+    restore(upTo: SigningScope): void {
       database.record(() => {
         lose(upTo)
         write.run('restored', JSON.stringify(greatest(restored, { ...NOTHING, slot: upTo.slot })))
@@ -83,9 +84,9 @@ export function openAnnouncements(database: ProtectionDatabase, boot: string | u
     },
     /**
      * Announces slots and epochs, and writes that to the disk with all earlier records. Without a
-     * vote, the last epochs stay.
+     * attestation, the last epochs stay.
      */
-    announce({ slot, vote }: Occasion): void {
+    announce({ slot, vote }: SigningScope): void {
       const { sourceEpoch, targetEpoch } = vote ?? announced
       const next = { slot, sourceEpoch, targetEpoch }
       assertIntegers(slot, sourceEpoch, targetEpoch)
@@ -101,7 +102,7 @@ export function openAnnouncements(database: ProtectionDatabase, boot: string | u
 }
 
 /** Returns what `restore` writes into empty records. */
-export const restoredMarks = ({ slot, vote }: Occasion) => ({
+export const restoredMetadata = ({ slot, vote }: SigningScope) => ({
   lost: JSON.stringify({ ...NOTHING, ...vote, slot }),
   restored: JSON.stringify({ ...NOTHING, slot }),
 })

@@ -57,17 +57,17 @@ const PATIENCE_MS = 5_000
 type Joint = { failure: ProtectionLostError | undefined }
 
 /**
- * Creates a database with an id that key files name. It has the `marks` from its first moment.
+ * Creates a database with an id that key files name. It has the `metadata` from its first moment.
  * Throws if the file exists.
  */
-export function createDatabase(path: string, id: string, marks: Readonly<Record<string, string>> = {}): void {
+export function createDatabase(path: string, id: string, metadata: Readonly<Record<string, string>> = {}): void {
   if (statSync(path, { throwIfNoEntry: false }) !== undefined)
     throw new KeyFileError('KEYS_EXIST', `expected no database at ${path} yet`, { path })
   // An empty file is an empty database. SQLite gives its other files the same access rights.
   closeSync(openSync(path, 'wx', OWNER_ONLY))
   const database = connect(path)
   database.exec(`PRAGMA user_version = ${VERSIONS.first}; BEGIN; ${SCHEMA}`)
-  for (const entry of Object.entries({ ...marks, id })) database.prepare('INSERT INTO meta VALUES (?, ?)').run(...entry)
+  for (const entry of Object.entries({ ...metadata, id })) database.prepare('INSERT INTO meta VALUES (?, ?)').run(...entry)
   database.exec('COMMIT')
   database.close()
 }

@@ -1,6 +1,6 @@
 import type { Root, Slot } from '../../../client/ids.ts'
 import { toRoot } from '../../../ethereum/core/parse.ts'
-import type { OnceKey, Said } from '../../core/ports/signer.ts'
+import type { OnceKey, RecordedMessage } from '../../core/ports/signer.ts'
 import { GateError } from '../errors.ts'
 import type { Announcements } from './announcements.ts'
 import type { Durability, ProtectionDatabase } from './database.ts'
@@ -65,7 +65,11 @@ export function openGate(database: ProtectionDatabase, announcements: Pick<Annou
     },
 
     /** Returns everything that was said in one place, in any order. */
-    recall({ slot = NO_SLOT, domain, instance }: Pick<OnceKey, 'domain' | 'instance'> & { readonly slot?: number }): readonly Said[] {
+    recall({
+      slot = NO_SLOT,
+      domain,
+      instance,
+    }: Pick<OnceKey, 'domain' | 'instance'> & { readonly slot?: number }): readonly RecordedMessage[] {
       if (slot > newest) return []
       return said.all(slot, domain, instance).map((row) => ({
         round: Number(row.round),

@@ -25,7 +25,7 @@ const interchangeFile = z.object({
       signed_attestations: z.array(
         z
           .object({ source_epoch: natural, target_epoch: natural, signing_root: signingRoot })
-          .refine((vote) => vote.source_epoch <= vote.target_epoch, { message: 'source_epoch after target_epoch' }),
+          .refine((attestation) => attestation.source_epoch <= attestation.target_epoch, { message: 'source_epoch after target_epoch' }),
       ),
     }),
   ),
@@ -106,12 +106,12 @@ export function createInterchange(database: ProtectionDatabase, protection: Pick
       database.record(() => {
         for (const entry of file.data) {
           for (const block of entry.signed_blocks) insertBlock.run(entry.pubkey, block.slot, block.signing_root ?? NO_ROOT)
-          for (const vote of entry.signed_attestations) {
-            insertAttestation.run(entry.pubkey, vote.target_epoch, vote.source_epoch, vote.signing_root ?? NO_ROOT)
+          for (const attestation of entry.signed_attestations) {
+            insertAttestation.run(entry.pubkey, attestation.target_epoch, attestation.source_epoch, attestation.signing_root ?? NO_ROOT)
           }
           protection.raiseFloor(entry.pubkey as PublicKey, {
-            sourceEpoch: greatest(entry.signed_attestations.map((vote) => vote.source_epoch)),
-            targetEpoch: greatest(entry.signed_attestations.map((vote) => vote.target_epoch)),
+            sourceEpoch: greatest(entry.signed_attestations.map((attestation) => attestation.source_epoch)),
+            targetEpoch: greatest(entry.signed_attestations.map((attestation) => attestation.target_epoch)),
             slot: greatest(entry.signed_blocks.map((block) => block.slot)),
           })
         }
@@ -128,9 +128,12 @@ type InterchangeFile = z.infer<typeof interchangeFile>
 function assertPast({ pubkey, signed_blocks, signed_attestations }: InterchangeFile['data'][number], chain: PresentChain): void {
   const lastEpoch = Math.floor(chain.slot / chain.slotsPerEpoch) + EPOCHS_AHEAD
   const lastSlot = (lastEpoch + 1) * chain.slotsPerEpoch - 1
-  const [slot, epoch] = [greatest(signed_blocks.map((block) => block.slot)), greatest(signed_attestations.map((vote) => vote.target_epoch))]
+  const [slot, epoch] = [
+    greatest(signed_blocks.map((block) => block.slot)),
+    greatest(signed_attestations.map((attestation) => attestation.target_epoch)),
+  ]
   if (slot <= lastSlot && epoch <= lastEpoch) return
-  const found = slot > lastSlot ? `a block of slot ${slot}` : `a vote for epoch ${epoch}`
+  const found = slot > lastSlot ? `a block of slot ${slot}` : `an attestation for epoch ${epoch}`
   throw new InterchangeError(
     'NOT_YET_SIGNED',
     `expected records up to the present slot ${chain.slot}, got ${found} of key ${pubkey}: check this machine's clock, or export the file again`,

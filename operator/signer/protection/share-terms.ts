@@ -2,13 +2,13 @@ import type { Epoch, PoolId } from '../../../client/ids.ts'
 import type { Term } from '../../../upkeep/core/network.ts'
 import type { KnownTerms } from '../../core/ports/signer.ts'
 import { publicSharesHash } from '../../protocol/messages/public-shares.ts'
-import { lastCertainEpoch, signingTerm, standingOf } from '../../protocol/state/terms.ts'
+import { lastCertainEpoch, phaseOf, signingTerm } from '../../protocol/state/terms.ts'
 import type { SlashingRule } from '../errors.ts'
 import type { Share, ShareStore } from '../keys/share-store.ts'
 import type { SlashingProtection } from './slashing-protection.ts'
 
 /** A rotation whose result this node may have signed for the present cluster. */
-export type Pledge = { readonly poolId: PoolId; readonly round: number; readonly attempt: number }
+export type SignedRotation = { readonly poolId: PoolId; readonly round: number; readonly attempt: number }
 
 export type Refusal = { readonly rule: SlashingRule; readonly reason: string }
 
@@ -23,7 +23,7 @@ const otherTerm = (reason: string): Refusal => ({ rule: 'OTHER_TERM', reason })
 export function createShareTerms(sources: {
   readonly shares: ShareStore
   readonly protection: SlashingProtection
-  readonly pledges: () => readonly Pledge[]
+  readonly pledges: () => readonly SignedRotation[]
   /**
    * The slot in which the records came back from a backup, which has no pledges. Below 0 if they
    * never did.
@@ -37,9 +37,9 @@ export function createShareTerms(sources: {
   const termOf = ({ info }: Share): Term | undefined => finalTerms(info.poolId).find(({ round }) => round === info.round)
 
   /** Returns whether it is final that an attempt has ended. */
-  const isSettled = ({ poolId, ...attempt }: Pledge): boolean => {
+  const isSettled = ({ poolId, ...attempt }: SignedRotation): boolean => {
     const pool = known?.finalized.get(poolId)
-    return pool !== undefined && standingOf(pool, attempt) === 'over'
+    return pool !== undefined && phaseOf(pool, attempt) === 'over'
   }
 
   /** Returns whether this node may have signed a result before its records came back. */
@@ -120,8 +120,8 @@ export function createShareTerms(sources: {
     },
     refusal,
     /**
-     * Returns the first epoch of a rotated share. It signs no vote with a source more than two
-     * epochs before.
+     * Returns the first epoch of a rotated share. It signs no attestation with a source more than
+     * two epochs before.
      */
     takeoverOf(share: Share): Epoch | undefined {
       const from = termOf(share)?.from ?? 0

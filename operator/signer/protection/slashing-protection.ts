@@ -24,7 +24,7 @@ export type Verdict =
   | { readonly kind: 'repeat' }
   | { readonly kind: 'refused'; readonly rule: SlashingRule; readonly reason: string }
 
-/** Epochs for which votes are kept: two days on mainnet. A floor stands for older ones. */
+/** Epochs for which attestations are kept: two days on mainnet. A floor stands for older ones. */
 const EPOCHS_KEPT = 512
 /** Epochs of one key that are forgotten at a time. */
 const EPOCHS_AT_ONCE = 256
@@ -35,14 +35,14 @@ const refused = (rule: SlashingRule, reason: string): Verdict => ({ kind: 'refus
 
 /**
  * Applies the rules of EIP-3076. The same signing root may be signed again.
- * - no second vote for an epoch, and no vote that surrounds another
+ * - no second attestation for an epoch, and no attestation that surrounds another
  * - no source or target below the records
  * - no block at the last slot or before
  */
 export function createSlashingProtection(database: ProtectionDatabase, announcements: Pick<Announcements, 'coversAttestation'>) {
   const sameTarget = database.prepare('SELECT source_epoch, signing_root FROM attestations WHERE public_key = ? AND target_epoch = ?')
   const surrounded = database.prepare(
-    // The target lies in between too. With this condition SQLite needs not search all votes.
+    // The target lies in between too. With this condition SQLite needs not search all attestations.
     `SELECT source_epoch, target_epoch FROM attestations
      WHERE public_key = ?1 AND source_epoch > ?2 AND target_epoch > ?2 AND target_epoch < ?3 LIMIT 1`,
   )
@@ -58,10 +58,10 @@ export function createSlashingProtection(database: ProtectionDatabase, announcem
     'SELECT max(source_epoch) AS source, (SELECT max(target_epoch) FROM attestations WHERE public_key = ?1) AS target FROM attestations WHERE public_key = ?1',
   )
   const keyAfter = database.prepare('SELECT min(public_key) AS key FROM attestations WHERE public_key > ?')
-  const oldVotes = database.prepare(
+  const oldAttestations = database.prepare(
     'SELECT max(source_epoch) AS source, max(target_epoch) AS target FROM attestations WHERE public_key = ? AND target_epoch <= ?',
   )
-  const dropVotes = database.prepare('DELETE FROM attestations WHERE public_key = ? AND target_epoch <= ?')
+  const dropAttestations = database.prepare('DELETE FROM attestations WHERE public_key = ? AND target_epoch <= ?')
   const insertAttestation = database.prepare('INSERT INTO attestations VALUES (?, ?, ?, ?)')
   const insertBlock = database.prepare('INSERT INTO blocks VALUES (?, ?, ?)')
   const raise = database.prepare(
@@ -74,8 +74,8 @@ export function createSlashingProtection(database: ProtectionDatabase, announcem
     return { sourceEpoch: Number(row?.source_epoch ?? -1), targetEpoch: Number(row?.target_epoch ?? -1), slot: Number(row?.slot ?? -1) }
   }
 
-  // The highest epochs on record. A vote above them needs no search, because only this process
-  // writes records.
+  // The highest epochs on record. An attestation above them needs no search, because only this
+  // process writes records.
   const tops = new Map<PublicKey, { readonly source: number; readonly target: number }>()
   const topOf = (publicKey: PublicKey): { readonly source: number; readonly target: number } => {
     const known = tops.get(publicKey)
@@ -96,7 +96,7 @@ export function createSlashingProtection(database: ProtectionDatabase, announcem
     const vote = `${sourceEpoch} → ${targetEpoch}`
     const rivals = sameTarget.all(publicKey, targetEpoch)
     if (rivals.some((row) => row.signing_root !== signingRoot || row.source_epoch !== sourceEpoch))
-      return refused('DOUBLE_VOTE', `another vote for target ${targetEpoch} was signed`)
+      return refused('DOUBLE_VOTE', `another attestation for target ${targetEpoch} was signed`)
     if (rivals.length > 0) return { kind: 'repeat' }
     const inner = surrounded.get(publicKey, sourceEpoch, targetEpoch)
     if (inner !== undefined)
@@ -160,18 +160,18 @@ export function createSlashingProtection(database: ProtectionDatabase, announcem
       tops.delete(publicKey)
       database.record(() => raise.run(publicKey, floor.sourceEpoch, floor.targetEpoch, floor.slot))
     },
-    /** Replaces old votes of a key with a floor. Each call looks at the next key. */
+    /** Replaces old attestations of a key with a floor. Each call looks at the next key. */
     forget(): void {
       const next = keyAfter.get(visited)?.key ?? ''
       visited = String(next)
       if (visited === '') return
       const publicKey = visited as PublicKey
       const upTo = Math.min(topOf(publicKey).target - EPOCHS_KEPT, Number(leastTarget.get(publicKey)?.least) + EPOCHS_AT_ONCE - 1)
-      const old = oldVotes.get(publicKey, upTo)
+      const old = oldAttestations.get(publicKey, upTo)
       if (old === undefined || old.target === null) return
       database.record(() => {
         raise.run(publicKey, Number(old.source), Number(old.target), -1)
-        dropVotes.run(publicKey, upTo)
+        dropAttestations.run(publicKey, upTo)
       }, 'written')
     },
   }

@@ -27,11 +27,11 @@ type Given = {
   readonly root: string
   /** Where the file is. */
   readonly home: string
-  /** Verdicts that came with the sources: so a fresh clone goes on, too. */
+  /** Blame that came with the sources: so a fresh clone goes on, too. */
   readonly published: readonly Published[]
 }
 
-/** Verdicts of all runs so far, in a file outside of git: one a line. */
+/** Blame of all runs so far, in a file outside of git: one a line. */
 export class MutationRecord {
   readonly #outcomes = new Map<string, Omit<Outcome, 'mutant'>>()
   readonly #root: string

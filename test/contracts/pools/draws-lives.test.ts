@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
 import type { NetworkConnection } from 'hardhat/types/network'
-import { randomAct } from '../../support/network/draws-actions.ts'
+import { randomAction } from '../../support/network/draws-actions.ts'
 import { ContractLife, performAlike } from '../../support/network/draws-life.ts'
 import { type Act, type Drawn, DrawsModel, type LifeParameters, TIMES } from '../../support/network/draws-model.ts'
 import { randomInt, useSeed } from '../../support/randomness.ts'
@@ -38,7 +38,7 @@ class Life {
   async act(count: number): Promise<void> {
     for (let i = 0; i < count; i++) {
       this.epoch += randomInt(2)
-      await this.perform(randomAct(this.model, this.epoch))
+      await this.perform(randomAction(this.model, this.epoch))
     }
   }
 

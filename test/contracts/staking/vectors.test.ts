@@ -26,7 +26,7 @@ describe('The money, beside the model', function () {
         let hasEnded = false
         for (const [i, step] of scenario.steps.entries()) {
           try {
-            await replay.play(step)
+            await replay.apply(step)
             hasEnded ||= step.do === 'wind_down' && step.refused === undefined
             if (!hasEnded) await replay.check(step.expect)
           } catch (error) {

@@ -5,10 +5,10 @@ import { Cdt__factory } from '../../../typechain-types/factories/contracts/token
 import { serveRpc } from '../../support/chain/rpc-server.ts'
 import { startPool } from '../../support/network/pool-life.ts'
 
-export type LivingNetwork = Awaited<ReturnType<typeof startLivingNetwork>>
+export type ActiveNetwork = Awaited<ReturnType<typeof startActiveNetwork>>
 
 /** A network with producers and pools: the first is active, the second waits for its key, the third for its draw. */
-export async function startLivingNetwork(choices: Partial<ProtocolParameters> = {}, initialDate = '2026-11-20T12:00:00Z') {
+export async function startActiveNetwork(choices: Partial<ProtocolParameters> = {}, initialDate = '2026-11-20T12:00:00Z') {
   const connection = await network.create({ override: { initialDate } })
   const { url: rpcUrl, close } = await serveRpc(connection)
   const provider = new JsonRpcProvider(rpcUrl, undefined, { staticNetwork: true, cacheTimeout: -1, pollingInterval: 20 })

@@ -1,5 +1,5 @@
 import type { BaseWallet } from 'ethers'
-import { ETH, startLivingNetwork } from './active-network.ts'
+import { ETH, startActiveNetwork } from './active-network.ts'
 
 const DAYS = 730
 /** Epochs of a day. */
@@ -16,7 +16,7 @@ export type OldNetwork = Awaited<ReturnType<typeof startOldNetwork>>
  * owns a producer and some CDT, and has asked for ETH now and then.
  */
 export async function startOldNetwork({ days = DAYS } = {}) {
-  const chain = await startLivingNetwork(
+  const chain = await startActiveNetwork(
     {
       countInterval: DAY,
       releaseTime: DAY,

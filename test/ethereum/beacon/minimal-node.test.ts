@@ -156,7 +156,7 @@ describe('a beacon node that gives the least', () => {
     }
   })
 
-  it('gives the vote of Gloas with or without the deprecated index', async () => {
+  it('gives the attestation of Gloas with or without the deprecated index', async () => {
     const data = ssz.phase0.AttestationData.toJson({ ...ssz.phase0.AttestationData.defaultValue(), slot: GLOAS })
     for (const isWanted of [true, false]) {
       routes.set('GET /eth/v1/validator/attestation_data', (response, _, __, query) =>

@@ -54,7 +54,7 @@ it('the newest routes of Lodestar read each request of the operator, at the firs
   const member = { validatorIndex, slot, positions: [0] }
   const data = { slot, index: 0, source: { epoch, root: head }, target: { epoch, root: head }, beaconBlockRoot: head } as const
   const status = { beaconBlockRoot: head, slot, payloadPresent: true, blobDataAvailable: true }
-  const selected = (sum: Uint8Array) => ({ sum, proof: signature, signature })
+  const selected = (aggregate: Uint8Array) => ({ aggregate, proof: signature, signature })
   const aggregate = ssz.electra.Attestation.defaultValue()
   aggregate.data.slot = slot
   const contribution = ssz.altair.SyncCommitteeContribution.serialize(ssz.altair.SyncCommitteeContribution.defaultValue())

@@ -103,20 +103,20 @@ describe('the work of the sync committee, with mainnet’s numbers', () => {
     const value = { slot: SLOT, beaconBlockRoot: hexToBytes(HEAD), subcommitteeIndex: 1, aggregationBits, signature: hexToBytes(SIGNATURE) }
     contribution = SyncCommitteeContribution.toJson(value)
     const { contributions } = node
-    const sum = await contributions.collect(task, HEAD)
+    const collected = await contributions.collect(task, HEAD)
     const query = new URLSearchParams(String(posted.get('/eth/v1/validator/sync_committee_contribution')))
     assert.deepEqual(Object.fromEntries(query), { slot: String(SLOT), subcommittee_index: '1', beacon_block_root: HEAD })
-    assert.deepEqual(sum, SyncCommitteeContribution.serialize(value))
+    assert.deepEqual(collected, SyncCommitteeContribution.serialize(value))
 
-    assert.ok(contributions.fits(task, HEAD, sum))
-    assert.ok(!contributions.fits({ ...task, slot: toSlot(SLOT + 1) }, HEAD, sum))
-    assert.ok(!contributions.fits({ ...task, positions: [400] }, HEAD, sum))
-    assert.ok(!contributions.fits(task, toRoot(`0x${'78'.repeat(32)}`), sum))
-    for (const bytes of [new Uint8Array(0), sum.slice(1), new Uint8Array(sum.length).fill(0xff)]) {
+    assert.ok(contributions.fits(task, HEAD, collected))
+    assert.ok(!contributions.fits({ ...task, slot: toSlot(SLOT + 1) }, HEAD, collected))
+    assert.ok(!contributions.fits({ ...task, positions: [400] }, HEAD, collected))
+    assert.ok(!contributions.fits(task, toRoot(`0x${'78'.repeat(32)}`), collected))
+    for (const bytes of [new Uint8Array(0), collected.slice(1), new Uint8Array(collected.length).fill(0xff)]) {
       assert.ok(!contributions.fits(task, HEAD, bytes))
     }
 
-    await contributions.publish(task, { sum, proof: SIGNATURE, signature: SIGNATURE })
+    await contributions.publish(task, { aggregate: collected, proof: SIGNATURE, signature: SIGNATURE })
     const message = { aggregatorIndex: 5, contribution: value, selectionProof: hexToBytes(SIGNATURE) }
     assert.deepEqual(posted.get('/eth/v1/validator/contribution_and_proofs'), [
       SignedContributionAndProof.toJson({ message, signature: hexToBytes(SIGNATURE) }),
@@ -143,14 +143,14 @@ describe('the work of the sync committee, with mainnet’s numbers', () => {
     attestation.aggregationBits = BitArray.fromBoolArray(Array.from({ length: 480 }, (_, at) => at % 3 === 0))
     aggregate = { version: 'fulu', data: Attestation.toJson(attestation) }
     const { aggregates } = node
-    const sum = await aggregates.collect(duty, data)
-    assert.deepEqual(sum, Attestation.serialize(attestation))
-    assert.ok(sum.length <= MAX_VALUE_BYTES.aggregate)
-    assert.ok(aggregates.fits(duty, data, sum))
-    assert.ok(!aggregates.fits({ ...duty, committeeIndex: 8 }, data, sum))
-    assert.ok(!aggregates.fits({ ...duty, committeeLength: 481 }, data, sum))
-    assert.ok(!aggregates.fits(duty, { ...data, beaconBlockRoot: HEAD }, sum))
-    assert.ok(!aggregates.fits(duty, data, sum.slice(0, 100)))
+    const collected = await aggregates.collect(duty, data)
+    assert.deepEqual(collected, Attestation.serialize(attestation))
+    assert.ok(collected.length <= MAX_VALUE_BYTES.aggregate)
+    assert.ok(aggregates.fits(duty, data, collected))
+    assert.ok(!aggregates.fits({ ...duty, committeeIndex: 8 }, data, collected))
+    assert.ok(!aggregates.fits({ ...duty, committeeLength: 481 }, data, collected))
+    assert.ok(!aggregates.fits(duty, { ...data, beaconBlockRoot: HEAD }, collected))
+    assert.ok(!aggregates.fits(duty, data, collected.slice(0, 100)))
 
     assert.equal(aggregates.selectionRoot(duty), bytesToHex(computeSigningRoot(ssz.Slot, SLOT, domain(params.DOMAIN_SELECTION_PROOF))))
     const proofs = Array.from({ length: 400 }, (_, at) => toBlsSignature(`0x${at.toString(16).padStart(192, '0')}`))
@@ -159,10 +159,10 @@ describe('the work of the sync committee, with mainnet’s numbers', () => {
     }
     const message = { aggregatorIndex: 5, aggregate: attestation, selectionProof: hexToBytes(SIGNATURE) }
     assert.equal(
-      aggregates.signingRoot(duty, { sum, proof: SIGNATURE }),
+      aggregates.signingRoot(duty, { aggregate: collected, proof: SIGNATURE }),
       bytesToHex(computeSigningRoot(AggregateAndProof, message, domain(params.DOMAIN_AGGREGATE_AND_PROOF))),
     )
-    await aggregates.publish(duty, { sum, proof: SIGNATURE, signature: SIGNATURE })
+    await aggregates.publish(duty, { aggregate: collected, proof: SIGNATURE, signature: SIGNATURE })
     assert.deepEqual(posted.get('/eth/v2/validator/aggregate_and_proofs'), [
       SignedAggregateAndProof.toJson({ message, signature: hexToBytes(SIGNATURE) }),
     ])

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
-import { passBlocks } from '../../../operator/core/wait-for-blocks.ts'
+import { waitForBlocks } from '../../../operator/core/wait-for-blocks.ts'
 import type { ChainFollower } from '../../../upkeep/core/ports/chain.ts'
 import { TestClock } from '../../operator/unit/duties/support.ts'
 
@@ -12,7 +12,7 @@ test('blocks pass with the chain, not with time', async () => {
   const ports = { clock, chain, beacon: { spec: { slotDurationMs: 1_000 } } as BeaconNode }
   const stop = new AbortController()
   let hasPassed = false
-  const passing = passBlocks(ports, 2, stop.signal).then(() => {
+  const passing = waitForBlocks(ports, 2, stop.signal).then(() => {
     hasPassed = true
   })
   await clock.advanceTo(7_000)
@@ -22,8 +22,8 @@ test('blocks pass with the chain, not with time', async () => {
   headBlock = 12
   await clock.advanceTo(10_000)
   await passing
-  await passBlocks(ports, 0, stop.signal)
-  const aborted = assert.rejects(passBlocks(ports, 1, stop.signal), /stopped/)
+  await waitForBlocks(ports, 0, stop.signal)
+  const aborted = assert.rejects(waitForBlocks(ports, 1, stop.signal), /stopped/)
   stop.abort(new Error('stopped'))
   await aborted
 })

@@ -6,7 +6,7 @@ import { describe, it } from 'node:test'
 import { Random } from '../simulation/random.ts'
 import { ALL_KINDS, couldQuorum, type Kind, planTroubles, type Trouble, troublesIn } from './plan.ts'
 import { SignatureReader } from './signatures.ts'
-import { blockOf, Tap, voteOf } from './tap.ts'
+import { attestationOf, blockOf, Tap } from './tap.ts'
 
 const LENGTH_MS = 1_800_000
 const EPOCH_MS = 8_000
@@ -41,18 +41,18 @@ describe('the troubles of a run', () => {
 })
 
 describe('the reader of signatures', () => {
-  const vote = (source: number, target: number, content = `${source}/${target}`) => ({ validator: 7, source, target, content })
-  const read = (...votes: readonly ReturnType<typeof vote>[]): number => {
+  const attestation = (source: number, target: number, content = `${source}/${target}`) => ({ validator: 7, source, target, content })
+  const read = (...attestations: readonly ReturnType<typeof attestation>[]): number => {
     const reader = new SignatureReader()
-    for (const one of votes) reader.vote(one)
+    for (const one of attestations) reader.attestation(one)
     return reader.violations.length
   }
 
   it('finds double votes and surrounding ones, in any order', () => {
-    assert.equal(read(vote(1, 2), vote(2, 3), vote(2, 4), vote(1, 2)), 0)
-    assert.equal(read(vote(1, 2), vote(1, 2, 'another head')), 1)
-    assert.equal(read(vote(2, 3), vote(1, 4)), 1)
-    assert.equal(read(vote(1, 4), vote(2, 3)), 1)
+    assert.equal(read(attestation(1, 2), attestation(2, 3), attestation(2, 4), attestation(1, 2)), 0)
+    assert.equal(read(attestation(1, 2), attestation(1, 2, 'another head')), 1)
+    assert.equal(read(attestation(2, 3), attestation(1, 4)), 1)
+    assert.equal(read(attestation(1, 4), attestation(2, 3)), 1)
   })
 
   it('finds two blocks of one slot', () => {
@@ -81,7 +81,7 @@ describe('the reader of signatures', () => {
 
     const checkpoint = { epoch: '1', root: '0x01' }
     const data = { slot: '9', index: '0', beacon_block_root: '0x02', source: checkpoint, target: { ...checkpoint, epoch: '2' } }
-    reader.vote(voteOf(7, data))
+    reader.attestation(attestationOf(7, data))
     reader.block(blockOf({ slot: 9, proposerIndex: 7, parentRoot: '0x03', stateRoot: '0x04' }))
     assert.equal(await send(attestations, [{ committee_index: '0', attester_index: '7', data, signature: '0x' }]), 200)
     const message = { slot: '9', proposer_index: '7', parent_root: '0x03', state_root: '0x04', body: {} }

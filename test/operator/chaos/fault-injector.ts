@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Circumstances, type Endpoints, type Operator, startOperator, type Watchers } from '../../../devnet/life/operators.ts'
-import { Outlet } from '../../support/processes/tcp-proxy.ts'
+import { type Endpoints, type Operator, type ProcessOverrides, startOperator, type Watchers } from '../../../devnet/life/operators.ts'
+import { TcpProxy } from '../../support/processes/tcp-proxy.ts'
 import type { Random } from '../simulation/random.ts'
 import { flood } from './connection-flood.ts'
 import { HUB, hostOf, Links, launcherOf, outerHostOf } from './links.ts'
@@ -11,18 +11,18 @@ import type { Kind, Trouble } from './plan.ts'
 type Seat = {
   readonly operator: Operator
   readonly network: Endpoints
-  readonly circumstances: Circumstances
-  readonly beacon: Outlet
-  readonly execution: Outlet
+  readonly circumstances: ProcessOverrides
+  readonly beacon: TcpProxy
+  readonly execution: TcpProxy
   /** Brings the operator's HTTP port to 127.0.0.1 of this process. */
-  readonly http: Outlet
+  readonly http: TcpProxy
   readonly clock: string
 }
 
 type Setting = { readonly watchers: Watchers; readonly random: Random; readonly faketime: string | undefined }
 
 /** Starts operators in a way that lets it break everything around them, and breaks it. */
-export class Troublemaker {
+export class FaultInjector {
   readonly #setting: Setting
   readonly #links = new Links()
   readonly #seats = new Map<number, Seat>()
@@ -35,8 +35,8 @@ export class Troublemaker {
   async seat(operator: Operator, network: Endpoints): Promise<void> {
     const { producerId, p2pPort, httpPort, folder } = operator
     const host = hostOf(producerId)
-    const [beacon, execution] = [new Outlet(network.beaconUrl, { host: HUB }), new Outlet(network.executionUrl, { host: HUB })]
-    const http = new Outlet(`http://${host}:${httpPort}`, { port: httpPort })
+    const [beacon, execution] = [new TcpProxy(network.beaconUrl, { host: HUB }), new TcpProxy(network.executionUrl, { host: HUB })]
+    const http = new TcpProxy(`http://${host}:${httpPort}`, { port: httpPort })
     await Promise.all([beacon.plugIn(), execution.plugIn(), http.plugIn(), this.#links.open(producerId, p2pPort)])
     const clock = join(folder, 'clock')
     const seat: Seat = {

@@ -5,10 +5,10 @@ import { loadPerCore, MachineWatch, ticksOfAllCores } from '../../../devnet/life
 import { residentMb } from '../../../devnet/life/watch/memory.ts'
 import { RunningCluster } from '../../support/processes/running-cluster.ts'
 import type { Random } from '../simulation/random.ts'
-import { Troublemaker } from './fault-injector.ts'
+import { FaultInjector } from './fault-injector.ts'
 import { couldQuorum, type Trouble, troublesIn } from './plan.ts'
 import { SignatureReader } from './signatures.ts'
-import { blockOf, Tap, voteOf } from './tap.ts'
+import { attestationOf, blockOf, Tap } from './tap.ts'
 
 /** Whole ETH of each pool: two pools have more duties than one. */
 const STAKES = [96, 64]
@@ -45,7 +45,7 @@ export async function runTroubles({ troubles, random, lengthMs, slotSeconds, fak
   const cluster = new RunningCluster()
   const { watchers, signal } = cluster
   const reader = new SignatureReader()
-  const maker = new Troublemaker({ watchers, random, faketime })
+  const maker = new FaultInjector({ watchers, random, faketime })
   let machine: MachineWatch | undefined
   let tap: Tap | undefined
   let isGood = false
@@ -64,7 +64,7 @@ export async function runTroubles({ troubles, random, lengthMs, slotSeconds, fak
         return { beaconUrl: tap.url, executionUrl }
       },
       start: (operator, network) => maker.seat(operator, network),
-      onVote: (validator, attestation) => reader.vote(voteOf(validator, attestation.data)),
+      onAttestation: (validator, attestation) => reader.attestation(attestationOf(validator, attestation.data)),
     })
     await cluster.attestOn()
     clearTimeout(starting)
@@ -163,9 +163,9 @@ function judge({ filled, reader, read, unread, all, judged, memory }: Verdict): 
     [
       reader.violations.length === 0,
       'slashable signatures',
-      `${reader.violations.length}, among ${reader.count} different votes and blocks, sent or on the chain`,
+      `${reader.violations.length}, among ${reader.count} different attestations and blocks, sent or on the chain`,
     ],
-    [read > 0 && unread === 0, 'sent by operators', `${read} votes and blocks read, ${unread} not readable`],
+    [read > 0 && unread === 0, 'sent by operators', `${read} attestations and blocks read, ${unread} not readable`],
     [
       done.due > 0 && done.included >= done.due * LEAST_DONE,
       'duties that a quorum could do',

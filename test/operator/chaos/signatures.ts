@@ -1,5 +1,5 @@
-/** A vote or a block that a validator has signed. `content` tells two of them apart. */
-export type SignedVote = {
+/** An attestation or a block that a validator has signed. `content` tells two of them apart. */
+export type SignedAttestation = {
   readonly validator: number
   readonly source: number
   readonly target: number
@@ -12,28 +12,28 @@ export type SignedBlock = { readonly validator: number; readonly slot: number; r
  * alone, and shares no code with operators.
  */
 export class SignatureReader {
-  readonly #votes = new Map<number, Map<string, SignedVote>>()
+  readonly #attestations = new Map<number, Map<string, SignedAttestation>>()
   readonly #blocks = new Map<string, string>()
   readonly violations: string[] = []
 
-  /** Different votes and blocks so far. */
+  /** Different attestations and blocks so far. */
   get count(): number {
-    return this.#blocks.size + [...this.#votes.values()].reduce((sum, votes) => sum + votes.size, 0)
+    return this.#blocks.size + [...this.#attestations.values()].reduce((sum, attestations) => sum + attestations.size, 0)
   }
 
-  vote(vote: SignedVote): void {
-    const earlier = this.#votes.get(vote.validator) ?? new Map<string, SignedVote>()
-    this.#votes.set(vote.validator, earlier)
-    if (earlier.has(vote.content)) return
+  attestation(attestation: SignedAttestation): void {
+    const earlier = this.#attestations.get(attestation.validator) ?? new Map<string, SignedAttestation>()
+    this.#attestations.set(attestation.validator, earlier)
+    if (earlier.has(attestation.content)) return
     for (const other of earlier.values()) {
-      const isDouble = other.target === vote.target
-      const surrounds = (a: SignedVote, b: SignedVote): boolean => a.source < b.source && b.target < a.target
-      if (isDouble || surrounds(vote, other) || surrounds(other, vote)) {
-        const spans = [other, vote].map(({ source, target }) => `${source} to ${target}`).join(' and ')
-        this.violations.push(`validator ${vote.validator} signed two votes, from epoch ${spans}`)
+      const isDouble = other.target === attestation.target
+      const surrounds = (a: SignedAttestation, b: SignedAttestation): boolean => a.source < b.source && b.target < a.target
+      if (isDouble || surrounds(attestation, other) || surrounds(other, attestation)) {
+        const spans = [other, attestation].map(({ source, target }) => `${source} to ${target}`).join(' and ')
+        this.violations.push(`validator ${attestation.validator} signed two attestations, from epoch ${spans}`)
       }
     }
-    earlier.set(vote.content, vote)
+    earlier.set(attestation.content, attestation)
   }
 
   block({ validator, slot, content }: SignedBlock): void {

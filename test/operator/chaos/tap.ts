@@ -3,26 +3,27 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 import type { AttestationData, Header } from '../../../devnet/life/watch/beacon-api.ts'
-import type { SignatureReader, SignedBlock, SignedVote } from './signatures.ts'
+import type { SignatureReader, SignedAttestation, SignedBlock } from './signatures.ts'
 
-type SentVote = { readonly attester_index: string; readonly data: AttestationData }
+type SentAttestation = { readonly attester_index: string; readonly data: AttestationData }
 type SentBlock = { readonly message: Readonly<Record<'slot' | 'proposer_index' | 'parent_root' | 'state_root', string>> }
 
 /** What operators send with a signature for which they can be slashed. */
 const READERS: Readonly<Record<string, (body: unknown, reader: SignatureReader) => void>> = {
   '/eth/v2/beacon/pool/attestations': (body, reader) => {
-    for (const { attester_index, data } of body as readonly SentVote[]) reader.vote(voteOf(Number(attester_index), data))
+    for (const { attester_index, data } of body as readonly SentAttestation[])
+      reader.attestation(attestationOf(Number(attester_index), data))
   },
   '/eth/v2/beacon/blocks': (body, reader) => reader.block(sentBlock((body as { readonly signed_block: SentBlock }).signed_block)),
   '/eth/v2/beacon/blinded_blocks': (body, reader) => reader.block(sentBlock(body as SentBlock)),
 }
 
-/** Reads the votes and blocks that operators send to a beacon node. Everything passes through unchanged. */
+/** Reads the attestations and blocks that operators send to a beacon node. Everything passes through unchanged. */
 export class Tap {
   readonly #target: string
   readonly #reader: SignatureReader
   readonly #server = createServer((asked, answer) => this.#pass(asked, answer))
-  /** Votes and blocks that were sent. */
+  /** Attestations and blocks that were sent. */
   read = 0
   /** Messages that could not be read. A run with such a message proves nothing. */
   unread = 0
@@ -76,7 +77,7 @@ export class Tap {
   }
 }
 
-export function voteOf(validator: number, { slot, index, beacon_block_root, source, target }: AttestationData): SignedVote {
+export function attestationOf(validator: number, { slot, index, beacon_block_root, source, target }: AttestationData): SignedAttestation {
   const content = [slot, index, beacon_block_root, source.epoch, source.root, target.epoch, target.root].join()
   return { validator, source: Number(source.epoch), target: Number(target.epoch), content }
 }

@@ -1,4 +1,4 @@
-// Plays a signer process in a thread. It answers each call with the bytes of its first argument.
+// Imitates a signer process in a thread. It answers each call with the bytes of its first argument.
 import type { AddressInfo } from 'node:net'
 import { createServer } from 'node:tls'
 import { parentPort, workerData } from 'node:worker_threads'

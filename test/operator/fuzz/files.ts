@@ -5,7 +5,7 @@ import { toSlot } from '../../../ethereum/core/parse.ts'
 import { sealWallet, unsealWallet } from '../../../ethereum/keys/wallet-file.ts'
 import { blst } from '../../../operator/protocol/bls/backend.ts'
 import { InterchangeError } from '../../../operator/signer/errors.ts'
-import { readKeystore, stretchPassword, writeKeystore } from '../../../operator/signer/keys/keystore.ts'
+import { deriveKey, readKeystore, writeKeystore } from '../../../operator/signer/keys/keystore.ts'
 import { createDatabase, openDatabase } from '../../../operator/signer/protection/database.ts'
 import { createInterchange } from '../../../operator/signer/protection/interchange.ts'
 import { createSlashingProtection } from '../../../operator/signer/protection/slashing-protection.ts'
@@ -26,10 +26,10 @@ const interchange: Target = {
     after(() => database.close())
     const records = createInterchange(database, createSlashingProtection(database, unannounced))
     const chain = { genesisValidatorsRoot: rootOf(1), slot: toSlot(3_200), slotsPerEpoch: 32 }
-    const [block, vote] = [{ slot: '320' }, { source_epoch: '9', target_epoch: '10', signing_root: rootOf(2) }]
+    const [block, attestation] = [{ slot: '320' }, { source_epoch: '9', target_epoch: '10', signing_root: rootOf(2) }]
     const file = {
       metadata: { interchange_format_version: '5', genesis_validators_root: rootOf(1) },
-      data: [{ pubkey: `0x${'aa'.repeat(48)}`, signed_blocks: [block], signed_attestations: [vote] }],
+      data: [{ pubkey: `0x${'aa'.repeat(48)}`, signed_blocks: [block], signed_attestations: [attestation] }],
     }
     return async (noise) => {
       const before = records.export(rootOf(1))
@@ -51,7 +51,7 @@ const keystores: Target = {
   name: 'files: BLS keys',
   async open(after) {
     const path = join(newFolder(after), 'keystore.json')
-    const stretched = await stretchPassword(password, { kind: 'scrypt', cost: COST })
+    const stretched = await deriveKey(password, { kind: 'scrypt', cost: COST })
     await writeKeystore({ path, secret: blst.SecretKey.fromBytes(SECRET), password: stretched, description: '' })
     const file: unknown = JSON.parse(readFileSync(path, 'utf8'))
     return async (noise) => {

@@ -159,14 +159,14 @@ export const DECODERS: readonly Decoder[] = [
     refusal: CodecError,
   },
   {
-    name: 'the vote that a member proposes',
+    name: 'the attestation that a member proposes',
     samples: [encodeAttestationData(attestationData())],
     decode: decodeAttestationData,
     encode: encodeAttestationData,
     refusal: CodecError,
   },
   {
-    name: 'the vote on a payload that a member proposes',
+    name: 'the payload attestation that a member proposes',
     samples: [encodePayloadStatus({ beaconBlockRoot: root, slot: 9 as Slot, payloadPresent: true, blobDataAvailable: false })],
     decode: decodePayloadStatus,
     encode: encodePayloadStatus,

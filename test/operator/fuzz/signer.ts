@@ -81,7 +81,7 @@ const requests: Target = {
       if (/"result":"0x/.test(answer)) assert.ok(hasLease, `the signer signs without a lease: ${line}`)
       if (/"result":"0x/.test(answer) && line.includes(SIGNED.call)) {
         const { targetEpoch, signingRoot } = JSON.parse(String(line).split('\n')[0] ?? '').args[0]
-        assert.ok(Number(targetEpoch) !== VOTE.targetEpoch || signingRoot === VOTE.signingRoot, `the signer votes twice: ${line}`)
+        assert.ok(Number(targetEpoch) !== VOTE.targetEpoch || signingRoot === VOTE.signingRoot, `the signer attests twice: ${line}`)
       }
       return answer.includes('"result"') ? 'read' : 'refused'
     }
@@ -90,7 +90,7 @@ const requests: Target = {
 
 const ANSWERS = [
   { result: [{ poolId: 1, chainId: 1n, body: Uint8Array.of(1, 2), shares: new Map([[1, rootOf(1)]]), none: undefined }] },
-  { failure: { code: 'DOUBLE_VOTE', message: 'another vote was signed' } },
+  { failure: { code: 'DOUBLE_VOTE', message: 'another attestation was signed' } },
 ] as const
 
 const answers: Target = {

@@ -4,7 +4,7 @@ import { BeaconError } from '../../../ethereum/core/ports/beacon.ts'
 import type { SimChain, View } from './chain.ts'
 import { sha } from './crypto.ts'
 import type { Plan } from './plan.ts'
-import { payloadVoteOf, SLOT_MS, SLOTS_PER_EPOCH } from './plan.ts'
+import { payloadAttestationSlotOf, SLOT_MS, SLOTS_PER_EPOCH } from './plan.ts'
 import type { Random } from './random.ts'
 import type { Scheduler } from './scheduler.ts'
 
@@ -84,17 +84,17 @@ export function simBeacon(options: SimBeaconOptions): BeaconNode {
     name: string,
   ): Aggregation<Task, Subject> {
     const about = ({ slot }: Task, subject: Subject): string => JSON.stringify([slot, subject]).slice(0, -1)
-    const signingRoot = ({ validatorIndex }: Task, { sum, proof }: Selected): Root =>
-      sha(name, validatorIndex, Buffer.from(sum).toString('hex'), proof) as Root
+    const signingRoot = ({ validatorIndex }: Task, { aggregate, proof }: Selected): Root =>
+      sha(name, validatorIndex, Buffer.from(aggregate).toString('hex'), proof) as Root
     return {
       selectionRoot: ({ slot, validatorIndex }) => sha(name, slot, validatorIndex) as Root,
       isSelected: (_, proof) => Number.parseInt(proof.slice(-2), 16) % 2 === 0,
       collect: (task, subject) => answer(() => new TextEncoder().encode(`${about(task, subject)},${view.index}]`)),
-      fits: (task, subject, sum) => new TextDecoder().decode(sum).startsWith(about(task, subject)),
+      fits: (task, subject, aggregate) => new TextDecoder().decode(aggregate).startsWith(about(task, subject)),
       signingRoot,
       publish: (task, { signature, ...selected }) =>
         answer(() => {
-          chain.published.sums.push({ validator: task.validatorIndex, root: signingRoot(task, selected), signature })
+          chain.published.aggregates.push({ validator: task.validatorIndex, root: signingRoot(task, selected), signature })
         }),
     }
   }
@@ -104,8 +104,8 @@ export function simBeacon(options: SimBeaconOptions): BeaconNode {
     hasSeparatePayloads: () => plan.hasSeparatePayloads,
     payloadCommitteeDuties: (epoch, indices) =>
       answer(() => {
-        const votes = plan.pools.map((pool) => ({ validatorIndex: pool.validatorIndex, slot: payloadVoteOf(plan, pool) }))
-        const duties = votes.filter((vote) => indices.includes(vote.validatorIndex) && Math.floor(vote.slot / SLOTS_PER_EPOCH) === epoch)
+        const all = plan.pools.map((pool) => ({ validatorIndex: pool.validatorIndex, slot: payloadAttestationSlotOf(plan, pool) }))
+        const duties = all.filter((duty) => indices.includes(duty.validatorIndex) && Math.floor(duty.slot / SLOTS_PER_EPOCH) === epoch)
         return { dependentRoot: chain.dependentRoot(view, epoch - 1), duties }
       }),
     payloadStatus: (slot) =>

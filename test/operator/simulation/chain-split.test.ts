@@ -22,7 +22,7 @@ type Node = {
   readonly chain?: 'valid' | 'invalid'
   /** Milliseconds after its slot's start at which a block becomes the head. Never, if infinite. */
   readonly delayOf?: (slot: number) => number
-  /** Whether it gives no attestation data, so that the member has to put a late vote together. */
+  /** Whether it gives no attestation data, so that the member has to put a late attestation together. */
   readonly isMute?: boolean
 }
 
@@ -107,7 +107,7 @@ async function attest(nodeOf: (turn: number) => Node, slot = FIRST + 5) {
   }
   await scheduler.run((slot + SLOTS + 1) * SLOT_MS, () => false)
   end.abort()
-  return { vote: published[0], reasons, alerted: alerted.sort((a, b) => a - b) }
+  return { attestation: published[0], reasons, alerted: alerted.sort((a, b) => a - b) }
 }
 
 const split =
@@ -116,30 +116,30 @@ const split =
 
 describe('a cluster of 16 in a chain split', () => {
   for (const wrong of [6, 8, 10]) {
-    it(`casts no vote with ${wrong} nodes on the invalid chain, and every member says why`, async () => {
-      const { vote, reasons, alerted } = await attest(split(wrong))
-      assert.equal(vote, undefined)
+    it(`signs no attestation with ${wrong} nodes on the invalid chain, and every member says why`, async () => {
+      const { attestation, reasons, alerted } = await attest(split(wrong))
+      assert.equal(attestation, undefined)
       assert.deepEqual(reasons, Array(SIZE).fill('CHAIN_SPLIT'))
       assert.equal(alerted.length, SIZE)
     })
   }
 
-  it('votes on the valid chain with 5 nodes on the invalid one, though they lead first, and alerts those alone', async () => {
-    const { vote, reasons, alerted } = await attest(split(5))
-    assert.equal(vote?.data.target.root, blockOf('valid', FIRST))
+  it('attests on the valid chain with 5 nodes on the invalid one, though they lead first, and alerts those alone', async () => {
+    const { attestation, reasons, alerted } = await attest(split(5))
+    assert.equal(attestation?.data.target.root, blockOf('valid', FIRST))
     assert.deepEqual([reasons, alerted], [[], [1, 2, 3, 4, 5]])
   })
 
-  it('casts no late vote for a chain of fewer than 11 either', async () => {
-    assert.equal((await attest(split(10, { isMute: true }))).vote, undefined)
-    assert.equal((await attest(split(5, { isMute: true }))).vote?.data.target.root, blockOf('valid', FIRST))
+  it('signs no late attestation for a chain of fewer than 11 either', async () => {
+    assert.equal((await attest(split(10, { isMute: true }))).attestation, undefined)
+    assert.equal((await attest(split(5, { isMute: true }))).attestation?.data.target.root, blockOf('valid', FIRST))
   })
 
   it('counts no member for a chain whose node says nothing', async () => {
-    const { vote } = await attest((turn) =>
+    const { attestation } = await attest((turn) =>
       turn <= 10 ? { chain: 'invalid' } : { isMute: true, delayOf: (slot) => (slot < FORK ? 0 : Infinity) },
     )
-    assert.equal(vote, undefined)
+    assert.equal(attestation, undefined)
   })
 })
 
@@ -148,27 +148,30 @@ describe('a cluster of 16 on one chain', () => {
 
   it('sees no split in nodes that are only behind', async () => {
     const few = await attest((turn) => (turn <= 5 ? stuck : {}))
-    assert.deepEqual([few.vote?.data.target.root, few.alerted], [blockOf('valid', FIRST), []])
+    assert.deepEqual([few.attestation?.data.target.root, few.alerted], [blockOf('valid', FIRST), []])
     const many = await attest((turn) => (turn <= 8 ? stuck : {}))
-    assert.deepEqual([many.vote, many.alerted, many.reasons.includes('CHAIN_SPLIT')], [undefined, [], false])
+    assert.deepEqual([many.attestation, many.alerted, many.reasons.includes('CHAIN_SPLIT')], [undefined, [], false])
   })
 
-  it('votes before aggregators need it, when the first block of the epoch comes late to some, also to the leaders', async () => {
+  it('attests before aggregators need it, when the first block of the epoch comes late to some, also to the leaders', async () => {
     for (const late of [6, 8, 10]) {
       for (const isLate of [(turn: number) => turn <= late, (turn: number) => turn > SIZE - late]) {
-        const { vote, alerted } = await attest(
+        const { attestation, alerted } = await attest(
           (turn) => ({ delayOf: (slot) => (slot !== FIRST ? 1_000 : isLate(turn) ? 5_500 : 3_900) }),
           FIRST,
         )
-        assert.equal(vote?.data.target.root, blockOf('valid', FIRST))
-        assert.ok(vote.ms < (2 * SLOT_MS) / 3, `after ${vote.ms} simulated ms`)
+        assert.equal(attestation?.data.target.root, blockOf('valid', FIRST))
+        assert.ok(attestation.ms < (2 * SLOT_MS) / 3, `after ${attestation.ms} simulated ms`)
         assert.deepEqual(alerted, [])
       }
     }
   })
 
-  it('votes when half of the nodes get that block only in the next slot', async () => {
-    const { vote, alerted } = await attest((turn) => ({ delayOf: (slot) => (slot === FIRST && turn % 2 === 0 ? 12_900 : 1_000) }), FIRST)
-    assert.deepEqual([vote?.data.target.root, alerted], [blockOf('valid', FIRST), []])
+  it('attests when half of the nodes get that block only in the next slot', async () => {
+    const { attestation, alerted } = await attest(
+      (turn) => ({ delayOf: (slot) => (slot === FIRST && turn % 2 === 0 ? 12_900 : 1_000) }),
+      FIRST,
+    )
+    assert.deepEqual([attestation?.data.target.root, alerted], [blockOf('valid', FIRST), []])
   })
 })

@@ -2,7 +2,7 @@ import type { BlsSignature, Epoch, Root, Slot } from '../../../client/ids.ts'
 import type { AttestationDataValue, BeaconNode, Checkpoint, HeadEvent } from '../../../ethereum/core/ports/beacon.ts'
 import { sha } from './crypto.ts'
 import type { Plan } from './plan.ts'
-import { payloadVoteOf, SLOTS_PER_EPOCH, START_SLOT, timeOf } from './plan.ts'
+import { payloadAttestationSlotOf, SLOTS_PER_EPOCH, START_SLOT, timeOf } from './plan.ts'
 import type { Random } from './random.ts'
 import type { Scheduler } from './scheduler.ts'
 
@@ -29,8 +29,8 @@ export type Published = {
     readonly signature: BlsSignature
   }[]
   /** Aggregates and contributions. */
-  readonly sums: { readonly validator: number; readonly root: Root; readonly signature: BlsSignature }[]
-  /** Payloads, and votes on them. A validator has one of each in a slot. */
+  readonly aggregates: { readonly validator: number; readonly root: Root; readonly signature: BlsSignature }[]
+  /** Payloads, and payload attestations. A validator has one of each in a slot. */
   readonly payloads: {
     readonly kind: 'payload' | 'payload-attestation'
     readonly validator: number
@@ -62,7 +62,7 @@ export type View = {
 
 /** The beacon chain that all simulated nodes see, each in its own time. */
 export class SimChain {
-  readonly published: Published = { attestations: [], blocks: [], payloads: [], syncMessages: [], sums: [] }
+  readonly published: Published = { attestations: [], blocks: [], payloads: [], syncMessages: [], aggregates: [] }
   readonly #plan: Plan
   readonly #scheduler: Scheduler
   readonly #random: Random
@@ -78,9 +78,9 @@ export class SimChain {
     for (let slot = START_SLOT; timeOf(slot) < plan.end; slot++) {
       const parent = blocks.at(-1) ?? first
       const isEmpty = random.chance(0.1)
-      // Nobody votes on the payload of an empty slot.
-      const isVotedOn = plan.hasSeparatePayloads && plan.pools.some((pool) => payloadVoteOf(plan, pool) === slot)
-      if (!isEmpty || isVotedOn) blocks.push({ root: sha('block', slot) as Root, slot: slot as Slot, parent: parent.root })
+      // Nobody attests to the payload of an empty slot.
+      const isAttested = plan.hasSeparatePayloads && plan.pools.some((pool) => payloadAttestationSlotOf(plan, pool) === slot)
+      if (!isEmpty || isAttested) blocks.push({ root: sha('block', slot) as Root, slot: slot as Slot, parent: parent.root })
     }
     this.#canonical = blocks
   }
@@ -105,14 +105,14 @@ export class SimChain {
     const boundary = epoch * SLOTS_PER_EPOCH
     const past = [...view.blocks.values()].filter((block) => block.slot <= boundary)
     const target = past.reduce((latest, block) => (block.slot > latest.slot ? block : latest), past[0] ?? OLD_BLOCK)
-    // Members seldom vote for the very same block in a storm: any that both know will do.
+    // Members seldom attest to the very same block in a storm: any that both know will do.
     // Asked late, nodes tell the head of then.
     const known = [...view.blocks.values()].filter((block) => block.slot <= slot)
     const recent = known.length === 0 ? [view.head] : known.slice(-3)
     const head = recent.reduce((latest, block) => (block.slot > latest.slot ? block : latest))
-    const vote = this.#scheduler.now < this.#plan.healAt + 2_000 ? this.#random.pick(recent) : head
-    const index = this.#plan.hasSeparatePayloads && vote.slot < slot ? 1 : 0
-    return { slot, index, beaconBlockRoot: vote.root, source: this.#justifiedIn(view, epoch), target: { epoch, root: target.root } }
+    const attestation = this.#scheduler.now < this.#plan.healAt + 2_000 ? this.#random.pick(recent) : head
+    const index = this.#plan.hasSeparatePayloads && attestation.slot < slot ? 1 : 0
+    return { slot, index, beaconBlockRoot: attestation.root, source: this.#justifiedIn(view, epoch), target: { epoch, root: target.root } }
   }
 
   /** Finds a block of the node's chain by its root, its slot or "head". */

@@ -3,16 +3,21 @@ import type { Epoch, PoolId, ProducerId, Root } from '../../../client/ids.ts'
 import type { DutyWitness } from '../../../operator/core/ports/witness.ts'
 import type { Published } from './chain.ts'
 import type { Plan } from './plan.ts'
-import { payloadVoteOf, SLOT_MS, SLOTS_PER_EPOCH, timeOf } from './plan.ts'
+import { payloadAttestationSlotOf, SLOT_MS, SLOTS_PER_EPOCH, timeOf } from './plan.ts'
 
 /** Slots after the storm in which members must sign a common head. In the first of them they still see different ones. */
 const SYNC_SLOTS = [0, 1, 2]
 
-export type Vote = { readonly source: Epoch; readonly target: Epoch }
-type SignedRoot = { readonly root: Root; readonly kind: string; readonly vote: Vote | undefined; readonly signers: Set<ProducerId> }
+export type Attestation = { readonly source: Epoch; readonly target: Epoch }
+type SignedRoot = {
+  readonly root: Root
+  readonly kind: string
+  readonly attestation: Attestation | undefined
+  readonly signers: Set<ProducerId>
+}
 
 /** Watches the honest members and writes down every rule that is broken. */
-export class Referee {
+export class InvariantChecker {
   readonly violations: string[] = []
   readonly #plan: Plan
   readonly #signed = new Map<PoolId, Map<Root, SignedRoot>>()
@@ -39,26 +44,29 @@ export class Referee {
     poolId,
     kind,
     root,
-    vote,
+    attestation,
     by,
   }: {
     readonly poolId: PoolId
     readonly kind: string
     readonly root: Root
-    readonly vote: Vote | undefined
+    readonly attestation: Attestation | undefined
     readonly by: ProducerId
   }): void {
     const roots = this.#signed.get(poolId) ?? new Map<Root, SignedRoot>()
     this.#signed.set(poolId, roots)
-    const entry = roots.get(root) ?? { root, kind, vote, signers: new Set() }
+    const entry = roots.get(root) ?? { root, kind, attestation, signers: new Set() }
     roots.set(root, entry)
     entry.signers.add(by)
     if (kind === 'randao') return
     for (const other of roots.values()) {
       if (other.root === root) continue
       if (other.kind === kind) this.violated('agreement', `pool ${poolId} ${kind}: members ${[...entry.signers]} and ${[...other.signers]}`)
-      const isPair = vote !== undefined && other.vote !== undefined && (isSlashable(vote, other.vote) || isSlashable(other.vote, vote))
-      if (isPair && other.signers.has(by)) this.violated('slashable', `pool ${poolId}: member ${by} voted for ${kind} and ${other.kind}`)
+      const isPair =
+        attestation !== undefined &&
+        other.attestation !== undefined &&
+        (isSlashable(attestation, other.attestation) || isSlashable(other.attestation, attestation))
+      if (isPair && other.signers.has(by)) this.violated('slashable', `pool ${poolId}: member ${by} attested to ${kind} and ${other.kind}`)
     }
   }
 
@@ -129,14 +137,15 @@ export class Referee {
       for (const other of complete) {
         if (one.root === other.root) continue
         const double = one.kind.startsWith('proposal') && one.kind === other.kind
-        const votes = one.vote !== undefined && other.vote !== undefined && isSlashable(one.vote, other.vote)
-        if (double || votes) this.violated('slashable', `pool ${poolId} ${one.kind} and ${other.kind}`)
+        const isSlashablePair =
+          one.attestation !== undefined && other.attestation !== undefined && isSlashable(one.attestation, other.attestation)
+        if (double || isSlashablePair) this.violated('slashable', `pool ${poolId} ${one.kind} and ${other.kind}`)
       }
     }
   }
 }
 
-function isSlashable(one: Vote, other: Vote): boolean {
+function isSlashable(one: Attestation, other: Attestation): boolean {
   return one.target === other.target || (one.source < other.source && other.target < one.target)
 }
 
@@ -152,7 +161,7 @@ function requiredDuties(plan: Plan): readonly string[] {
     ...proposals
       .filter((slot) => timeOf(slot - 2) >= healAt)
       .flatMap((slot) => ['proposal', ...(hasSeparatePayloads ? ['payload'] : [])].map((type) => `${poolId}/${slot}/${type}`)),
-    ...(hasSeparatePayloads ? [`${poolId}/${payloadVoteOf(plan, { poolId })}/payload-attestation`] : []),
+    ...(hasSeparatePayloads ? [`${poolId}/${payloadAttestationSlotOf(plan, { poolId })}/payload-attestation`] : []),
   ])
 }
 

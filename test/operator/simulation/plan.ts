@@ -51,8 +51,8 @@ export type Plan = {
   readonly hasSeparatePayloads: boolean
 }
 
-/** Returns the slot after the storm in which a pool votes on the payload. */
-export const payloadVoteOf = ({ healAt }: Pick<Plan, 'healAt'>, { poolId }: Pick<PlannedPool, 'poolId'>): Slot =>
+/** Returns the slot after the storm in which a pool attests to the payload. */
+export const payloadAttestationSlotOf = ({ healAt }: Pick<Plan, 'healAt'>, { poolId }: Pick<PlannedPool, 'poolId'>): Slot =>
   (healAt / SLOT_MS + 1 + poolId) as Slot
 
 export function timeOf(slot: number): number {

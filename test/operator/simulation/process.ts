@@ -11,7 +11,7 @@ import { FEE_RECIPIENT, RELAY, simBeacon } from './beacon.ts'
 import type { SimChain, View } from './chain.ts'
 import type { SimCrypto, SimPoolKeys } from './crypto.ts'
 import { sha } from './crypto.ts'
-import type { Referee } from './invariants.ts'
+import type { InvariantChecker } from './invariants.ts'
 import { epochOf } from './invariants.ts'
 import type { SimNetwork } from './network.ts'
 import type { Fault, Plan, PlannedPool } from './plan.ts'
@@ -31,7 +31,7 @@ export type World = {
   readonly chain: SimChain
   readonly crypto: SimCrypto
   readonly keys: ReadonlyMap<PoolId, SimPoolKeys>
-  readonly referee: Referee
+  readonly invariants: InvariantChecker
   readonly quorum: number
   readonly trace: ((line: string) => void) | undefined
   /** Returns the protocol that a member speaks in an epoch. */
@@ -92,7 +92,7 @@ export function startProcess(world: World, options: ProcessOptions): () => void 
   const operator = crypto.operator(`producer ${producer}`)
   const shareOf = (poolId: PoolId) => shareOfPool(world, poolId, producer)
   const gated = fault === undefined || fault === 'blackout'
-  const onSaid = (place: string, digest: Root): void => world.referee.said(producer, place, digest)
+  const onSaid = (place: string, digest: Root): void => world.invariants.said(producer, place, digest)
   const ports = {
     beacon: beaconOf(world, options, { isAlive, random }),
     network: networkOf(world, options, { isAlive, random }),
@@ -102,7 +102,7 @@ export function startProcess(world: World, options: ProcessOptions): () => void 
           disk: options.disk,
           shareOf,
           afterWrite,
-          onSigned: (signed) => world.referee.signed({ ...signed, by: producer }),
+          onSigned: (signed) => world.invariants.signed({ ...signed, by: producer }),
         })
       : recklessSigner(shareOf, (root) => (fault === 'garbler' && random.chance(0.5) ? (sha('twisted', root) as Root) : root)),
   }
@@ -116,7 +116,7 @@ export function startProcess(world: World, options: ProcessOptions): () => void 
     pools: { at: (epoch) => pools.map((pool) => ({ ...pool, protocol: world.protocolOf(producer, epoch) })) },
     log: logOf(world, options),
     metrics: SILENT_METRICS,
-    witness: world.referee.witnessOf(producer),
+    witness: world.invariants.witnessOf(producer),
     settings: { domainSeparator: DOMAIN_SEPARATOR, firstRoundMs: FIRST_ROUND_MS, relays: new Set([RELAY]) },
   })
   service.start(controller.signal)
@@ -161,7 +161,7 @@ function shareOfPool(
 type Life = { readonly isAlive: () => boolean; readonly random: Random }
 
 function beaconOf(world: World, { view, fault, producer }: ProcessOptions, { isAlive, random }: Life): BeaconNode {
-  const { plan, scheduler, chain, crypto, keys, referee } = world
+  const { plan, scheduler, chain, crypto, keys, invariants } = world
   const isReveal = (validator: number, root: Root, signature: string): boolean => {
     const pool = plan.pools.find(({ validatorIndex }) => validatorIndex === validator)
     const groupKey = pool && keys.get(pool.poolId)?.groupKey
@@ -186,18 +186,18 @@ function beaconOf(world: World, { view, fault, producer }: ProcessOptions, { isA
       const fits = planned.some(({ slot, movedTo }) => data.slot === slot || data.slot === movedTo)
       const sane = data.target.epoch === epochOf(data.slot) && data.source.root === sha('checkpoint', data.source.epoch)
       if (!fits || !sane || !chain.existed(data.beaconBlockRoot))
-        referee.violated('validity', `member ${producer} attests ${JSON.stringify(data)}`)
+        invariants.violated('validity', `member ${producer} attests ${JSON.stringify(data)}`)
       return beacon.publishAttestation(attestation, signal)
     },
     publishSyncMessage(message, signal) {
-      if (!chain.existed(message.head)) referee.violated('validity', `member ${producer} names head ${message.head}`)
+      if (!chain.existed(message.head)) invariants.violated('validity', `member ${producer} names head ${message.head}`)
       return beacon.publishSyncMessage(message, signal)
     },
     publishBlock(block, signature, signal) {
       const pool = plan.pools.find(({ validatorIndex }) => validatorIndex === block.proposerIndex)
       const paysUs = block.feeRecipient === FEE_RECIPIENT || block.bid?.relay === RELAY
       const fits = pool?.proposals.includes(block.slot) === true && paysUs && chain.existed(block.parentRoot)
-      if (!fits) referee.violated('validity', `member ${producer} proposes ${JSON.stringify({ ...block, ssz: undefined })}`)
+      if (!fits) invariants.violated('validity', `member ${producer} proposes ${JSON.stringify({ ...block, ssz: undefined })}`)
       return beacon.publishBlock(block, signature, signal)
     },
   }
@@ -254,16 +254,16 @@ function mutated(bytes: Uint8Array, random: Random): Uint8Array {
 }
 
 /** Listens to what honest members say about duties and about each other. */
-function logOf({ referee, plan, scheduler, trace }: World, { producer, fault }: ProcessOptions): Log {
+function logOf({ invariants, plan, scheduler, trace }: World, { producer, fault }: ProcessOptions): Log {
   function note(level: string, message: string, data: LogData = {}): void {
     trace?.(`${scheduler.now - plan.start} member ${producer}${fault ? ` (${fault})` : ''} ${level} ${message} ${JSON.stringify(data)}`)
     if (fault !== undefined) return
-    if (message === 'duty done') referee.completed(producer, String(data.duty))
-    if (data.reason === 'INTERNAL') referee.violated('crash', `member ${producer}: ${String(data.detail)}`)
+    if (message === 'duty done') invariants.completed(producer, String(data.duty))
+    if (data.reason === 'INTERNAL') invariants.violated('crash', `member ${producer}: ${String(data.detail)}`)
     if (typeof data.member !== 'number' || typeof data.duty !== 'string') return
     const accused = plan.pools.find(({ poolId }) => poolId === Number(String(data.duty).split('/')[0]))?.members[data.member - 1]
-    if (accused !== undefined && referee.isHonest(accused)) {
-      referee.violated('accusation', `member ${producer} accuses honest ${accused}: ${message} ${JSON.stringify(data)}`)
+    if (accused !== undefined && invariants.isHonest(accused)) {
+      invariants.violated('accusation', `member ${producer} accuses honest ${accused}: ${message} ${JSON.stringify(data)}`)
     }
   }
   const log: Log = {

@@ -4,7 +4,7 @@ import type { View } from './chain.ts'
 import { SimChain } from './chain.ts'
 import type { SimCrypto, SimPoolKeys } from './crypto.ts'
 import { hashCrypto } from './crypto.ts'
-import { Referee } from './invariants.ts'
+import { InvariantChecker } from './invariants.ts'
 import { SimNetwork } from './network.ts'
 import { drawPlan, SLOT_MS, SLOTS_PER_EPOCH, type StormLength } from './plan.ts'
 import type { World } from './process.ts'
@@ -17,7 +17,7 @@ export type RunOptions = {
   readonly seed: number
   readonly size: number
   readonly crypto?: SimCrypto
-  /** A quorum other than the protocol's, to show that the referee notices. */
+  /** A quorum other than the protocol's, to show that the invariants notices. */
   readonly quorum?: number
   readonly storm?: StormLength
   readonly trace?: (line: string) => void
@@ -41,7 +41,7 @@ export async function runSeed({
   const keys = new Map<PoolId, SimPoolKeys>(
     plan.pools.map(({ poolId }) => [poolId, crypto.poolKeys({ name: `${seed}/${poolId}`, size, threshold: quorum })]),
   )
-  const referee = new Referee(plan)
+  const invariants = new InvariantChecker(plan)
   const world: World = {
     plan,
     scheduler,
@@ -49,7 +49,7 @@ export async function runSeed({
     crypto,
     keys,
     quorum,
-    referee,
+    invariants,
     trace,
     protocolOf,
     network: new SimNetwork({ scheduler, random: random.fork(), weather, start, healAt, size }),
@@ -58,9 +58,9 @@ export async function runSeed({
   trace?.(JSON.stringify({ ...plan, faults: [...plan.faults] }))
   const kills = Array.from({ length: size }, (_, i) => startMember(world, (i + 1) as ProducerId)).flat()
   try {
-    await scheduler.run(plan.end, () => referee.isDone())
+    await scheduler.run(plan.end, () => invariants.isDone())
   } catch (failure) {
-    referee.violated('crash', failure instanceof Error ? (failure.stack ?? failure.message) : String(failure))
+    invariants.violated('crash', failure instanceof Error ? (failure.stack ?? failure.message) : String(failure))
   }
   for (const kill of kills) kill()
   const isValidSignature = (validator: number, root: string, signature: string): boolean => {
@@ -69,8 +69,8 @@ export async function runSeed({
     const { verify } = crypto.scheme
     return groupKey !== undefined && verify(groupKey, root as Parameters<typeof verify>[1], signature as Parameters<typeof verify>[2])
   }
-  referee.conclude({ published: world.chain.published, isValidSignature })
-  return referee.violations
+  invariants.conclude({ published: world.chain.published, isValidSignature })
+  return invariants.violations
 }
 
 function startMember(world: World, producer: ProducerId): readonly (() => void)[] {

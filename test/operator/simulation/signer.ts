@@ -1,12 +1,12 @@
 import type { Epoch, MemberIndex, PartialSignature, PoolId, Root } from '../../../client/ids.ts'
-import type { AttestationToSign, OperatorKey, Said, ShareSigner } from '../../../operator/core/ports/signer.ts'
+import type { AttestationToSign, OperatorKey, RecordedMessage, ShareSigner } from '../../../operator/core/ports/signer.ts'
 import type { Announced } from '../../../operator/signer/protection/announcements.ts'
 import type { SimCrypto, SimPoolKeys } from './crypto.ts'
-import type { Vote } from './invariants.ts'
+import type { Attestation } from './invariants.ts'
 
 /** What survives a member's death: the gate's records and the slashing history. */
 export type Disk = {
-  readonly said: Map<string, Map<string, Said>>
+  readonly said: Map<string, Map<string, RecordedMessage>>
   /** Takes back records that were written and not synced since, in the order of writing: a power cut takes the last of them. */
   readonly unsynced: (() => void)[]
   /** What was announced last, and before the last power cut. */
@@ -22,7 +22,7 @@ export function newDisk(): Disk {
   return { said: new Map(), unsynced: [], announced: NOTHING, lost: NOTHING, attestations: new Map(), blocks: new Map() }
 }
 
-/** Stops the machine. The last records that were not synced are gone. In announced slots nothing is said or voted again. */
+/** Stops the machine. The last records that were not synced are gone. In announced slots nothing is said or attested again. */
 export function cutPower(disk: Disk, gone: (unsynced: number) => number): void {
   for (let left = gone(disk.unsynced.length); left > 0; left--) disk.unsynced.pop()?.()
   disk.unsynced.length = 0
@@ -51,7 +51,7 @@ export function gatedKey(options: {
     },
     address: operator.address,
     signOnce(key, digest, body = new Uint8Array(0)) {
-      const records = disk.said.get(`${key.domain}/${key.instance}`) ?? new Map<string, Said>()
+      const records = disk.said.get(`${key.domain}/${key.instance}`) ?? new Map<string, RecordedMessage>()
       const place = `${key.round}/${key.type}`
       const known = records.get(place)
       if (known !== undefined && known.digest !== digest) throw new Error(`gate: another ${place} was said in ${key.instance}`)
@@ -90,7 +90,7 @@ export function ungatedKey(operator: ReturnType<SimCrypto['operator']>): Operato
 
 type Share = { readonly keys: SimPoolKeys; readonly member: MemberIndex }
 
-/** Shares behind EIP-3076's rules over the whole history; `onSigned` tells the referee. */
+/** Shares behind EIP-3076's rules over the whole history; `onSigned` tells the invariants. */
 export function protectedSigner(options: {
   readonly disk: Disk
   readonly shareOf: (poolId: PoolId) => Share
@@ -98,15 +98,15 @@ export function protectedSigner(options: {
     readonly poolId: PoolId
     readonly kind: string
     readonly root: Root
-    readonly vote: Vote | undefined
+    readonly attestation: Attestation | undefined
   }) => void
   readonly afterWrite: () => void
 }): ShareSigner {
   const { disk, shareOf, onSigned, afterWrite } = options
 
-  function sign(poolId: PoolId, kind: string, root: Root, vote?: Vote): PartialSignature {
+  function sign(poolId: PoolId, kind: string, root: Root, attestation?: Attestation): PartialSignature {
     const { keys, member } = shareOf(poolId)
-    onSigned({ poolId, kind, root, vote })
+    onSigned({ poolId, kind, root, attestation })
     afterWrite()
     return keys.sign(member, root)
   }
@@ -120,7 +120,7 @@ export function protectedSigner(options: {
   function checkAttestation({ poolId, sourceEpoch, targetEpoch, signingRoot }: AttestationToSign): string | undefined {
     if (sourceEpoch > targetEpoch) return 'source after target'
     const isKnown = disk.attestations.get(poolId)?.some(({ root }) => root === signingRoot)
-    if (!isKnown && (targetEpoch <= disk.lost.targetEpoch || sourceEpoch < disk.lost.sourceEpoch)) return 'may have been voted'
+    if (!isKnown && (targetEpoch <= disk.lost.targetEpoch || sourceEpoch < disk.lost.sourceEpoch)) return 'may have been attested'
     for (const { source, target, root } of disk.attestations.get(poolId) ?? []) {
       if (root === signingRoot) continue
       if (target === targetEpoch) return 'double vote'

@@ -6,7 +6,7 @@ import { slashingLoss } from '../../../scripts/economics/slashing.ts'
 const STAKED = 32_000_000
 
 describe('the loss of a slashed validator', () => {
-  it('is a 4,096th of its balance, and 8,192 epochs of missed votes, when nobody else is slashed', () => {
+  it('is a 4,096th of its balance, and 8,192 epochs of missed attestations, when nobody else is slashed', () => {
     const initial = 32 / 4_096
     const missed = (((357 * 32 * 14) / 64 + (357 * 32 * 26) / 64) * 8_192) / 1e9
     assert.equal(slashingLoss({ balance: 32, together: 0 }, STAKED), initial + missed)

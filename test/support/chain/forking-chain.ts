@@ -60,8 +60,8 @@ export class ForkingChain {
   readonly executionUrl: string
   /** The validators that the chain runs. A test may add some. */
   readonly keys: LocalKeys
-  /** Do the chain's own validators vote? Without their votes nothing is justified. */
-  votes = true
+  /** Do the chain's own validators attest? Without their attestations nothing is justified. */
+  attests = true
   /** Least time from one block to the next. */
   paceMs: number
   readonly #open: () => Branch
@@ -183,7 +183,7 @@ export class ForkingChain {
       for (const listener of left.emitter.listeners('event')) branch.chain.emitter.on('event', listener as (event: unknown) => void)
       this.#present.branch = branch
       this.#clock.inHand = slot
-      // The common block's own slot stays the last one voted for; the next block is another than the one that was left.
+      // The common block's own slot stays the last one attested to; the next block is another than the one that was left.
       branch.duties.attest(branch.chain.head.slot)
       await branch.chain.engine.forkchoiceUpdated(branch.chain.forkchoiceState())
       return left.head.slot
@@ -231,8 +231,8 @@ export class ForkingChain {
     attestations.prune(slot)
     sync.prune(slot)
     await duties.propose(slot)
-    if (this.votes) duties.attest(slot)
-    if (this.votes) duties.attestPayload(slot)
+    if (this.attests) duties.attest(slot)
+    if (this.attests) duties.attestPayload(slot)
     await chain.serial.run(() => producer.prepare())
   }
 }

@@ -7,7 +7,7 @@ const MINES = new Set(['eth_sendTransaction', 'eth_sendRawTransaction', 'evm_min
  * On simulated chains a block comes a second after the one before unless its time was set: what a test shows of deadlines must
  * not depend on how fast the machine is. (`evm_increaseTime` moves the machine's clock, so it moves nothing here.)
  */
-export const steadyChains: HardhatPlugin = {
+export const fixBlockTimes: HardhatPlugin = {
   id: 'open-pools:steady-chains',
   hookHandlers: {
     network: async () => ({

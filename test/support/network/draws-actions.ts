@@ -5,7 +5,7 @@ import type { Act, DrawsModel } from './draws-model.ts'
 const pick = <T>(items: readonly T[]): T => at(items, randomInt(items.length))
 
 /** Something that somebody can do now, or can try: to register, leave, ask for draws, fail or complete a ceremony. */
-export function randomAct(model: DrawsModel, epoch: number): Act {
+export function randomAction(model: DrawsModel, epoch: number): Act {
   const producer = pick(model.producers)
   const others: Act[] = [
     { epoch, do: 'register', producer: 0 },

@@ -73,7 +73,7 @@ const keyOf = (pool: number) => `0x${keccak256(toUtf8Bytes(`pool ${pool}`)).slic
 const indexOf = (pool: number) => 40 - pool * 3
 const epochOf = (text: string) => (text === FAR_FUTURE_EPOCH ? Number.POSITIVE_INFINITY : Number(text))
 
-/** Plays a scenario of the accounting model on the contracts, with real proofs from real states. */
+/** Replays a scenario of the accounting model on the contracts, with real proofs from real states. */
 export class Replay {
   readonly money: Money
   readonly #layout: StateLayout
@@ -90,7 +90,7 @@ export class Replay {
     this.#credentials = credentials
   }
 
-  async play(step: Step): Promise<void> {
+  async apply(step: Step): Promise<void> {
     this.money.toEpoch(step.epoch)
     const act = this.#actionOf(step)
     if (act === undefined) return

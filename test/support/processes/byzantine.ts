@@ -32,7 +32,7 @@ type Lie = (typeof OF_LEADERS)[number] | (typeof OF_MEMBERS)[number]
 const OTHER = valueRoot(Buffer.from('another value'))
 
 /** Returns a network on which everything that a member says about duties becomes a lie. */
-export function lyingNetwork(ports: Pick<DutyServicePorts, 'network' | 'operatorKey' | 'settings'>): Network {
+export function byzantineNetwork(ports: Pick<DutyServicePorts, 'network' | 'operatorKey' | 'settings'>): Network {
   const { network } = ports
   const liar = new Liar(ports)
   const liesOf = (bytes: Uint8Array): readonly Uint8Array[] => {

@@ -53,7 +53,7 @@ export const patiently = (condition: () => Promise<boolean>) => (): Promise<bool
     throw error
   })
 
-type Circumstances = {
+type ProcessOverrides = {
   /** Returns what stands between the members and the beacon node. */
   readonly between?: (url: string) => Promise<string>
   readonly logOf?: (member: ProducerId) => Log
@@ -72,7 +72,7 @@ export async function startChainCluster(
     between = async (url) => url,
     logOf = () => silentLog,
     portsOf = (ports) => (ports.network.self === MEMBERS.at(-1) ? undefined : ports),
-  }: Circumstances = {},
+  }: ProcessOverrides = {},
 ): Promise<ChainCluster> {
   const crypto = await realCrypto()
   const keys = crypto.poolKeys({ name: 'cluster', size: SIZE, threshold: thresholdOf(SIZE) })

@@ -12,7 +12,7 @@ const [folder = ''] = process.argv.slice(2)
 const signer = await startSigner(join(folder, 'operator'))
 const remote = await connectSigner({ ...signer, accessKey: readAccessKey(signer.accessKeyFile) }, () => {})
 remote.claim(1, NETWORK)
-const vote = (targetEpoch: number): void => {
+const attestation = (targetEpoch: number): void => {
   const epochs = { slot: (32 * targetEpoch) as Slot, sourceEpoch: 0 as Epoch, targetEpoch: targetEpoch as Epoch }
   try {
     remote.producers[0]?.shares.signAttestation({ poolId: 1 as PoolId, round: 0, ...epochs, signingRoot: rootOf(1) })
@@ -21,14 +21,14 @@ const vote = (targetEpoch: number): void => {
     console.log(error instanceof OpenPoolsError && error.code)
   }
 }
-vote(1)
+attestation(1)
 const ballast = join(folder, 'ballast')
 try {
   for (;;) writeFileSync(ballast, new Uint8Array(4096), { flag: 'a' })
 } catch {
-  vote(2)
+  attestation(2)
 }
 rmSync(ballast)
-vote(2)
+attestation(2)
 await remote.close()
 signer.child.kill('SIGKILL')

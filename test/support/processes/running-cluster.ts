@@ -16,7 +16,7 @@ import { BeaconApi } from '../../../devnet/life/watch/beacon-api.ts'
 import { DutyWatch } from '../../../devnet/life/watch/duty-watch.ts'
 import { Heads } from '../../../devnet/life/watch/heads.ts'
 import { MemoryWatch } from '../../../devnet/life/watch/memory.ts'
-import { Deaths } from '../../../devnet/life/watch/process-exits.ts'
+import { ProcessExits } from '../../../devnet/life/watch/process-exits.ts'
 import type { OperatorStatus } from '../../../operator/app/status.ts'
 
 /** A busy machine needs longer to make a key. */
@@ -39,8 +39,8 @@ type Options = {
   readonly clientsOf?: (chain: RunningChain) => Promise<Clients>
   /** Is called for each operator when it is registered. */
   readonly start?: (operator: Operator, network: Endpoints) => Promise<void> | void
-  /** Is told each vote that a block includes. */
-  readonly onVote?: ConstructorParameters<typeof DutyWatch>[1]['onVote']
+  /** Is told each attestation that a block includes. */
+  readonly onAttestation?: ConstructorParameters<typeof DutyWatch>[1]['onAttestation']
 }
 
 type Parts = {
@@ -59,7 +59,7 @@ type Parts = {
 /** One cluster of four producers and their real operators on a local Ethereum, with a pool or more that attest. */
 export class RunningCluster {
   readonly folder = mkdtempSync(join(tmpdir(), 'openpools-running-'))
-  readonly watchers = { processes: new Processes(), memory: new MemoryWatch(), deaths: new Deaths() }
+  readonly watchers = { processes: new Processes(), memory: new MemoryWatch(), exits: new ProcessExits() }
   readonly #over = new AbortController()
   #chain: RunningChain | undefined
   #provider: JsonRpcProvider | undefined
@@ -120,7 +120,7 @@ export class RunningCluster {
     choices = {},
     clientsOf = async (chain) => chain,
     start,
-    onVote,
+    onAttestation,
   }: Options): Promise<Parts> {
     const { folder, watchers, signal } = this
     const { processes } = watchers
@@ -133,7 +133,7 @@ export class RunningCluster {
     this.#chain = chain
     const { mnemonic } = chain
     void chain.ended.then((status) => this.#over.abort(new Error(`the chain ended with status ${status}`)))
-    watchers.deaths.onDeath((reason) => this.#over.abort(new Error(reason)))
+    watchers.exits.onDeath((reason) => this.#over.abort(new Error(reason)))
     const provider = new JsonRpcProvider(chain.executionUrl, undefined, { pollingInterval: 250, cacheTimeout: -1 })
     this.#provider = provider
     const facts = await readChainFacts(chain.beaconUrl)
@@ -171,7 +171,7 @@ export class RunningCluster {
 
     const beacon = new BeaconApi(chain.beaconUrl)
     const slotsPerEpoch = Number(facts.slotsPerEpoch)
-    const duties = new DutyWatch(beacon, { slotsPerEpoch, onVote })
+    const duties = new DutyWatch(beacon, { slotsPerEpoch, onAttestation })
     const heads = new Heads(beacon)
     heads.each(({ slot }) => duties.catchUp(slot))
     void heads.follow(signal)

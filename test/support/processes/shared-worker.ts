@@ -8,7 +8,7 @@ import { bytesToHex, toRoot } from '../../../ethereum/core/parse.ts'
 import { Heartbeats } from '../../../operator/adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../../operator/adapters/p2p/identity.ts'
 import type { SignerPlace } from '../../../operator/app/config.ts'
-import { assertAlone } from '../../../operator/app/node/doppelganger.ts'
+import { assertNoDoppelganger } from '../../../operator/app/node/doppelganger.ts'
 import { live } from '../../../operator/app/node/lifecycle.ts'
 import { openSharedKeys } from '../../../operator/app/node/shared-keys.ts'
 import { registeredAt } from '../adapters/peers.ts'
@@ -27,7 +27,7 @@ export type Said =
   | { readonly said: 'ready' }
   | { readonly said: 'refused'; readonly reason: string }
   | {
-      readonly said: 'vote' | 'block' | 'message'
+      readonly said: 'attestation' | 'block' | 'message'
       readonly slot: number
       readonly at: number
       readonly root: string
@@ -46,13 +46,13 @@ await live('warn', async ({ log, lifecycle }) => {
   if (silentPort !== undefined) {
     const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: 'test', since: Date.now() })
     const peers = [await registeredAt(2, `/ip4/127.0.0.1/tcp/${silentPort}`)]
-    await assertAlone({ heartbeats, selves: [], peers, listen: '/ip4/127.0.0.1/tcp/0', log })
+    await assertNoDoppelganger({ heartbeats, selves: [], peers, listen: '/ip4/127.0.0.1/tcp/0', log })
   }
   const pool = { poolId: 1 as PoolId, round: 0 }
   for (;;) {
     const slot = Math.floor((Date.now() - genesis) / slotMs) as Slot
     const [target, sourceEpoch] = [slot as number as Epoch, 0 as Epoch]
-    const sign = (said: 'vote' | 'block' | 'message', by: (root: ReturnType<typeof toRoot>) => string): void => {
+    const sign = (said: 'attestation' | 'block' | 'message', by: (root: ReturnType<typeof toRoot>) => string): void => {
       const root = toRoot(bytesToHex(randomBytes(32)))
       try {
         say({ said, slot, root, signature: by(root), at: Date.now() })
@@ -61,7 +61,7 @@ await live('warn', async ({ log, lifecycle }) => {
       }
     }
     sign('message', (root) => keys.operatorKey.signOnce({ domain: 'Test', instance: '1', round: 0, type: 'prepare', slot }, root))
-    sign('vote', (signingRoot) => keys.shares.signAttestation({ ...pool, slot, sourceEpoch, targetEpoch: target, signingRoot }))
+    sign('attestation', (signingRoot) => keys.shares.signAttestation({ ...pool, slot, sourceEpoch, targetEpoch: target, signingRoot }))
     sign('block', (signingRoot) => keys.shares.signBlock({ ...pool, slot, epoch: target, signingRoot }))
     await sleep(Math.max(1, genesis + (slot + 1) * slotMs - Date.now()))
   }

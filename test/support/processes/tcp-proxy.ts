@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 
 /** A TCP connection to a server that can be unplugged and plugged in again, on one port. */
-export class Outlet {
+export class TcpProxy {
   readonly #target: { readonly host: string; readonly port: number }
   readonly #host: string
   readonly #sockets = new Set<Socket>()

@@ -13,16 +13,16 @@ import { type electra, type phase0, ssz } from '@lodestar/types'
 import { byteArrayEquals, toRootHex } from '@lodestar/utils'
 import { asGloasState } from '../forks.ts'
 
-/** The votes of one committee for one attestation data. */
-type CommitteeVotes = { bits: BitArray; signature: Signature }
+/** The attestations of one committee for one attestation data. */
+type CommitteeAggregate = { bits: BitArray; signature: Signature }
 
 type Entry = {
   readonly data: phase0.AttestationData
-  readonly committees: Map<number, CommitteeVotes>
+  readonly committees: Map<number, CommitteeAggregate>
 }
 
-/** Votes of known validators. Their signature was verified, or this chain made it. */
-export type Votes = {
+/** Attestations of known validators. Their signature was verified, or this chain made it. */
+export type VerifiedAggregate = {
   readonly data: phase0.AttestationData
   readonly committeeIndex: number
   readonly bits: BitArray
@@ -39,27 +39,29 @@ const count = (bits: BitArray): number => bits.getTrueBitIndexes().length
 export class AttestationPool {
   readonly #slots = new Map<number, Map<string, Entry>>()
 
-  add(votes: Votes): void {
-    const entry = this.#entry(votes.data)
-    const known = entry.committees.get(votes.committeeIndex)
-    const signature = Signature.fromBytes(votes.signature)
+  add(aggregate: VerifiedAggregate): void {
+    const entry = this.#entry(aggregate.data)
+    const known = entry.committees.get(aggregate.committeeIndex)
+    const signature = Signature.fromBytes(aggregate.signature)
     if (known === undefined) {
-      entry.committees.set(votes.committeeIndex, { bits: votes.bits.clone(), signature })
-    } else if (!overlap(known.bits, votes.bits)) {
-      known.bits.mergeOrWith(votes.bits)
+      entry.committees.set(aggregate.committeeIndex, { bits: aggregate.bits.clone(), signature })
+    } else if (!overlap(known.bits, aggregate.bits)) {
+      known.bits.mergeOrWith(aggregate.bits)
       known.signature = aggregateSignatures([known.signature, signature])
-    } else if (count(votes.bits) > count(known.bits)) {
-      known.bits = votes.bits.clone()
+    } else if (count(aggregate.bits) > count(known.bits)) {
+      known.bits = aggregate.bits.clone()
       known.signature = signature
     }
   }
 
-  /** Returns the aggregate of a committee's votes for this data, as a validator publishes it. */
+  /**
+   * Returns the aggregate of a committee's attestations for this data, as a validator publishes it.
+   */
   aggregate(slot: number, dataRoot: Uint8Array, committeeIndex: number): electra.Attestation | undefined {
     const entry = this.#slots.get(slot)?.get(toRootHex(dataRoot))
-    const votes = entry?.committees.get(committeeIndex)
-    if (entry === undefined || votes === undefined) return undefined
-    return onChain(entry.data, [[committeeIndex, votes]])
+    const aggregate = entry?.committees.get(committeeIndex)
+    if (entry === undefined || aggregate === undefined) return undefined
+    return onChain(entry.data, [[committeeIndex, aggregate]])
   }
 
   /** Every aggregate in the pool, one per committee, optionally of one slot or one committee. */
@@ -70,13 +72,14 @@ export class AttestationPool {
       .flatMap(({ data, committees }) =>
         [...committees]
           .filter(([index]) => filter.committeeIndex === undefined || index === filter.committeeIndex)
-          .map((votes) => onChain(data, [votes])),
+          .map((aggregate) => onChain(data, [aggregate])),
       )
   }
 
   /**
-   * Returns the attestations for a block, the newest first. Committees that voted alike are merged
-   * (EIP-7549). Each attestation is valid on this state and has a vote that the chain lacks.
+   * Returns the attestations for a block, the newest first. Committees that attested alike are
+   * merged (EIP-7549). Each attestation is valid on this state and has an attestation that the
+   * chain lacks.
    * @param state the state at the block's slot, before the block
    */
   pack(state: CachedBeaconStateElectra): electra.Attestation[] {
@@ -87,11 +90,13 @@ export class AttestationPool {
       for (const { data, committees } of entries.values()) {
         if (!isValidOn(state, data)) continue
         const earned = flags(state, roots, data)
-        const useful = [...committees].map((votes) => ({ votes, gain: gain(state, data, earned, votes) })).filter((each) => each.gain > 0)
+        const useful = [...committees]
+          .map((aggregate) => ({ aggregate, gain: gain(state, data, earned, aggregate) }))
+          .filter((each) => each.gain > 0)
         if (useful.length === 0) continue
         const attestation = onChain(
           data,
-          useful.map(({ votes }) => votes),
+          useful.map(({ aggregate }) => aggregate),
         )
         packed.push({ attestation, gain: useful.reduce((sum, each) => sum + each.gain, 0) })
       }
@@ -108,8 +113,9 @@ export class AttestationPool {
   }
 
   /**
-   * Forgets votes of committees that a late block has changed. Its RANDAO reveal decides on the
-   * committees from two epochs after its own. A block with such a vote would not be valid.
+   * Forgets attestations of committees that a late block has changed. Its RANDAO reveal decides on
+   * the committees from two epochs after its own. A block with such an attestation would not be
+   * valid.
    */
   forgetRedrawn(blockSlot: number): void {
     const firstRedrawn = computeStartSlotAtEpoch(computeEpochAtSlot(blockSlot) + MIN_SEED_LOOKAHEAD + 1)
@@ -133,12 +139,12 @@ function isValidOn(state: CachedBeaconStateElectra, data: phase0.AttestationData
   return source.epoch === data.source.epoch && byteArrayEquals(source.root, data.source.root)
 }
 
-/** Returns how many of the committee's voters would earn a new participation flag. */
+/** Returns how many of the committee's attesters would earn a new participation flag. */
 function gain(
   state: CachedBeaconStateElectra,
   data: phase0.AttestationData,
   earned: number,
-  [index, { bits }]: [number, CommitteeVotes],
+  [index, { bits }]: [number, CommitteeAggregate],
 ): number {
   const current = data.target.epoch === computeEpochAtSlot(state.slot)
   const participation = current ? state.currentEpochParticipation : state.previousEpochParticipation
@@ -146,7 +152,7 @@ function gain(
   return bits.intersectValues(committee).filter((validator) => (earned & ~participation.get(validator)) !== 0).length
 }
 
-/** The participation flags that a vote for this data earns in a block on this state. */
+/** The participation flags that an attestation for this data earns in a block on this state. */
 function flags(state: CachedBeaconStateElectra, roots: RootCache, data: phase0.AttestationData): number {
   const delay = state.slot - data.slot
   const fork = state.config.getForkSeq(state.slot)
@@ -155,8 +161,8 @@ function flags(state: CachedBeaconStateElectra, roots: RootCache, data: phase0.A
   return getAttestationParticipationStatus(fork, data, delay, state.epochCtx.epoch, roots, availability, parentSlot).flags
 }
 
-function onChain(data: phase0.AttestationData, votes: readonly (readonly [number, CommitteeVotes])[]): electra.Attestation {
-  const sorted = [...votes].sort(([a], [b]) => a - b)
+function onChain(data: phase0.AttestationData, aggregates: readonly (readonly [number, CommitteeAggregate])[]): electra.Attestation {
+  const sorted = [...aggregates].sort(([a], [b]) => a - b)
   const committeeBits = BitArray.fromBitLen(MAX_COMMITTEES_PER_SLOT)
   for (const [index] of sorted) committeeBits.set(index, true)
   return {

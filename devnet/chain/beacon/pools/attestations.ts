@@ -16,7 +16,7 @@ import type { BeaconChain } from '../chain.ts'
 import { InvalidOperationError } from '../errors.ts'
 import { typesAt } from '../forks.ts'
 import { areValid } from '../signatures.ts'
-import type { Votes } from './attestation-pool.ts'
+import type { VerifiedAggregate } from './attestation-pool.ts'
 
 const invalid = (reason: string): InvalidOperationError => new InvalidOperationError(reason)
 
@@ -39,7 +39,7 @@ function checkData(chain: BeaconChain, data: phase0.AttestationData): CachedBeac
   if (!ssz.phase0.Checkpoint.equals(data.target, expected.target)) {
     throw invalid(`The target is ${checkpoint(data.target)}, expected ${checkpoint(expected.target)}`)
   }
-  // A payload may have come after the vote that it is absent (gloas/p2p-interface.md).
+  // A payload may have come after the attestation that it is absent (gloas/p2p-interface.md).
   if (data.index !== 0 && data.index !== expected.index) throw invalid(`The index is ${data.index}, expected ${expected.index}`)
   return chain.states.at(data.slot)
 }
@@ -53,7 +53,7 @@ function committeeOf(state: CachedBeaconStateElectra, slot: number, index: numbe
 }
 
 /** Verifies one validator's attestation. Throws InvalidOperationError. */
-export function verifySingleAttestation(chain: BeaconChain, attestation: electra.SingleAttestation): Votes {
+export function verifySingleAttestation(chain: BeaconChain, attestation: electra.SingleAttestation): VerifiedAggregate {
   const { data, committeeIndex, attesterIndex, signature } = attestation
   const state = checkData(chain, data)
   const committee = committeeOf(state, data.slot, committeeIndex)
@@ -67,7 +67,7 @@ export function verifySingleAttestation(chain: BeaconChain, attestation: electra
 }
 
 /** Verifies an aggregate and the aggregator's two signatures. Throws InvalidOperationError. */
-export function verifyAggregateAndProof(chain: BeaconChain, signed: electra.SignedAggregateAndProof): Votes {
+export function verifyAggregateAndProof(chain: BeaconChain, signed: electra.SignedAggregateAndProof): VerifiedAggregate {
   const { aggregatorIndex, aggregate, selectionProof } = signed.message
   const { data } = aggregate
   const state = checkData(chain, data)

@@ -105,7 +105,7 @@ function checkProposerSlashing(state: CachedBeaconStateElectra, slashing: phase0
   assertValidProposerSlashing(state.config, state.epochCtx.pubkeyCache, state.slot, slashing, proposer, signatures)
 }
 
-/** Validators that voted in both attestations. */
+/** Validators that signed both attestations. */
 function offenders({ attestation1, attestation2 }: electra.AttesterSlashing): number[] {
   const second = new Set(attestation2.attestingIndices)
   return attestation1.attestingIndices.filter((index) => second.has(index))

@@ -17,28 +17,30 @@ const KEEP_SLOTS = 2
 
 const invalid = (reason: string): InvalidOperationError => new InvalidOperationError(reason)
 
-/** The votes of a slot's payload committee that wait for the next block (EIP-7732). */
+/** The messages of a slot's payload committee that wait for the next block (EIP-7732). */
 export class PayloadAttestationPool {
   readonly #slots = new Map<number, Map<number, gloas.PayloadAttestationMessage>>()
 
-  /** Adds a verified vote, or one of this chain. The first vote of a validator counts. */
+  /**
+   * Adds a verified attestation, or one of this chain. The first attestation of a validator counts.
+   */
   add(message: gloas.PayloadAttestationMessage): void {
     const { validatorIndex, data } = message
-    const votes = this.#slots.get(data.slot) ?? new Map<number, gloas.PayloadAttestationMessage>()
-    this.#slots.set(data.slot, votes)
-    const known = votes.get(validatorIndex)
-    if (known === undefined) votes.set(validatorIndex, message)
+    const messages = this.#slots.get(data.slot) ?? new Map<number, gloas.PayloadAttestationMessage>()
+    this.#slots.set(data.slot, messages)
+    const known = messages.get(validatorIndex)
+    if (known === undefined) messages.set(validatorIndex, message)
     else if (!ssz.gloas.PayloadAttestationData.equals(known.data, data)) {
-      throw invalid(`Validator ${validatorIndex} has voted otherwise on the payload of slot ${data.slot}`)
+      throw invalid(`Validator ${validatorIndex} has attested otherwise on the payload of slot ${data.slot}`)
     }
   }
 
-  /** Returns the votes for a block with this parent, equal ones together. */
+  /** Returns the attestations for a block with this parent, equal ones together. */
   pack(state: CachedBeaconStateElectra, { slot, root }: StoredBlock): gloas.PayloadAttestation[] {
-    const votes = this.#slots.get(slot)
-    if (votes === undefined || slot + 1 !== state.slot) return []
+    const messages = this.#slots.get(slot)
+    if (messages === undefined || slot + 1 !== state.slot) return []
     const committee = [...state.epochCtx.getPayloadTimelinessCommittee(slot)]
-    const alike = Map.groupBy(votes.values(), ({ data }) => toRootHex(ssz.gloas.PayloadAttestationData.hashTreeRoot(data)))
+    const alike = Map.groupBy(messages.values(), ({ data }) => toRootHex(ssz.gloas.PayloadAttestationData.hashTreeRoot(data)))
     const attestations = [...alike.values()].flatMap((group) => {
       const [first] = group
       if (first === undefined || !byteArrayEquals(first.data.beaconBlockRoot, root)) return []
@@ -58,15 +60,15 @@ export class PayloadAttestationPool {
 }
 
 /**
- * Verifies a vote on a payload, as gossip does (gloas/p2p-interface.md). Throws
+ * Verifies a payload attestation, as gossip does (gloas/p2p-interface.md). Throws
  * `InvalidOperationError`.
  */
 export function verifyPayloadAttestation(chain: BeaconChain, { validatorIndex, data, signature }: gloas.PayloadAttestationMessage): void {
   const now = chain.clock.slot
-  if (data.slot !== now) throw invalid(`The vote is on the payload of slot ${data.slot}, but it is slot ${now} now`)
+  if (data.slot !== now) throw invalid(`The payload attestation is for slot ${data.slot}, but it is slot ${now} now`)
   const block = chain.store.bySlot(data.slot)
   if (block === undefined || !byteArrayEquals(block.root, data.beaconBlockRoot)) {
-    throw invalid(`The vote is for block ${toRootHex(data.beaconBlockRoot)}, and slot ${now} has ${block?.rootHex ?? 'none'}`)
+    throw invalid(`The attestation is for block ${toRootHex(data.beaconBlockRoot)}, and slot ${now} has ${block?.rootHex ?? 'none'}`)
   }
   const state = chain.states.after(block)
   if (!state.epochCtx.getPayloadTimelinessCommittee(data.slot).includes(validatorIndex)) {

@@ -23,7 +23,7 @@ import { areValid } from '../signatures.ts'
 const invalid = (reason: string): InvalidOperationError => new InvalidOperationError(reason)
 
 /** Signatures by positions of the sync committee, ready for the pool. */
-export type SyncVotes = {
+export type SyncSignatures = {
   readonly slot: number
   readonly root: Uint8Array
   readonly positions: readonly number[]
@@ -51,10 +51,10 @@ function checkSlotAndRoot(chain: BeaconChain, slot: number, root: Uint8Array): C
 }
 
 /**
- * Verifies a validator's message. Its vote counts once for each position of the validator. Throws
+ * Verifies a validator's message. It counts once for each position of the validator. Throws
  * `InvalidOperationError`.
  */
-export function verifySyncMessage(chain: BeaconChain, message: altair.SyncCommitteeMessage): SyncVotes[] {
+export function verifySyncMessage(chain: BeaconChain, message: altair.SyncCommitteeMessage): SyncSignatures[] {
   const { slot, beaconBlockRoot: root, validatorIndex, signature } = message
   const state = checkSlotAndRoot(chain, slot, root)
   const positions = syncCommitteeOf(state, slot).validatorIndexMap.get(validatorIndex)
@@ -68,7 +68,7 @@ export function verifySyncMessage(chain: BeaconChain, message: altair.SyncCommit
  * Verifies a subcommittee's contribution and both signatures of the aggregator. Throws
  * `InvalidOperationError`.
  */
-export function verifyContributionAndProof(chain: BeaconChain, signed: altair.SignedContributionAndProof): SyncVotes {
+export function verifyContributionAndProof(chain: BeaconChain, signed: altair.SignedContributionAndProof): SyncSignatures {
   const { aggregatorIndex, contribution, selectionProof } = signed.message
   const { slot, beaconBlockRoot: root, subcommitteeIndex, aggregationBits, signature } = contribution
   const state = checkSlotAndRoot(chain, slot, root)

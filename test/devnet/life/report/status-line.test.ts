@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { pulseOf } from '../../../../devnet/life/report/status-line.ts'
+import { statusLineOf } from '../../../../devnet/life/report/status-line.ts'
 
 it('says where the chain is, and when it has had no block for long', () => {
   const at = (now: number, slotSeconds = 1): string =>
-    pulseOf({
+    statusLineOf({
       operators: [{ state: 'running' }, { state: 'killed' }],
       position: { slot: 288, finalizedEpoch: 61, since: 1_000 },
       slotsPerEpoch: 4,

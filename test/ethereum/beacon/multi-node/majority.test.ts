@@ -36,8 +36,8 @@ describe('several beacon nodes as one: a chain split', () => {
     const all = joinBeaconNodes({ nodes: nodes.map(({ client }) => client), spec, log: recordingLog() })
     all.follow({ onHead: () => {}, onFinalized: () => {} }, new AbortController().signal)
     for (const [at, chain] of chains.entries()) follow(nodes[at] as FakeNode, chain)
-    const sourceOf = (vote: Promise<AttestationDataValue>) =>
-      vote.then(
+    const sourceOf = (attestation: Promise<AttestationDataValue>) =>
+      attestation.then(
         ({ source }) => source.epoch,
         (error: BeaconError) => error.code,
       )
@@ -50,7 +50,7 @@ describe('several beacon nodes as one: a chain split', () => {
     }
   }
 
-  it('goes by majority, also for a late vote, wherever the lone node with the newer source stands', async () => {
+  it('goes by majority, also for a late attestation, wherever the lone node with the newer source stands', async () => {
     for (const lone of [0, 1, 2]) {
       const chains = [0, 1, 2].map((at) => (at === lone ? INVALID : VALID))
       assert.equal(await nodesOn(...chains).lateSource(), VALID.source)
@@ -69,7 +69,7 @@ describe('several beacon nodes as one: a chain split', () => {
     }
   })
 
-  it('gives no vote without a majority', async () => {
+  it('gives no attestation without a majority', async () => {
     const third = { ...VALID, branch: 2 }
     const sameHead = { ...VALID, source: 9 }
     for (const chains of [
@@ -89,8 +89,8 @@ describe('several beacon nodes as one: a chain split', () => {
   it('is not won by the fastest node', async () => {
     const { source, node } = nodesOn(INVALID, VALID, VALID)
     for (const { answers } of [node(1), node(2)]) {
-      const vote = answers.attestationData
-      answers.attestationData = () => new Promise((resolve) => setImmediate(resolve, vote))
+      const attestation = answers.attestationData
+      answers.attestationData = () => new Promise((resolve) => setImmediate(resolve, attestation))
     }
     assert.equal(await source(), VALID.source)
   })

@@ -17,7 +17,7 @@ import { recordingLog } from '../../../support/adapters/log.ts'
 
 const never = (): Promise<never> => new Promise(() => {})
 
-function voteFor(block: Root, { slot = NOW, source = 11, target = 12 } = {}): AttestationDataValue {
+function attestationFor(block: Root, { slot = NOW, source = 11, target = 12 } = {}): AttestationDataValue {
   const checkpoint = (epoch: number) => ({ epoch: toEpoch(epoch), root: blockAt(epoch * SLOTS_PER_EPOCH) })
   return { slot, index: 0, beaconBlockRoot: block, source: checkpoint(source), target: checkpoint(target) }
 }
@@ -101,15 +101,15 @@ describe('several beacon nodes as one: requests', () => {
   })
 })
 
-describe('several beacon nodes as one: the vote of a slot', () => {
+describe('several beacon nodes as one: the attestation of a slot', () => {
   const ask = ({ both }: ReturnType<typeof pair>, slot: Slot = NOW) => both.attestationData(slot)
 
   it('is that of the node with the newest head, whichever it prefers', async () => {
     const nodes = pair()
     nodes.heads(NOW - 1)
     nodes.second.head(NOW)
-    nodes.first.answers.attestationData = voteFor(blockAt(NOW - 1))
-    nodes.second.answers.attestationData = voteFor(blockAt(NOW))
+    nodes.first.answers.attestationData = attestationFor(blockAt(NOW - 1))
+    nodes.second.answers.attestationData = attestationFor(blockAt(NOW))
     assert.equal((await ask(nodes)).beaconBlockRoot, blockAt(NOW))
   })
 
@@ -119,7 +119,7 @@ describe('several beacon nodes as one: the vote of a slot', () => {
       nodes.heads(NOW - 1)
       nodes.second.head(NOW)
       nodes.first.answers.attestationData = never
-      nodes.second.answers.attestationData = voteFor(blockAt(newest))
+      nodes.second.answers.attestationData = attestationFor(blockAt(newest))
       assert.equal((await ask(nodes)).beaconBlockRoot, blockAt(newest))
     }
   })
@@ -127,8 +127,8 @@ describe('several beacon nodes as one: the vote of a slot', () => {
   it('is found for a block of which no event has told yet, if the node can show it', async () => {
     const nodes = pair()
     nodes.heads(NOW - 1)
-    nodes.first.answers.attestationData = voteFor(blockAt(NOW, 9))
-    nodes.second.answers = { attestationData: voteFor(blockAt(NOW)), header: { root: blockAt(NOW), slot: NOW } }
+    nodes.first.answers.attestationData = attestationFor(blockAt(NOW, 9))
+    nodes.second.answers = { attestationData: attestationFor(blockAt(NOW)), header: { root: blockAt(NOW), slot: NOW } }
     assert.equal((await ask(nodes)).beaconBlockRoot, blockAt(NOW))
   })
 
@@ -137,10 +137,10 @@ describe('several beacon nodes as one: the vote of a slot', () => {
     nodes.heads(NOW)
     const garbage = [{ slot: toSlot(NOW - 1) }, { target: 13 }, { target: 11, source: 10 }, { source: 12 }]
     for (const wrong of garbage) {
-      nodes.first.answers.attestationData = voteFor(blockAt(NOW), wrong)
-      nodes.second.answers.attestationData = voteFor(blockAt(NOW))
-      assert.deepEqual(await ask(nodes), voteFor(blockAt(NOW)))
-      nodes.second.answers.attestationData = voteFor(blockAt(NOW), wrong)
+      nodes.first.answers.attestationData = attestationFor(blockAt(NOW), wrong)
+      nodes.second.answers.attestationData = attestationFor(blockAt(NOW))
+      assert.deepEqual(await ask(nodes), attestationFor(blockAt(NOW)))
+      nodes.second.answers.attestationData = attestationFor(blockAt(NOW), wrong)
       await assert.rejects(ask(nodes), { code: 'MALFORMED' })
     }
   })

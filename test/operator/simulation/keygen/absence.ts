@@ -71,7 +71,7 @@ function lieOf(spoiler: Spoiler, { size, self }: { readonly size: number; readon
 /** What one came to that it should not have, in words, and who was named: bit i for member index i + 1. */
 export type AbsenceOutcome = { readonly violations: readonly string[]; readonly named: bigint | undefined }
 
-/** Plays one roll call of the shipped code. */
+/** Runs one roll call of the shipped code. */
 export async function runAbsence(seed: number, size: number, change: Partial<AbsencePlan> = {}): Promise<AbsenceOutcome> {
   const random = new Random(seed)
   const plan = { ...drawAbsence(random.fork(), size), ...change }

@@ -53,7 +53,7 @@ describe('key generations with up to f malicious members under simulation', () =
     for (const seed of [1, 136]) assert.deepEqual((await runCeremonySeed({ seed, size: 7, fates })).violations, [], `seed ${seed}`)
   })
 
-  it('more liars than f are caught by the referee', async () => {
+  it('more liars than f are caught by the invariants', async () => {
     const fates = new Map<number, Fate>([1, 2, 3].map((member) => [member, 'withheld reveal']))
     const { violations } = await runCeremonySeed({ seed: 7, size: 4, fates })
     assert.match(violations.join(), /liveness/)

@@ -32,7 +32,7 @@ export const DEADLINE = 8
 const FINALITY = 2
 
 export type Party = { readonly id: ProducerId; readonly operator: Address; readonly signingKey: PublicKey }
-/** A term with all that a referee wants to know of it. */
+/** A term with all that a invariants wants to know of it. */
 export type FullTerm = Term & { readonly members: readonly ProducerId[]; readonly publicSharesHash: Root }
 type Signed = { readonly present: bigint; readonly next: bigint; readonly signature: readonly string[] }
 /** The pool from a time on, and all the terms that it ever had. */

@@ -14,7 +14,7 @@ export type Disk = {
   readonly erased: Set<string>
   readonly shares: Map<string, Share>
   readonly jobs: JobDisk
-  /** What was ever on it, for the referee: shares, and the secrets of each rotation, by its round. */
+  /** What was ever on it, for the invariants: shares, and the secrets of each rotation, by its round. */
   readonly past: { readonly shares: Share[]; readonly secrets: Map<number, Set<Hex>> }
   readonly database: ProtectionDatabase
   close(): void

@@ -7,24 +7,24 @@ import { sha } from '../crypto.ts'
 import { type RotationChain, SLOTS_PER_EPOCH } from './chain.ts'
 import type { Node } from './node.ts'
 
-type Vote = { readonly round: number; readonly source: number; readonly target: number; readonly signers: Set<ProducerId> }
+type Attestation = { readonly round: number; readonly source: number; readonly target: number; readonly signers: Set<ProducerId> }
 
-/** What a cluster is asked to vote in an epoch: each its own, so that two clusters signing for one epoch is a double vote. */
-export function voteOf(round: number, target: number, source = target - 1): AttestationToSign {
+/** What a cluster is asked to sign in an epoch: each its own, so that two clusters signing for one epoch is a double vote. */
+export function attestationOf(round: number, target: number, source = target - 1): AttestationToSign {
   return {
     poolId: POOL,
     round,
     slot: (target * SLOTS_PER_EPOCH) as Slot,
     sourceEpoch: source as Epoch,
     targetEpoch: target as Epoch,
-    signingRoot: sha('vote', round, target, source) as Root,
+    signingRoot: sha('attestation', round, target, source) as Root,
   }
 }
 
 /** Asks everybody to sign whatever could hurt, and writes down every rule that is broken. */
 export class RotationReferee {
   readonly violations: string[] = []
-  readonly #votes = new Map<string, Vote>()
+  readonly #attestations = new Map<string, Attestation>()
   readonly #faulty: ReadonlySet<ProducerId>
   /** Clusters that ever stood at the head, by round. */
   readonly #clusters = new Map<number, readonly ProducerId[]>()
@@ -47,15 +47,15 @@ export class RotationReferee {
     for (const { id, shares } of nodes) {
       if (shares === undefined || this.#faulty.has(id)) continue
       for (const { round } of shares.pools()) {
-        const request = voteOf(round, target, source)
+        const request = attestationOf(round, target, source)
         try {
           shares.signAttestation(request)
         } catch {
           continue
         }
-        const vote = this.#votes.get(request.signingRoot) ?? { round, source, target, signers: new Set() }
-        this.#votes.set(request.signingRoot, vote)
-        vote.signers.add(id)
+        const attestation = this.#attestations.get(request.signingRoot) ?? { round, source, target, signers: new Set() }
+        this.#attestations.set(request.signingRoot, attestation)
+        attestation.signers.add(id)
       }
     }
   }
@@ -67,23 +67,23 @@ export class RotationReferee {
       this.violated('liveness', `no cluster has epoch ${target}`)
       return
     }
-    const vote = this.#votes.get(voteOf(term.round, target).signingRoot)
-    if (vote === undefined || !this.#isComplete(vote)) {
+    const attestation = this.#attestations.get(attestationOf(term.round, target).signingRoot)
+    if (attestation === undefined || !this.#isComplete(attestation)) {
       this.violated(
         'liveness',
-        `round ${term.round}, epoch ${target}: signed by ${[...(vote?.signers ?? [])].join()} of ${this.#clusters.get(term.round)?.join()}; ${context}`,
+        `round ${term.round}, epoch ${target}: signed by ${[...(attestation?.signers ?? [])].join()} of ${this.#clusters.get(term.round)?.join()}; ${context}`,
       )
     }
   }
 
-  #isComplete({ round, signers }: Vote): boolean {
+  #isComplete({ round, signers }: Attestation): boolean {
     const members = this.#clusters.get(round) ?? []
     return members.filter((id) => signers.has(id) || this.#faulty.has(id)).length >= thresholdOf(members.length)
   }
 
   /** What enough members have signed that the faulty ones can complete it must not be slashable. */
   conclude(): void {
-    const complete = [...this.#votes.values()].filter((vote) => this.#isComplete(vote))
+    const complete = [...this.#attestations.values()].filter((attestation) => this.#isComplete(attestation))
     for (const a of complete) {
       for (const b of complete) {
         if (a === b) continue

@@ -2,7 +2,7 @@ import type { ProducerId } from '../../../../client/ids.ts'
 import { hexToBytes } from '../../../../ethereum/core/parse.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Log, LogData } from '../../../../ethereum/core/ports/log.ts'
-import { keepToTerms } from '../../../../operator/app/node/share-terms.ts'
+import { enforceShareTerms } from '../../../../operator/app/node/share-terms.ts'
 import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
 import type { ShareKeeper, ShareSigner } from '../../../../operator/core/ports/signer.ts'
 import { aggregateSignatures, verifyEach, verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
@@ -28,7 +28,7 @@ import { type RotationChain, SLOT_MS, SLOTS_PER_EPOCH, START } from './chain.ts'
 import { secretKey } from './crypto.ts'
 import { type Disk, newDisk, sealedStates, shareStore } from './disk.ts'
 
-export type Surroundings = {
+export type Environment = {
   readonly scheduler: Scheduler
   readonly network: SimNetwork
   readonly chain: RotationChain
@@ -53,7 +53,7 @@ export class Node {
   crashes = 0
   /** Chance that a write is a process's last act. */
   fragility = 0
-  readonly #world: Surroundings
+  readonly #world: Environment
   readonly #seed: number
   readonly #forgets: boolean
   readonly #tamper: Tamper | undefined
@@ -61,7 +61,7 @@ export class Node {
   #life: { readonly shares: ShareSigner & ShareKeeper; readonly kill: () => void } | undefined
 
   constructor(
-    world: Surroundings,
+    world: Environment,
     options: { readonly id: ProducerId; readonly seed: number; readonly forgets: boolean; readonly tamper: Tamper | undefined },
   ) {
     this.#world = world
@@ -106,11 +106,11 @@ export class Node {
     const announcements = openAnnouncements(this.disk.database, undefined)
     const protection = createSlashingProtection(this.disk.database, announcements)
     const terms = createShareTerms({ shares: store, protection, pledges: this.#forgets ? () => [] : states.pledges, restoredIn: -1 })
-    const shares = createShareSigner({ shares: store, protection, terms, standstill: { isOver: () => false } })
+    const shares = createShareSigner({ shares: store, protection, terms, clockJumps: { isOver: () => false } })
     this.#life = { shares, kill }
     const log = this.#log()
     const follower = chain.follower(this.id, isAlive)
-    keepToTerms({ self: this.id, shares, chain: follower, spec: SPEC, log }, controller.signal)
+    enforceShareTerms({ self: this.id, shares, chain: follower, spec: SPEC, log }, controller.signal)
     const ports: RotationPorts = {
       self: this.id,
       clock,

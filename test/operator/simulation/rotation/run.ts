@@ -7,7 +7,7 @@ import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
 import { ceremonyNamed } from '../../../../operator/protocol/dkg/context.ts'
 import { addressOf } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { publicSharesHash } from '../../../../operator/protocol/messages/public-shares.ts'
-import { standingOf } from '../../../../operator/protocol/state/terms.ts'
+import { phaseOf } from '../../../../operator/protocol/state/terms.ts'
 import type { Share } from '../../../../operator/signer/keys/share-store.ts'
 import { signRootWith } from '../../../../operator/signer/keys/signing-key.ts'
 import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
@@ -43,7 +43,7 @@ export type RotationPlan = {
   readonly stuck: number
   /** Epochs from a draw until the present cluster's pay sheet is on the chain. */
   readonly unpaid: number
-  /** Members forget that they have signed a result, which the referee must notice. */
+  /** Members forget that they have signed a result, which the invariants must notice. */
   readonly forgets: boolean
 }
 
@@ -124,7 +124,7 @@ export async function runRotations({
   }))
   const chain = new RotationChain({ scheduler, random: random.fork(), parties })
   chain.unpaid = plan.unpaid
-  const referee = new RotationReferee(new Set(plan.faults.keys()))
+  const invariants = new RotationReferee(new Set(plan.faults.keys()))
   const world = { scheduler, network, chain, random }
   const shape = { size: SIZE, presentSize: SIZE, threshold: THRESHOLD }
   const nodes = ids.map((id) => {
@@ -170,7 +170,7 @@ export async function runRotations({
       calmSince = Math.max(calmSince, epoch + 1)
     }
     chain.tick()
-    referee.noteClusters(chain.head)
+    invariants.noteClusters(chain.head)
     const next = plan.clusters[drawn + 1]
     if (chain.head.pool.ceremony === undefined && next !== undefined && epoch >= 3 && epoch < plan.epochs - 20) {
       drawn += 1
@@ -189,15 +189,15 @@ export async function runRotations({
   }
   const ask = (epoch: number): void => {
     const { head, finalized } = chain
-    referee.ask(nodes, epoch)
-    referee.ask(nodes, epoch, Math.max(0, epoch - random.int(2, 4)))
-    if (epoch > 0) referee.ask(nodes, epoch - 1)
-    referee.noteClusters(head)
+    invariants.ask(nodes, epoch)
+    invariants.ask(nodes, epoch, Math.max(0, epoch - random.int(2, 4)))
+    if (epoch > 0) invariants.ask(nodes, epoch - 1)
+    invariants.noteClusters(head)
     // When the head's cluster of this epoch is final, finality close and everybody up, it signs.
     const isSettled = head.terms.every(({ from, round }) => from > epoch || finalized.terms.some((term) => term.round === round))
     const isUp = nodes.every(({ id, shares: up }) => plan.faults.has(id) || up !== undefined)
     if (isSettled && isUp && epoch >= calmSince && plan.crashes === 0) {
-      referee.expectSigned(
+      invariants.expectSigned(
         head,
         epoch,
         `finalized ${chain.finalizedEpoch}, ${nodes
@@ -221,21 +221,21 @@ export async function runRotations({
   try {
     await scheduler.run(end, () => false)
   } catch (failure) {
-    referee.violated('crash', failure instanceof Error ? (failure.stack ?? failure.message) : String(failure))
+    invariants.violated('crash', failure instanceof Error ? (failure.stack ?? failure.message) : String(failure))
   }
-  referee.conclude()
+  invariants.conclude()
   // Where messages come in time and nobody is killed, an honest producer is heard.
   const isCalm = !plan.isStormy && plan.crashes === 0 && plan.stuck === 0
   for (const { members } of isCalm ? chain.named : []) {
-    for (const id of members) if (!plan.faults.has(id)) referee.violated('naming', `honest producer ${id} is named absent`)
+    for (const id of members) if (!plan.faults.has(id)) invariants.violated('naming', `honest producer ${id} is named absent`)
   }
-  if (isCalm) judgeShares(referee, { nodes, chain, plan, groupKey })
-  judgeDisks(referee, { nodes, chain, plan, groupKey })
-  judgeTerms(referee, { nodes, chain, plan, groupKey })
+  if (isCalm) judgeShares(invariants, { nodes, chain, plan, groupKey })
+  judgeDisks(invariants, { nodes, chain, plan, groupKey })
+  judgeTerms(invariants, { nodes, chain, plan, groupKey })
   for (const { id, disputes } of nodes) {
     for (const dispute of disputes) {
       const isBlamed = plan.faults.has(id) || plan.faults.has(dispute.guilty)
-      if (!isBlamed) referee.violated('dispute', `${id} takes honest producer ${dispute.guilty} to the chain`)
+      if (!isBlamed) invariants.violated('dispute', `${id} takes honest producer ${dispute.guilty} to the chain`)
       const { contract, method, args } = disputeCall(dispute)
       INTERFACES[contract].encodeFunctionData(method, args)
     }
@@ -252,11 +252,11 @@ export async function runRotations({
   )
   const warnings = nodes.flatMap((node) => node.warnings)
   const accused = new Set(nodes.flatMap((node) => (plan.faults.has(node.id) ? [] : [...node.accused])))
-  for (const id of accused) if (!plan.faults.has(id)) referee.violated('accusation', `honest producer ${id} is named in the logs`)
+  for (const id of accused) if (!plan.faults.has(id)) invariants.violated('accusation', `honest producer ${id} is named in the logs`)
   const { members } = chain.finalized.pool
   const lasted = chain.completions.map((one) => one.lasted)
   return {
-    violations: referee.violations,
+    violations: invariants.violations,
     completed,
     failed,
     members,
@@ -281,22 +281,22 @@ const pastShare = ({ disk }: Node, term: FullTerm): Share | undefined =>
   disk.past.shares.find(({ info }) => info.round === term.round && publicSharesHash(info.publicShares) === term.publicSharesHash)
 
 /** Where messages come in time, each honest member of a cluster that took over has had its share: no liar is needed to sign. */
-function judgeShares(referee: RotationReferee, { nodes, chain, plan }: Ended): void {
+function judgeShares(invariants: RotationReferee, { nodes, chain, plan }: Ended): void {
   for (const term of chain.finalized.terms) {
     for (const id of term.members) {
       const node = nodes[id - 1]
       if (plan.faults.has(id) || node === undefined || pastShare(node, term) !== undefined) continue
-      referee.violated('share', `honest producer ${id} has none of round ${term.round}`)
+      invariants.violated('share', `honest producer ${id} has none of round ${term.round}`)
     }
   }
 }
 
 /** In the end: the last cluster's shares sign with the first key, and nothing of terms that are over is on any honest disk. */
-function judgeDisks(referee: RotationReferee, { nodes, chain, plan, groupKey }: Ended): void {
+function judgeDisks(invariants: RotationReferee, { nodes, chain, plan, groupKey }: Ended): void {
   const { pool, terms } = chain.finalized
   const last = terms.at(-1)
   if (last === undefined) {
-    referee.violated('end', 'the pool is gone')
+    invariants.violated('end', 'the pool is gone')
     return
   }
   const message = sha('message') as Parameters<typeof verifySignature>[1]
@@ -306,19 +306,20 @@ function judgeDisks(referee: RotationReferee, { nodes, chain, plan, groupKey }: 
   })
   const isSigned =
     partials.length >= THRESHOLD && verifySignature(groupKey, message, combinePartials(partials.slice(-THRESHOLD), THRESHOLD))
-  if (!isSigned) referee.violated('key', `the cluster of round ${last.round} does not sign with the first key: ${partials.length} shares`)
+  if (!isSigned)
+    invariants.violated('key', `the cluster of round ${last.round} does not sign with the first key: ${partials.length} shares`)
   const over = terms.filter((_, at) => (terms[at + 1]?.from ?? Infinity) <= chain.finalizedEpoch).map(({ round }) => round)
   for (const { id, disk } of nodes) {
     // A node whose client is stuck to the end cannot know what is over.
     if (plan.faults.has(id) || chain.stuck.has(id)) continue
     for (const { info } of disk.shares.values()) {
-      const isVoid = !terms.some(({ round }) => round === info.round) && standingOf(pool, info) === 'over'
-      if (over.includes(info.round) || isVoid) referee.violated('erasure', `producer ${id} still has its share of round ${info.round}`)
+      const isVoid = !terms.some(({ round }) => round === info.round) && phaseOf(pool, info) === 'over'
+      if (over.includes(info.round) || isVoid) invariants.violated('erasure', `producer ${id} still has its share of round ${info.round}`)
     }
     for (const [name] of disk.states) {
       const rotation = ceremonyNamed(`0x${name}`)
-      if (standingOf(pool, rotation) === 'over')
-        referee.violated('erasure', `producer ${id} still has its secrets of the rotation of round ${rotation.round}`)
+      if (phaseOf(pool, rotation) === 'over')
+        invariants.violated('erasure', `producer ${id} still has its secrets of the rotation of round ${rotation.round}`)
     }
   }
 }
@@ -327,7 +328,7 @@ function judgeDisks(referee: RotationReferee, { nodes, chain, plan, groupKey }: 
  * Shares of one term alone sign with the first key, shares of two terms together do not; and what is on honest disks in the end opens
  * nothing of the terms that are over: it holds no share of them, and no secret of the rotations that ended them.
  */
-function judgeTerms(referee: RotationReferee, { nodes, chain, plan, groupKey }: Ended): void {
+function judgeTerms(invariants: RotationReferee, { nodes, chain, plan, groupKey }: Ended): void {
   const { terms } = chain.finalized
   const message = sha('message of all terms') as Parameters<typeof verifySignature>[1]
   const partialsOf = (term: FullTerm) =>
@@ -341,11 +342,11 @@ function judgeTerms(referee: RotationReferee, { nodes, chain, plan, groupKey }: 
   for (const [at, term] of terms.entries()) {
     const next = terms[at + 1]
     const own = partialsOf(term)
-    if (!signs(own)) referee.violated('key', `shares of round ${term.round} alone do not sign with the first key`)
+    if (!signs(own)) invariants.violated('key', `shares of round ${term.round} alone do not sign with the first key`)
     if (next === undefined) continue
     for (const foreign of partialsOf(next)) {
       const mixed = [...own.filter(({ index }) => index !== foreign.index).slice(0, THRESHOLD - 1), foreign]
-      if (signs(mixed)) referee.violated('mix', `shares of rounds ${term.round} and ${next.round} sign together`)
+      if (signs(mixed)) invariants.violated('mix', `shares of rounds ${term.round} and ${next.round} sign together`)
     }
     if (next.from > chain.finalizedEpoch) continue
     for (const { disk } of nodes) {
@@ -357,6 +358,6 @@ function judgeTerms(referee: RotationReferee, { nodes, chain, plan, groupKey }: 
     const states = [...disk.states.values()].map((state) => Buffer.from(state).toString('utf8'))
     const left = [...states, ...[...disk.shares.values()].map(({ secret }) => bytesToHex(secret.toBytes()))].join()
     for (const secret of gone)
-      if (left.includes(secret)) referee.violated('erasure', `producer ${id} keeps a secret of a term that is over`)
+      if (left.includes(secret)) invariants.violated('erasure', `producer ${id} keeps a secret of a term that is over`)
   }
 }

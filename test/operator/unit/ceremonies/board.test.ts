@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { MemberIndex, ProducerId, Root } from '../../../../client/ids.ts'
 import { Board, type Posting, type Received } from '../../../../operator/ceremonies/board.ts'
-import { Early } from '../../../../operator/ceremonies/early-messages.ts'
+import { EarlyMessages } from '../../../../operator/ceremonies/early-messages.ts'
 import { addressOf, signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { sha } from '../../simulation/crypto.ts'
 import { ProcessClock, Scheduler } from '../../simulation/scheduler.ts'
@@ -158,7 +158,7 @@ describe('a board', () => {
 
 describe('early messages', () => {
   it('are kept, so many of each sender, until somebody listens', () => {
-    const early = new Early<number, string>(2)
+    const early = new EarlyMessages<number, string>(2)
     for (const message of ['a', 'b', 'c']) early.receive(1, message)
     early.receive(2, 'd')
     const heard: string[] = []

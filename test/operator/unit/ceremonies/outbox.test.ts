@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { ProducerId } from '../../../../client/ids.ts'
 import type { Log } from '../../../../ethereum/core/ports/log.ts'
-import { afterRecords } from '../../../../operator/ceremonies/outbox.ts'
+import { sendAfterSync } from '../../../../operator/ceremonies/outbox.ts'
 
 const [SELF, PEER] = [1 as ProducerId, 2 as ProducerId]
 
@@ -13,7 +13,7 @@ function setUp() {
   const errors: string[] = []
   const log: Log = { debug() {}, info() {}, warn() {}, error: (message) => errors.push(message), child: () => log }
   let disk: PromiseWithResolvers<void> | undefined
-  const network = afterRecords({
+  const network = sendAfterSync({
     network: { self: SELF, send: (to, channel, bytes) => sent.push(`${to} ${channel} ${bytes.join()}`), onMessage: () => () => {} },
     operatorKey: { settled: () => disk?.promise },
     log,

@@ -22,7 +22,7 @@ const HEADER = { poolId: 5 as PoolId, attempt: 0, round: 1 }
 const digest = (absent: bigint): Root => `0x${absent.toString(16).padStart(64, '0')}` as Root
 
 type Sent = { readonly by: number; readonly at: number; readonly naming: Naming }
-type Circumstances = {
+type ProcessOverrides = {
   readonly slotsPerEpoch?: number
   /** By producer, slots by which its roll begins after the others'. */
   readonly late?: ReadonlyMap<number, number>
@@ -32,7 +32,7 @@ type Circumstances = {
 }
 
 /** These producers call the roll, each with a network that delivers at once. Returns what they send to the chain. */
-async function call(there: readonly number[], circumstances: Circumstances = {}): Promise<readonly Sent[]> {
+async function call(there: readonly number[], circumstances: ProcessOverrides = {}): Promise<readonly Sent[]> {
   const { slotsPerEpoch = 4, late = new Map<number, number>(), onProgress = () => {}, isHalted = false } = circumstances
   const scheduler = new Scheduler(0)
   const sent: Sent[] = []

@@ -7,7 +7,7 @@ import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
 import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
 import { Agreement } from '../../../../operator/keygen/agreement.ts'
 import { keygenRoll } from '../../../../operator/keygen/roll.ts'
-import { CeremonyRoom } from '../../../../operator/keygen/session.ts'
+import { KeygenSession } from '../../../../operator/keygen/session.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
 import { G } from '../../../../operator/protocol/bls/generators.ts'
 import { g1ToEip2537, multiply } from '../../../../operator/protocol/bls/points.ts'
@@ -31,7 +31,7 @@ import { encodeRotation, type RotationMessage } from '../../../../operator/proto
 import { INSTANCE_CODES } from '../../../../operator/protocol/qbft/types.ts'
 import { agreeOnDealings, choiceInstance } from '../../../../operator/rotation/agreement.ts'
 import { rotationRoll } from '../../../../operator/rotation/roll.ts'
-import { membersTo, RotationRoom } from '../../../../operator/rotation/session.ts'
+import { membersTo, RotationSession } from '../../../../operator/rotation/session.ts'
 import type { RotationPorts } from '../../../../operator/rotation/types.ts'
 import { keysOf } from '../../simulation/keygen/keys.ts'
 import { ProcessClock, Scheduler } from '../../simulation/scheduler.ts'
@@ -90,10 +90,10 @@ const qbftOf = (instance: Parameters<typeof qbftFloods>[1], bytes: number) => qb
 export async function openCeremony({ log } = recordingLog()) {
   const [ports, members] = [portsOf(log), membersOf(SIZE)]
   const ceremony = { context, members, deadline }
-  const room = new CeremonyRoom(ports, ceremony, { onFault() {}, onComplaint() {}, onEvidence() {} })
+  const session = new KeygenSession(ports, ceremony, { onFault() {}, onComplaint() {}, onEvidence() {} })
   const hear = (member: MemberIndex, statement: CeremonyStatement): void => {
     const signature = signed(ceremonyDigest(context, statement), member)
-    room.receive(Number(member) as ProducerId, encodeCeremony(context, { ...statement, signature }))
+    session.receive(Number(member) as ProducerId, encodeCeremony(context, { ...statement, signature }))
   }
   for (const [at, dealing] of dealings.entries()) {
     const member = dealing.dealer
@@ -103,25 +103,25 @@ export async function openCeremony({ log } = recordingLog()) {
     hear(member, { kind: 'reveal', reveal })
   }
   for (const about of SUBJECTS) {
-    const agreement = new Agreement({ run: { ports, ceremony, room }, about, input: () => undefined, isValid: () => false })
+    const agreement = new Agreement({ run: { ports, ceremony, session }, about, input: () => undefined, isValid: () => false })
     // One has begun, and the other listens only.
     if (about === 'transcript') agreement.start()
   }
   await callRoll(
     ports,
     keygenRoll(ceremony, () => false),
-    room,
+    session,
   )
-  return { receive: (bytes: Uint8Array) => room.receive(PEER as ProducerId, bytes) }
+  return { receive: (bytes: Uint8Array) => session.receive(PEER as ProducerId, bytes) }
 }
 
 async function callRoll(
   ports: CeremonyPorts,
   roll: ConstructorParameters<typeof RollCall>[1],
-  room: Pick<CeremonyRoom, 'listenForAbsence'>,
+  session: Pick<KeygenSession, 'listenForAbsence'>,
 ) {
   const rollCall = new RollCall(ports, roll)
-  room.listenForAbsence((from, message) => rollCall.receive(from, message))
+  session.listenForAbsence((from, message) => rollCall.receive(from, message))
   void rollCall.run(new AbortController().signal)
 }
 
@@ -204,35 +204,35 @@ export async function openRotation({ log } = recordingLog()) {
   const members = membersOf(2 * SIZE).map((member, at) => (at + 1 === DEALER ? { ...member, ...membersOf(PEER).at(-1) } : member))
   const hash = publicSharesHash(presentPublicShares)
   const setup = { view: rotationContext, members, deadline, publicSharesHash: hash, rotations: addressOf(faultyKey(99)) }
-  const room = new RotationRoom(ports, setup, 1_000)
+  const session = new RotationSession(ports, setup, 1_000)
   for (const [at, joinKey] of rotationKeys.entries()) {
     const member = (at + 1) as MemberIndex
     const proof = proveDleq(possessionStatement(rotationContext, member, joinKey), secretOf(member), scalar(3))
     const join = { kind: 'join', member, joinKey, proof } as const
     const signature = signed(ceremonyDigest(rotationContext, join), member)
-    room.receive(Number(member) as ProducerId, encodeRotation(rotationContext, { ...join, publicShares: sharesFrom(member), signature }))
+    session.receive(Number(member) as ProducerId, encodeRotation(rotationContext, { ...join, publicShares: sharesFrom(member), signature }))
   }
   for (const dealing of oldDealings) {
     const signature = signed(ceremonyDigest(rotationContext, { kind: 'dealing', dealing }), dealing.dealer)
-    room.receive(Number(dealing.dealer) as ProducerId, encodeRotation(rotationContext, { kind: 'dealing', dealing, signature }))
+    session.receive(Number(dealing.dealer) as ProducerId, encodeRotation(rotationContext, { kind: 'dealing', dealing, signature }))
   }
   const everybody = () => new Set(membersTo(SIZE))
   let isAgreeing = false
-  const isRested = () => {
+  const isUndisputed = () => {
     isAgreeing = true
     return true
   }
-  const judging = { usable: () => room.candidates(), isRested, early: everybody, prompt: everybody }
-  const agreeing = { context: rotationContext, members, room, receiver: rotationContext.receiver, ...judging }
+  const judging = { usable: () => session.candidates(), isUndisputed, early: everybody, prompt: everybody }
+  const agreeing = { context: rotationContext, members, session, receiver: rotationContext.receiver, ...judging }
   agreeOnDealings(ports as unknown as RotationPorts, agreeing, new AbortController().signal)
   await settle()
   assert.ok(isAgreeing, 'expected dealings to choose from')
   await callRoll(
     ports,
     rotationRoll(setup, () => false),
-    room,
+    session,
   )
-  return { receive: (bytes: Uint8Array) => room.receive(PEER as ProducerId, bytes) }
+  return { receive: (bytes: Uint8Array) => session.receive(PEER as ProducerId, bytes) }
 }
 
 /** What a member's join shows of the present cluster. */

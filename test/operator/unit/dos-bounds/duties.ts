@@ -6,7 +6,7 @@ import type { OperatorKey, ShareSigner } from '../../../../operator/core/ports/s
 import { BeaconView } from '../../../../operator/duties/beacon-view.ts'
 import { Blobs } from '../../../../operator/duties/blobs.ts'
 import { Consensus } from '../../../../operator/duties/consensus.ts'
-import { UnusedMessages } from '../../../../operator/duties/dropped-messages.ts'
+import { DroppedMessages } from '../../../../operator/duties/dropped-messages.ts'
 import { HeadChoice } from '../../../../operator/duties/head-choice.ts'
 import { Partials } from '../../../../operator/duties/partials.ts'
 import { dutyRouter } from '../../../../operator/duties/router.ts'
@@ -31,7 +31,7 @@ import { type Flood, PEER, type QbftKind, qbftFloods, SELF, SIZE } from './qbft.
  * is shut out of one duty may flood the next.
  */
 const POOLS = 4
-/** The flooding member leads one of its votes, and one of its blocks. */
+/** The flooding member leads one of its attestations, and one of its blocks. */
 const SLOT = 118
 const DOMAIN = root('domain')
 /** Blocks that this node knows: a flood may name each of them as the head. */
@@ -93,7 +93,7 @@ export function openDuties() {
     partials,
     blobs: new Blobs(network),
     heads,
-    unused: new UnusedMessages({ metrics, log }),
+    unused: new DroppedMessages({ metrics, log }),
     epochOf: () => 3 as Epoch,
     isCurrent: () => true,
   })
@@ -122,15 +122,15 @@ export function openDuties() {
 
 const instanceAt = (at: number, duty: number) => ({ poolId: 1 + (at % POOLS), height: SLOT, duty, protocol: 1 })
 
-type DutyKind = `vote: ${QbftKind}` | `block: ${'proposal' | 'round-change' | 'decided'}` | 'partial' | 'heads'
+type DutyKind = `attestation: ${QbftKind}` | `block: ${'proposal' | 'round-change' | 'decided'}` | 'partial' | 'heads'
 
 /** What a member can send on the duty channel. Messages about a block are larger only where they carry it. */
 export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
   const floodsOf = (duty: number, valueBytes: number) =>
     Array.from({ length: POOLS }, (_, at) => qbftFloods(DOMAIN, instanceAt(at, duty), valueBytes))
-  const [votes, blocks] = [floodsOf(DUTY_CODES.attestation, 128), floodsOf(DUTY_CODES.proposal, 1 << 20)]
+  const [attestations, blocks] = [floodsOf(DUTY_CODES.attestation, 128), floodsOf(DUTY_CODES.proposal, 1 << 20)]
   const of =
-    (floods: typeof votes, duty: number, kind: QbftKind): Flood<Uint8Array> =>
+    (floods: typeof attestations, duty: number, kind: QbftKind): Flood<Uint8Array> =>
     (at) => {
       const message = floods[at % POOLS]?.[kind](Math.floor(at / POOLS))
       if (message === undefined) throw new Error('no such pool')
@@ -138,11 +138,11 @@ export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
     }
   const message = root('agreed')
   return {
-    'vote: prepare': of(votes, DUTY_CODES.attestation, 'prepare'),
-    'vote: proposal': of(votes, DUTY_CODES.attestation, 'proposal'),
-    'vote: commit': of(votes, DUTY_CODES.attestation, 'commit'),
-    'vote: round-change': of(votes, DUTY_CODES.attestation, 'round-change'),
-    'vote: decided': of(votes, DUTY_CODES.attestation, 'decided'),
+    'attestation: prepare': of(attestations, DUTY_CODES.attestation, 'prepare'),
+    'attestation: proposal': of(attestations, DUTY_CODES.attestation, 'proposal'),
+    'attestation: commit': of(attestations, DUTY_CODES.attestation, 'commit'),
+    'attestation: round-change': of(attestations, DUTY_CODES.attestation, 'round-change'),
+    'attestation: decided': of(attestations, DUTY_CODES.attestation, 'decided'),
     'block: proposal': of(blocks, DUTY_CODES.proposal, 'proposal'),
     'block: round-change': of(blocks, DUTY_CODES.proposal, 'round-change'),
     'block: decided': of(blocks, DUTY_CODES.proposal, 'decided'),

@@ -62,7 +62,7 @@ describe('the chain view', () => {
     assert.ok(view.supports(attestationData(100)))
   })
 
-  it('asks a node that fails a few times a slot, however many pools want to vote and however often', async () => {
+  it('asks a node that fails a few times a slot, however many pools want to attest and however often', async () => {
     const { clock, view, asked, node } = await setUp()
     node.fails = true
     for (let ms = 0; ms < 7_000; ms += 50) {
@@ -85,7 +85,7 @@ describe('the chain view', () => {
     assert.ok(!view.supports({ ...own, slot: slot(99) }))
   })
 
-  it('supports a vote for a payload only with an older block, and only where payloads come apart from blocks', async () => {
+  it('supports an attestation for a payload only with an older block, and only where payloads come apart from blocks', async () => {
     const { view, serve, clock } = await setUp()
     for (const [at, isSeparate] of [
       [100, false],

@@ -217,7 +217,7 @@ describe('consensus of duties', () => {
       assert.equal(replayed, 1)
     })
 
-    it('of many producers take no more than eight of the largest proposals, and leave room for the votes of others', async () => {
+    it('of many producers take no more than eight of the largest proposals, and leave room for the attestations of others', async () => {
       const { at, duty } = setUp(proposalDuty)
       const { pool } = duty(1)
       const [large, rest] = [new Uint8Array(MAX_VALUE_BYTES.proposal), new Uint8Array(62 * 1024)]

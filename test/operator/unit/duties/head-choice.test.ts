@@ -74,7 +74,7 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
   }
 
   /** Lets a member sign a head, and returns the one that wins. Undefined if none does in the slot. */
-  async function vote(self: number, head: Block, known: readonly Block[] = ALL): Promise<Root | undefined> {
+  async function choose(self: number, head: Block, known: readonly Block[] = ALL): Promise<Root | undefined> {
     const node = start(self)
     nodes.set(self, node)
     for (const block of known) node.view.onHead({ slot: slot(BLOCKS[block]), block: root(block) })
@@ -98,16 +98,16 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
     const message = { root: signingRoot, signature: keys.sign(member(from), signingRoot), wanted: true }
     post(from, to, encodePartialFrame({ poolId: pool.poolId, height: SLOT, duty: 4, protocol: pool.protocol }, message))
   }
-  return { clock, vote, lie, signatures, nodes }
+  return { clock, choose, lie, signatures, nodes }
 }
 
 describe('members of the sync committee', () => {
   it('that see one head sign it once, and exchange nothing else', async () => {
-    const { clock, vote, signatures } = cluster(4)
+    const { clock, choose, signatures } = cluster(4)
     await clock.advanceTo(DUE)
-    const votes = [1, 2, 3, 4].map((self) => vote(self, 'late'))
+    const choices = [1, 2, 3, 4].map((self) => choose(self, 'late'))
     await clock.advanceTo(DUE + 60)
-    assert.deepEqual(await Promise.all(votes), Array(4).fill(root('late')))
+    assert.deepEqual(await Promise.all(choices), Array(4).fill(root('late')))
     assert.deepEqual([...signatures.values()], [1, 1, 1, 1])
   })
 
@@ -116,40 +116,40 @@ describe('members of the sync committee', () => {
       [['late', 'parent', 'parent'], 'parent'],
       [['late', 'late', 'parent', 'parent'], 'late'],
     ] as const) {
-      const { clock, vote } = cluster(4)
+      const { clock, choose } = cluster(4)
       await clock.advanceTo(DUE)
-      const votes = seen.map((head, at) => vote(at + 1, head))
+      const choices = seen.map((head, at) => choose(at + 1, head))
       await clock.advanceTo(DUE + 200)
-      assert.deepEqual(await Promise.all(votes), Array(seen.length).fill(root(expected)))
+      assert.deepEqual(await Promise.all(choices), Array(seen.length).fill(root(expected)))
     }
   })
 
   it('sign no block that their own beacon node does not have, until it has it', async () => {
-    const { clock, vote, nodes, signatures } = cluster(4)
+    const { clock, choose, nodes, signatures } = cluster(4)
     await clock.advanceTo(DUE)
-    const votes = [vote(1, 'late'), vote(2, 'late'), vote(3, 'parent', ['parent'])]
+    const choices = [choose(1, 'late'), choose(2, 'late'), choose(3, 'parent', ['parent'])]
     await clock.advanceTo(DUE + 1_000)
     assert.equal(signatures.get(3), 1)
     nodes.get(3)?.view.onHead({ slot: slot(SLOT), block: root('late') })
     await clock.advanceTo(DUE + 1_200)
-    assert.deepEqual(await Promise.all(votes), Array(3).fill(root('late')))
+    assert.deepEqual(await Promise.all(choices), Array(3).fill(root('late')))
   })
 
   it('find a head on 300 schedules of delays and split views, with up to f silent members and liars', async () => {
     for (let seed = 1; seed <= 300; seed++) {
       const random = new Random(seed)
       const size = random.pick([4, 7])
-      const { clock, vote, lie, signatures } = cluster(size, () => random.int(1, random.chance(0.1) ? 1_500 : 150))
+      const { clock, choose, lie, signatures } = cluster(size, () => random.int(1, random.chance(0.1) ? 1_500 : 150))
       const members = random.shuffle(Array.from({ length: size }, (_, at) => at + 1))
       const [bad, honest] = [members.slice(0, faultsOf(size)), members.slice(faultsOf(size))]
       await clock.advanceTo(DUE)
-      const votes = honest.map((self) => vote(self, random.pick(ALL)))
+      const choices = honest.map((self) => choose(self, random.pick(ALL)))
       const liars = bad.filter(() => random.chance(0.7))
       for (const from of liars) {
         for (const to of honest) for (let times = random.int(0, 3); times > 0; times--) lie(from, to, random.pick(ALL))
       }
       await clock.advanceTo(START + SLOT_MS)
-      const won = await Promise.all(votes)
+      const won = await Promise.all(choices)
       // A liar can help one member only. That member publishes for all.
       const finished = won.filter((head) => head !== undefined)
       assert.ok(finished.length >= (liars.length > 0 ? 1 : honest.length), `seed ${seed}: ${won}`)
@@ -159,9 +159,9 @@ describe('members of the sync committee', () => {
   })
 
   it('keep no more than three heads of another member', async () => {
-    const { clock, vote, nodes } = cluster(4)
+    const { clock, choose, nodes } = cluster(4)
     await clock.advanceTo(DUE)
-    void vote(1, 'late')
+    void choose(1, 'late')
     const node = nodes.get(1) ?? assert.fail()
     const { keys } = testPool(2)
     for (let i = 0; i < 1_000; i++) {

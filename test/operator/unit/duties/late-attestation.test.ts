@@ -30,7 +30,7 @@ function chainOf({ head, missed = [], isOptimistic = false }: { head: number; mi
   return { beacon, asked, chain }
 }
 
-describe('the vote for a slot that has passed', () => {
+describe('the attestation for a slot that has passed', () => {
   it('is for the slot’s block, the epoch’s first and what was justified then, with few requests', async () => {
     const { beacon, asked } = chainOf({ head: 110 })
     assert.deepEqual(await lateAttestation(beacon, slot(100)), {

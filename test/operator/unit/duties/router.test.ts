@@ -4,7 +4,7 @@ import { describe, it } from 'node:test'
 import type { Epoch, MemberIndex, PartialSignature, ProducerId } from '../../../../client/ids.ts'
 import type { Blobs } from '../../../../operator/duties/blobs.ts'
 import type { Consensus } from '../../../../operator/duties/consensus.ts'
-import { UnusedMessages } from '../../../../operator/duties/dropped-messages.ts'
+import { DroppedMessages } from '../../../../operator/duties/dropped-messages.ts'
 import type { HeadChoice } from '../../../../operator/duties/head-choice.ts'
 import type { Partials } from '../../../../operator/duties/partials.ts'
 import { dutyRouter } from '../../../../operator/duties/router.ts'
@@ -51,7 +51,7 @@ function setUp() {
     partials,
     blobs,
     heads,
-    unused: new UnusedMessages({ metrics, log }),
+    unused: new DroppedMessages({ metrics, log }),
     epochOf: (slot) => Math.floor(slot / 32) as Epoch,
     isCurrent: (_, slot) => slot === 100,
   })

@@ -41,7 +41,7 @@ function setUp(
     readonly start?: number
     readonly isInSyncCommittee?: boolean
     readonly isRegistering?: boolean
-    /** The slot in which the validator votes on the payload. Payloads come apart from blocks then. */
+    /** The slot in which the validator attests to the payload. Payloads come apart from blocks then. */
     readonly payloadAttestationAt?: number
   } = {},
 ) {
@@ -58,7 +58,7 @@ function setUp(
     proposer: 0,
     syncPositions: [] as number[],
     isSelected: false,
-    sums: [] as string[],
+    aggregates: [] as string[],
     aggregators: [] as number[],
     registered: [] as string[],
     dataAsked: 0,
@@ -82,19 +82,19 @@ function setUp(
     ...{ hasBlobs: false, blockRoot: root(`block ${of}`), feeRecipient: FEE_RECIPIENT },
     ...(payloadAttestationAt !== undefined && { payloadRoot: root(`payload ${of}`) }),
   })
-  /** The work of an aggregator. Its sum names the slot and the subject. */
+  /** The work of an aggregator. Its aggregate names the slot and the subject. */
   const aggregation = (name: string) => ({
     selectionRoot: ({ slot: of }: { slot: Slot }) => root(`${name} selection ${of}`),
     isSelected: () => world.isSelected,
     collect: async ({ slot: of }: { slot: Slot }, subject: unknown) => new TextEncoder().encode(`${of} ${JSON.stringify(subject)}`),
     fits: () => true,
-    signingRoot: ({ slot: of }: { slot: Slot }, { sum, proof }: Selected) => {
+    signingRoot: ({ slot: of }: { slot: Slot }, { aggregate, proof }: Selected) => {
       assert.ok(crypto.scheme.verify(pool.groupKey, root(`${name} selection ${of}`), proof))
-      return root(`${name} ${new TextDecoder().decode(sum)}`)
+      return root(`${name} ${new TextDecoder().decode(aggregate)}`)
     },
-    publish: ({ slot: of }: { slot: Slot }, { sum, signature }: Selected & { signature: BlsSignature }) => {
-      assert.ok(crypto.scheme.verify(pool.groupKey, root(`${name} ${new TextDecoder().decode(sum)}`), signature))
-      world.sums.push(new TextDecoder().decode(sum))
+    publish: ({ slot: of }: { slot: Slot }, { aggregate, signature }: Selected & { signature: BlsSignature }) => {
+      assert.ok(crypto.scheme.verify(pool.groupKey, root(`${name} ${new TextDecoder().decode(aggregate)}`), signature))
+      world.aggregates.push(new TextDecoder().decode(aggregate))
       return publish(`${name} ${of}`)
     },
   })
@@ -336,16 +336,16 @@ describe('the duty service', () => {
     )
   })
 
-  it('votes on the payload of the slot’s block after the middle of the slot, and on none if the slot is empty', async () => {
-    const [voting, idle] = [setUp({ payloadAttestationAt: 100 }), setUp({ payloadAttestationAt: 100 })]
-    for (const { start, clock } of [voting, idle]) {
+  it('attests to the payload of the slot’s block after the middle of the slot, and on none if the slot is empty', async () => {
+    const [attesting, idle] = [setUp({ payloadAttestationAt: 100 }), setUp({ payloadAttestationAt: 100 })]
+    for (const { start, clock } of [attesting, idle]) {
       await start()
       await clock.advanceTo(at(100, 1_000))
     }
-    voting.head(100)
-    for (const { clock } of [voting, idle]) await clock.advanceTo(at(101))
-    assert.deepEqual([voting.published, idle.published], [[`payload attestation at ${at(100, 7_500)}`], []])
-    assert.deepEqual(voting.world.payloadAttestations, [
+    attesting.head(100)
+    for (const { clock } of [attesting, idle]) await clock.advanceTo(at(101))
+    assert.deepEqual([attesting.published, idle.published], [[`payload attestation at ${at(100, 7_500)}`], []])
+    assert.deepEqual(attesting.world.payloadAttestations, [
       { beaconBlockRoot: root('block 100'), slot: slot(100), payloadPresent: true, blobDataAvailable: false },
     ])
     assert.deepEqual(idle.service.records(), [])
@@ -435,7 +435,7 @@ describe('the duty service', () => {
     head(96)
     await clock.advanceTo(at(97) - 1)
     assert.deepEqual(published, [`sync message 96 at ${at(96)}`, `contribution 96 at ${at(96, 8_000)}`])
-    assert.deepEqual(world.sums, [`96 ${JSON.stringify(root('head'))}`])
+    assert.deepEqual(world.aggregates, [`96 ${JSON.stringify(root('head'))}`])
   })
 
   it('publishes an aggregate of the attestations that equal its own, if it is selected', async () => {
@@ -448,7 +448,7 @@ describe('the duty service', () => {
     head(100)
     await clock.advanceTo(at(101))
     assert.deepEqual(published, [`attestation at ${at(100)}`, `aggregate 100 at ${at(100, 8_000)}`])
-    assert.deepEqual(world.sums, [`100 ${JSON.stringify(attestationData(100))}`])
+    assert.deepEqual(world.aggregates, [`100 ${JSON.stringify(attestationData(100))}`])
   })
 
   it('signs a head later in the slot when the beacon node did not answer at first', async () => {

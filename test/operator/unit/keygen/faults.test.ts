@@ -67,7 +67,7 @@ const complainer = (bend: (complaint: Complaint) => Partial<Complaint>): Tamper 
     },
   }))
 
-async function play(test: Parameters<typeof makeWorld>[0], tamper: Tamper, options: Partial<WorldOptions> = {}) {
+async function runKeygen(test: Parameters<typeof makeWorld>[0], tamper: Tamper, options: Partial<WorldOptions> = {}) {
   const world = await makeWorld(test, { size: SIZE, faulty: new Map([[BAD, tamper]]), ...options })
   const honest = world.members.filter(({ id }) => id !== BAD)
   world.chain.draw(0)
@@ -75,14 +75,14 @@ async function play(test: Parameters<typeof makeWorld>[0], tamper: Tamper, optio
   await world.pass(2 * SLOT_MS)
   return { world, honest }
 }
-type Played = Awaited<ReturnType<typeof play>>
+type Finished = Awaited<ReturnType<typeof runKeygen>>
 
 /**
  * The honest members made a key whose dealers are `qualified`, all the same; each saw what the faulty one did, and nothing of
  * another.
  */
 function assertGoneOn(
-  { world, honest }: Played,
+  { world, honest }: Finished,
   expected: { readonly qualified: readonly number[]; readonly seen?: RegExp; readonly charged?: 'none' | 'proof' },
 ): void {
   const { qualified, seen, charged } = expected
@@ -102,26 +102,26 @@ const ALL = [1, 2, 3, 4]
 
 describe('a faulty member of a ceremony', () => {
   it('A33 that deals one member a bad share is named by all, judged by the complaint', async (test) => {
-    const played = await play(
+    const finished = await runKeygen(
       test,
       dealing(({ ciphertexts }) => ({ ciphertexts: ciphertexts.with(0, flip(ciphertexts[0])) })),
     )
-    assertGoneOn(played, {
+    assertGoneOn(finished, {
       qualified: WITHOUT,
       seen: /^BAD_SHARE: member 3 dealt a bad share to member 1: judged by its complaint \(share\)/,
     })
-    for (const { progress } of played.honest) {
+    for (const { progress } of finished.honest) {
       assert.deepEqual(progress?.complaints, [{ dealer: 3, member: 1, guilty: 'dealer', fault: 'share' }])
     }
   })
 
   it('A33 that deals one member a share at or above the group order is named by all', async (test) => {
     const raised = (hex: Hex | null | undefined): Hex => `0x${(BigInt(hex ?? 0) ^ (1n << 255n)).toString(16).padStart(64, '0')}`
-    const played = await play(
+    const finished = await runKeygen(
       test,
       dealing(({ ciphertexts }) => ({ ciphertexts: ciphertexts.with(3, raised(ciphertexts[3])) })),
     )
-    assertGoneOn(played, {
+    assertGoneOn(finished, {
       qualified: WITHOUT,
       seen: /^BAD_SHARE: member 3 dealt a bad share to member 4: judged by its complaint \(share-range\)/,
     })
@@ -129,16 +129,16 @@ describe('a faulty member of a ceremony', () => {
 
   it('A33 whose bad share is told through loss and partitions too is named by all', async (test) => {
     const bad = dealing(({ ciphertexts }) => ({ ciphertexts: ciphertexts.with(0, flip(ciphertexts[0])) }))
-    const played = await play(test, bad, { seed: 5, weather: STORM })
-    assertGoneOn(played, { qualified: WITHOUT, seen: /^BAD_SHARE: member 3 dealt a bad share to member 1/ })
+    const finished = await runKeygen(test, bad, { seed: 5, weather: STORM })
+    assertGoneOn(finished, { qualified: WITHOUT, seen: /^BAD_SHARE: member 3 dealt a bad share to member 1/ })
   })
 
   it('A33 that complains falsely is named by all, and the dealer by nobody', async (test) => {
-    const played = await play(
+    const finished = await runKeygen(
       test,
       complainer(({ proof }) => ({ proof })),
     )
-    assertGoneOn(played, {
+    assertGoneOn(finished, {
       qualified: WITHOUT,
       seen: /^(FALSE_COMPLAINT: member 3 complained falsely about member 1 \(none\)|BAD_SHARE: member 3 )/,
       charged: 'none',
@@ -150,8 +150,8 @@ describe('a faulty member of a ceremony', () => {
       ({ proof }: Complaint) => ({ proof: { ...proof, response: flip(proof.response) } }),
       () => ({ sharedPoint: anotherKey }),
     ]) {
-      const played = await play(test, complainer(bend))
-      assertGoneOn(played, {
+      const finished = await runKeygen(test, complainer(bend))
+      assertGoneOn(finished, {
         qualified: WITHOUT,
         seen: /^(FALSE_COMPLAINT: member 3 complained falsely about member 1 \(proof\)|BAD_SHARE: member 3 )/,
         charged: 'proof',
@@ -171,32 +171,32 @@ describe('a faulty member of a ceremony', () => {
   })
 
   it('whose polynomial has another degree is named by all', async (test) => {
-    const played = await play(
+    const finished = await runKeygen(
       test,
       dealing(({ commitments }) => ({ commitments: [...commitments.slice(0, -1), commitments[0] ?? '0x'] })),
     )
-    assertGoneOn(played, { qualified: WITHOUT, seen: /^BAD_SHARE: member 3 dealt a bad share/ })
+    assertGoneOn(finished, { qualified: WITHOUT, seen: /^BAD_SHARE: member 3 dealt a bad share/ })
   })
 
   it('that sends more commitments than the threshold is left out like a silent one: no such message exists', async (test) => {
-    const played = await play(
+    const finished = await runKeygen(
       test,
       dealing(({ commitments }) => ({ commitments: [...commitments, ...commitments.slice(0, 1)] })),
     )
-    assertGoneOn(played, { qualified: WITHOUT })
-    assert.deepEqual(played.honest[0]?.waitingFor.get('deal'), [BAD])
+    assertGoneOn(finished, { qualified: WITHOUT })
+    assert.deepEqual(finished.honest[0]?.waitingFor.get('deal'), [BAD])
   })
 
   it('whose commitment is no point of the group is named by all', async (test) => {
-    const played = await play(
+    const finished = await runKeygen(
       test,
       dealing(({ commitments }) => ({ commitments: commitments.with(1, `0x${'00'.repeat(127)}01`) })),
     )
-    assertGoneOn(played, {
+    assertGoneOn(finished, {
       qualified: WITHOUT,
       seen: /^BAD_DEALING: member 3 dealt badly: expected commitment 1 of member 3 to be a valid point/,
     })
-    for (const { disputes } of played.honest)
+    for (const { disputes } of finished.honest)
       assert.deepEqual(
         disputes.map(({ against }) => against),
         [{ place: 1 }],
@@ -204,7 +204,7 @@ describe('a faulty member of a ceremony', () => {
   })
 
   it('whose join key is no point of the group is named by all, and takes part once it shows another', async (test) => {
-    const played = await play(
+    const finished = await runKeygen(
       test,
       tampered(({ network }) => ({
         network: {
@@ -217,19 +217,19 @@ describe('a faulty member of a ceremony', () => {
         },
       })),
     )
-    assertGoneOn(played, { qualified: [1, 2, 3, 4], seen: /^BAD_JOIN_KEY: .*join key of member 3 to be a valid point/ })
+    assertGoneOn(finished, { qualified: [1, 2, 3, 4], seen: /^BAD_JOIN_KEY: .*join key of member 3 to be a valid point/ })
   })
 
   it('that signs two join keys is named by all, and no honest member is', async (test) => {
-    const played = await play(
+    const finished = await runKeygen(
       test,
       twoFaced([2], (message) => (message.kind === 'join' ? { ...message, joinKey: anotherKey, proof: anotherProof } : undefined)),
     )
-    assertGoneOn(played, { qualified: WITHOUT, seen: /^EQUIVOCATION: member 3 signed two different statements \(join\)/ })
+    assertGoneOn(finished, { qualified: WITHOUT, seen: /^EQUIVOCATION: member 3 signed two different statements \(join\)/ })
   })
 
   it('that signs two dealings, each good for its receivers, is named by all', async (test) => {
-    const played = await play(
+    const finished = await runKeygen(
       test,
       twoFaced([1], (message) =>
         message.kind === 'dealing'
@@ -240,22 +240,22 @@ describe('a faulty member of a ceremony', () => {
           : undefined,
       ),
     )
-    assertGoneOn(played, {
+    assertGoneOn(finished, {
       qualified: WITHOUT,
       seen: /^(EQUIVOCATION: member 3 signed two different statements \(dealing\)|BAD_SHARE: member 3 )/,
     })
   })
 
   it('that encrypts to a join key of its own making is left out', async (test) => {
-    const played = await play(
+    const finished = await runKeygen(
       test,
       dealing(({ joinKeys }) => ({ joinKeys: joinKeys.with(1, anotherKey) })),
     )
-    assertGoneOn(played, { qualified: WITHOUT })
+    assertGoneOn(finished, { qualified: WITHOUT })
   })
 
   it('that reveals another constant term is named by all', async (test) => {
-    const played = await play(
+    const finished = await runKeygen(
       test,
       tampered(({ secrets }) => ({
         secrets: {
@@ -267,7 +267,7 @@ describe('a faulty member of a ceremony', () => {
         },
       })),
     )
-    assertGoneOn(played, {
+    assertGoneOn(finished, {
       qualified: ALL,
       seen: /^BAD_REVEAL: member 3 revealed what it cannot prove: .*proof of member 3 for its constant term/,
     })

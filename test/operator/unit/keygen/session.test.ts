@@ -6,7 +6,7 @@ import type { CeremonyFault } from '../../../../operator/ceremonies/faults.ts'
 import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
 import { VAIN_JOINS } from '../../../../operator/ceremonies/verification-budget.ts'
 import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
-import { CeremonyRoom } from '../../../../operator/keygen/session.ts'
+import { KeygenSession } from '../../../../operator/keygen/session.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
 import { scalarFromBigInt } from '../../../../operator/protocol/bls/scalars.ts'
 import { makeComplaint } from '../../../../operator/protocol/dkg/complaint.ts'
@@ -47,14 +47,14 @@ function open(seed: bigint, joined: readonly MemberIndex[] = membersOf(SIZE)) {
     log,
   }
   const ceremony = { context, members, deadline: 9 as Epoch }
-  const room = new CeremonyRoom(ports as CeremonyPorts, ceremony, {
+  const session = new KeygenSession(ports as CeremonyPorts, ceremony, {
     onFault: (fault) => faults.push(fault),
     onComplaint() {},
     onEvidence() {},
   })
   const say = (author: number, statement: CeremonyStatement, from = author): void => {
     const signature = signEcdsa(ceremonyDigest(context, statement), faultyKey(author))
-    room.receive(producerAt(from), encodeCeremony(context, { ...statement, signature }))
+    session.receive(producerAt(from), encodeCeremony(context, { ...statement, signature }))
   }
   const secretOf = (member: number) => ephemeral[member - 1] ?? assert.fail()
   const complaintBy = (member: MemberIndex, dealing: Dealing): Uint8Array => {
@@ -68,12 +68,12 @@ function open(seed: bigint, joined: readonly MemberIndex[] = membersOf(SIZE)) {
     return { kind: 'join', member, joinKey, proof }
   }
   for (const member of joined) say(member, joinOf(member))
-  return { ...made, room, faults, lines, checks, say, joinOf, complaintBy }
+  return { ...made, session, faults, lines, checks, say, joinOf, complaintBy }
 }
 
 describe('the room of a key generation', () => {
   it('A33 judges a complaint once: a member that passes it on over and over is still heard with its own', () => {
-    const { room, faults, lines, checks, say, complaintBy, dealings } = open(31n)
+    const { session, faults, lines, checks, say, complaintBy, dealings } = open(31n)
     const [one, two] = dealings
     assert.ok(one && two)
     // Good shares but for member 4, from member 1.
@@ -81,11 +81,11 @@ describe('the room of a key generation', () => {
     for (const dealing of [bad, two]) say(dealing.dealer, { kind: 'dealing', dealing })
     const [liar, honest] = [3 as MemberIndex, 4 as MemberIndex]
     const lie = complaintBy(liar, two)
-    room.receive(producerAt(honest), lie)
+    session.receive(producerAt(honest), lie)
     const before = checks.made
-    for (let at = 0; at < 100; at++) room.receive(producerAt(honest), lie)
+    for (let at = 0; at < 100; at++) session.receive(producerAt(honest), lie)
     assert.equal(checks.made, before)
-    room.receive(producerAt(honest), complaintBy(honest, bad))
+    session.receive(producerAt(honest), complaintBy(honest, bad))
     assert.deepEqual(
       faults.map(({ member, rule }) => `${member} ${rule}`),
       ['3 FALSE_COMPLAINT', '1 BAD_SHARE'],
@@ -97,18 +97,18 @@ describe('the room of a key generation', () => {
         ['ceremony rule broken', 11, 'BAD_SHARE'],
       ],
     )
-    room.close()
+    session.close()
   })
 
   it('hears no join any more from a member that brings worthless ones, but all from the others', () => {
     const [flooder, late] = [3 as MemberIndex, 4 as MemberIndex]
-    const { room, say, joinOf } = open(32n, [1, 2, 3] as MemberIndex[])
+    const { session, say, joinOf } = open(32n, [1, 2, 3] as MemberIndex[])
     const worthless = joinOf(late, scalarFromBigInt(5n))
     for (let at = 0; at < VAIN_JOINS; at++) say(late, worthless, flooder)
     say(late, joinOf(late), flooder)
-    assert.deepEqual(room.board.missing('join'), [late])
+    assert.deepEqual(session.board.missing('join'), [late])
     say(late, joinOf(late))
-    assert.deepEqual(room.board.missing('join'), [])
-    room.close()
+    assert.deepEqual(session.board.missing('join'), [])
+    session.close()
   })
 })

@@ -24,7 +24,7 @@ const transaction: PendingTransaction = {
 const duty = { poolId: POOL, type: 'attestation', slot: 64 as Slot, members: [1, 2].map(toProducerId) } as const
 const period = { poolId: POOL, since: 0 as Epoch, until: 32 as Epoch }
 
-const vote = (source: number, target: number, root = 1): AttestationToSign => ({
+const attestation = (source: number, target: number, root = 1): AttestationToSign => ({
   ...{ poolId: POOL, round: 0, slot: (target * 32) as Slot, signingRoot: rootOf(root) },
   ...{ sourceEpoch: source as Epoch, targetEpoch: target as Epoch },
 })
@@ -44,7 +44,7 @@ export async function makeFolder(dataDir: string): Promise<void> {
   await createSigner({ dataDir, password, scryptCost })
   await withShare(dataDir)
   const signer = await openSigner({ dataDir, password })
-  signer.shares.signAttestation(vote(10, 20))
+  signer.shares.signAttestation(attestation(10, 20))
   signer.shares.signBlock(proposal(700))
   signer.operatorKey.signOnce(said, rootOf(1), Uint8Array.of(7))
   await signer.operatorKey.settled()
@@ -69,7 +69,9 @@ export async function makeFolder(dataDir: string): Promise<void> {
 export async function assertKnown(dataDir: string): Promise<void> {
   const signer = await openSigner({ dataDir, password })
   const { shares, operatorKey } = signer
-  const refusals = [vote(10, 20, 2), vote(9, 21), vote(11, 19)].map((one) => shares.checkAttestation(one)?.split(':', 1)[0])
+  const refusals = [attestation(10, 20, 2), attestation(9, 21), attestation(11, 19)].map(
+    (one) => shares.checkAttestation(one)?.split(':', 1)[0],
+  )
   assert.deepEqual(refusals, ['DOUBLE_VOTE', 'SURROUNDING_VOTE', 'SURROUNDED_VOTE'])
   assert.match(shares.checkBlock(proposal(700, 2)) ?? '', /^DOUBLE_BLOCK/)
   assert.throws(() => operatorKey.signOnce(said, rootOf(2)), withCode('CONFLICTING_MESSAGE'))
@@ -81,7 +83,7 @@ export async function assertKnown(dataDir: string): Promise<void> {
     signer.rotation.begun().map(({ poolId, round, attempt }) => [poolId, round, attempt]),
     [[1, 3, 1]],
   )
-  shares.signAttestation(vote(20, 21))
+  shares.signAttestation(attestation(20, 21))
   shares.signBlock(proposal(701))
   signer.close()
 

@@ -14,7 +14,7 @@ import { ceremonyDigest, complaintDigest, dealingHash } from '../../../../operat
 import { addressOf, signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { packedShares, publicSharesHash } from '../../../../operator/protocol/messages/public-shares.ts'
 import { decodeRotation, encodeRotation } from '../../../../operator/protocol/messages/rotation-codec.ts'
-import { RotationRoom } from '../../../../operator/rotation/session.ts'
+import { RotationSession } from '../../../../operator/rotation/session.ts'
 import { ProcessClock, Scheduler } from '../../simulation/scheduler.ts'
 import { producerOf } from '../keygen/support/chain.ts'
 import { faultyKey } from '../keygen/support/world.ts'
@@ -37,7 +37,7 @@ function open(seed: bigint, { knows = true } = {}) {
   const sent: { readonly to: ProducerId; readonly bytes: Uint8Array }[] = []
   const scheduler = new Scheduler(0)
   const log: Log = { debug() {}, info() {}, warn() {}, error() {}, child: () => log }
-  const room = new RotationRoom(
+  const session = new RotationSession(
     {
       network: { self: RECEIVER as number as ProducerId, send: (to, _, bytes) => void sent.push({ to, bytes }), onMessage: () => () => {} },
       clock: new ProcessClock(scheduler),
@@ -55,7 +55,7 @@ function open(seed: bigint, { knows = true } = {}) {
     },
     1_000,
   )
-  if (knows) room.verdicts.learn(presentPublicShares)
+  if (knows) session.blame.learn(presentPublicShares)
   const signed = (author: number, digest: Parameters<typeof signEcdsa>[0]) => signEcdsa(digest, faultyKey(author))
   /** A join with a key, and a proof by a secret: that of the key, or another. */
   const join = (
@@ -68,18 +68,18 @@ function open(seed: bigint, { knows = true } = {}) {
     const proof = proveDleq(possessionStatement(context, author, joinKey), secret, scalarFromBigInt(77n))
     const statement = { kind: 'join', member: member(author), joinKey, proof } as const
     const signature = signed(author, ceremonyDigest(context, statement))
-    room.receive(from as ProducerId, encodeRotation(context, { ...statement, publicShares, signature }))
+    session.receive(from as ProducerId, encodeRotation(context, { ...statement, publicShares, signature }))
   }
   const deal = (dealing: Dealing): void => {
     const signature = signed(dealing.dealer, ceremonyDigest(context, { kind: 'dealing', dealing }))
-    room.receive(Number(dealing.dealer) as ProducerId, encodeRotation(context, { kind: 'dealing', dealing, signature }))
+    session.receive(Number(dealing.dealer) as ProducerId, encodeRotation(context, { kind: 'dealing', dealing, signature }))
   }
   const complain = (author: number, dealing: Dealing): Complaint => {
     const secrets = { ephemeral: made.secretOf(author), nonce: scalarFromBigInt(99n) }
     const complaint = makeComplaint(context, { dealing, member: member(author) }, secrets)
     const about = dealingHash(context, dealing)
     const signature = signed(author, complaintDigest(context, complaint, about))
-    room.receive(author as ProducerId, encodeRotation(context, { kind: 'complaint', complaint, about, signature }))
+    session.receive(author as ProducerId, encodeRotation(context, { kind: 'complaint', complaint, about, signature }))
     return complaint
   }
   /** Members whose joins a producer was sent since this was last asked. */
@@ -88,12 +88,12 @@ function open(seed: bigint, { knows = true } = {}) {
     sent.length = 0
     return messages.flatMap((message) => (message.kind === 'join' ? [Number(message.member)] : []))
   }
-  return { ...made, room, raised, sent, scheduler, join, joinsSentTo, dealTo: deal, complain }
+  return { ...made, session, raised, sent, scheduler, join, joinsSentTo, dealTo: deal, complain }
 }
 
 describe('the room of a rotation', () => {
   it('learns the present cluster’s public shares from whichever of its members joins first, and believes only those on the chain', () => {
-    const { room, raised, join, dealTo, deal, presentShares, rotation } = open(26n, { knows: false })
+    const { session, raised, join, dealTo, deal, presentShares, rotation } = open(26n, { knows: false })
     const honest = deal(2)
     dealTo(honest)
     // Another share than the dealer's, and wrong public shares that hide it.
@@ -102,100 +102,100 @@ describe('the room of a rotation', () => {
     })
     dealTo(lie)
     join(5, undefined, undefined, 5, rotation.presentPublicShares.with(0, rotation.presentPublicShares[2] ?? assert.fail()))
-    assert.deepEqual([room.verdicts.context(), room.board.said('join', member(5)), room.candidates()], [undefined, [], []])
+    assert.deepEqual([session.blame.context(), session.board.said('join', member(5)), session.candidates()], [undefined, [], []])
     join(6)
-    assert.deepEqual(room.verdicts.context()?.presentPublicShares, rotation.presentPublicShares)
+    assert.deepEqual(session.blame.context()?.presentPublicShares, rotation.presentPublicShares)
     assert.deepEqual(
-      room.candidates().map(({ dealing }) => dealing.dealer),
+      session.candidates().map(({ dealing }) => dealing.dealer),
       [6],
     )
-    assert.equal(room.verdicts.faultOf(member(5))?.rule, 'BAD_DEALING')
+    assert.equal(session.blame.faultOf(member(5))?.rule, 'BAD_DEALING')
     join(5)
     assert.deepEqual(
       raised.map(({ guilty, against }) => [guilty, against]),
       [[5, { publicShares: packedShares(rotation.presentPublicShares) }]],
     )
-    room.close()
+    session.close()
   })
 
   it('takes the dealing that was agreed on, also after two others of its dealer', () => {
-    const { room, join, dealTo, deal, rotation } = open(21n)
+    const { session, join, dealTo, deal, rotation } = open(21n)
     for (let author = 1; author <= 8; author++) join(author)
     const agreed = deal(2)
     for (const at of [2, 3]) dealTo({ ...agreed, ciphertexts: agreed.ciphertexts.with(1, agreed.ciphertexts[at] ?? null) })
     dealTo(agreed)
     const hash = dealingHash(rotation, agreed)
-    const isHeld = (): boolean => room.candidates(true).some((candidate) => candidate.hash === hash)
+    const isHeld = (): boolean => session.candidates(true).some((candidate) => candidate.hash === hash)
     assert.equal(isHeld(), false)
-    room.choose([{ dealer: agreed.dealer, hash }])
+    session.choose([{ dealer: agreed.dealer, hash }])
     dealTo(agreed)
     assert.equal(isHeld(), true)
   })
 
   it('tells nobody of complaints about dealings that are not there', () => {
-    const { room, sent, join, deal, complain } = open(21n)
+    const { session, sent, join, deal, complain } = open(21n)
     for (let author = 1; author <= 8; author++) join(author)
     sent.length = 0
     complain(2, deal(2))
     complain(2, deal(3))
-    assert.deepEqual([sent.length, room.verdicts.complaints().length], [0, 0])
+    assert.deepEqual([sent.length, session.blame.complaints().length], [0, 0])
   })
 
   it('A33 takes no join with another’s key, whatever joined before: a complaint about a dealing with it would open an honest share', () => {
-    const { room, join, dealTo, deal, joinKeys, secretOf } = open(21n)
+    const { session, join, dealTo, deal, joinKeys, secretOf } = open(21n)
     const stolen = joinKeys[4] ?? '0x'
     join(5)
     join(6)
     join(6, stolen, secretOf(6))
     assert.deepEqual(
-      room.board.said('join', member(6)).map(({ joinKey }) => joinKey),
+      session.board.said('join', member(6)).map(({ joinKey }) => joinKey),
       [joinKeys[5]],
     )
     const dealing = deal(2)
     dealTo({ ...dealing, joinKeys: dealing.joinKeys.with(5, stolen) })
-    assert.deepEqual(room.candidates(true), [])
+    assert.deepEqual(session.candidates(true), [])
     // Two keys of its own are two joins, and a fault.
     join(7)
     join(7, joinKeys[7], secretOf(8))
-    assert.equal(room.board.said('join', member(7)).length, 2)
-    assert.equal(room.verdicts.faultOf(member(7))?.rule, 'EQUIVOCATION')
-    room.close()
+    assert.equal(session.board.said('join', member(7)).length, 2)
+    assert.equal(session.blame.faultOf(member(7))?.rule, 'EQUIVOCATION')
+    session.close()
   })
 
   it('hears no join any more from a producer that brings worthless ones, but all from the others', () => {
-    const { room, join, secretOf } = open(23n)
+    const { session, join, secretOf } = open(23n)
     const [flooder, late] = [5, 6]
     for (let at = 0; at < VAIN_JOINS; at++) join(late, undefined, secretOf(flooder), flooder)
     join(late, undefined, undefined, flooder)
-    assert.deepEqual(room.board.said('join', member(late)), [])
+    assert.deepEqual(session.board.said('join', member(late)), [])
     join(late)
-    assert.equal(room.board.said('join', member(late)).length, 1)
-    room.close()
+    assert.equal(session.board.said('join', member(late)).length, 1)
+    session.close()
   })
 
   it('A33 blames nobody for complaining about each of two dealings of one dealer, and tells the chain of both', () => {
-    const { room, raised, join, dealTo, deal, complain } = open(22n)
+    const { session, raised, join, dealTo, deal, complain } = open(22n)
     for (const author of [2, 6]) join(author)
     const { ciphertexts, ...honest } = deal(2)
     const bad = [ciphertexts[2] ?? null, ciphertexts[3] ?? null].map((text) => ({ ...honest, ciphertexts: ciphertexts.with(1, text) }))
     for (const dealing of bad) dealTo(dealing)
     for (const dealing of bad) complain(2, dealing)
-    assert.equal(room.verdicts.faultOf(member(2)), undefined)
-    assert.equal(room.verdicts.faultOf(member(6))?.rule, 'EQUIVOCATION')
+    assert.equal(session.blame.faultOf(member(2)), undefined)
+    assert.equal(session.blame.faultOf(member(6))?.rule, 'EQUIVOCATION')
     assert.deepEqual(
-      room.verdicts.complaints().map(({ guilty }) => guilty),
+      session.blame.complaints().map(({ guilty }) => guilty),
       ['dealer', 'dealer'],
     )
     assert.deepEqual(
       raised.map(({ dealing }) => dealing.ciphertexts[1]),
       bad.map((dealing) => dealing.ciphertexts[1]),
     )
-    room.close()
+    session.close()
   })
 
   it('A33 shows all a member’s join as soon as a dealing names another key for it, whichever comes first', () => {
     for (const isJoinFirst of [true, false]) {
-      const { room, sent, join, dealTo, deal, joinKeys } = open(24n)
+      const { session, sent, join, dealTo, deal, joinKeys } = open(24n)
       const dealing = deal(2)
       const other = { ...dealing, joinKeys: dealing.joinKeys.with(2, joinKeys[7] ?? null) }
       if (isJoinFirst) join(3)
@@ -209,12 +209,12 @@ describe('the room of a rotation', () => {
       sent.length = 0
       join(4)
       assert.ok(told().has(5) && !told().has(6))
-      room.close()
+      session.close()
     }
   })
 
   it('A33 says no joins again for keys that a dealer makes up: none where its dealing is bad, otherwise each once', async () => {
-    const { room, scheduler, join, joinsSentTo, dealTo, deal, joinKeys } = open(25n)
+    const { session, scheduler, join, joinsSentTo, dealTo, deal, joinKeys } = open(25n)
     for (const author of [1, 2, 3, 4]) join(author)
     const honest = deal(2)
     const madeUp = { ...honest, joinKeys: honest.joinKeys.map((own, at) => (at < 4 ? (joinKeys[(at + 1) % 4] ?? null) : own)) }
@@ -227,20 +227,20 @@ describe('the room of a rotation', () => {
     join(6)
     await scheduler.run(3_500, () => false)
     assert.deepEqual(joinsSentTo(6), [])
-    room.close()
+    session.close()
   })
 
   it('A33 tells the chain of a bad commitment also when the dealer’s join comes after it', () => {
-    const { room, raised, join, dealTo, deal } = open(23n)
+    const { session, raised, join, dealTo, deal } = open(23n)
     const honest = deal(2)
     dealTo({ ...honest, commitments: honest.commitments.with(1, `0x${'00'.repeat(128)}`) })
-    assert.equal(room.verdicts.faultOf(member(6))?.rule, 'BAD_DEALING')
+    assert.equal(session.blame.faultOf(member(6))?.rule, 'BAD_DEALING')
     assert.deepEqual(raised, [])
     join(6)
     assert.deepEqual(
       raised.map(({ against }) => against),
       [{ place: 1 }],
     )
-    room.close()
+    session.close()
   })
 })

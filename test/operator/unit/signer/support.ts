@@ -51,7 +51,7 @@ export async function withShare(dataDir: string): Promise<PublicKey> {
   return groupKey
 }
 
-/** What a node has that announces no votes. */
+/** What a node has that announces no attestations. */
 export const unannounced = { coversAttestation: () => false }
 
 /** For assert.throws and assert.rejects: an error with this code. */

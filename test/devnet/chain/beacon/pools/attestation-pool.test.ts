@@ -7,7 +7,7 @@ import { BitArray } from '@chainsafe/ssz'
 import { ssz } from '@lodestar/types'
 import { AttestationPool } from '../../../../../devnet/chain/beacon/pools/attestation-pool.ts'
 
-it('a block that comes late drops the votes of committees that it has drawn again, and no others', () => {
+it('a block that comes late drops the attestations of committees that it has drawn again, and no others', () => {
   const pool = new AttestationPool()
   const signature = SecretKey.fromKeygen(new Uint8Array(32).fill(1)).sign(new Uint8Array(32)).toBytes()
   const slots = [5, 7, 8, 11, 12, 15]
@@ -19,7 +19,7 @@ it('a block that comes late drops the votes of committees that it has drawn agai
   // In time: its epoch is 3, committees until epoch 4 are drawn.
   pool.forgetRedrawn(15)
   assert.deepEqual(kept(), slots)
-  // A vote of epoch 1 comes after votes of epoch 3.
+  // An attestation of epoch 1 comes after attestations of epoch 3.
   pool.forgetRedrawn(6)
   assert.deepEqual(kept(), [5, 7, 8, 11])
 })

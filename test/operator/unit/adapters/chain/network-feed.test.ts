@@ -11,7 +11,7 @@ import { openStore, type SqliteStore } from '../../../../../operator/adapters/st
 import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
 import type { NetworkState } from '../../../../../upkeep/core/network.ts'
 import { SimulatedChain } from '../../../../support/adapters/simulated-chain.ts'
-import { randomAct } from '../../../../support/network/draws-actions.ts'
+import { randomAction } from '../../../../support/network/draws-actions.ts'
 import { ContractLife, performAlike } from '../../../../support/network/draws-life.ts'
 import { DrawsModel } from '../../../../support/network/draws-model.ts'
 import { startNetwork } from '../../../../support/network/network.ts'
@@ -55,7 +55,7 @@ test('events tell of every change: after whatever people do, the feed has what t
   let epoch = 2
   for (let i = 0; i < ACTS || feed.head.state.pools.size < 3; i++) {
     epoch += randomInt(2)
-    await performAlike(randomAct(model, epoch), [model, life])
+    await performAlike(randomAction(model, epoch), [model, life])
     while (model.queue.length > 0 && model.seedEpoch() < epoch) {
       await performAlike({ epoch, do: 'draw', pool: 0, seedEpoch: 0, drawn: null }, [model, life])
     }
@@ -190,8 +190,9 @@ test('while the client lacks the final block’s state, what was saved serves, o
   const { hash } = (await chain.rpc.block(chain.final)) ?? {}
   await helpers.mine(2)
   chain.answer = (method, [, at]) => {
-    const isForgotten = (at as { readonly blockHash?: string } | undefined)?.blockHash === hash || at === `0x${chain.final?.toString(16)}`
-    if (method === 'eth_call' && isForgotten) throw new ChainError('REFUSED', 'missing trie node', { rpcCode: -32_000 })
+    const beganBeforeRestore =
+      (at as { readonly blockHash?: string } | undefined)?.blockHash === hash || at === `0x${chain.final?.toString(16)}`
+    if (method === 'eth_call' && beganBeforeRestore) throw new ChainError('REFUSED', 'missing trie node', { rpcCode: -32_000 })
   }
   const restarted = await chain.follow(store)
   assert.deepEqual([idsOf(restarted.final.state), idsOf(restarted.head.state)], [[1], [1, 2]])

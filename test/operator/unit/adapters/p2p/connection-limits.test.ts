@@ -9,7 +9,7 @@ import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { frugalNoise, type MessageStream } from '../../../../../operator/adapters/p2p/encryption.ts'
+import { type MessageStream, meteredNoise } from '../../../../../operator/adapters/p2p/encryption.ts'
 import { headerOf, protocolOf } from '../../../../../operator/adapters/p2p/envelopes.ts'
 import { frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
@@ -143,7 +143,7 @@ describe('the limits below the channels', () => {
     const budget = new PeerBudget(({ message }) => offences.push(message))
     const host = await createLibp2p({
       ...{ addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] }, transports: [tcp()] },
-      ...{ connectionEncrypters: [frugalNoise(() => budget)], streamMuxers: [boundedYamux()] },
+      ...{ connectionEncrypters: [meteredNoise(() => budget)], streamMuxers: [boundedYamux()] },
     })
     test.after(() => host.stop())
     const { socket, decrypted } = await (await setUp(test)).dial(host.getMultiaddrs()[0])
@@ -197,25 +197,25 @@ describe('the limits below the channels', () => {
     assert.deepEqual([got, refusals()], [[1, 2], []])
   })
 
-  it('pass all that the channels allow at once, in both directions: the largest blocks, and the votes of 200 seats', async (test) => {
+  it('pass all that the channels allow at once, in both directions: the largest blocks, and the attestations of 200 seats', async (test) => {
     const [one, two] = [await startNode(test, 1), await startNode(test, 2)]
     const registered = await Promise.all(
       [one, two].map(({ address }, at) => registeredAt(at + 1, String(address).replace(/\/p2p\/.*/, ''))),
     )
     const block = randomBytes(CHANNEL_LIMITS.duty.frame)
-    const got = { blocks: 0, votes: 0 }
+    const got = { blocks: 0, attestations: 0 }
     const ends = [one.node.of(ONE), two.node.of(TWO)]
     for (const { node } of [one, two]) node.setPeers(registered)
-    for (const end of ends) end.onMessage('duty', (_, bytes) => void (block.equals(bytes) ? got.blocks++ : got.votes++))
+    for (const end of ends) end.onMessage('duty', (_, bytes) => void (block.equals(bytes) ? got.blocks++ : got.attestations++))
     await until('connected', () => [one, two].every(({ node }) => node.status()[0]?.connected))
     const send = (bytes: Uint8Array): void => ends.forEach((end) => void end.send(end.self === ONE ? TWO : ONE, 'duty', bytes))
     stopClock(test)
     // Twenty messages for each seat, and each in a packet of its own.
-    for (let vote = 0; vote < 4_000; vote++) {
+    for (let attestation = 0; attestation < 4_000; attestation++) {
       send(Buffer.alloc(250))
       await nextTurn()
     }
-    await until('all votes', () => got.votes === 8_000, 60_000)
+    await until('all attestations', () => got.attestations === 8_000, 60_000)
     for (let blocks = 2; blocks <= 4; blocks += 2) {
       send(block)
       await until('the blocks', () => got.blocks === blocks, 60_000)

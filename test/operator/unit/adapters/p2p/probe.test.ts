@@ -5,7 +5,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { parsePeerAddress } from '../../../../../operator/adapters/p2p/identity.ts'
 import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
-import { isAnswering } from '../../../../../operator/adapters/p2p/probe.ts'
+import { probePeer } from '../../../../../operator/adapters/p2p/probe.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { operatorOf, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 
@@ -17,7 +17,7 @@ it('a peer answers where it listens, also to its own doppelganger, and nobody el
   const place = String(network.addresses()[0]).replace(/\/p2p\/.*/, '')
   const at = async (producer: number, address: string, own = [multiaddr(address)]) => {
     const registered = await registeredAt(producer, address)
-    return isAnswering(parsePeerAddress(registered.address, operatorOf(producer)), 2_000, own)
+    return probePeer(parsePeerAddress(registered.address, operatorOf(producer)), 2_000, own)
   }
   assert.equal(await at(1, place), true)
   assert.equal(await at(2, place), false)

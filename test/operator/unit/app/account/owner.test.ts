@@ -8,17 +8,17 @@ import { makeKeys } from '../../../../../operator/app/account/keys.ts'
 import { register, registrations } from '../../../../../operator/app/account/register.ts'
 import { restoreBond, restoringTransaction } from '../../../../../operator/app/account/restore-bond.ts'
 import { publicKeysOf } from '../../../../../operator/signer/open.ts'
-import { ETH, type LivingNetwork, startLivingNetwork } from '../../../../dapp/support/active-network.ts'
+import { type ActiveNetwork, ETH, startActiveNetwork } from '../../../../dapp/support/active-network.ts'
 import { folderWithPassword } from '../../../../support/passwords.ts'
 
 describe('what an owner does for a producer', () => {
   const { folder, passwordFile } = folderWithPassword()
   const keyFile = join(folder, 'wallet')
-  let chain: LivingNetwork
-  let payer: Awaited<ReturnType<LivingNetwork['personWith']>>
+  let chain: ActiveNetwork
+  let payer: Awaited<ReturnType<ActiveNetwork['personWith']>>
 
   before(async () => {
-    chain = await startLivingNetwork()
+    chain = await startActiveNetwork()
     payer = await chain.personWith(100n * ETH)
     writeFileSync(keyFile, payer.privateKey)
   })

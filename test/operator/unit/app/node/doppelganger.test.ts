@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { type Heard, Heartbeats } from '../../../../../operator/adapters/p2p/heartbeats.ts'
+import { type HeartbeatReport, Heartbeats } from '../../../../../operator/adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
 import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
-import { assertAlone, HEARTBEAT_MS, watchDoppelgangers } from '../../../../../operator/app/node/doppelganger.ts'
+import { assertNoDoppelganger, HEARTBEAT_MS, watchDoppelgangers } from '../../../../../operator/app/node/doppelganger.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
@@ -22,8 +22,8 @@ async function start(t: TestContext, producer: number) {
 }
 
 describe('an operator that starts', { concurrency: true }, () => {
-  const look = async (peers: Parameters<typeof assertAlone>[0]['peers']) =>
-    assertAlone({ heartbeats: await heartbeatsOf(1, 1), selves: [toProducerId(1)], peers, listen: LISTEN, log: recordingLog() })
+  const look = async (peers: Parameters<typeof assertNoDoppelganger>[0]['peers']) =>
+    assertNoDoppelganger({ heartbeats: await heartbeatsOf(1, 1), selves: [toProducerId(1)], peers, listen: LISTEN, log: recordingLog() })
 
   it('finds a doppelganger at its registered address, without any peer', async (t) => {
     const { node, card } = await start(t, 1)
@@ -52,7 +52,7 @@ describe('an operator that runs', () => {
   const SINCE = 1_000 * SLOT_MS
 
   /** Lets the peers give these answers, one for each heartbeat. The first `failures` tries to distrust the records fail. */
-  async function watch(answers: readonly Partial<Heard>[], { head = 1_000, now = SINCE, failures = 0 } = {}) {
+  async function watch(answers: readonly Partial<HeartbeatReport>[], { head = 1_000, now = SINCE, failures = 0 } = {}) {
     const clock = new TestClock()
     await clock.advanceTo(now)
     const [told, noted, ends]: [number[], number[], string[]] = [[], [], []]

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { BeaconNode } from '../../../../../ethereum/core/ports/beacon.ts'
 import { distrust, presentOf, resume, resumeAfterJumps } from '../../../../../operator/app/node/sync-status.ts'
 import type { Expected } from '../../../../../operator/core/ports/keys.ts'
-import type { Occasion } from '../../../../../operator/core/ports/signer.ts'
+import type { SigningScope } from '../../../../../operator/core/ports/signer.ts'
 import { recordingLog, settle, slot, TestClock } from '../../duties/support.ts'
 
 const SLOT_MS = 12_000
@@ -43,7 +43,7 @@ describe('the present', () => {
 
   it('is not before the slot in which peers have heard this node, and the records must reach that slot', async () => {
     const told: number[] = []
-    const signers = [{ isClockJumpSettled: () => false, resume: (_: Occasion, { heartbeat }: Expected) => told.push(heartbeat) > 0 }]
+    const signers = [{ isClockJumpSettled: () => false, resume: (_: SigningScope, { heartbeat }: Expected) => told.push(heartbeat) > 0 }]
     const clock = new TestClock()
     await clock.advanceTo(1_000 * SLOT_MS)
     const resumeWith = (heard: number) =>
@@ -55,7 +55,7 @@ describe('the present', () => {
   })
 
   it('is told to the signer at the start, and again after each jump of the clock until the chain has told it', async () => {
-    const told: Occasion[] = []
+    const told: SigningScope[] = []
     let isOver = false
     let isSilent = false
     const signer = {
@@ -63,7 +63,7 @@ describe('the present', () => {
         if (isSilent) throw new Error('the signer process has not answered')
         return isOver
       },
-      resume(present: Occasion, expected: Expected) {
+      resume(present: SigningScope, expected: Expected) {
         assert.deepEqual(expected, { announced: present.slot - 5, heartbeat: -1 })
         told.push(present)
         isOver = false

@@ -48,6 +48,6 @@ it('does not go by the slots of a beacon node before it knows that this is the r
 
   const signer = await openSigner({ dataDir, password })
   t.after(() => signer.close())
-  const vote = { slot: 64 as Slot, sourceEpoch: 1 as Epoch, targetEpoch: 2 as Epoch, signingRoot: rootOf(1) }
-  assert.match(signer.shares.signAttestation({ poolId: 1 as PoolId, round: 0, ...vote }), /^0x/)
+  const attestation = { slot: 64 as Slot, sourceEpoch: 1 as Epoch, targetEpoch: 2 as Epoch, signingRoot: rootOf(1) }
+  assert.match(signer.shares.signAttestation({ poolId: 1 as PoolId, round: 0, ...attestation }), /^0x/)
 })

@@ -3,4 +3,4 @@ import type { Scheduler } from '../../../simulation/scheduler.ts'
 import type { CeremonyChain } from './chain.ts'
 
 /** What every member of a simulated ceremony lives in. */
-export type Surroundings = { readonly scheduler: Scheduler; readonly network: SimNetwork; readonly chain: CeremonyChain }
+export type Environment = { readonly scheduler: Scheduler; readonly network: SimNetwork; readonly chain: CeremonyChain }

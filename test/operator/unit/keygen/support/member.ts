@@ -14,7 +14,7 @@ import { ProcessClock } from '../../../simulation/scheduler.ts'
 import { password } from '../../signer/support.ts'
 import { GENESIS_MS, SLOT_MS, SLOTS_PER_EPOCH } from './chain.ts'
 import { depositRoot } from './deposits.ts'
-import type { Surroundings } from './environment.ts'
+import type { Environment } from './environment.ts'
 import { type JobDisk, jobQueue } from './queue.ts'
 
 /** Changes what a faulty member does: any port of its own. */
@@ -34,13 +34,13 @@ export class Member {
   /** Called at each first entry of a stage in a process. */
   onStage: (stage: CeremonyStage) => void = () => {}
   ecdsaChecks = 0
-  readonly #world: Surroundings
+  readonly #world: Environment
   readonly #jobs: JobDisk = new Map()
   readonly #tamper: Tamper
   #signer: Signer | undefined
   #kill: (() => void) | undefined
 
-  constructor(world: Surroundings, options: { readonly id: ProducerId; readonly dataDir: string; readonly tamper: Tamper }) {
+  constructor(world: Environment, options: { readonly id: ProducerId; readonly dataDir: string; readonly tamper: Tamper }) {
     this.#world = world
     this.id = options.id
     this.dataDir = options.dataDir

@@ -9,7 +9,7 @@ import { Random } from '../../../simulation/random.ts'
 import { Scheduler } from '../../../simulation/scheduler.ts'
 import { folderOf, password, scryptCost } from '../../signer/support.ts'
 import { CeremonyChain, producerOf, type SendFailure } from './chain.ts'
-import type { Surroundings } from './environment.ts'
+import type { Environment } from './environment.ts'
 import { Member, type Tamper } from './member.ts'
 
 const START = 1_000_000
@@ -17,7 +17,7 @@ const START = 1_000_000
 export const CALM: Weather = { drop: 0, duplicate: 0, maxDelayMs: 50, partitions: 0 }
 export const STORM: Weather = { drop: 0.3, duplicate: 0.2, maxDelayMs: 3_000, partitions: 2 }
 
-export type World = Surroundings & {
+export type World = Environment & {
   readonly members: readonly Member[]
   /** Runs until the condition holds; fails when it does not within so many milliseconds of virtual time. */
   until(what: string, isDone: () => boolean, withinMs?: number): Promise<void>

@@ -101,7 +101,7 @@ describe('QBFT engine', () => {
     assert.equal(cluster.faults.length, 0)
   })
 
-  it('answers a member that asks in all rounds at once a few times only, if the value is a block; a vote more often', () => {
+  it('answers a member that asks in all rounds at once a few times only, if the value is a block; an attestation more often', () => {
     const answers = (value: string): number => {
       const cluster = new Cluster()
       cluster.startAll(() => value)

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { toEpoch, toRoot } from '../../../../../ethereum/core/parse.ts'
-import { finalPartOf } from '../../../../../operator/protocol/state/finalized-state.ts'
-import { signingTerm, standingOf } from '../../../../../operator/protocol/state/terms.ts'
+import { finalizedStateOf } from '../../../../../operator/protocol/state/finalized-state.ts'
+import { phaseOf, signingTerm } from '../../../../../operator/protocol/state/terms.ts'
 import { NO_NETWORK, type Pool } from '../../../../../upkeep/core/network.ts'
 import { networkOf, poolOf } from '../../../../upkeep/support.ts'
 
 const first = { round: 1, from: toEpoch(0) }
 const rotated = poolOf(1, { terms: [first, { round: 5, from: toEpoch(104) }], publicSharesHash: toRoot(`0x${'55'.repeat(32)}`) })
 const finalAt = (epoch: number, pool: Pool, earlier = NO_NETWORK) =>
-  finalPartOf(networkOf([], [pool]), toEpoch(epoch), earlier).pools.get(pool.id)
+  finalizedStateOf(networkOf([], [pool]), toEpoch(epoch), earlier).pools.get(pool.id)
 
 describe('the final part of a head', () => {
   it('has a takeover only if the epoch of its result is final', () => {
@@ -20,7 +20,7 @@ describe('the final part of a head', () => {
 
   it('ends no attempt that the head alone has ended, and has no pool without a validator', () => {
     const ended = { ...rotated, isEnding: true, isClosed: true, replacement: { ...rotated.replacement, lastDraw: 9 } }
-    assert.equal(standingOf(finalAt(100, ended) ?? assert.fail(), { round: 5, attempt: 1 }), 'to come')
+    assert.equal(phaseOf(finalAt(100, ended) ?? assert.fail(), { round: 5, attempt: 1 }), 'to come')
     assert.equal(finalAt(100, poolOf(1, { validatorIndex: undefined })), undefined)
   })
 

@@ -151,8 +151,8 @@ export function terms({ head, finalized = head, finalizedEpoch, open }: Known): 
   }
 }
 
-/** A vote for an epoch, with the checkpoint before as its source. */
-export const voteFor = (round: number, epoch: number, change: { readonly source?: number; readonly root?: number } = {}) => ({
+/** An attestation for an epoch, with the checkpoint before as its source. */
+export const attestationFor = (round: number, epoch: number, change: { readonly source?: number; readonly root?: number } = {}) => ({
   poolId: POOL,
   round,
   slot: (epoch * SLOTS_PER_EPOCH) as Slot,
@@ -161,8 +161,8 @@ export const voteFor = (round: number, epoch: number, change: { readonly source?
   signingRoot: rootOf(change.root ?? epoch % 250),
 })
 
-/** Returns why the node does not sign this vote. Undefined if it signs. */
-export const refusalOf = (node: Node, request: ReturnType<typeof voteFor>): string | undefined =>
+/** Returns why the node does not sign this attestation. Undefined if it signs. */
+export const refusalOf = (node: Node, request: ReturnType<typeof attestationFor>): string | undefined =>
   node.signer.shares.checkAttestation(request)
 
 export const blockAt = (round: number, slot: number) => ({

@@ -16,6 +16,7 @@ import { field } from '../../protocol/bls/support.ts'
 import { rotationFrom } from '../../protocol/resharing/support.ts'
 import { password, rootOf, withCode } from '../support.ts'
 import {
+  attestationFor,
   blockAt,
   dealAll,
   joinAll,
@@ -29,7 +30,6 @@ import {
   rotationOf,
   termOf,
   terms,
-  voteFor,
 } from './rotation-support.ts'
 
 const sharesIn = (dataDir: string): readonly string[] => readdirSync(join(dataDir, 'signer', 'shares')).sort()
@@ -193,7 +193,7 @@ describe('the terms of shares', () => {
     const both = [termOf(old, 0), termOf(young, 20)]
     const learn = (known: ReturnType<typeof terms>) => [before, after].forEach((node) => void node.signer.shares.learn(known))
     const states = (epoch: number) =>
-      [refusalOf(before, voteFor(0, epoch)), refusalOf(after, voteFor(1, epoch))].map((refusal) => refusal?.split(':')[0])
+      [refusalOf(before, attestationFor(0, epoch)), refusalOf(after, attestationFor(1, epoch))].map((refusal) => refusal?.split(':')[0])
 
     learn(terms({ head: first, finalizedEpoch: 13 }))
     assert.deepEqual(states(15), [undefined, 'OTHER_TERM'])
@@ -210,7 +210,7 @@ describe('the terms of shares', () => {
     assert.deepEqual(states(20), ['OTHER_TERM', undefined])
     assert.match(before.signer.shares.checkBlock(blockAt(0, 80)) ?? '', /^OTHER_TERM/)
     assert.equal(after.signer.shares.checkBlock(blockAt(1, 80)), undefined)
-    assert.throws(() => before.signer.shares.signAttestation(voteFor(0, 20)), withCode('OTHER_TERM'))
+    assert.throws(() => before.signer.shares.signAttestation(attestationFor(0, 20)), withCode('OTHER_TERM'))
     assert.throws(() => after.signer.shares.signBlock(blockAt(1, 79)), withCode('OTHER_TERM'))
     assert.throws(
       () => before.signer.shares.signRoot({ poolId: POOL, round: 0, epoch: 20 as never, signingRoot: rootOf(1) }),
@@ -229,29 +229,29 @@ describe('the terms of shares', () => {
     const open = { round: 1, attempt: 1 }
     dealer.signer.shares.learn(terms({ head, finalizedEpoch: 10, open }))
     await dealer.signer.rotation.deal(context, namedBy(keys, context))
-    assert.equal(refusalOf(dealer, voteFor(0, 15)), undefined, 'a dealing does not bind')
+    assert.equal(refusalOf(dealer, attestationFor(0, 15)), undefined, 'a dealing does not bind')
     await dealer.signer.rotation.pledge(context)
     // A result of epoch 9 takes over in epoch 13, one of epoch 10 in epoch 14. All blocks before epoch 10 are final.
-    assert.equal(refusalOf(dealer, voteFor(0, 13)), undefined)
-    assert.match(refusalOf(dealer, voteFor(0, 14)) ?? '', /^FINALITY_BEHIND/)
+    assert.equal(refusalOf(dealer, attestationFor(0, 13)), undefined)
+    assert.match(refusalOf(dealer, attestationFor(0, 14)) ?? '', /^FINALITY_BEHIND/)
     await restart(dealer)
-    assert.match(refusalOf(dealer, voteFor(0, 13)) ?? '', /^FINALITY_BEHIND/, 'nothing is known yet')
+    assert.match(refusalOf(dealer, attestationFor(0, 13)) ?? '', /^FINALITY_BEHIND/, 'nothing is known yet')
     dealer.signer.shares.learn(terms({ head, finalizedEpoch: 11, open }))
-    assert.equal(refusalOf(dealer, voteFor(0, 14)), undefined)
-    assert.match(refusalOf(dealer, voteFor(0, 15)) ?? '', /^FINALITY_BEHIND/)
+    assert.equal(refusalOf(dealer, attestationFor(0, 14)), undefined)
+    assert.match(refusalOf(dealer, attestationFor(0, 15)) ?? '', /^FINALITY_BEHIND/)
     // A client that has fallen behind shows a state from before the draw.
     dealer.signer.shares.learn(terms({ head, finalizedEpoch: 5 }))
-    assert.match(refusalOf(dealer, voteFor(0, 14)) ?? '', /^FINALITY_BEHIND/)
+    assert.match(refusalOf(dealer, attestationFor(0, 14)) ?? '', /^FINALITY_BEHIND/)
     // A member that has not signed the result goes on.
     idle.signer.shares.learn(terms({ head, finalizedEpoch: 3, open }))
-    assert.equal(refusalOf(idle, voteFor(0, 16)), undefined)
+    assert.equal(refusalOf(idle, attestationFor(0, 16)), undefined)
     // The attempt has failed, and the next one goes on; then other members are drawn.
     for (const later of [
       { round: 1, attempt: 2 },
       { round: 4, attempt: 1 },
     ]) {
       dealer.signer.shares.learn(terms({ head, finalizedEpoch: 11, open: later }))
-      assert.equal(refusalOf(dealer, voteFor(0, 16)), undefined)
+      assert.equal(refusalOf(dealer, attestationFor(0, 16)), undefined)
     }
   })
 
@@ -261,22 +261,22 @@ describe('the terms of shares', () => {
     const young = await rotate(old, { round: 1, nodes: nodes.slice(2) })
     const [both, fresh] = [young.nodes[0] ?? assert.fail(), young.nodes[3] ?? assert.fail()]
     both.signer.shares.learn(terms({ head: [termOf(old, 0)], finalizedEpoch: 16 }))
-    both.signer.shares.signAttestation(voteFor(0, 18))
+    both.signer.shares.signAttestation(attestationFor(0, 18))
     const known = terms({ head: [termOf(old, 0), termOf(young, 20)], finalizedEpoch: 18 })
     for (const node of [both, fresh]) {
       node.signer.shares.learn(known)
-      assert.match(refusalOf(node, voteFor(1, 20, { source: 17 })) ?? '', /^SOURCE_TOO_OLD/)
-      assert.equal(refusalOf(node, voteFor(1, 20, { source: 18 })), undefined)
+      assert.match(refusalOf(node, attestationFor(1, 20, { source: 17 })) ?? '', /^SOURCE_TOO_OLD/)
+      assert.equal(refusalOf(node, attestationFor(1, 20, { source: 18 })), undefined)
     }
     // In both clusters: the old term's last duty may come after the new one's first, and no rule is broken by it.
-    both.signer.shares.signAttestation(voteFor(1, 20, { source: 19 }))
-    both.signer.shares.signAttestation(voteFor(0, 19, { source: 18 }))
-    assert.match(refusalOf(both, voteFor(0, 19, { source: 17, root: 3 })) ?? '', /^DOUBLE_VOTE/)
+    both.signer.shares.signAttestation(attestationFor(1, 20, { source: 19 }))
+    both.signer.shares.signAttestation(attestationFor(0, 19, { source: 18 }))
+    assert.match(refusalOf(both, attestationFor(0, 19, { source: 17, root: 3 })) ?? '', /^DOUBLE_VOTE/)
     // Also by the database alone, whatever becomes of the share.
     await restart(fresh)
     fresh.signer.shares.learn(terms({ head: [{ ...termOf(young, 20), from: 1 as never }], finalizedEpoch: 18 }))
-    assert.match(refusalOf(fresh, voteFor(1, 20, { source: 17 })) ?? '', /^SOURCE_TOO_OLD/)
-    assert.match(refusalOf(fresh, voteFor(1, 19, { source: 18 })) ?? '', /^TARGET_TOO_OLD/)
+    assert.match(refusalOf(fresh, attestationFor(1, 20, { source: 17 })) ?? '', /^SOURCE_TOO_OLD/)
+    assert.match(refusalOf(fresh, attestationFor(1, 19, { source: 18 })) ?? '', /^TARGET_TOO_OLD/)
     assert.match(fresh.signer.shares.checkBlock(blockAt(1, 79)) ?? '', /^SLOT_TOO_OLD/)
     assert.equal(fresh.signer.shares.checkBlock(blockAt(1, 80)), undefined)
   })
@@ -340,8 +340,8 @@ describe('the terms of shares', () => {
     const known = terms({ head: [termOf(old, 0), termOf(second, 40)], finalizedEpoch: 41 })
     for (const { signer } of [member, absent]) signer.shares.learn(known)
     assert.deepEqual([roundsOf(member), roundsOf(absent)], [['1/2'], []])
-    assert.equal(refusalOf(member, voteFor(1, 41)), undefined)
-    assert.match(refusalOf(absent, voteFor(1, 41)) ?? '', /^UNKNOWN_POOL/)
+    assert.equal(refusalOf(member, attestationFor(1, 41)), undefined)
+    assert.match(refusalOf(absent, attestationFor(1, 41)) ?? '', /^UNKNOWN_POOL/)
   })
 
   it('a share is erased when the members of its cluster were replaced before it could sign', async (test) => {
@@ -352,7 +352,7 @@ describe('the terms of shares', () => {
     member.signer.shares.learn(terms({ head: [termOf(old, 0)], finalizedEpoch: 30, open: { round: 2, attempt: 1 } }))
     const held = () => member.signer.shares.pools().map(({ round }) => round)
     assert.deepEqual(held(), [0])
-    assert.equal(refusalOf(member, voteFor(0, 31)), undefined)
+    assert.equal(refusalOf(member, attestationFor(0, 31)), undefined)
   })
 
   it('a share whose round is older than both known terms is erased, however long the node was away', async (test) => {
@@ -367,7 +367,7 @@ describe('the terms of shares', () => {
     node.signer.shares.learn(terms({ head: [termOf(second, 20), termOf(third, 40)], finalizedEpoch: 38 }))
     assert.deepEqual(held(), [1, 2])
     // Never three clusters for one epoch: each has its own.
-    const signers = (epoch: number) => [0, 1, 2].filter((round) => refusalOf(node, voteFor(round, epoch)) === undefined)
+    const signers = (epoch: number) => [0, 1, 2].filter((round) => refusalOf(node, attestationFor(round, epoch)) === undefined)
     assert.deepEqual([39, 40].map(signers), [[1], [2]])
   })
 

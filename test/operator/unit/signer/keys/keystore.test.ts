@@ -8,7 +8,7 @@ import { bytesToHex } from '../../../../../ethereum/core/parse.ts'
 import { readOperatorPassword } from '../../../../../ethereum/keys/password.ts'
 import { sealWallet, unsealWallet } from '../../../../../ethereum/keys/wallet-file.ts'
 import { blst } from '../../../../../operator/protocol/bls/backend.ts'
-import { readKeystore, stretchPassword, writeKeystore } from '../../../../../operator/signer/keys/keystore.ts'
+import { deriveKey, readKeystore, writeKeystore } from '../../../../../operator/signer/keys/keystore.ts'
 import { folderOf, password, scryptCost, withCode } from '../support.ts'
 
 const secret = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(7))
@@ -59,7 +59,7 @@ describe('EIP-2335 keystores', () => {
     await writeKeystore({
       path,
       secret,
-      password: await stretchPassword(`${vectorPassword}\u0007\u007f\u0085 ﬁn`, kdf),
+      password: await deriveKey(`${vectorPassword}\u0007\u007f\u0085 ﬁn`, kdf),
       description: 'a key',
     })
     assert.equal((await readKeystore(path, 'testpassword🔑 fin')).toHex(), secret.toHex())
@@ -68,7 +68,7 @@ describe('EIP-2335 keystores', () => {
   it('round-trip, readable by the owner only', async (test) => {
     const path = join(folderOf(test), 'key.json')
     for (const kdf of [{ kind: 'pbkdf2' }, { kind: 'scrypt', cost: scryptCost }] as const) {
-      await writeKeystore({ path, secret, password: await stretchPassword(password, kdf), description: 'a key' })
+      await writeKeystore({ path, secret, password: await deriveKey(password, kdf), description: 'a key' })
       assert.equal((await readKeystore(path, password)).toHex(), secret.toHex())
       assert.deepEqual([...(await Keystore.parse(readFileSync(path, 'utf8')).decrypt(password))], [...secret.toBytes()])
       assert.equal(statSync(path).mode & 0o777, 0o600)
@@ -81,7 +81,7 @@ describe('EIP-2335 keystores', () => {
     await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
     writeFileSync(path, '{}')
     await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
-    await writeKeystore({ path, secret, password: await stretchPassword(password, { kind: 'pbkdf2' }), description: '' })
+    await writeKeystore({ path, secret, password: await deriveKey(password, { kind: 'pbkdf2' }), description: '' })
     const other = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(8)).toPublicKey().toHex().slice(2)
     writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), pubkey: other }))
     await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
@@ -89,7 +89,7 @@ describe('EIP-2335 keystores', () => {
 
   it('refuse a cost or an IV that cannot be used, and a file that names no key', async (test) => {
     const path = join(folderOf(test), 'key.json')
-    await writeKeystore({ path, secret, password: await stretchPassword(password, { kind: 'scrypt', cost: 16 }), description: '' })
+    await writeKeystore({ path, secret, password: await deriveKey(password, { kind: 'scrypt', cost: 16 }), description: '' })
     const text = readFileSync(path, 'utf8')
     const endless = [text.replace('"p":1', '"p":1000000'), vectors.pbkdf2.replace('262144', '2000000000')]
     for (const bad of [

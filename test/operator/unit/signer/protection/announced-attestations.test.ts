@@ -12,14 +12,14 @@ import { databaseOf, newSigner, password, rootOf, withCode, withShare } from '..
 const vote = (source: number, target: number) => ({ sourceEpoch: source as Epoch, targetEpoch: target as Epoch })
 const upTo = { slot: 40 as Slot, vote: vote(4, 5) }
 
-/** What a node signs votes with, on a machine's uptime. */
+/** What a node signs attestations with, on a machine's uptime. */
 function nodeOn(database: ProtectionDatabase, boot: string) {
   const announcements = openAnnouncements(database, boot)
   const protection = createSlashingProtection(database, announcements)
   return { protection, key: createOperatorKey(randomOperatorKey(), { database, announcements, gate: openGate(database, announcements) }) }
 }
 
-/** Whether a vote is on disk as soon as it is recorded. */
+/** Whether an attestation is on disk as soon as it is recorded. */
 function isSynced(test: TestContext, epochs: ReturnType<typeof vote>): boolean {
   const database = databaseOf(test)
   const { protection, key } = nodeOn(database, 'first')
@@ -31,14 +31,14 @@ function isSynced(test: TestContext, epochs: ReturnType<typeof vote>): boolean {
 /** Expects records of this slot, and no heartbeat. */
 const since = (announced: number) => ({ announced, heartbeat: -1 })
 
-describe('announced votes', () => {
+describe('announced attestations', () => {
   it('are not synced one by one; those beyond in source or target are', (test) => {
     assert.equal(isSynced(test, vote(4, 5)), false)
     assert.equal(isSynced(test, vote(5, 5)), true)
     assert.equal(isSynced(test, vote(4, 6)), true)
   })
 
-  it('are of a node alone that knows a source: without one every vote is synced', (test) => {
+  it('are of a node alone that knows a source: without one every attestation is synced', (test) => {
     const database = databaseOf(test)
     const { key } = nodeOn(database, 'first')
     key.announce({ slot: 40 as Slot })

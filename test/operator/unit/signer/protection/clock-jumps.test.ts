@@ -6,14 +6,14 @@ it('notices a jump of the clock, also after the clock was ahead for a while', (t
   let ahead = 0
   const now = Date.now
   test.mock.method(Date, 'now', () => now() + ahead)
-  const standstill = watchClockJumps()
+  const clockJumps = watchClockJumps()
   const isOverAt = (ms: number): boolean => {
     ahead = ms
-    return standstill.isOver()
+    return clockJumps.isOver()
   }
   assert.equal(isOverAt(59_000), false)
   assert.equal(isOverAt(90_000), true)
-  standstill.accept()
+  clockJumps.accept()
   assert.equal(isOverAt(90_000), false)
   assert.equal(isOverAt(0), false)
   assert.equal(isOverAt(90_000), true)

@@ -123,11 +123,11 @@ describe('the database of signing records', () => {
     gate.pass(at(9), rootOf(1))
     assert.throws(() => gate.pass(at(9), rootOf(1)), /the disk has failed/)
     const protection = createSlashingProtection(failing, { coversAttestation: () => true })
-    const vote = { publicKey: '0xaa' as PublicKey, sourceEpoch: 1 as Epoch, targetEpoch: 2 as Epoch, signingRoot: rootOf(1) }
+    const attestation = { publicKey: '0xaa' as PublicKey, sourceEpoch: 1 as Epoch, targetEpoch: 2 as Epoch, signingRoot: rootOf(1) }
     const block = { publicKey: '0xaa' as PublicKey, slot: 5 as Slot, signingRoot: rootOf(1) }
-    protection.recordAttestation(vote)
+    protection.recordAttestation(attestation)
     protection.recordBlock(block)
-    assert.throws(() => protection.recordAttestation(vote), /the disk has failed/)
+    assert.throws(() => protection.recordAttestation(attestation), /the disk has failed/)
     assert.throws(() => protection.recordBlock(block), /the disk has failed/)
   })
 

@@ -64,16 +64,18 @@ describe('slashing protection of attestations', () => {
     protection.recordBlock(block(51))
   })
 
-  it('puts a floor in the place of old votes, key by key, and exports it', (test) => {
+  it('puts a floor in the place of old attestations, key by key, and exports it', (test) => {
     const { protection, interchange } = roomOf(test)
     const other = `0x${'bb'.repeat(48)}` as PublicKey
     for (let target = 2; target <= 700; target++) protection.recordAttestation(attestation(target - (target % 2) - 1, target))
     protection.recordAttestation({ ...attestation(1, 2), publicKey: other })
-    const votes = (): readonly string[] =>
-      JSON.parse(interchange.export(chain)).data[0].signed_attestations.map((vote: { target_epoch: string }) => vote.target_epoch)
-    assert.equal(votes().length, 699)
+    const attestations = (): readonly string[] =>
+      JSON.parse(interchange.export(chain)).data[0].signed_attestations.map(
+        (attestation: { target_epoch: string }) => attestation.target_epoch,
+      )
+    assert.equal(attestations().length, 699)
     for (let visit = 0; visit < 4; visit++) protection.forget()
-    assert.deepEqual([votes().length, votes()[0], votes()[1]], [513, '188', '189'])
+    assert.deepEqual([attestations().length, attestations()[0], attestations()[1]], [513, '188', '189'])
     refuses(protection, 'TARGET_TOO_OLD', [187, 188])
     refuses(protection, 'SURROUNDING_VOTE', [186, 701])
     refuses(protection, 'DOUBLE_VOTE', [187, 189, 2])
@@ -82,15 +84,18 @@ describe('slashing protection of attestations', () => {
   })
 
   it('never lets a slashable pair through, whatever is asked in whatever order', (test) => {
-    const votes = fc.array(fc.tuple(fc.integer({ min: 0, max: 8 }), fc.integer({ min: 0, max: 8 }), fc.integer({ min: 1, max: 2 })), {
-      minLength: 30,
-      maxLength: 30,
-    })
+    const attestations = fc.array(
+      fc.tuple(fc.integer({ min: 0, max: 8 }), fc.integer({ min: 0, max: 8 }), fc.integer({ min: 1, max: 2 })),
+      {
+        minLength: 30,
+        maxLength: 30,
+      },
+    )
     const database = databaseOf(test)
     const protection = createSlashingProtection(database, unannounced)
     let run = 0
     fc.assert(
-      fc.property(votes, (requests) => {
+      fc.property(attestations, (requests) => {
         const publicKey = `0x${(++run).toString(16).padStart(96, '0')}` as PublicKey
         const signed = requests
           .map(([source, target, root]) => ({ ...attestation(source, target, root), publicKey }))
