@@ -1,5 +1,6 @@
 import { Command } from 'commander'
 import { versionText } from '../operator/app/version.ts'
+import { deployCommand, verifyCommand } from './deployer/commands.ts'
 import { addBondCommand } from './producer/add-bond.ts'
 import { backupCommand } from './producer/backup.ts'
 import { ceremonyCommand } from './producer/ceremony.ts'
@@ -13,6 +14,7 @@ import { runCommand } from './producer/run.ts'
 import { signerCommand } from './producer/signer.ts'
 import { slashingProtectionCommand } from './producer/slashing-protection.ts'
 import { statusCommand } from './producer/status.ts'
+import { accountCommands, stakerCommands } from './staker/commands.ts'
 import { configureOutput } from './support/run-program.ts'
 
 /**
@@ -21,22 +23,30 @@ import { configureOutput } from './support/run-program.ts'
 export function createProgram(): Command {
   const program = configureOutput(new Command('openpools')).description(
     [
-      'An operator of Open Pools: bonds ETH, keeps shares of validators’ keys together with others, and does their duties.',
+      'Open Pools: stake ETH, or run the validators that it is staked in.',
       '',
-      'Three steps: "keys" makes the keys, "register" bonds ETH under them, "run" does the work. "status" shows how it goes and',
-      '"ceremony" the making of keys; "leave" leaves and takes the bond back. "doctor" finds out what is wrong, also before you register.',
-      '"backup" copies the keys, and "restore" goes on after a disk was lost.',
-      'Each flag with a value can be an environment variable instead: --rpc-url is OPENPOOLS_RPC_URL, and so on.',
+      'A staker begins with "verify" and "stake", a producer with "init", "register" and "run". Whatever spends shows its cost and asks.',
+      'Most flags can be environment variables instead: --rpc-url is OPENPOOLS_RPC_URL, and so on.',
     ].join('\n'),
   )
   program.option('--version', 'show the version').on('option:version', () => {
     process.stdout.write(`${versionText()}\n`)
     process.exit(0)
   })
-  // Commands inherit settings only if the program makes them.
   const working = [keysCommand(), registerCommand(), runCommand(), statusCommand(), ceremonyCommand(), doctorCommand()]
   const safety = [backupCommand(), restoreCommand(), lostShareCommand(), slashingProtectionCommand()]
-  for (const command of [...working, ...safety, addBondCommand(), leaveCommand(), signerCommand()])
-    program.addCommand(command.copyInheritedSettings(program))
+  const groups = {
+    'For stakers:': stakerCommands(),
+    'For producers:': [...working, addBondCommand(), leaveCommand()],
+    'For the keys of producers:': [...safety, signerCommand()],
+    'For anybody:': [verifyCommand(), ...accountCommands(), deployCommand()],
+  }
+  for (const [heading, commands] of Object.entries(groups)) for (const command of commands) program.addCommand(command.helpGroup(heading))
+  inherit(program.helpCommand(false).configureHelp({ ...program.configureHelp(), subcommandTerm: (command) => command.name() }))
   return program
+}
+
+/** Commands inherit how their parent speaks only if the parent makes them. */
+function inherit(parent: Command): void {
+  for (const command of parent.commands) inherit(command.copyInheritedSettings(parent))
 }

@@ -6,7 +6,7 @@ import type { Network } from './network.ts'
 import type { Overview } from './queries.ts'
 
 const OUT_OF_DATE =
-  'Balances have not been counted for too long, so nobody knows the price. Staking opens again after the next count. Anybody can make it: "npm run stake -- count".'
+  'Balances have not been counted for too long, so nobody knows the price. Staking opens again after the next count. Anybody can make it: "openpools count".'
 const ENDED = 'This network has ended. It takes no deposits and no requests any more.'
 
 /** Room is told in steps of 0.01 ETH, rounded down. */

@@ -6,7 +6,7 @@ import {Addresses, Chain, Parameters} from "./types/Parameters.sol";
 
 /// @title The one address from which a client finds everything else
 /// @dev Has the constructor arguments of every other contract. Nothing in it ever changes. Anybody
-///      can deploy these contracts with other parameters: `deploy verify` compares all of them with
+///      can deploy these contracts with other parameters: `openpools verify` compares them with
 ///      the source, the chain and the shipped parameters.
 contract Directory is IDirectory {
     /// @inheritdoc IDirectory

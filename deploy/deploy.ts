@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { BaseWallet } from 'ethers'
+import type { BaseWallet, Provider } from 'ethers'
 import { DeployError } from './errors.ts'
 import type { ProtocolParameters } from './parameters.ts'
 import { type ChainFacts, type NetworkAddresses, planCreations, predictAddresses } from './plan.ts'
-import { type DeployedContract, sendCreations } from './send.ts'
+import { type DeployedContract, type PreparedCreation, prepareCreations, sendCreations } from './send.ts'
 
 export type NetworkRequest = {
   /**
@@ -13,32 +13,34 @@ export type NetworkRequest = {
   readonly signer: BaseWallet
   readonly chain: ChainFacts
   readonly parameters: ProtocolParameters
-  /** Called when all transactions are signed, before the first is sent. */
-  readonly onSending?: (addresses: NetworkAddresses) => void
+  /** What `prepareNetwork` has returned for the same request, if it was called. */
+  readonly prepared?: PreparedNetwork
   /** Called for each contract that is there. */
   readonly onDeployed?: (deployed: DeployedContract) => void
+}
+
+type PlanRequest = Pick<NetworkRequest, 'chain' | 'parameters'> & { readonly provider: Provider; readonly deployer: string }
+type PreparedNetwork = { readonly addresses: NetworkAddresses; readonly creations: readonly PreparedCreation[] }
+
+/** Returns the transactions that deploy all contracts. Needs no key. Throws `DeployError`. */
+export async function prepareNetwork(request: PlanRequest): Promise<PreparedNetwork> {
+  const firstNonce = await untilEstimable(request)
+  const addresses = predictAddresses(request.deployer, firstNonce)
+  const creations = planCreations({ addresses, chain: request.chain, parameters: request.parameters })
+  return { addresses, creations: await prepareCreations({ ...request, firstNonce, creations }) }
 }
 
 /**
  * Deploys all contracts. `addresses.directory` is the one that clients need.
  * @throws DeployError DEPLOYMENT_FAILED or WRONG_ADDRESS, naming the contract.
  */
-export async function deployNetwork({ signer, chain, parameters, onSending, onDeployed }: NetworkRequest): Promise<{
+export async function deployNetwork({ signer, chain, parameters, prepared, onDeployed }: NetworkRequest): Promise<{
   readonly addresses: NetworkAddresses
   readonly contracts: readonly DeployedContract[]
 }> {
-  const firstNonce = await untilEstimable(signer, chain)
-  const addresses = predictAddresses(signer.address, firstNonce)
-  const creations = planCreations({ addresses, chain, parameters })
-  const contracts = await sendCreations({
-    signer,
-    firstNonce,
-    creations,
-    addresses,
-    onSending: () => onSending?.(addresses),
-    onDeployed,
-  })
-  return { addresses, contracts }
+  const { addresses, creations } =
+    prepared ?? (await prepareNetwork({ provider: signer.provider as Provider, deployer: signer.address, chain, parameters }))
+  return { addresses, contracts: await sendCreations({ signer, creations, addresses, onDeployed }) }
 }
 
 /** Seconds to wait for a block on which the creations can be estimated. */
@@ -48,18 +50,18 @@ const PATIENCE_SECONDS = 60
  * Waits until the client can estimate the creations, and returns the nonce of the first. A client
  * estimates on its last block. There the directory has to get its address, and an epoch has to run.
  */
-async function untilEstimable(signer: BaseWallet, { genesisTime }: ChainFacts): Promise<number> {
+async function untilEstimable({ provider, deployer, chain: { genesisTime } }: PlanRequest): Promise<number> {
   for (let waited = 0; ; waited++) {
     const [used, next, head] = await Promise.all([
-      signer.getNonce('latest'),
-      signer.getNonce('pending'),
-      signer.provider?.getBlock('latest'),
+      provider.getTransactionCount(deployer, 'latest'),
+      provider.getTransactionCount(deployer, 'pending'),
+      provider.getBlock('latest'),
     ])
     const hasBegun = (head?.timestamp ?? 0) >= genesisTime
     if (hasBegun && used >= next) return used
     if (waited === PATIENCE_SECONDS) {
       const message = hasBegun
-        ? `an earlier transaction of ${signer.address} is in no block yet: wait for it, or deploy from another account`
+        ? `an earlier transaction of ${deployer} is in no block yet: wait for it, or deploy from another account`
         : 'the last block of the execution client is older than the beacon chain: wait until the chain runs, and the client is synced'
       throw new DeployError('DEPLOYMENT_FAILED', message)
     }

@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
 import { unreadable } from '../ethereum/keys/file-errors.ts'
 import { DeployError } from './errors.ts'
+import { NETWORKS, type NetworkName } from './networks.ts'
 
 const GWEI = 10n ** 9n
 const ETHER = 10n ** 18n
@@ -125,9 +126,6 @@ export const UNITS: ReadonlyMap<keyof ProtocolParameters, Unit> = new Map(
     Object.keys(group.shape).map((name) => [name as keyof ProtocolParameters, unit as Unit] as const),
   ),
 )
-
-export const NETWORKS = ['mainnet', 'devnet'] as const
-export type NetworkName = (typeof NETWORKS)[number]
 
 /** Slots in an epoch of the mainnet preset, which every public network has. */
 const MAINNET_EPOCH = 32n

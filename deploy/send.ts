@@ -1,4 +1,4 @@
-import type { BaseWallet, JsonRpcProvider, TransactionReceipt } from 'ethers'
+import type { BaseWallet, JsonRpcProvider, Provider, TransactionReceipt } from 'ethers'
 import { ethTexts } from '../client/amounts.ts'
 import { isRevert } from '../client/rpc/revert.ts'
 import { broadcast, sign } from '../ethereum/transactions/broadcast.ts'
@@ -14,19 +14,25 @@ export interface DeployedContract {
   readonly gasUsed: bigint
 }
 
+/** A creation with its nonce and its gas limit, and the client's estimate of its gas. */
+export type PreparedCreation = {
+  readonly name: ContractName
+  readonly estimate: bigint
+  readonly transaction: Creation & { readonly nonce: number; readonly gasLimit: bigint }
+}
+
 export type CreationsRequest = {
-  /**
-   * A wallet with a provider. It must send nothing besides, because addresses follow from its
-   * nonces.
-   */
-  readonly signer: BaseWallet
+  readonly provider: Provider
+  readonly deployer: string
   readonly firstNonce: number
   /** The creations in the order of their nonces. */
   readonly creations: Readonly<Record<ContractName, Creation>>
+}
+
+type SendRequest = {
+  readonly signer: BaseWallet
+  readonly creations: readonly PreparedCreation[]
   readonly addresses: NetworkAddresses
-  /** Called when everything is ready, before the first transaction is sent. */
-  readonly onSending?: (() => void) | undefined
-  /** Called for each contract that is there. */
   readonly onDeployed?: ((deployed: DeployedContract) => void) | undefined
 }
 
@@ -35,33 +41,44 @@ const PATIENCE_MS = 900_000
 const NOT_ESTIMATED = '. Nothing was sent. A creation has to fit into a block, and into the gas that the client allows for a call'
 
 /**
- * Creates contracts that know each other's addresses. The client estimates the gas of each. Signs
- * all transactions first, then sends them in order.
- * @throws DeployError TOO_POOR, or DEPLOYMENT_FAILED or WRONG_ADDRESS, which names the contract
+ * Has the client estimate the gas of contracts that know each other's addresses.
+ * @throws DeployError TOO_POOR, or DEPLOYMENT_FAILED, which names the contract
  */
-export async function sendCreations(request: CreationsRequest): Promise<readonly DeployedContract[]> {
-  const { signer, firstNonce, creations, addresses, onSending, onDeployed } = request
-  const provider = signer.provider as JsonRpcProvider
-  const deployer = signer.address
+export async function prepareCreations({
+  provider,
+  deployer,
+  firstNonce,
+  creations,
+}: CreationsRequest): Promise<readonly PreparedCreation[]> {
   const names = Object.keys(creations) as ContractName[]
-  const { maxFeePerGas, maxPriorityFeePerGas } = await provider.getFeeData()
-  const balance = await provider.getBalance(deployer)
-  const values = names.reduce((sum, name) => sum + creations[name].value, 0n)
+  const needed = names.reduce((sum, name) => sum + creations[name].value, 0n)
   // A client estimates nothing for an account that lacks the value.
-  assertAffordable({ deployer, balance, needed: values, what: 'takes more than' })
+  assertAffordable({ deployer, balance: await provider.getBalance(deployer), needed, what: 'takes more than' })
   const blockGasLimit = (await provider.getBlock('latest'))?.gasLimit
-  let needed = values
-  const signed: { readonly name: ContractName; readonly transaction: string }[] = []
+  const prepared: PreparedCreation[] = []
   for (const [index, name] of names.entries()) {
     // No constructor calls another contract, so each can be estimated before any other stands.
     const estimate = await failingWith(name, provider.estimateGas({ ...creations[name], from: deployer }), NOT_ESTIMATED)
     const gasLimit = gasLimitOf({ estimate, blockGasLimit })
-    needed += gasLimit * (maxFeePerGas ?? 0n)
-    const transaction = { ...creations[name], gasLimit, nonce: firstNonce + index, maxFeePerGas, maxPriorityFeePerGas }
-    signed.push({ name, transaction: await sign(signer, transaction) })
+    prepared.push({ name, estimate, transaction: { ...creations[name], gasLimit, nonce: firstNonce + index } })
   }
-  assertAffordable({ deployer, balance, needed, what: "costs, at today's fees, up to" })
-  onSending?.()
+  return prepared
+}
+
+/**
+ * Signs all creations first, then sends them in order.
+ * @throws DeployError TOO_POOR, or DEPLOYMENT_FAILED or WRONG_ADDRESS, which names the contract
+ */
+export async function sendCreations({ signer, creations, addresses, onDeployed }: SendRequest): Promise<readonly DeployedContract[]> {
+  const provider = signer.provider as JsonRpcProvider
+  const deployer = signer.address
+  const { maxFeePerGas, maxPriorityFeePerGas } = await provider.getFeeData()
+  const needed = creations.reduce((sum, { transaction: { value, gasLimit } }) => sum + value + gasLimit * (maxFeePerGas ?? 0n), 0n)
+  assertAffordable({ deployer, balance: await provider.getBalance(deployer), needed, what: "costs, at today's fees, up to" })
+  const signed: { readonly name: ContractName; readonly transaction: string }[] = []
+  for (const { name, transaction } of creations) {
+    signed.push({ name, transaction: await sign(signer, { ...transaction, maxFeePerGas, maxPriorityFeePerGas }) })
+  }
   const sent: { readonly name: ContractName; readonly hash: string }[] = []
   for (const { name, transaction } of signed) sent.push({ name, hash: await failingWith(name, broadcast(provider, transaction)) })
 

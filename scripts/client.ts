@@ -5,7 +5,7 @@ import { runAll } from './support/steps.ts'
 
 const { values } = readFlags({
   name: 'client',
-  help: `npm run client [-- --out FOLDER]: makes a package of client/ for other projects, with JavaScript and types.
+  help: `npm run tool -- client [--out FOLDER]: makes a package of client/ for other projects, with JavaScript and types.
 
 Install it from its folder: npm install FOLDER. It has one module for each file in client/, such as open-pools-client/network.`,
   options: { out: { type: 'string', default: 'cache/client' } },

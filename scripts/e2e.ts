@@ -4,7 +4,7 @@ import { runAll } from './support/steps.ts'
 
 readFlags({
   name: 'e2e',
-  help: 'npm run e2e: the long tests on a real chain: all upkeep by operators, duties while nodes fail and a member lies, and a rescue without operators. It takes ten minutes or more.',
+  help: 'npm run tool -- e2e: the long tests on a real chain: all upkeep by operators, duties while nodes fail and a member lies, and a rescue without operators. It takes ten minutes or more.',
   options: {},
 })
 

@@ -12,7 +12,7 @@ const PAPERS = ['docs', 'CHANGELOG.md', 'LICENSE']
 
 const { values } = readFlags({
   name: 'release',
-  help: `npm run release: makes a release of the operator, with all packages that it needs and no others.
+  help: `npm run release: makes a release of the program "openpools", with all packages that it needs and no others.
 
 It runs on machines with this system and processor. It lies beside the release that runs, and shares nothing with it.
   --to FOLDER   where to make the release and its archive (cache/release)`,

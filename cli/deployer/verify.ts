@@ -1,4 +1,3 @@
-import { Command } from 'commander'
 import { columns } from '../../client/text.ts'
 import { connectChain } from '../../deploy/chain.ts'
 import { DeployError } from '../../deploy/errors.ts'
@@ -6,10 +5,7 @@ import { networksOn, readParameters, readParametersFile } from '../../deploy/par
 import { type Differences, differencesOf } from '../../deploy/verify/differences.ts'
 import { fixedRows } from '../../deploy/verify/parameters.ts'
 import { type Verification, type VerifiedContract, verifyDeployment } from '../../deploy/verify/verify.ts'
-import { beaconUrl, directory, json, rpcUrl } from '../support/flags.ts'
 import { print } from '../support/print.ts'
-import { configureOutput } from '../support/run-program.ts'
-import { parametersFile } from './deploy.ts'
 
 type Flags = {
   readonly rpcUrl: string
@@ -19,28 +15,8 @@ type Flags = {
   readonly json?: true
 }
 
-/** `deploy verify`: prints a deployment and compares it with this source. */
-export function verifyProgram(): Command {
-  return configureOutput(new Command('deploy verify'))
-    .description(
-      [
-        'Prints every contract of a deployment and its parameters, and checks that this source makes the same. Each contract must',
-        'have been created by this source’s init code, with the arguments that follow from the directory. Its code must be the',
-        'compiled one, apart from immutables. Its facts of the chain must be those of the beacon node: the deposit contract, genesis',
-        'and presets. The other parameters must be a set of deploy/parameters, which is named, or the set of --parameters.',
-        'Ends with status 1, and says what differs, if any of this does not hold. Needs no key.',
-      ].join('\n'),
-    )
-    .addOption(rpcUrl())
-    .addOption(beaconUrl())
-    .addOption(directory())
-    .addOption(parametersFile())
-    .addOption(json())
-    .addHelpText('after', '\nExample:\n  deploy verify --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 --directory 0x…')
-    .action(verify)
-}
-
-async function verify(flags: Flags): Promise<void> {
+/** Prints a deployment, and compares it with this source. */
+export async function verify(flags: Flags): Promise<void> {
   const own = flags.parameters === undefined ? undefined : new Map([[flags.parameters, readParametersFile(flags.parameters)]])
   const { provider, chain } = await connectChain(flags)
   try {

@@ -1,4 +1,4 @@
 import { buildPage } from './build.ts'
 
-// Run by `apart.ts`, which reads the files from here.
+// Run by `on-demand.ts`, which reads the files from here.
 process.stdout.write(JSON.stringify(await buildPage()))

@@ -21,7 +21,7 @@ async function buildApart(): Promise<readonly PageFile[]> {
       { maxBuffer: MOST_BYTES },
       (error, output) => {
         if (error === null) resolve(JSON.parse(output) as readonly PageFile[])
-        else reject(new Error('it cannot be built here. In a clone of the repository, "npm run dapp" serves it', { cause: error }))
+        else reject(new Error('it cannot be built here. In a clone of the repository, "./openpools page" serves it', { cause: error }))
       },
     )
     try {

@@ -2,7 +2,8 @@ import { genesisData, networksChainConfig } from '@lodestar/config/networks'
 import { mainnetPreset } from '@lodestar/params/presets/mainnet'
 import { dataLength, hexlify, keccak256 } from 'ethers'
 import type { Source, Values } from '../../dapp/src/source.ts'
-import { NETWORKS, readParameters } from '../../deploy/parameters.ts'
+import { NETWORKS } from '../../deploy/networks.ts'
+import { readParameters } from '../../deploy/parameters.ts'
 import { type ChainFacts, initCodes } from '../../deploy/plan.ts'
 
 const textsOf = (values: object): Values => Object.fromEntries(Object.entries(values).map(([name, value]) => [name, String(value)]))

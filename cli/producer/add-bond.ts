@@ -6,7 +6,7 @@ import { print } from '../support/print.ts'
 
 type Flags = ProducerFlags & {
   readonly keyFile?: string
-  readonly passwordFile?: string
+  readonly keyPasswordFile?: string
   readonly print?: true
   readonly json?: true
 }
@@ -21,10 +21,10 @@ export function addBondCommand(): Command {
     flags: [...producerFlags(), walletKeyFile(), walletPasswordFile(), printOnly().conflicts(['json']), json()],
     example: [
       'openpools add-bond --producer 3 --rpc-url http://127.0.0.1:8545 --directory 0x… \\',
-      '  --key-file wallet.json --password-file wallet.password',
+      '  --key-file wallet.json --key-password-file wallet.password',
     ],
   }).action(async (flags: Flags) => {
-    const { rpcUrl: url, directory: at, keyFile, passwordFile } = flags
+    const { rpcUrl: url, directory: at, keyFile, keyPasswordFile: passwordFile } = flags
     const { restoreBond, restoringTransaction } = await import('../../operator/app/account/restore-bond.ts')
     const request = { rpcUrl: url, directory: at, producer: producerOf(flags) }
     if (flags.print) {
@@ -32,7 +32,7 @@ export function addBondCommand(): Command {
       return print({ json: transaction !== undefined, text: ['The bond is full: there is nothing to pay.'], data: transaction ?? {} })
     }
     if (keyFile === undefined) {
-      throw new InvalidArgumentError('a wallet has to pay: give --key-file and --password-file, or --print for a wallet elsewhere')
+      throw new InvalidArgumentError('a wallet has to pay: give --key-file and --key-password-file, or --print for a wallet elsewhere')
     }
     const outcome = await restoreBond(request, { keyFile, passwordFile })
     const { producerId, missing, transaction } = outcome

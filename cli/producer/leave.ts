@@ -20,7 +20,7 @@ export function leaveCommand(): Command {
       'Asks for a producer to leave, by its owner. This is final.',
       'Rotations then give its seats to other producers. Keep the operator running until it has none: rotations need its shares.',
       'Its bond answers for them a little longer. Then "--take-bond" gives the bond to the owner, as bETH with all that it earned;',
-      '"npm run stake -- withdraw" turns that into ETH. "--status" shows how far it is.',
+      '"openpools withdraw" turns that into ETH. "--status" shows how far it is.',
       '',
       'The command can be called again at any time: what is done is not done again.',
     ],

@@ -1,26 +1,16 @@
-import { type Command, InvalidArgumentError } from 'commander'
 import { connectProvider } from '../../ethereum/execution/provider.ts'
-import { openWallet } from '../../ethereum/keys/wallet.ts'
-import { cancel } from '../../ethereum/transactions/stuck.ts'
-import { json, rpcUrl, walletKeyFile, walletPasswordFile } from '../support/flags.ts'
+import * as stuck from '../../ethereum/transactions/stuck.ts'
+import { approve, payerOf } from '../support/approve.ts'
 import { costText, receiptData, say, type WalletFlags } from './connection.ts'
 
-const EXAMPLE = '\nExample:\n  stake cancel --nonce 7 --rpc-url http://127.0.0.1:8545 --key-file key.json --password-file password'
-
-function parseNonce(text: string): number {
-  if (!/^\d{1,12}$/.test(text)) throw new InvalidArgumentError('Expected a nonce, which is a whole number from 0.')
-  return Number(text)
-}
-
-/** Adds `cancel`. It needs no network, so it also serves an owner and a deployer. */
-export function addCancelCommand(program: Command): void {
-  const command = program.command('cancel').description('replace a stuck transaction of an account with an empty transfer')
-  for (const option of [rpcUrl(), json(), walletKeyFile().makeOptionMandatory(), walletPasswordFile()]) command.addOption(option)
-  command
-    .requiredOption('--nonce <number>', 'nonce of the stuck transaction, as the command that met it has told', parseNonce)
-    .addHelpText('after', EXAMPLE)
-    .action(async (flags: WalletFlags & { readonly nonce: number }) => {
-      const receipt = await cancel(openWallet(flags).connect(await connectProvider(flags.rpcUrl)), flags.nonce)
-      say(flags, `cancelled the transaction with nonce ${flags.nonce} ${costText(receipt)}`, receiptData(receipt))
-    })
+/** Needs no network, so it also serves an owner and a deployer. */
+export async function cancel(flags: WalletFlags & { readonly nonce: number }): Promise<void> {
+  const { address, wallet } = payerOf(flags)
+  const { nonce } = flags
+  const provider = await connectProvider(flags.rpcUrl)
+  const summary = [`Replace the transaction with nonce ${nonce} by an empty transfer. Its fees have to be an eighth above the old ones.`]
+  const transactions = [{ to: address, data: '0x', value: 0n, nonce, estimate: await provider.estimateGas({ from: address, to: address }) }]
+  if (!(await approve(flags, { provider, address }, { summary, transactions })) || wallet === undefined) return
+  const receipt = await stuck.cancel(wallet.connect(provider), nonce)
+  say(flags, `cancelled the transaction with nonce ${nonce} ${costText(receipt.fee)}`, receiptData(receipt))
 }

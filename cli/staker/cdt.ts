@@ -1,82 +1,63 @@
-import type { Command } from 'commander'
 import { claimCdt, emitted, lockCdt, unlockCdt } from '../../client/actions.ts'
 import { ethText, exactEth } from '../../client/amounts.ts'
-import { latest } from '../../client/network.ts'
+import { latest, type Network } from '../../client/network.ts'
 import { type CdtPosition, cdtPositions, overview } from '../../client/queries.ts'
-import { parseAddress, parseAmount, walletKeyFile, walletPasswordFile } from '../support/flags.ts'
-import {
-  connect,
-  connectWallet,
-  costText,
-  receiptData,
-  StakerError,
-  say,
-  send,
-  type WalletFlags,
-  withConnection,
-  withWallet,
-} from './connection.ts'
-import { ownerOf } from './money.ts'
-import { parseNumber } from './request-text.ts'
+import { StakerError } from '../../upkeep/rescue/account.ts'
+import { connect, connectAccount, type OwnerFlags, ownerOf, say, transact, type WalletFlags } from './connection.ts'
 
 type PositionFlags = WalletFlags & { readonly position: bigint }
-type UnlockFlags = PositionFlags & { readonly amount: bigint }
 
-/** Adds `stake cdt`. Holders of CDT lock it, and get a part of the fee. */
-export function addCdtCommands(program: Command): void {
-  const cdt = program.command('cdt').description('lock CDT, and earn a part of the fee by amount and time')
-  withWallet(cdt.command('lock').description('lock CDT as a new position'))
-    .requiredOption('--amount <cdt>', 'amount of CDT', parseAmount)
-    .action(lock)
-  withConnection(cdt.command('earned').description("an account's locked CDT, and what it has earned"))
-    .option('--address <address>', 'whose; otherwise that of the key file', parseAddress)
-    .addOption(walletKeyFile())
-    .addOption(walletPasswordFile())
-    .action(showEarned)
-  withWallet(cdt.command('claim').description('get what a position has earned, in bETH'))
-    .requiredOption('--position <id>', 'its number', parseNumber)
-    .action(claim)
-  withWallet(cdt.command('unlock').description('get CDT back, with what the position has earned'))
-    .requiredOption('--position <id>', 'its number', parseNumber)
-    .requiredOption('--amount <cdt>', 'amount of CDT; the rest stays locked', parseAmount)
-    .action(unlock)
+export async function lock(flags: WalletFlags & { readonly amount: bigint }): Promise<void> {
+  const account = await connectAccount(flags)
+  const { network, address } = account
+  const { amount } = flags
+  const held = await (await latest(network)).ask<bigint>('cdt', 'balanceOf', address)
+  if (amount > held) throw new StakerError('NOTHING_HELD', `${address} holds ${exactEth(held)} CDT: that is all it can lock`)
+  const summary = [`Lock ${exactEth(amount)} CDT. You receive a part of the fee, and cannot unlock the CDT until its lock has run out.`]
+  await transact(flags, account, { summary, transactions: lockCdt(network, amount), needsAllowance: true }, (receipt) => {
+    const [positionId] = emitted(network, receipt, ['cdtStaking', 'Locked', 'positionId'])
+    const sentence = `locked ${exactEth(amount)} CDT as position ${positionId}; "openpools cdt earned" tells what it earns`
+    return { sentence, data: { positionId, amount } }
+  })
 }
 
-async function lock(flags: WalletFlags & { readonly amount: bigint }): Promise<void> {
-  const { network, wallet } = await connectWallet(flags)
-  const held = await (await latest(network)).ask<bigint>('cdt', 'balanceOf', wallet.address)
-  if (flags.amount > held) throw new StakerError('NOTHING_HELD', `${wallet.address} holds ${exactEth(held)} CDT: that is all it can lock`)
-  const [allow, enter] = lockCdt(network, flags.amount)
-  await send(wallet, allow)
-  const receipt = await send(wallet, enter)
-  const [positionId] = emitted(network, receipt, ['cdtStaking', 'Locked', 'positionId'])
-  const sentence = `locked ${exactEth(flags.amount)} CDT as position ${positionId}; "stake cdt earned" tells what it earns ${costText(receipt)}`
-  say(flags, sentence, { positionId, amount: flags.amount, ...receiptData(receipt) })
-}
-
-async function showEarned(flags: Parameters<typeof ownerOf>[0]): Promise<void> {
-  const address = ownerOf(flags)
-  const network = await connect(flags)
+async function positionsOf(network: Network, address: string): Promise<readonly CdtPosition[]> {
   const moment = await latest(network)
-  const positions = await cdtPositions(moment, await overview(network, moment), address)
+  return cdtPositions(moment, await overview(network, moment), address)
+}
+
+export async function showEarned(flags: OwnerFlags): Promise<void> {
+  const address = ownerOf(flags)
+  const positions = await positionsOf(await connect(flags), address)
   say(flags, positions.length === 0 ? `${address} has locked no CDT` : positions.map(positionText), { address, positions })
 }
 
 const positionText = ({ id, amount, earned, unlockableAt }: CdtPosition): string =>
   `position ${id}: ${exactEth(amount)} CDT, has earned ${ethText(earned)}, locked until ${new Date(unlockableAt * 1_000).toISOString()}`
 
-async function claim(flags: PositionFlags): Promise<void> {
-  const { network, wallet } = await connectWallet(flags)
-  const receipt = await send(wallet, claimCdt(network, flags.position))
-  const [shares = 0n] = emitted(network, receipt, ['cdtStaking', 'Claimed', 'shares'])
-  const found = shares === 0n ? 'had earned nothing yet' : 'has paid what it had earned, in bETH'
-  const sentence = `position ${flags.position} ${found} ${costText(receipt)}`
-  say(flags, sentence, { positionId: flags.position, shares, ...receiptData(receipt) })
+async function earnedText(
+  { network, address }: { readonly network: Network; readonly address: string },
+  position: bigint,
+): Promise<string> {
+  return `${ethText((await positionsOf(network, address)).find(({ id }) => id === position)?.earned ?? 0n)} as bETH`
 }
 
-async function unlock(flags: UnlockFlags): Promise<void> {
-  const { network, wallet } = await connectWallet(flags)
-  const receipt = await send(wallet, unlockCdt(network, flags.position, flags.amount))
-  const sentence = `unlocked ${exactEth(flags.amount)} CDT of position ${flags.position} ${costText(receipt)}`
-  say(flags, sentence, { positionId: flags.position, amount: flags.amount, ...receiptData(receipt) })
+export async function claim(flags: PositionFlags): Promise<void> {
+  const account = await connectAccount(flags)
+  const { position: positionId } = flags
+  const summary = [`Claim what position ${positionId} has earned. You receive ${await earnedText(account, positionId)}.`]
+  await transact(flags, account, { summary, transactions: [claimCdt(account.network, positionId)] }, (receipt) => {
+    const [shares = 0n] = emitted(account.network, receipt, ['cdtStaking', 'Claimed', 'shares'])
+    const found = shares === 0n ? 'had earned nothing yet' : 'has paid what it had earned, in bETH'
+    return { sentence: `position ${positionId} ${found}`, data: { positionId, shares } }
+  })
+}
+
+export async function unlock(flags: PositionFlags & { readonly amount: bigint }): Promise<void> {
+  const account = await connectAccount(flags)
+  const { position: positionId, amount } = flags
+  const what = `${exactEth(amount)} CDT of position ${positionId}`
+  const summary = [`Unlock ${what}. You receive them, and ${await earnedText(account, positionId)}.`]
+  const transactions = [unlockCdt(account.network, positionId, amount)]
+  await transact(flags, account, { summary, transactions }, () => ({ sentence: `unlocked ${what}`, data: { positionId, amount } }))
 }

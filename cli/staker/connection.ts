@@ -1,52 +1,48 @@
-import type { Command } from 'commander'
-import type { TransactionReceipt, TransactionRequest, Wallet } from 'ethers'
+import type { JsonRpcProvider, TransactionReceipt, TransactionRequest, Wallet } from 'ethers'
 import type { Call } from '../../client/actions.ts'
 import { ethText } from '../../client/amounts.ts'
-import { ClientError, OpenPoolsError } from '../../client/errors.ts'
+import { ClientError } from '../../client/errors.ts'
 import type { Address } from '../../client/ids.ts'
 import { type Network, openNetwork } from '../../client/network.ts'
-import { explain, refusalOf } from '../../client/refusals.ts'
+import { explain } from '../../client/refusals.ts'
 import { connectProvider } from '../../ethereum/execution/provider.ts'
-import { type KeyFiles, openWallet } from '../../ethereum/keys/wallet.ts'
 import { ReceiptError } from '../../ethereum/transactions/receipt.ts'
-import { json, publishedDirectory, rpcUrl, walletKeyFile, walletPasswordFile } from '../support/flags.ts'
+import { untilNoneWaits } from '../../ethereum/transactions/stuck.ts'
+import { type Account, StakerError, throwRefusal } from '../../upkeep/rescue/account.ts'
+import { approve, type KeyFlags, type PayerFlags, type Plan, payerOf } from '../support/approve.ts'
 import { print } from '../support/print.ts'
 import { seeThrough } from './sending.ts'
 
 export type ConnectionFlags = { readonly rpcUrl: string; readonly directory?: Address; readonly json?: true }
-export type WalletFlags = ConnectionFlags & KeyFiles
-
-/**
- * Says why a staker’s command failed.
- * - REFUSED: a contract refused the transaction
- * - NO_NETWORK: no network at the address of --directory, or none is published for the chain
- * - NOTHING_HELD: the account holds less than the command needs
- * - NOTHING_TO_CLAIM: no request is paid yet
- * - NO_ACCOUNT: the command needs an address or a key file
- */
-export class StakerError extends OpenPoolsError<'REFUSED' | 'NO_NETWORK' | 'NOTHING_HELD' | 'NOTHING_TO_CLAIM' | 'NO_ACCOUNT'> {}
-
-/** Adds the flags that every command has. */
-export function withConnection(command: Command): Command {
-  return command.addOption(rpcUrl()).addOption(publishedDirectory()).addOption(json())
-}
-
-export function withWallet(command: Command): Command {
-  return withConnection(command).addOption(walletKeyFile().makeOptionMandatory()).addOption(walletPasswordFile())
-}
+export type WalletFlags = ConnectionFlags & PayerFlags
+export type OwnerFlags = ConnectionFlags & KeyFlags & { readonly address?: Address }
 
 /** Finds the network. Throws `StakerError` NO_NETWORK, `WalletError`. */
-export async function connect(flags: ConnectionFlags): Promise<Network> {
+export async function connect(flags: ConnectionFlags): Promise<Network & { readonly provider: JsonRpcProvider }> {
   const provider = await connectProvider(flags.rpcUrl)
-  return openNetwork(provider, flags.directory).catch((cause: unknown) => {
+  const network = await openNetwork(provider, flags.directory).catch((cause: unknown) => {
     if (!(cause instanceof ClientError)) throw cause
     throw new StakerError('NO_NETWORK', explain(cause), {}, { cause })
   })
+  return { ...network, provider }
 }
 
-export async function connectWallet(flags: WalletFlags): Promise<{ readonly network: Network; readonly wallet: Wallet }> {
+/** Returns the account that a question is about. */
+export function ownerOf(flags: OwnerFlags): string {
+  if (flags.address !== undefined) return flags.address
+  if (flags.keyFile === undefined) throw new StakerError('NO_ACCOUNT', 'whose account? Give --address, or --key-file')
+  return payerOf(flags).address
+}
+
+/** An account of the command line. It has no wallet with --print. */
+type Payer = Account & { readonly wallet: Wallet | undefined }
+
+export async function connectAccount(flags: WalletFlags): Promise<Payer> {
+  const { address, wallet: key } = payerOf(flags)
   const network = await connect(flags)
-  return { network, wallet: openWallet(flags).connect(network.provider) }
+  const wallet = key?.connect(network.provider)
+  const send = (call: Call) => (wallet === undefined ? Promise.reject(new Error('--print sends nothing')) : transactAgain(wallet, call))
+  return { network, address, wallet, send }
 }
 
 /**
@@ -63,18 +59,25 @@ export async function transactAgain(wallet: Wallet, request: TransactionRequest)
   }
 }
 
+type Calls = Plan & { readonly transactions: readonly Call[] }
+type Report = (last: TransactionReceipt, all: readonly TransactionReceipt[]) => Promise<Outcome> | Outcome
+type Outcome = { readonly sentence: string; readonly data: object }
+
 /**
- * Sends a call and waits for its inclusion. Throws `StakerError` REFUSED if the contract would
- * refuse it: then nothing was sent.
+ * Has calls approved, sends them in order, and prints what `report` says of them with their cost.
+ * Throws `StakerError` REFUSED if a contract would refuse a call: then that was not sent.
  */
-export async function send(wallet: Wallet, call: Call): Promise<TransactionReceipt> {
-  try {
-    return await transactAgain(wallet, call)
-  } catch (cause) {
-    const refusal = refusalOf(cause)
-    if (refusal === undefined) throw cause
-    throw new StakerError('REFUSED', refusal, {}, { cause })
-  }
+export async function transact(flags: WalletFlags, payer: Payer, plan: Calls, report: Report): Promise<void> {
+  const { network, address, wallet, send } = payer
+  if (wallet !== undefined) await untilNoneWaits(wallet)
+  if (!(await approve(flags, { provider: network.provider, address }, plan).catch(throwRefusal))) return
+  const receipts: TransactionReceipt[] = []
+  for (const call of plan.transactions as readonly Call[]) receipts.push(await send(call).catch(throwRefusal))
+  const last = receipts.at(-1)
+  if (last === undefined) throw new Error('expected a transaction, got none')
+  const { sentence, data } = await report(last, receipts)
+  const [gasUsed, cost] = [receipts.reduce((sum, each) => sum + each.gasUsed, 0n), costOf(receipts)]
+  say(flags, `${sentence} ${costText(cost)}`, { ...data, transaction: last.hash, gasUsed, cost })
 }
 
 /**
@@ -87,13 +90,7 @@ export function say(flags: ConnectionFlags, sentences: string | readonly string[
 /** Returns what programs want to know of a transaction. */
 export const receiptData = ({ hash, gasUsed, fee }: TransactionReceipt) => ({ transaction: hash, gasUsed, cost: fee })
 
-export const costText = ({ fee }: Pick<TransactionReceipt, 'fee'>): string => `(gas: ${ethText(fee)})`
+/** Returns the wei that transactions have paid for gas. */
+export const costOf = (receipts: readonly TransactionReceipt[]): bigint => receipts.reduce((sum, { fee }) => sum + fee, 0n)
 
-/** Returns the example of a command that its help ends with. */
-export const exampleOf = (command: string): string =>
-  [
-    '',
-    'Example:',
-    `  stake ${command} --rpc-url http://127.0.0.1:8545 --directory 0x… \\`,
-    '    --key-file key.json --password-file password',
-  ].join('\n')
+export const costText = (wei: bigint): string => `(gas: ${ethText(wei)})`

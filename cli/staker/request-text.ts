@@ -1,18 +1,6 @@
-import { InvalidArgumentError } from 'commander'
 import { ethText } from '../../client/amounts.ts'
 import type { WithdrawalRequest } from '../../client/queries.ts'
 import type { Period } from '../../client/wait-times.ts'
-import { parseAmount } from '../support/flags.ts'
-
-export const ALL = 'all'
-
-export const parseAmountOrAll = (text: string): bigint | typeof ALL => (text === ALL ? ALL : parseAmount(text))
-
-/** Reads the number of a withdrawal request or a position. */
-export function parseNumber(text: string): bigint {
-  if (/^[1-9]\d{0,18}$/.test(text)) return BigInt(text)
-  throw new InvalidArgumentError('Expected its number, from 1.')
-}
 
 const STAGES: Readonly<Record<WithdrawalRequest['stage'], string>> = {
   asked: 'waits for the next count',

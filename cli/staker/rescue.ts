@@ -1,140 +1,97 @@
-import { setTimeout as sleep } from 'node:timers/promises'
-import type { Command } from 'commander'
-import { unwrap } from '../../client/actions.ts'
-import { ethText, exactEth } from '../../client/amounts.ts'
-import { latest, type Network } from '../../client/network.ts'
-import { overview, position, requests, valueOfShares } from '../../client/queries.ts'
-import { WalletError } from '../../ethereum/execution/provider.ts'
-import { ReceiptError } from '../../ethereum/transactions/receipt.ts'
-import { explain } from '../../upkeep/contracts/revert.ts'
-import { ProofsError } from '../../upkeep/core/ports/proofs.ts'
-import { isEnded, type Work } from '../../upkeep/task.ts'
-import { endingTask } from '../../upkeep/tasks/ending.ts'
-import { connectWallet, exampleOf, receiptData, StakerError, say, send } from './connection.ts'
-import { redeemPart } from './ending.ts'
-import { claimAll, Journal, type Person, type Step } from './journal.ts'
-import { Needs } from './needs.ts'
-import { ALL, parseAmountOrAll } from './request-text.ts'
-import { ask, openRequests } from './withdrawals.ts'
-import { type BeaconFlags, openWork, withBeacon } from './work.ts'
+import type { TransactionReceipt } from 'ethers'
+import type { Call } from '../../client/actions.ts'
+import { ethText } from '../../client/amounts.ts'
+import { countGas, GAS_KEPT } from '../../client/gas.ts'
+import { latest } from '../../client/network.ts'
+import { overview, valueOfShares } from '../../client/queries.ts'
+import { span } from '../../client/text.ts'
+import type { Account, Progress } from '../../upkeep/rescue/account.ts'
+import { countNow, nextCall } from '../../upkeep/rescue/count.ts'
+import { type Amount, holdingsOf } from '../../upkeep/rescue/requests.ts'
+import * as upkeep from '../../upkeep/rescue/rescue.ts'
+import { approve } from '../support/approve.ts'
+import { connectAccount, costOf, costText, receiptData, say, type WalletFlags } from './connection.ts'
 
-type RescueFlags = BeaconFlags & { readonly amount: bigint | typeof ALL }
+type BeaconFlags = WalletFlags & { readonly beaconUrl: string }
 
-const LOOK_MS = 2_000
-
-/** Adds `rescue`. */
-export function addRescueCommand(program: Command): void {
-  withBeacon(program.command('rescue').summary('get your ETH out with nobody’s help').description(DESCRIPTION))
-    .option('--amount <eth>', 'amount in ETH, or "all"; an amount is not used while a request is open', parseAmountOrAll, ALL)
-    .addHelpText('after', exampleOf('rescue --beacon-url http://127.0.0.1:5052'))
-    .action(rescue)
+/** What each call does, for people. */
+const SENTENCES: Readonly<Record<string, string>> = {
+  'poolWithdrawals.withdrawFromPools': 'asked the beacon chain for ETH of the pools',
+  'poolWithdrawals.showExit': 'showed that a validator exits as it was asked to',
+  'poolWithdrawals.showWithdrawal': 'showed that the beacon chain has taken a request on',
+  'poolWithdrawals.exitAll': 'asked validators to exit',
+  'pools.report': 'reported a validator that exits or was slashed',
+  'counts.close': 'closed an empty pool',
+  'counts.snapshot': 'took a snapshot of the network',
+  'counts.count': 'proved the balances of its pools',
+  'withdrawalQueue.finalize': 'paid requests from ETH that has arrived',
 }
 
-const DESCRIPTION = [
-  'get your ETH out with nobody’s help, even if all operators are gone',
-  '',
-  'It asks for the ETH that you have staked, and then does what your requests need, and no other upkeep. It takes the ETH out of',
-  'pools, proves their balances, and claims what is paid. You pay the gas. It goes on until all open requests of the account are paid.',
-  'Stop it whenever you like: the next start goes on where the network stands.',
-].join('\n')
-
-async function rescue(flags: RescueFlags): Promise<void> {
-  const { network, wallet } = await connectWallet(flags)
-  const journal = new Journal(flags)
-  const ended = new AbortController()
-  const look = await openWork(flags, { network, wallet, onSent: journal.note }, ended.signal)
-  const person = { network, wallet, journal }
-  await afterEarlierTransactions(person)
-  const first = await look()
-  let paid = 0n
-  if (flags.amount === ALL) await unwrapAll(person)
-  if (!(await isEnded(first)) && hasToAsk(network, { amount: flags.amount, ...(await holdingOf(network, wallet.address)) })) {
-    const { requestId, amount, receipt } = await ask(person, flags.amount)
-    journal.note('withdrawalQueue.requestWithdrawal', receipt, `asked for ${ethText(amount)} with request ${requestId}`)
+/** Returns a request that keeps its steps, and tells each new sentence at once. */
+function requestOf(flags: BeaconFlags, write: (sentence: string) => void) {
+  const steps: { readonly call: string; readonly receipt: TransactionReceipt }[] = []
+  let last = ''
+  const tell = (sentence: string): void => {
+    if (sentence !== last) write(sentence)
+    last = sentence
   }
-  const needs = new Needs()
-  let refusal = ''
-  for (let isOver = false; !isOver; ) {
-    try {
-      const work = await look()
-      const step = (await isEnded(work)) ? await redeemPart(person, work) : await advanceOrEnd(person, work, needs)
-      paid += step.paid
-      isOver = step.isOver
-      refusal = ''
-    } catch (error) {
-      if (isFinal(error, refusal)) throw error
-      refusal = explain(error)
-      journal.tell(`${refusal}; trying again`)
-    }
-    if (!isOver) await sleep(first.beacon.spec.slotDurationMs)
+  const onSent: Progress['onSent'] = (call, receipt, sentence = SENTENCES[call] ?? call) => {
+    steps.push({ call, receipt })
+    tell(`${sentence} ${costText(receipt.fee)}`)
   }
-  ended.abort()
-  const cost = journal.steps.reduce((sum, { receipt }) => sum + receipt.fee, 0n)
-  const steps = journal.steps.map(({ call, receipt }) => ({ call, ...receiptData(receipt) }))
-  say(flags, `${ethText(paid)} paid to ${wallet.address}; all steps together cost ${ethText(cost)} of gas`, { paid, cost, steps })
+  return { steps, nodes: flags, progress: { onSent, onWaiting: tell }, signal: new AbortController().signal }
 }
 
-/** Waits for what the account has sent before. An earlier rescue may have asked for the amount. */
-async function afterEarlierTransactions({ wallet, journal }: Person): Promise<void> {
-  const sent = await wallet.getNonce('pending')
-  while ((await wallet.getNonce('latest')) < Math.min(sent, await wallet.getNonce('pending'))) {
-    journal.tell('an earlier transaction of this account is in no block yet: waiting for it')
-    await sleep(LOOK_MS)
-  }
+/** Prints the one step that is due. The next depends on the block that includes it. */
+async function printStep(flags: WalletFlags, { network, address }: Account, call: Call | undefined): Promise<void> {
+  if (call === undefined) return console.error('no transaction is due now: call this again later')
+  const summary = ['This is the next step. Send it soon, because proofs expire, and then call this again.']
+  await approve(flags, { provider: network.provider, address }, { summary, transactions: [call] })
 }
 
-type Holding = { readonly amount: RescueFlags['amount']; readonly held: bigint; readonly open: number }
-
-/**
- * Returns whether a rescue of `amount` has to ask for ETH first. It asks for all that the account
- * holds also beside open requests. It asks for an amount once: a rescue that goes on has open
- * requests.
- */
-export const hasToAsk = ({ minRequest }: Pick<Network, 'minRequest'>, { amount, held, open }: Holding): boolean =>
-  open === 0 || (amount === ALL && held >= minRequest)
-
-/** Returns the bETH (wei) of an account, and the number of its open requests. */
-async function holdingOf(network: Network, account: string): Promise<Omit<Holding, 'amount'>> {
-  const moment = await latest(network)
-  const seen = await overview(network, moment)
-  const [{ shares }, open] = await Promise.all([position(network, moment, account), requests(moment, seen, account)])
-  return { held: valueOfShares(seen, shares), open: open.length }
+/** Returns about how much gas a count takes now. */
+async function gasOfCount({ network }: Account): Promise<bigint> {
+  const [, pools] = await (await latest(network)).ask<[bigint, bigint]>('views', 'lastIds')
+  return countGas(Number(pools))
 }
 
-/**
- * Returns whether a failure ends a rescue. Waiting takes days, so a client that does not answer
- * ends nothing. A failure that costs gas each time does.
- * @param last What the look before failed with. A refusal ends the rescue only if it comes again:
- * the step may have been done elsewhere.
- */
-export const isFinal = (error: unknown, last: string): boolean =>
-  error instanceof WalletError || error instanceof ReceiptError || (error instanceof StakerError && explain(error) === last)
-
-/** Turns all wbETH into bETH, which the contracts take back for ETH. */
-async function unwrapAll({ network, wallet, journal }: Person): Promise<void> {
-  const { wrapped } = await position(network, await latest(network), wallet.address)
-  if (wrapped === 0n) return
-  const receipt = await send(wallet, unwrap(network, wrapped, wallet.address))
-  journal.note('wrappedBondEther.redeem', receipt, `unwrapped ${exactEth(wrapped)} wbETH`)
+export async function rescue(flags: BeaconFlags & { readonly amount: Amount }): Promise<void> {
+  const account = await connectAccount(flags)
+  const { network, address } = account
+  const { amount } = flags
+  const request = { ...requestOf(flags, flags.json || flags.print ? console.error : console.log), amount }
+  if (flags.print) return printStep(flags, account, await upkeep.nextRescueCall(account, request))
+  const { seen, balance, wrapped, open } = await holdingsOf(account)
+  const queued = open.reduce((sum, each) => sum + (each.stage === 'ready' ? each.claimable : each.amount), 0n)
+  const asked = amount === 'all' ? balance + valueOfShares(seen, wrapped) : open.length === 0 ? amount : 0n
+  const summary = [
+    `Rescue ${ethText(asked)} of your stake, and ${ethText(queued)} of open requests. You receive about ${ethText(asked + queued)}.`,
+    'That can take days or weeks. A request cannot be taken back. Pools that have to give ETH cost more gas, and a fee each.',
+  ]
+  await approve(flags, { provider: network.provider, address }, { summary, transactions: [], gas: GAS_KEPT + (await gasOfCount(account)) })
+  const paid = await upkeep.rescue(account, request)
+  const cost = costOf(request.steps.map(({ receipt }) => receipt))
+  const steps = request.steps.map(({ call, receipt }) => ({ call, ...receiptData(receipt) }))
+  say(flags, `${ethText(paid)} paid to ${address}; all steps together cost ${ethText(cost)} of gas`, { paid, cost, steps })
 }
 
-/** Ends the network if nothing can be proven any more. The contract allows that after weeks. */
-async function advanceOrEnd(person: Person, work: Work, needs: Needs): Promise<Step> {
-  try {
-    return await advance(person, work, needs)
-  } catch (error) {
-    if (error instanceof ProofsError) await endingTask.run(work)
-    throw error
-  }
-}
-
-/** Does what is due for the person's requests. */
-async function advance(person: Person, work: Work, needs: Needs): Promise<Step> {
-  const paid = await claimAll(person, await openRequests(person.network, person.wallet.address))
-  const open = await openRequests(person.network, person.wallet.address)
-  const unpaid = open.filter(({ stage }) => stage !== 'ready')
-  const [first, last] = [unpaid[0]?.id, unpaid.at(-1)?.id]
-  const waiting = first === undefined || last === undefined ? undefined : await needs.advance(work, { first, last })
-  if (waiting !== undefined) person.journal.tell(waiting)
-  return { paid, isOver: open.length === 0 }
+export async function count(flags: BeaconFlags): Promise<void> {
+  const account = await connectAccount(flags)
+  const { network, address } = account
+  const request = requestOf(flags, () => undefined)
+  if (flags.print) return printStep(flags, account, await nextCall(account, request))
+  const before = await overview(network, await latest(network))
+  const summary = [
+    `Count the balances of all pools, in several transactions. The last count was made ${span(before.time - before.countedAt)} ago.`,
+  ]
+  await approve(flags, { provider: network.provider, address }, { summary, transactions: [], gas: await gasOfCount(account) })
+  await countNow(account, request)
+  const { pooled, shares, countedAt } = await overview(network, await latest(network))
+  const sent = request.steps.map(({ receipt }) => receipt)
+  const cost = costOf(sent)
+  const done =
+    sent.length === 0
+      ? 'somebody else has just counted all pools'
+      : `counted all pools in ${sent.length} ${sent.length === 1 ? 'transaction' : 'transactions'}, for ${ethText(cost)} of gas`
+  say(flags, [done, `the network holds ${ethText(pooled)}`], { cost, pooled, shares, countedAt, transactions: sent.map(receiptData) })
 }

@@ -1,13 +1,15 @@
-/** Programs that people call through npm, by the names of the scripts. */
-const PROGRAMS = ['openpools', 'stake', 'deploy']
+import { basename, delimiter, dirname } from 'node:path'
+import { quoted } from './arguments.ts'
 
-/** Finds a command in a text: in quotes, in the line of an example, or in the usage. */
-const COMMAND = new RegExp(`(?<=^ {2}|"|Usage: )(${PROGRAMS.join('|')}) (?=[a-z[-])`, 'gm')
+/** Finds the program in a text: in quotes, in the line of an example, or in the usage. */
+const PROGRAM = /(?<=^ {2}|"|Usage: )openpools(?= [a-z[-])/gm
 
-/**
- * Returns a text with commands that can be typed as they stand: through npm, if npm runs this
- * program.
- */
-export function asTyped(text: string, npmScript = process.env.npm_lifecycle_event): string {
-  return PROGRAMS.includes(npmScript ?? '') ? text.replace(COMMAND, 'npm run $1 -- ') : text
+/** Returns how this program was called. Its launchers name their own path in OPENPOOLS_LAUNCHER. */
+function calledAs({ npm_lifecycle_event: script, OPENPOOLS_LAUNCHER: launcher, PATH = '' }: NodeJS.ProcessEnv): string {
+  if (launcher === undefined) return script === 'openpools' ? 'npm run openpools --' : 'openpools'
+  const isFound = launcher.startsWith('/') && PATH.split(delimiter).includes(dirname(launcher))
+  return quoted(isFound ? basename(launcher) : launcher)
 }
+
+/** Returns a text with commands that can be typed as they stand, the way this one was. */
+export const asTyped = (text: string, env = process.env): string => text.replace(PROGRAM, () => calledAs(env))

@@ -36,7 +36,7 @@ export function configureOutput(program: Command): Command {
 
 /** Runs a program. If it fails, the process ends with status 1 and one line on stderr. */
 export async function runProgram(program: Command, args: readonly string[] = process.argv.slice(2)): Promise<void> {
-  refuseKeptFlags(program, program.name().split(' ')[0] ?? '')
+  refuseKeptFlags(program, program.name())
   try {
     await program.parseAsync(args, { from: 'user' })
   } catch (error) {

@@ -56,7 +56,7 @@ const program = new Command('npm start --')
   .option('--rpc-url <url>', 'JSON-RPC of the execution client of another Ethereum')
   .option('--beacon-url <url>', 'Beacon API of its beacon node')
   .option('--key-file <file>', 'key of the account on it that pays for everything', parsePath)
-  .option('--password-file <file>', 'file with its password, if it is encrypted', parsePath)
+  .option('--key-password-file <file>', 'file with its password, if it is encrypted', parsePath)
 
 type Flags = {
   readonly once?: boolean
@@ -65,7 +65,7 @@ type Flags = {
   readonly rpcUrl?: string
   readonly beaconUrl?: string
   readonly keyFile?: string
-  readonly passwordFile?: string
+  readonly keyPasswordFile?: string
 }
 
 /** Epochs. If validators may not give back ETH for longer, a life does not wait for it. */
@@ -166,7 +166,7 @@ function emptyFolder(path: string): string {
  * Connects to the Ethereum that the flags name, if any. Ends the program with a sentence if that
  * fails.
  */
-async function foreignOf({ rpcUrl, beaconUrl, keyFile, passwordFile, slotSeconds }: Flags) {
+async function foreignOf({ rpcUrl, beaconUrl, keyFile, keyPasswordFile: passwordFile, slotSeconds }: Flags) {
   if (rpcUrl === undefined && beaconUrl === undefined && keyFile === undefined) return undefined
   if (rpcUrl === undefined || beaconUrl === undefined || keyFile === undefined) {
     return program.error('error: another Ethereum takes all of --rpc-url, --beacon-url and --key-file')

@@ -16,7 +16,7 @@ export class WalletError extends OpenPoolsError<'UNREACHABLE' | 'TOO_LITTLE' | '
 /** Returns the error that names a stuck transaction, with the `facts` that the client tells. */
 export function stuckError(account: string, nonce: number, facts: readonly string[] = []): WalletError {
   const found = `an older transaction of ${account} is stuck (${[`nonce ${nonce}`, ...facts].join(', ')}), so this one was not sent`
-  const advice = `Wait for it, or replace it with an empty transfer: "npm run stake -- cancel --nonce ${nonce}" with the key of this account`
+  const advice = `Wait for it, or replace it with an empty transfer: "openpools cancel --nonce ${nonce}" with the key of this account`
   return new WalletError('STUCK', `${found}. ${advice}`, { nonce })
 }
 

@@ -15,7 +15,7 @@ export function openWallet({ keyFile, passwordFile }: KeyFiles, provider?: JsonR
   const text = readKeyFile(keyFile)
   if (!text.startsWith('{')) return new Wallet(bareKeyIn(text, keyFile), provider)
   if (passwordFile === undefined) {
-    const message = `${keyFile} is encrypted: give the file with its password too (--password-file, for an owner’s key --owner-password-file)`
+    const message = `${keyFile} is encrypted: give the file with its password too (--key-password-file, for an owner’s key --owner-password-file)`
     throw new KeyFileError('BAD_PASSWORD', message, { keyFile })
   }
   const password = readPassword(passwordFile)

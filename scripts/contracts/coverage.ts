@@ -7,7 +7,7 @@ import { makeWorkspace, ROOT, runIn } from './workspace.ts'
 
 const HELP = `Line and branch coverage of contracts/ by the contract tests.
 
-  npm run coverage [-- --bar 98] [--grep PATTERN] [TEST FILE ...]
+  npm run tool -- coverage [--bar 98] [--grep PATTERN] [TEST FILE ...]
 
 Runs the tests in a copy of the project. Lines are the compiler's statements; branches are both ways of every \`if\`, written or
 not. --grep takes only tests whose names match. Exits with status 1 when either is below the bar (per cent).

@@ -4,7 +4,7 @@ import { readFlags } from '../support/flags.ts'
 
 const HELP = `Gas of the contracts, to the unit, against the figures kept in gas-snapshot.json beside the tests.
 
-  npm run gas [-- --update]
+  npm run tool -- gas [--update]
 
 With --update the figures measured now are kept, and written into the table of docs/gas.md.
 `

@@ -12,7 +12,7 @@ import { makeWorkspace, ROOT, runIn } from './workspace.ts'
 
 const HELP = `Mutation testing of contracts/: changes one thing at a time and expects the contract's own tests to notice.
 
-  npm run mutate -- [--size 300] [--seed 1] [--only PATH,…] [--jobs 1] [--bar 90] [--trust] [--report]
+  npm run tool -- mutate [--size 300] [--seed 1] [--only PATH,…] [--jobs 1] [--bar 90] [--trust] [--report]
 
   --size N    mutants in the sample, taken over all contracts
   --seed S    another seed is another sample

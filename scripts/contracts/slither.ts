@@ -13,7 +13,7 @@ const SHORT_SECONDS = 60
 
 const HELP = `Static analysis of contracts/ with Slither.
 
-  npm run slither [-- --list]
+  npm run tool -- slither [--list]
 
 Uses slither ${VERSION} if it is on the PATH. Otherwise it installs it into .data/slither with Python's own tools. Without Python, or without a
 package index within reach, it says so and ends with status 0. test/contracts/slither.json has a reason for each finding, by detector or by

@@ -1,10 +1,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import type { Command, Option } from 'commander'
 import { Registry } from 'prom-client'
-import { deployProgram } from '../../cli/deployer/deploy.ts'
-import { verifyProgram } from '../../cli/deployer/verify.ts'
 import { createProgram } from '../../cli/program.ts'
-import { stakeProgram } from '../../cli/staker/program.ts'
 import { REASONS } from '../../client/operator/missed-duties.ts'
 import { createMetrics } from '../../operator/app/metrics.ts'
 
@@ -35,9 +32,8 @@ function missedDutiesPage(): string {
 
 /** Lists each command with its flags, as `--help` does. */
 function commandsPage(): string {
-  const programs = [createProgram(), stakeProgram(), deployProgram(), verifyProgram()]
-  const about = 'Run them with npm: `npm run openpools -- status`. A flag with a value can also be an environment variable.'
-  return pageOf(['# Commands', `${about} ${WRITTEN}`, ...programs.flatMap((program) => sectionsOf(program, program.name(), 2))])
+  const about = 'In a clone the program is `./openpools`.'
+  return pageOf(['# Commands', `${about} ${WRITTEN}`, ...sectionsOf(createProgram(), 'openpools', 2)])
 }
 
 function sectionsOf(command: Command, name: string, level: number): readonly string[] {

@@ -8,8 +8,8 @@ import { terminalTables } from './tables.ts'
 
 const HELP = `What a producer earns, what a slashing costs, and how hard it is to capture a cluster.
 
-  npm run economics                                what the shipped parameters of mainnet lead to
-  npm run economics -- --parameters my.json        what other parameters would lead to
+  npm run tool -- economics                                what the shipped parameters of mainnet lead to
+  npm run tool -- economics --parameters my.json        what other parameters would lead to
 
 To try other parameters, copy deploy/parameters/mainnet.json, change a number and name the copy.
 The assumptions stand in scripts/economics/assumptions.ts and gas.ts, the sources in ${PAGE}.

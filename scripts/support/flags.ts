@@ -1,9 +1,10 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util'
 import { keptByNpm } from '../../cli/support/arguments.ts'
+import { TOOLS } from './tools.ts'
 
 type Options = NonNullable<ParseArgsConfig['options']>
 type Program<O extends Options> = {
-  /** As in `npm run NAME`. */
+  /** As in `npm run NAME`, or `npm run tool -- NAME`. */
   readonly name: string
   readonly help: string
   /** Its own, besides --help. */
@@ -23,7 +24,7 @@ const HELP = { help: { type: 'boolean', short: 'h' } } as const
  * status 0; what the script does not know ends it with status 1 and a sentence.
  */
 export function readFlags<const O extends Options>({ name, help, options, words = false }: Program<O>): Flags<O> {
-  const kept = keptByNpm(name, Object.keys(options))
+  const kept = keptByNpm(name in TOOLS ? 'tool' : name, Object.keys(options))
   if (kept !== undefined) return refuse(name, kept)
   const { values, positionals } = parsed({ name, options, words })
   if (values.help !== true) return { values: values as Flags<O>['values'], words: positionals }
@@ -56,6 +57,6 @@ export function numberOf(name: string, flags: Readonly<Record<string, string>>, 
 
 /** Ends the process with status 1 and a sentence about how a script was called. */
 export function refuse(name: string, reason: string): never {
-  console.error(`${name}: ${reason}\nSee npm run ${name} -- --help.`)
+  console.error(`${name}: ${reason}\nSee npm run ${name in TOOLS ? `tool -- ${name}` : `${name} --`} --help.`)
   process.exit(1)
 }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { AbiCoder, keccak256, toBeHex } from 'ethers'
 import { network } from 'hardhat'
-import { Needs } from '../../cli/staker/needs.ts'
 import { claims } from '../../client/actions.ts'
 import type { Network } from '../../client/network.ts'
 import { readParameters } from '../../deploy/parameters.ts'
+import { Keeper } from '../../upkeep/rescue/keeper.ts'
 import { countAll } from '../../upkeep/tasks/counts.ts'
 import { withdraw } from '../../upkeep/tasks/withdrawals.ts'
 import { at } from '../support/at.ts'
@@ -133,11 +133,11 @@ describe('Upkeep of 300 pools among a million validators', function () {
   describe('a rescue', () => {
     const OWN = { first: 1n, last: 1n }
     const few = Array.from({ length: 12 }, (_, i) => i)
-    /** Looks twice at the network, as `stake rescue` does. Returns what was sent, and the last sentence. */
-    async function rescue(seen: Beacon, needs = new Needs()) {
+    /** Looks twice at the network, as `openpools rescue` does. Returns what was sent, and the last sentence. */
+    async function rescue(seen: Beacon, keeper = new Keeper()) {
       const { work, sent } = workOn(money, seen)
-      await needs.advance(work, OWN)
-      const said = await needs.advance(work, OWN)
+      await keeper.advance(work, OWN)
+      const said = await keeper.advance(work, OWN)
       return { methods: sent.map(({ method }) => method), said }
     }
 

@@ -156,7 +156,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     assert.equal(day, new Date(due * 1_000).toISOString().slice(0, 10).replaceAll('-', ''), 'two count intervals after the last count')
     assert.match(file, /SUMMARY:Claim 0\.5 ETH from Open Pools\r\n/)
     await visit.page.getByText('I do not want to wait for the count').click()
-    await visit.says(`npm run stake -- count --rpc-url … --beacon-url … --directory ${chain.addresses.directory}`)
+    await visit.says(`./openpools count --rpc-url … --beacon-url … --directory ${chain.addresses.directory}`)
   })
 
   it('pays a request that was counted', async () => {
@@ -211,7 +211,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await visit.button('Check it').click()
     await visit.says('All 18 contracts were created by this source, with the parameters of mainnet.')
     // This chain is none that the page knows.
-    await visit.says('npm run deploy -- verify')
+    await visit.says('./openpools verify')
   })
 
   it('offers a test account on a local chain, so that nobody needs a wallet to try it', async () => {
@@ -231,8 +231,8 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
 
   it('works from a folder of any web host: then the wallet is its only connection', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'open-pools-page-'))
-    const args = ['--rpc-url', chain.rpcUrl, '--directory', chain.addresses.directory, '--write', join(folder, 'stake')]
-    const program = fileURLToPath(new URL('../../cli/page/main.ts', import.meta.url))
+    const args = ['page', '--rpc-url', chain.rpcUrl, '--directory', chain.addresses.directory, '--write', join(folder, 'stake')]
+    const program = fileURLToPath(new URL('../../cli/main.ts', import.meta.url))
     await promisify(execFile)(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args])
     const asked: string[] = []
     const host = await serveFolder(folder, asked)

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { NETWORKS, parseParameters, readParameters } from '../../deploy/parameters.ts'
+import { NETWORKS } from '../../deploy/networks.ts'
+import { parseParameters, readParameters } from '../../deploy/parameters.ts'
 
 type Content = Record<string, Record<string, unknown>>
 const contentOf = (network: string): Content => JSON.parse(readFileSync(`deploy/parameters/${network}.json`, 'utf8')) as Content

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { dataLength, getCreateAddress, type Provider, Transaction, Wallet } from 'ethers'
-import { type CreationsRequest, sendCreations } from '../../deploy/send.ts'
+import type { NetworkAddresses } from '../../deploy/plan.ts'
+import { type CreationsRequest, prepareCreations, sendCreations } from '../../deploy/send.ts'
 
 /** What geth 1.17.11 takes with Amsterdam's rules for a byte of code, and about what it takes besides. */
 const gasOf = (data: string): bigint => 1_530n * BigInt(dataLength(data)) + 600_000n
@@ -9,7 +10,7 @@ const LARGEST = { data: `0x${'60'.repeat(24_576)}`, value: 0n }
 const SMALL = { data: '0x60', value: 0n }
 
 /** Deploys a small contract and the largest one, on a client that estimates up to `allowance`. */
-function deploy(sent: Transaction[], allowance: bigint) {
+async function deploy(sent: Transaction[], allowance: bigint) {
   const provider = {
     getNetwork: async () => ({ chainId: 1n }),
     getFeeData: async () => ({ maxFeePerGas: 2n, maxPriorityFeePerGas: 1n }),
@@ -25,8 +26,9 @@ function deploy(sent: Transaction[], allowance: bigint) {
   }
   const signer = Wallet.createRandom(provider as unknown as Provider)
   const addressAt = (nonce: number) => getCreateAddress({ from: signer.address, nonce })
-  const plan = { creations: { directory: SMALL, payroll: LARGEST }, addresses: { directory: addressAt(0), payroll: addressAt(1) } }
-  return sendCreations({ signer, firstNonce: 0, ...plan } as unknown as CreationsRequest)
+  const request = { provider, deployer: signer.address, firstNonce: 0, creations: { directory: SMALL, payroll: LARGEST } }
+  const addresses = { directory: addressAt(0), payroll: addressAt(1) } as NetworkAddresses
+  return sendCreations({ signer, addresses, creations: await prepareCreations(request as unknown as CreationsRequest) })
 }
 
 describe('A deployment after Glamsterdam', () => {

@@ -22,12 +22,12 @@ for (const path of ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', ...globSync('
   test(`${path} names files, code and commands that exist`, () => {
     const page = readFileSync(path, 'utf8').replace(/<!--.*?-->/g, '')
     const quoted = page.replace(/^```.*?^```/gms, '').matchAll(/`([^`\n]+)`/g)
-    const called = [...page.matchAll(/(?:openpools (?:-- )?|(?<=`|run )stake (?:-- )?)([a-z][a-z-]+)/g)]
+    const called = [...page.matchAll(/openpools (?:-- )?([a-z][a-z-]+)/g)]
     const flags = [...page.matchAll(/(?<![\w-])--[a-z][a-z-]+/g)]
     assert.deepEqual(
       [
         ...[...quoted].flatMap(([, text = '']) => faultsOf(text)),
-        ...called.filter(([, name]) => !new RegExp(`^##+ (?:openpools|stake) ${name}$`, 'm').test(commands)).map(([text]) => text),
+        ...called.filter(([, name]) => !new RegExp(`^##+ openpools ${name}$`, 'm').test(commands)).map(([text]) => text),
         ...flags.filter(([flag]) => !commands.includes(flag) && !code.includes(flag)).map(([flag]) => `no flag ${flag}`),
       ],
       [],

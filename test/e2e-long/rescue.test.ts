@@ -35,7 +35,7 @@ const LEAST_PART = 0.98
 
 type Ended = { readonly code: number | null; readonly stdout: string; readonly stderr: string }
 
-describe('stake rescue, on a real chain whose operators are all gone', { timeout: 1_200_000 }, () => {
+describe('openpools rescue, on a real chain whose operators are all gone', { timeout: 1_200_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-rescue-'))
   const staker = Wallet.createRandom()
   const running = new Set<ChildProcess>()
@@ -44,10 +44,11 @@ describe('stake rescue, on a real chain whose operators are all gone', { timeout
   let provider: JsonRpcProvider
   let network: Awaited<ReturnType<typeof deployLive>>
 
-  /** Starts `stake` for the staker. */
+  /** Starts `openpools` for the staker. */
   function stake(...args: readonly string[]): { readonly child: ChildProcess; readonly end: Promise<Ended> } {
     const flags = ['--rpc-url', chain.executionUrl, '--directory', network.addresses.directory, '--key-file', join(folder, 'key')]
-    const child = spawn(process.execPath, ['cli/staker/main.ts', ...args, ...flags], { stdio: ['ignore', 'pipe', 'pipe'] })
+    const yes = args[0] === 'balance' ? [] : ['--yes']
+    const child = spawn(process.execPath, ['cli/main.ts', ...args, ...flags, ...yes], { stdio: ['ignore', 'pipe', 'pipe'] })
     running.add(child)
     const texts = { stdout: '', stderr: '' }
     for (const name of ['stdout', 'stderr'] as const) child[name]?.setEncoding('utf8').on('data', (text: string) => (texts[name] += text))
@@ -101,7 +102,7 @@ describe('stake rescue, on a real chain whose operators are all gone', { timeout
     const { result, publicKey } = await resultOf(network, { members, poolId: POOL })
     await send(keyGeneration, 'completeDkg', [POOL, result])
     await sendProven(proofs, { kind: 'prove', id: POOL, publicKey: toPublicKey(publicKey) })
-    const { code, stderr } = await stake('deposit', '--amount', '97').end
+    const { code, stderr } = await stake('stake', '--amount', '97').end
     assert.equal(code, 0, stderr)
     const { validator } = await pools.pool(POOL)
     await sendProven(proofs, { kind: 'fill', pool: { id: POOL, validator: toValidatorIndex(validator) } })
@@ -149,7 +150,7 @@ describe('stake rescue, on a real chain whose operators are all gone', { timeout
   it('gets a part of all ETH after the end of the network, and an open request back', async () => {
     const { stakingPool, windDown } = network
     for (const args of [
-      ['deposit', '--amount', '1'],
+      ['stake', '--amount', '1'],
       ['withdraw', '--amount', '0.5'],
     ]) {
       const { code, stderr } = await stake(...args).end

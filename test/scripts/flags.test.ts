@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { describe, it } from 'node:test'
+import { TOOLS } from '../../scripts/support/tools.ts'
 
 type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
 
+const typed = (name: string): string => (name in TOOLS ? `npm run tool -- ${name}` : `npm run ${name} --`)
+
 function run(script: string, args: readonly string[]): Promise<Ended> {
   return new Promise((resolve) => {
-    execFile(process.execPath, [script, ...args], (error, stdout, stderr) =>
+    execFile(process.execPath, [...script.split(' '), ...args], (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     )
   })
@@ -16,11 +19,12 @@ const SCRIPTS: Readonly<Record<string, string>> = {
   build: 'scripts/build.ts',
   lint: 'scripts/lint.ts',
   test: 'scripts/test.ts',
-  e2e: 'scripts/e2e.ts',
-  gas: 'scripts/contracts/gas.ts',
-  mutate: 'scripts/contracts/mutate.ts',
-  coverage: 'scripts/contracts/coverage.ts',
-  slither: 'scripts/contracts/slither.ts',
+  e2e: 'scripts/tool.ts e2e',
+  gas: 'scripts/tool.ts gas',
+  mutate: 'scripts/tool.ts mutate',
+  coverage: 'scripts/tool.ts coverage',
+  slither: 'scripts/tool.ts slither',
+  tool: 'scripts/tool.ts',
   docs: 'scripts/docs/main.ts',
   simulate: 'test/operator/simulation/main.ts',
 }
@@ -34,7 +38,7 @@ describe('scripts', { concurrency: 2 }, () => {
       assert.doesNotMatch(help.stdout, /^(ok|FAIL) /m)
       const bogus = await run(script, ['--bogus'])
       assert.deepEqual([bogus.code, bogus.stdout], [1, ''])
-      assert.equal(bogus.stderr, `${name}: Unknown option '--bogus'\nSee npm run ${name} -- --help.\n`)
+      assert.equal(bogus.stderr, `${name}: Unknown option '--bogus'\nSee ${typed(name)} --help.\n`)
     })
   }
 
@@ -47,7 +51,7 @@ describe('scripts', { concurrency: 2 }, () => {
   ] as const) {
     it(`${name} says what is wrong with ${args.join(' ')}, and begins nothing`, async () => {
       const ended = await run(SCRIPTS[name] ?? '', args)
-      assert.deepEqual(ended, { code: 1, stdout: '', stderr: `${name}: ${said}\nSee npm run ${name} -- --help.\n` })
+      assert.deepEqual(ended, { code: 1, stdout: '', stderr: `${name}: ${said}\nSee ${typed(name)} --help.\n` })
     })
   }
 

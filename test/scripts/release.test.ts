@@ -28,14 +28,14 @@ it('a release has every file and every package that its files load', () => {
   )
   assert.ok(files.length > 300)
   // A release has the page built, and never runs this.
-  assert.deepEqual(missing, ['cli/page/on-demand.ts: ./print.ts'])
+  assert.deepEqual(missing, ['cli/page/on-demand.ts: ./build-process.ts'])
 })
 
 it('a release says which Node it needs', (test) => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-release-'))
   test.after(() => rmSync(folder, { recursive: true }))
   copyFileSync(join(ROOT, 'packaging/openpools'), join(folder, 'openpools'))
-  symlinkSync(join(ROOT, 'operator'), join(folder, 'operator'))
+  symlinkSync(join(ROOT, 'cli'), join(folder, 'cli'))
   const version = (options: string) => {
     const env = { ...process.env, PATH: `${dirname(process.execPath)}:${process.env.PATH}`, NODE_OPTIONS: options }
     return spawnSync(join(folder, 'openpools'), ['--version'], { env, encoding: 'utf8' })

@@ -23,10 +23,10 @@ const SENTENCES: Readonly<Record<string, (args: Args) => string>> = {
     return `the network takes ${fits} more now, this is ${given}: deposit less, or wait until a new pool takes ETH`
   },
   PriceOutOfDate: ({ countedEpoch, currentEpoch }) =>
-    `the pools were last counted in epoch ${countedEpoch}, it is ${currentEpoch} now: wait for the next count, which operators make, or make it with "npm run stake -- count"`,
+    `the pools were last counted in epoch ${countedEpoch}, it is ${currentEpoch} now: wait for the next count, which operators make, or make it with "openpools count"`,
   SharesWorthless: () => 'nearly all ETH of the network is lost: no more bETH is sold',
   NotEnoughShares: ({ account }) =>
-    `${account} holds less bETH than that: see how much with "stake balance", or ask for "all" of it with "stake withdraw --amount all"`,
+    `${account} holds less bETH than that: see how much with "openpools balance", or ask for "all" of it with "openpools withdraw --amount all"`,
   ERC20InsufficientAllowance: ({ spender }) => `${spender} may not take that much: approve it first`,
   RequestTooSmall({ expectedAtLeast, actual }) {
     const [least, given] = texts(expectedAtLeast, actual)
@@ -37,7 +37,7 @@ const SENTENCES: Readonly<Record<string, (args: Args) => string>> = {
   NotRequestOwner: ({ requestId, expected }) =>
     `withdrawal request ${requestId} belongs to ${expected}: claim it with the key of that account`,
   NothingToClaim: ({ requestId }) =>
-    `no ETH waits for withdrawal request ${requestId}: try again after the next count; "stake request --request ${requestId}" tells`,
+    `no ETH waits for withdrawal request ${requestId}: try again after the next count; "openpools requests" tells`,
   AlreadyPaid: ({ requestId }) => `withdrawal request ${requestId} is paid: claim it`,
   PaymentRefused: ({ receiver }) => `${receiver} does not take ETH: name another receiver, or transfer the request to an account that does`,
   LockTooSmall({ expectedAtLeast, actual }) {

@@ -62,9 +62,7 @@ export function CountNow({ requests }: { readonly requests: readonly WithdrawalR
         whose ETH is there.
       </p>
       <pre>
-        <code>
-          npm run stake -- count --rpc-url … --beacon-url … --directory {known.addresses.directory} --key-file … --password-file …
-        </code>
+        <code>./openpools count --rpc-url … --beacon-url … --directory {known.addresses.directory} --key-file … --key-password-file …</code>
       </pre>
     </details>
   )

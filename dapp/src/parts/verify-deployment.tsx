@@ -57,7 +57,7 @@ export function VerifyDeployment() {
             This page does not know the facts of this chain, such as its deposit contract. This command asks a beacon node:
           </p>
           <pre>
-            <code>npm run deploy -- verify --rpc-url … --beacon-url … --directory {known.addresses.directory}</code>
+            <code>./openpools verify --rpc-url … --beacon-url … --directory {known.addresses.directory}</code>
           </pre>
         </>
       )}

@@ -15,5 +15,5 @@ export function watchedOf<T>(operators: readonly T[]): T {
 /** Returns the commands that watch an operator, a line each. */
 export function watchLines({ name, httpPort }: Pick<Operator, 'name' | 'httpPort'>): readonly string[] {
   const url = `http://127.0.0.1:${httpPort}`
-  return [`${name}  npm run openpools -- status --url ${url}`, `its keys    npm run openpools -- ceremony --url ${url}`]
+  return [`${name}  ./openpools status --url ${url}`, `its keys    ./openpools ceremony --url ${url}`]
 }

@@ -19,9 +19,9 @@ export function hintsOf({ network, stakers, operators }: RunningWorld): readonly
     'watch an operator:',
     ...watchLines(operator).map((line) => `  ${line}`),
     'and act, for instance:',
-    `  npm run stake -- balance --address ${staker.address} ${deployment}`,
-    `  npm run stake -- deposit --amount 1.5 ${deployment} --key-file ${quoted(staker.keyFile)} --password-file ${quoted(staker.passwordFile)}`,
-    `  npm run openpools -- leave --data-dir ${quoted(folder)} ${deployment} --owner-key-file ${quoted(owner.keyFile)} --owner-password-file ${quoted(owner.passwordFile)}`,
+    `  ./openpools balance --address ${staker.address} ${deployment}`,
+    `  ./openpools stake --amount 1.5 ${deployment} --key-file ${quoted(staker.keyFile)} --key-password-file ${quoted(staker.passwordFile)}`,
+    `  ./openpools leave --data-dir ${quoted(folder)} ${deployment} --owner-key-file ${quoted(owner.keyFile)} --owner-password-file ${quoted(owner.passwordFile)}`,
     `Producer N has its folder in ${dirname(folder)}/operator-N, and its owner's key beside it in owner-N.json.`,
   ]
 }

@@ -15,10 +15,10 @@ export const depositsStage: Stage<WithKeys, Deposits> = {
       items: stakers.map((staker, at) => ({ ...staker, amount: STAKES[at] ?? '0' })),
       atOnce: stakers.length,
       work: ({ keyFile, passwordFile, amount }) =>
-        processes.run('cli/staker/main.ts', [
-          'deposit',
+        processes.run('cli/main.ts', [
+          'stake',
           ...['--amount', amount, '--rpc-url', network.executionUrl, '--directory', network.directory],
-          ...['--key-file', keyFile, '--password-file', passwordFile, '--json'],
+          ...['--key-file', keyFile, '--key-password-file', passwordFile, '--yes', '--json'],
         ]),
       tell: (done) => world.screen.status(`stakers that have deposited: ${done} of ${stakers.length}`),
     })

@@ -22,9 +22,9 @@ async function withdraw(world: AfterRotation, person: Person, amount: bigint, si
   const { network, processes, contracts, screen } = world
   const account = [
     ...['--rpc-url', network.executionUrl, '--directory', network.directory],
-    ...['--key-file', person.keyFile, '--password-file', person.passwordFile, '--json'],
+    ...['--key-file', person.keyFile, '--yes', '--key-password-file', person.passwordFile, '--json'],
   ]
-  const asked = await processes.run('cli/staker/main.ts', ['withdraw', '--amount', formatEther(amount), ...account])
+  const asked = await processes.run('cli/main.ts', ['withdraw', '--amount', formatEther(amount), ...account])
   const { requestId } = JSON.parse(asked) as { readonly requestId: string }
   await until(async () => {
     const [{ isPaid }, free, coming] = await Promise.all([
@@ -38,7 +38,7 @@ async function withdraw(world: AfterRotation, person: Person, amount: bigint, si
     )
     return isPaid ? true : undefined
   }, signal)
-  const claimed = await processes.run('cli/staker/main.ts', ['claim', '--request', requestId, ...account])
+  const claimed = await processes.run('cli/main.ts', ['claim', '--request', requestId, ...account])
   return BigInt((JSON.parse(claimed) as { readonly amount: string }).amount)
 }
 

@@ -11,12 +11,12 @@ const folder = mkdtempSync(join(tmpdir(), 'open-pools-deploy-'))
 const keyFile = join(folder, 'key')
 const KEY = `0x${'11'.repeat(32)}`
 
-describe('npm run deploy', () => {
+describe('openpools deploy', () => {
   after(() => rmSync(folder, { recursive: true }))
 
   const run = async (...args: string[]): Promise<{ code: number; output: string }> =>
     new Promise((resolve) => {
-      execFile(process.execPath, ['cli/deployer/main.ts', ...args], (error, stdout, stderr) =>
+      execFile(process.execPath, ['cli/main.ts', ...(args[0] === 'verify' ? [] : ['deploy']), ...args], (error, stdout, stderr) =>
         resolve({ code: error === null ? 0 : Number(error.code), output: stdout + stderr }),
       )
     })
@@ -37,7 +37,7 @@ describe('npm run deploy', () => {
     for (const [args, flag] of cases) {
       const { code, output } = await run(...args)
       assert.equal(code, 1)
-      assert.match(output, new RegExp(`^deploy( verify)?: required option '${flag} <`))
+      assert.match(output, new RegExp(`^openpools: required option '${flag} <`))
     }
   })
 
@@ -46,7 +46,7 @@ describe('npm run deploy', () => {
     const clients = ['--rpc-url', 'http://127.0.0.1:9', '--beacon-url', 'http://127.0.0.1:9']
     const { code, output } = await run(...clients, '--key-file', keyFile, '--network', 'mainnet')
     assert.equal(code, 1)
-    assert.match(output, /^deploy: \S+: the beacon node does not answer: /)
+    assert.match(output, /^openpools: \S+: the beacon node does not answer: /)
     assert.ok(!output.includes(KEY.slice(2)))
   })
 
@@ -58,7 +58,7 @@ describe('npm run deploy', () => {
     await Promise.all([beacon.stop(), execution.stop()])
     assert.equal(
       output,
-      'deploy: --network devnet is not for a chain with epochs of 32 slots: expected mainnet, or --parameters with a set of your own\n',
+      'openpools: --network devnet is not for a chain with epochs of 32 slots: expected mainnet, or --parameters with a set of your own\n',
     )
   })
 })

@@ -1,15 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type JsonRpcProvider, makeError, Wallet } from 'ethers'
-import { StakerError } from '../../../cli/staker/connection.ts'
-import { completeCount } from '../../../cli/staker/count.ts'
-import { isFinal } from '../../../cli/staker/rescue.ts'
-import { senderOf } from '../../../cli/staker/work.ts'
+import { transactAgain } from '../../../cli/staker/connection.ts'
 import { toAddress } from '../../../ethereum/core/parse.ts'
 import { ReceiptError } from '../../../ethereum/transactions/receipt.ts'
 import { Backoff } from '../../../upkeep/backoff.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import type { Call, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
+import { type Account, StakerError } from '../../../upkeep/rescue/account.ts'
+import { senderOf } from '../../../upkeep/rescue/context.ts'
+import { completeCount } from '../../../upkeep/rescue/count.ts'
+import { isFinal } from '../../../upkeep/rescue/rescue.ts'
 import type { Work } from '../../../upkeep/task.ts'
 
 const REQUEST = { to: toAddress(`0x${'aa'.repeat(20)}`), data: '0x', value: 0n, label: 'counts.count' } as const
@@ -43,7 +44,8 @@ describe('a step that reverts in its block', () => {
     }
     const wallet = Wallet.createRandom(provider as unknown as JsonRpcProvider) as unknown as Wallet
     const noted: string[] = []
-    const outcome = await senderOf(wallet, (label) => noted.push(label))
+    const account = { send: (call) => transactAgain(wallet, call) } as Account
+    const outcome = await senderOf(account, (label) => noted.push(label))
       .send(REQUEST)
       .catch((error: { readonly code: string }) => error.code)
     return { outcome: typeof outcome === 'string' ? outcome : outcome.status, sent, noted }

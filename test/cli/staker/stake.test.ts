@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -10,6 +10,7 @@ import { deployNetwork } from '../../../deploy/deploy.ts'
 import { readParameters } from '../../../deploy/parameters.ts'
 import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
+import { transact } from '../../../ethereum/transactions/transact.ts'
 import { badLine } from '../../support/adapters/bad-line.ts'
 
 const PASSWORD = 'correct horse battery staple'
@@ -21,7 +22,7 @@ type Ended = { readonly code: number; readonly stdout: string; readonly stderr: 
 function stake(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
   return new Promise((resolve) => {
     const options = { env: { ...process.env, ...env } }
-    execFile(process.execPath, ['cli/staker/main.ts', ...args], options, (error, stdout, stderr) =>
+    execFile(process.execPath, ['cli/main.ts', ...args], options, (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     )
   })
@@ -38,16 +39,17 @@ async function refuses(args: readonly string[], expected: RegExp, env: Readonly<
 describe('stake, wrongly used', { concurrency: 2 }, () => {
   const network = ['--rpc-url', NOWHERE, '--directory', SOMEBODY]
   const cases: readonly (readonly [args: readonly string[], expected: RegExp])[] = [
-    [['dance'], /^stake: unknown command 'dance'/],
-    [['deposit'], /^stake: required option '--rpc-url <url>' not specified/],
-    [['deposit', '--amount', '0'], /^stake: option '--amount <eth>' argument '0' is invalid\. Expected an amount of ETH above 0/],
-    [['withdraw', '--amount', 'much'], /^stake: option '--amount <eth>' argument 'much' is invalid/],
-    [['claim', '--request', '0'], /^stake: .*Expected its number, from 1\./],
-    [['cdt', 'lock', '--amount', 'x'], /^stake: option '--amount <cdt>' argument 'x' is invalid/],
-    [['rescue', ...network, '--key-file', 'key'], /^stake: required option '--beacon-url <url>' not specified/],
-    [['balance', ...network], /^stake: whose account\? Give --address, or --key-file/],
-    [['balance', ...network, '--address', '0x12'], /^stake: .*Expected an address \(0x and 40 hex digits\)/],
-    [['balance', ...network, '--address', SOMEBODY], /^stake: no execution client answers at http:\/\/127\.0\.0\.1:9/],
+    [['dance'], /^openpools: unknown command 'dance'/],
+    [['stake', '--amount', '1'], /^openpools: required option '--rpc-url <url>' not specified/],
+    [['stake', '--amount', '0'], /^openpools: option '--amount <eth>' argument '0' is invalid\. Expected an amount of ETH above 0/],
+    [['withdraw', '--amount', 'much'], /^openpools: option '--amount <eth>' argument 'much' is invalid/],
+    [['claim', '--request', '0'], /^openpools: .*Expected its number, from 1\./],
+    [['cdt', 'lock', '--amount', 'x'], /^openpools: option '--amount <cdt>' argument 'x' is invalid/],
+    [['rescue', ...network, '--key-file', 'key'], /^openpools: required option '--beacon-url <url>' not specified/],
+    [['claim', ...network], /^openpools: which account pays\? Give --key-file, or --print and --from/],
+    [['balance', ...network], /^openpools: whose account\? Give --address, or --key-file/],
+    [['balance', ...network, '--address', '0x12'], /^openpools: .*Expected an address \(0x and 40 hex digits\)/],
+    [['balance', ...network, '--address', SOMEBODY], /^openpools: no execution client answers at http:\/\/127\.0\.0\.1:9/],
   ]
   for (const [args, expected] of cases) it(`says what is wrong with "${args.join(' ')}"`, () => refuses(args, expected))
 })
@@ -59,8 +61,8 @@ it('says that "--" is missing when npm has kept the flags, before anything is se
     })
   const said = (program: string, flag: string) =>
     `${program}: npm took ${flag} for itself, as "--" is missing: write "npm run ${program} -- " and then the rest`
-  const byNpm = await run('npm', ['run', '--silent', 'stake', 'deposit', '--amount', '1'])
-  assert.ok(byNpm.includes(said('stake', '--amount')), byNpm)
+  const byNpm = await run('npm', ['run', '--silent', 'openpools', 'stake', '--amount', '1'])
+  assert.ok(byNpm.includes(said('openpools', '--amount')), byNpm)
   // As npm starts them: the flags are in the environment.
   for (const [program, script, flag] of [
     ['start', 'devnet/life/main.ts', 'once'],
@@ -78,6 +80,8 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
   let provider: JsonRpcProvider
   let env: Readonly<Record<string, string>>
   let address: string
+  /** An account whose key the commands do not get. */
+  let elsewhere: HDNodeWallet
 
   before(async () => {
     chain = await startChain()
@@ -92,6 +96,7 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     const [keyFile, passwordFile] = [join(folder, 'key.json'), join(folder, 'password')]
     const { privateKey } = wallet(1)
     address = wallet(1).address
+    elsewhere = wallet(2).connect(provider)
     writeFileSync(keyFile, await encryptKeystoreJson({ address, privateKey }, PASSWORD, { scrypt: { N: 1_024 } }))
     writeFileSync(passwordFile, PASSWORD)
     env = {
@@ -99,7 +104,10 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
       OPENPOOLS_BEACON_URL: chain.beaconUrl,
       OPENPOOLS_DIRECTORY: addresses.directory,
       OPENPOOLS_KEY_FILE: keyFile,
-      OPENPOOLS_PASSWORD_FILE: passwordFile,
+      OPENPOOLS_KEY_PASSWORD_FILE: passwordFile,
+      // The same person is a producer.
+      OPENPOOLS_PASSWORD_FILE: join(folder, 'password-of-the-operator'),
+      OPENPOOLS_ADDRESS: '/ip4/127.0.0.1/tcp/8640',
     }
   })
   after(async () => {
@@ -109,34 +117,52 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
   })
 
   it('is refused in sentences with amounts in ETH', async () => {
-    await refuses(['withdraw', '--amount', 'all'], /^stake: 0x\w{40} holds no bETH: deposit first/, env)
-    await refuses(['deposit', '--amount', '0.001'], /^stake: The smallest deposit is 0\.01 ETH\.\n/, env)
-    await refuses(['deposit', '--amount', '40'], /^stake: Only 31\.99 ETH fit in now\./, env)
-    await refuses(['deposit', '--amount', '99999999999'], /^stake: 0x\w{40} holds \S+ ETH, less than the 99999999999 ETH to send/, env)
+    await refuses(['withdraw', '--amount', 'all'], /^openpools: 0x\w{40} holds no bETH: stake first/, env)
+    await refuses(['stake', '--amount', '0.001'], /^openpools: The smallest deposit is 0\.01 ETH\.\n/, env)
+    await refuses(['stake', '--amount', '40'], /^openpools: Only 31\.99 ETH fit in now\./, env)
+    await refuses(['stake', '--amount', '99999999999'], /^openpools: 0x\w{40} holds \S+ ETH, less than the 99999999999 ETH to send/, env)
     writeFileSync(join(folder, 'empty'), '')
     await refuses(
-      ['deposit', '--amount', '1', '--password-file', join(folder, 'empty')],
-      /^stake: the first line of \S+empty is empty: an empty password does not open \S+key\.json/,
+      ['stake', '--amount', '1', '--key-password-file', join(folder, 'empty')],
+      /^openpools: the first line of \S+empty is empty: an empty password does not open \S+key\.json/,
       env,
     )
-    await refuses(['claim'], /^stake: 0x\w{40} has nothing to claim now\n/, env)
-    await refuses(['cdt', 'lock', '--amount', '1'], /^stake: 0x\w{40} holds 0 CDT: that is all it can lock\n/, env)
-    const elsewhere = ['balance', '--address', SOMEBODY, '--directory', SOMEBODY]
-    await refuses(elsewhere, /^stake: There is no Open Pools network at 0x\w{40} on chain \d+\.\n/, env)
+    await refuses(['claim'], /^openpools: 0x\w{40} has nothing to claim now\n/, env)
+    await refuses(['cdt', 'lock', '--amount', '1'], /^openpools: 0x\w{40} holds 0 CDT: that is all it can lock\n/, env)
+    const nowhere = ['balance', '--address', SOMEBODY, '--directory', SOMEBODY]
+    await refuses(nowhere, /^openpools: There is no Open Pools network at 0x\w{40} on chain \d+\.\n/, env)
     const { OPENPOOLS_DIRECTORY: _, ...others } = env
-    await refuses(['balance', '--address', SOMEBODY], /^stake: No Open Pools network is published for chain \d+\. To use another, /, others)
-    await refuses(['balance', '--address', SOMEBODY, '--rpc-url', chain.beaconUrl], /^stake: .* is the API of a beacon node; expected/, env)
+    await refuses(
+      ['balance', '--address', SOMEBODY],
+      /^openpools: No Open Pools network is published for chain \d+\. To use another, /,
+      others,
+    )
+    await refuses(
+      ['balance', '--address', SOMEBODY, '--rpc-url', chain.beaconUrl],
+      /^openpools: .* is the API of a beacon node; expected/,
+      env,
+    )
   })
 
   const json = async (...args: readonly string[]) => {
-    const { code, stdout, stderr } = await stake([...args, '--json'], env)
+    const { code, stdout, stderr } = await stake(
+      [...args, '--json', ...(['balance', 'requests'].includes(args[0] ?? '') ? [] : ['--yes'])],
+      env,
+    )
     assert.equal(code, 0, stderr)
     return JSON.parse(stdout) as Readonly<Record<string, unknown>>
   }
 
+  it('shows the cost, and sends nothing without a yes', async () => {
+    const summary = /^Stake 0\.5 ETH\. You receive 0\.5 ETH as bETH\..*\n.*\n {2}sends +0\.5 ETH\n {2}gas +about .* gas at .*\n.*add --yes/
+    await refuses(['stake', '--amount', '0.5'], summary, env)
+    for (const args of [['rescue'], ['count'], ['cancel', '--nonce', '0']]) await refuses(args, / {2}gas +about .*\n.*add --yes/, env)
+    assert.equal(await provider.getTransactionCount(address, 'pending'), 0)
+  })
+
   it('takes a deposit; people see round amounts, programs exact ones', async () => {
-    const deposited = await stake(['deposit', '--amount', '0.5'], env)
-    assert.match(deposited.stdout, /^deposited 0\.5 ETH; 0x\w{40} now holds 0\.5 ETH as bETH \(gas: \S+ \w+\)\n$/, deposited.stderr)
+    const deposited = await stake(['stake', '--yes', '--amount', '0.5'], env)
+    assert.match(deposited.stdout, /^staked 0\.5 ETH; 0x\w{40} now holds 0\.5 ETH as bETH \(gas: \S+ \w+\)\n$/, deposited.stderr)
     assert.match(String((await json('balance')).balance), /^(5|4)\d{17}$/)
   })
 
@@ -145,37 +171,60 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     assert.equal((await json('balance')).wrapped, wrapped)
     assert.match((await stake(['balance'], env)).stdout, /holds 0\.3 ETH as bETH, and 0\.\d+ wbETH worth 0\.2 ETH\n/)
     await json('wrap', '--amount', 'all')
-    await refuses(['withdraw', '--amount', 'all'], /holds no bETH, only 0\.\d+ wbETH: call "stake unwrap --amount all" first\n/, env)
+    await refuses(['withdraw', '--amount', 'all'], /holds no bETH, only 0\.\d+ wbETH: call "openpools unwrap --amount all" first\n/, env)
     await json('unwrap', '--amount', 'all')
     assert.equal((await json('balance')).wrapped, '0')
   })
 
   it('queues a request, and pays it after a count that the staker makes', async () => {
-    await refuses(['withdraw', '--amount', '0.6'], /^stake: You have 0\.5 ETH staked, less than 0\.6 ETH\.\n/, env)
-    await refuses(['withdraw', '--amount', '0.000000000000000001'], /^stake: The smallest withdrawal is 0\.000000001 ETH\.\n/, env)
-    const requested = await stake(['withdraw', '--amount', 'all'], env)
-    assert.match(requested.stdout, /^request 1 for 0\.5 ETH is queued; "stake requests" tells how far it is/, requested.stderr)
+    await refuses(['withdraw', '--amount', '0.6'], /^openpools: You have 0\.5 ETH staked, less than 0\.6 ETH\.\n/, env)
+    await refuses(['withdraw', '--amount', '0.000000000000000001'], /^openpools: The smallest withdrawal is 0\.000000001 ETH\.\n/, env)
+    const requested = await stake(['withdraw', '--yes', '--amount', 'all'], env)
+    assert.match(requested.stdout, /^request 1 for 0\.5 ETH is queued; "openpools requests" tells how far it is/, requested.stderr)
     const expected = /^request 1 for 0\.5 ETH waits for the next count, ready between 20\S+ \d\d:\d\d UTC and 20\S+ \d\d:\d\d UTC\n$/
     assert.match((await stake(['requests'], env)).stdout, expected)
-    await refuses(['claim'], /^stake: 0x\w{40} has nothing to claim now: request 1 for 0\.5 ETH waits for the next count\n/, env)
-    await refuses(['claim', '--request', '1'], /^stake: The ETH of this request is not here yet\.\n/, env)
+    await refuses(['claim'], /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.5 ETH waits for the next count\n/, env)
+    await refuses(['claim', '--request', '1'], /^openpools: The ETH of this request is not here yet\.\n/, env)
 
-    const counted = await stake(['count'], env)
+    const counted = await stake(['count', '--yes'], env)
     assert.match(counted.stdout, /^counted all pools in 2 transactions, for \S+ ETH of gas\n/, counted.stderr)
     const [request] = (await json('requests')).requests as readonly { readonly stage: string }[]
     assert.equal(request?.stage, 'ready')
-    assert.match((await stake(['claim'], env)).stdout, /^0\.5 ETH paid to 0x\w{40} \(gas: /)
+    assert.match((await stake(['claim', '--yes'], env)).stdout, /^0\.5 ETH paid to 0x\w{40} \(gas: /)
     assert.deepEqual((await json('requests')).requests, [])
   })
 
   it('rescues all that the account holds, also beside an open request', async () => {
-    await json('deposit', '--amount', '0.5')
+    await json('stake', '--amount', '0.5')
     await json('withdraw', '--amount', '0.1')
     await json('wrap', '--amount', '0.2')
-    const { paid } = await json('rescue')
+    const log = join(folder, 'loaded')
+    const watched = { ...env, LOADED_LOG: log, NODE_OPTIONS: '--import=./test/support/log-loaded.ts' }
+    const { stdout, stderr } = await stake(['rescue', '--yes', '--json'], watched)
+    assert.match(stderr, /^Rescue 0\.4 ETH of your stake, and 0\.1 ETH of open requests\./)
+    const { paid } = JSON.parse(stdout)
+    const loaded = readFileSync(log, 'utf8')
+    assert.match(loaded, /upkeep\/rescue\/keeper\.ts/)
+    assert.doesNotMatch(loaded, /\/operator\/(signer|protocol|keygen|ceremonies)\/|libp2p|bullmq|fastify/)
     assert.match(String(paid), /^(5|4)\d{17}$/)
     const { balance, wrapped } = await json('balance')
     assert.deepEqual([balance, wrapped], ['0', '0'])
+  })
+
+  it('prints what a wallet elsewhere sends, from a deposit to the end of a rescue', async () => {
+    const sendPrinted = async (...args: readonly string[]): Promise<number> => {
+      const { code, stdout, stderr } = await stake([...args, '--print', '--from', elsewhere.address], env)
+      assert.equal(code, 0, stderr)
+      const lines = stdout.split('\n').filter(Boolean)
+      for (const line of lines) await transact(elsewhere, JSON.parse(line))
+      return lines.length
+    }
+    assert.equal(await sendPrinted('stake', '--amount', '0.5'), 1)
+    assert.equal(await sendPrinted('wrap', '--amount', '0.2'), 2)
+    const before = await provider.getBalance(elsewhere.address)
+    while ((await provider.getBalance(elsewhere.address)) <= before) await sendPrinted('rescue')
+    const { balance, wrapped, requests } = await json('balance', '--address', elsewhere.address)
+    assert.deepEqual([balance, wrapped, requests], ['0', '0', []])
   })
 
   it('tells of a deposit that was made, though the client falls silent after it', async () => {
@@ -186,9 +235,9 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     })
     await line.start()
     try {
-      const { code, stdout, stderr } = await stake(['deposit', '--amount', '0.1', '--rpc-url', line.url], env)
+      const { code, stdout, stderr } = await stake(['stake', '--yes', '--amount', '0.1', '--rpc-url', line.url], env)
       assert.equal(code, 0, stderr)
-      assert.match(stdout, /^deposited 0\.1 ETH; "stake balance" tells what it came to \(gas: /)
+      assert.match(stdout, /^staked 0\.1 ETH; "openpools balance" tells what it came to \(gas: /)
     } finally {
       await line.stop()
     }

@@ -1,15 +1,34 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
 import { it } from 'node:test'
 import { asTyped } from '../../../cli/support/invocation.ts'
 
-const TEXT =
-  'Usage: openpools keys [options]\n\nBack it up, then "openpools register --help".\n  stake balance --address 0x…\nno stake at all'
+const textOf = (program: string): string =>
+  `Usage: ${program} stake [options]\n\nThen "${program} claim --help".\n  ${program} balance\nopenpools: no openpools at all`
 
-it('names commands as they can be typed: through npm where npm runs the program', () => {
-  assert.equal(
-    asTyped(TEXT, 'openpools'),
-    'Usage: npm run openpools -- keys [options]\n\nBack it up, then "npm run openpools -- register --help".\n' +
-      '  npm run stake -- balance --address 0x…\nno stake at all',
-  )
-  for (const other of [undefined, 'test', 'start']) assert.equal(asTyped(TEXT, other), TEXT)
+it('names commands as this one was typed', () => {
+  for (const [env, program] of [
+    [{ npm_lifecycle_event: 'openpools' }, 'npm run openpools --'],
+    [{ npm_lifecycle_event: 'test' }, 'openpools'],
+    [{ OPENPOOLS_LAUNCHER: './openpools', PATH: '.' }, './openpools'],
+    [{ OPENPOOLS_LAUNCHER: '/usr/bin/openpools', PATH: '/bin:/usr/bin' }, 'openpools'],
+    [{ OPENPOOLS_LAUNCHER: '/my $& pools/openpools' }, "'/my $& pools/openpools'"],
+  ] as const) {
+    assert.equal(asTyped(textOf('openpools'), env), textOf(program))
+  }
+})
+
+it('runs by a link in any folder, and its help is grouped by reader and loads no command', (test) => {
+  const cwd = mkdtempSync(join(tmpdir(), 'open-pools-link-'))
+  test.after(() => rmSync(cwd, { recursive: true }))
+  symlinkSync(resolve('openpools'), join(cwd, 'pools'))
+  const env = { ...process.env, LOADED_LOG: join(cwd, 'loaded'), NODE_OPTIONS: `--import=${resolve('test/support/log-loaded.ts')}` }
+  const help = execFileSync('./pools', ['--help'], { cwd, env, encoding: 'utf8' })
+  assert.match(help, /^Usage: \.\/pools \[.*^For stakers:\n {2}stake .*^For producers:\n.*^For anybody:\n {2}verify /ms)
+  const loaded = readFileSync(env.LOADED_LOG, 'utf8')
+  assert.match(loaded, /cli\/staker\/commands\.ts/)
+  assert.doesNotMatch(loaded, /\/(operator\/(signer|protocol)|upkeep\/rescue|typechain-types|@lodestar|zod|vite)\/|libp2p/)
 })

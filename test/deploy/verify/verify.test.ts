@@ -22,7 +22,7 @@ type Ended = { readonly code: number; readonly stdout: string; readonly stderr: 
 function run(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
   return new Promise((resolve) => {
     const options = { env: { ...process.env, ...env } }
-    execFile(process.execPath, ['cli/deployer/main.ts', ...args], options, (error, stdout, stderr) =>
+    execFile(process.execPath, ['cli/main.ts', ...args], options, (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     )
   })
@@ -68,18 +68,18 @@ describe('a deployment on a real chain', { timeout: 120_000 }, () => {
       return sent % 8 === 7 ? 'unheard' : undefined
     })
     await line.start()
-    const { code, stdout, stderr } = await run([], {
+    const { code, stdout, stderr } = await run(['deploy', '--yes', '--json'], {
       OPENPOOLS_RPC_URL: line.url,
       OPENPOOLS_BEACON_URL: chain.beaconUrl,
       OPENPOOLS_KEY_FILE: keyFile,
-      OPENPOOLS_PASSWORD_FILE: passwordFile,
+      OPENPOOLS_KEY_PASSWORD_FILE: passwordFile,
       OPENPOOLS_NETWORK: 'devnet',
     })
     await line.stop()
     assert.equal(code, 0, stderr)
     addresses = JSON.parse(stdout) as NetworkAddresses
     // Known before anything is sent: whatever happens then, one can look there.
-    assert.ok(stderr.startsWith(`the directory will be ${addresses.directory};`), stderr)
+    assert.ok(stderr.includes(`\nThe directory will be ${addresses.directory}.`), stderr)
     assert.deepEqual(Object.keys(addresses).sort(), [...CONTRACT_NAMES].sort())
   })
 
@@ -105,8 +105,8 @@ describe('a deployment on a real chain', { timeout: 120_000 }, () => {
     content.wei = { ...content.wei, minDeposit: String(2n * 10n ** 16n) }
     content.numbers = { ...content.numbers, minProducers: 9 }
     writeFileSync(own, JSON.stringify(content))
-    const account = ['--key-file', keyFile, '--password-file', passwordFile]
-    const deployed = await run([...clients, ...account, '--parameters', own])
+    const account = ['--key-file', keyFile, '--key-password-file', passwordFile]
+    const deployed = await run(['deploy', '--yes', '--json', ...clients, ...account, '--parameters', own])
     assert.equal(deployed.code, 0, deployed.stderr)
     const flags = ['verify', ...clients, '--directory', (JSON.parse(deployed.stdout) as NetworkAddresses).directory]
     const verified = await run([...flags, '--parameters', own])
@@ -121,7 +121,7 @@ describe('a deployment on a real chain', { timeout: 120_000 }, () => {
     for (const other of [addresses.stakingPool, `0x${'11'.repeat(20)}`]) {
       const { code, stderr } = await run(['verify', ...clients, '--directory', other])
       assert.equal(code, 1)
-      assert.match(stderr, /^deploy verify: expected the directory of a deployment of this source at 0x[0-9a-fA-F]{40}, found none\n$/)
+      assert.match(stderr, /^openpools: expected the directory of a deployment of this source at 0x[0-9a-fA-F]{40}, found none\n$/)
     }
   })
 
@@ -148,7 +148,7 @@ describe('a deployment on a real chain', { timeout: 120_000 }, () => {
     const { code, stdout, stderr } = await run(['verify', ...clients, '--directory', tampered.directory])
     assert.equal(code, 1)
     assert.match(stdout, /^windDown .*it was not created by this source/m)
-    assert.match(stderr, /^deploy verify: this is not what this source deploys: /)
+    assert.match(stderr, /^openpools: this is not what this source deploys: /)
   })
 
   it('fails when a thief deploys this very source with a deposit contract of his own', async () => {
@@ -160,7 +160,7 @@ describe('a deployment on a real chain', { timeout: 120_000 }, () => {
     assert.equal(code, 1)
     assert.equal(stdout.match(/ as compiled$/gm)?.length, contracts.length)
     assert.match(stdout, new RegExp(`^depositContract +${forged.depositContract} +expected ${facts.depositContract}$`, 'm'))
-    assert.match(stderr, /^deploy verify: .*neither the chain’s nor those of devnet: depositContract\n$/)
+    assert.match(stderr, /^openpools: .*neither the chain’s nor those of devnet: depositContract\n$/)
   })
 
   it('is refused before anything is sent when the account is too poor', async () => {

@@ -10,7 +10,7 @@ links are cut and slowed, beacon nodes and execution clients restart, clocks mov
 It ends with a table, and with status 1 unless all of this holds:
   no signature is slashable, 99 % of the duties that a quorum could do are on the chain, and the memory stays flat.
 
-  npm run chaos -- [--minutes 30] [--seed N] [--slot-seconds 2]
+  npm run tool -- chaos [--minutes 30] [--seed N] [--slot-seconds 2]
 
 Run it on a machine with nothing else to do. A slow machine needs longer slots.
 A seed decides all troubles. Real time decides the rest, so the same seed may end in another way.
@@ -36,5 +36,5 @@ const kinds = ALL_KINDS.filter((kind) => kind !== 'clock moved' || faketime !== 
 console.log(`seed ${seed}, ${lengthMs / 60_000} minutes of trouble after the cluster has started`)
 const troubles = planTroubles({ random: random.fork(), kinds, lengthMs })
 const isGood = await runTroubles({ troubles, random, lengthMs, slotSeconds, faketime })
-if (!isGood) console.log(`Repeat it: npm run chaos -- --minutes ${values.minutes} --seed ${seed} --slot-seconds ${slotSeconds}`)
+if (!isGood) console.log(`Repeat it: npm run tool -- chaos --minutes ${values.minutes} --seed ${seed} --slot-seconds ${slotSeconds}`)
 process.exit(isGood ? 0 : 1)

@@ -19,7 +19,7 @@ const HELP = `Gives the operator spoiled messages and answers, for some minutes.
 Ends with status 1 if anything but a typed error comes of it, if a forgery counts, or if an honest input fails afterwards.
 Leaves out Redis if redis-server is not installed.
 
-  npm run fuzz -- [--minutes 4] [--seed 1]`
+  npm run tool -- fuzz [--minutes 4] [--seed 1]`
 const { values } = readFlags({
   name: 'fuzz',
   help: HELP,

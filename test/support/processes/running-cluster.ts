@@ -164,9 +164,9 @@ export class RunningCluster {
       else await start(operator, network)
     }
     const staker = await person('staker', 20)
-    await processes.run('cli/staker/main.ts', [
-      ...['deposit', '--amount', String(whole), '--rpc-url', network.executionUrl, '--directory', network.directory],
-      ...['--key-file', staker.keyFile, '--password-file', staker.passwordFile],
+    await processes.run('cli/main.ts', [
+      ...['stake', '--amount', String(whole), '--rpc-url', network.executionUrl, '--directory', network.directory],
+      ...['--key-file', staker.keyFile, '--yes', '--key-password-file', staker.passwordFile],
     ])
 
     const beacon = new BeaconApi(chain.beaconUrl)

@@ -23,11 +23,11 @@ it('a network that stays up says how to watch an operator and to have it leave: 
   assert.deepEqual([leaver.name, held], ['operator-1', 2])
   const network = { executionUrl: 'http://execution', beaconUrl: 'http://beacon', directory: '0xdd', pageUrl: 'http://page' }
   const hints = hintsOf({ network, stakers: [person('staker-1')], operators })
-  const commands = hints.flatMap((line) => line.match(/npm run openpools -- .*/) ?? [])
+  const commands = hints.flatMap((line) => line.match(/\.\/openpools (?!balance|stake).*/) ?? [])
   assert.deepEqual(commands, [
-    'npm run openpools -- status --url http://127.0.0.1:8002',
-    'npm run openpools -- ceremony --url http://127.0.0.1:8002',
-    'npm run openpools -- leave --data-dir /life/operator-2 --rpc-url http://execution --directory 0xdd --owner-key-file /life/owner-2.json --owner-password-file /life/password.txt',
+    './openpools status --url http://127.0.0.1:8002',
+    './openpools ceremony --url http://127.0.0.1:8002',
+    './openpools leave --data-dir /life/operator-2 --rpc-url http://execution --directory 0xdd --owner-key-file /life/owner-2.json --owner-password-file /life/password.txt',
   ])
   assert.match(hints.at(-1) ?? '', /\/life\/operator-N, .* owner-N\.json/)
 })

@@ -1,13 +1,13 @@
 import { WEI_PER_GWEI } from '../../client/amounts.ts'
 import type { ValidatorInfo } from '../../ethereum/core/ports/beacon.ts'
-import { FIRST_DEPOSIT } from '../../upkeep/core/network.ts'
-import type { Call, TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
-import { read, sendProven, validatorsOf, type Work } from '../../upkeep/task.ts'
-import { countAll, type Need } from '../../upkeep/tasks/counts.ts'
-import { endingTask } from '../../upkeep/tasks/ending.ts'
-import { type LivePool, livePools, provenPool } from '../../upkeep/tasks/pools.ts'
-import { canGive, finalize, show, withdraw } from '../../upkeep/tasks/withdrawals.ts'
-import { isHeld, outlook } from './outlook.ts'
+import { FIRST_DEPOSIT } from '../core/network.ts'
+import type { Call, TransactionOutcome } from '../core/ports/chain.ts'
+import { read, sendProven, validatorsOf, type Work } from '../task.ts'
+import { countAll, type Need } from '../tasks/counts.ts'
+import { endingTask } from '../tasks/ending.ts'
+import { type LivePool, livePools, provenPool } from '../tasks/pools.ts'
+import { canGive, finalize, show, withdraw } from '../tasks/withdrawals.ts'
+import { isHeld, waitingReason } from './waiting-reason.ts'
 
 /** Pools at the front of the order of withdrawals to look at. `withdraw` looks at no fewer. */
 const FRONT = 8
@@ -19,7 +19,7 @@ type Refusal = Extract<TransactionOutcome, { status: 'refused' }>
  * Sends what the requests of one person need, and no other upkeep: the person pays the gas.
  * Requests are paid in order, so older requests of others count too. Newer ones do not.
  */
-export class Needs {
+export class Keeper {
   /** Wei of open requests. Only the oldest one can change. */
   readonly #values = new Map<bigint, bigint>()
   /** The epoch in which all pools were first seen empty. */
@@ -44,7 +44,7 @@ export class Needs {
     if (need !== undefined && need.since <= work.epoch) await countAll(work, { ...need, request: last })
     // Only the end pays what no pool can give.
     if (isEmpty) await endingTask.run(work)
-    return outlook(work, { free: await this.#freeAfter(work, last), refusal: this.#refusal })
+    return waitingReason(work, { free: await this.#freeAfter(work, last), refusal: this.#refusal })
   }
 
   /** Returns the wei that are left when all requests up to this one are paid. May be negative. */

@@ -1,23 +1,22 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ALL } from '../../../cli/staker/request-text.ts'
-import { hasToAsk } from '../../../cli/staker/rescue.ts'
-import { lackOf } from '../../../cli/staker/withdrawals.ts'
+import { lackOf } from '../../../upkeep/rescue/requests.ts'
+import { hasToAsk } from '../../../upkeep/rescue/rescue.ts'
 
 const ETH = 10n ** 18n
 const network = { minRequest: 10n ** 9n }
 
 describe('a rescue', () => {
-  const asks = (amount: bigint | typeof ALL, held: bigint, open: number) => hasToAsk(network, { amount, held, open })
+  const asks = (amount: bigint | 'all', held: bigint, open: number) => hasToAsk(network, { amount, held, open })
 
   it('of everything asks for what the account holds, also beside open requests', () => {
-    assert.equal(asks(ALL, 3n * ETH, 0), true)
-    assert.equal(asks(ALL, 3n * ETH, 2), true)
+    assert.equal(asks('all', 3n * ETH, 0), true)
+    assert.equal(asks('all', 3n * ETH, 2), true)
   })
 
   it('goes on with open requests when nothing is left to ask for', () => {
-    assert.equal(asks(ALL, 0n, 1), false)
-    assert.equal(asks(ALL, network.minRequest - 1n, 1), false)
+    assert.equal(asks('all', 0n, 1), false)
+    assert.equal(asks('all', network.minRequest - 1n, 1), false)
   })
 
   it('of an amount asks for it once', () => {
@@ -29,11 +28,11 @@ describe('a rescue', () => {
 describe('a withdrawal', () => {
   it('needs bETH to be unwrapped first, also if wrapping has left a wei', () => {
     for (const balance of [0n, 1n])
-      assert.match(lackOf(network, { balance, wrapped: ETH }) ?? '', /^no bETH, only 1 wbETH: call "stake unwrap/)
+      assert.match(lackOf(network, { balance, wrapped: ETH }) ?? '', /^no bETH, only 1 wbETH: call "openpools unwrap/)
   })
 
   it('needs a deposit if the account holds nothing', () => {
-    assert.match(lackOf(network, { balance: 0n, wrapped: 0n }) ?? '', /^no bETH: deposit first/)
+    assert.match(lackOf(network, { balance: 0n, wrapped: 0n }) ?? '', /^no bETH: stake first/)
     assert.equal(lackOf(network, { balance: network.minRequest, wrapped: 0n }), undefined)
   })
 })

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { outlook } from '../../../cli/staker/outlook.ts'
 import { toPoolId } from '../../../ethereum/core/parse.ts'
 import { NO_NETWORK } from '../../../upkeep/core/network.ts'
+import { waitingReason } from '../../../upkeep/rescue/waiting-reason.ts'
 import type { Work } from '../../../upkeep/task.ts'
 
 const ETH = 10n ** 18n
@@ -66,15 +66,15 @@ describe('what a withdrawal waits for', () => {
     ['the penalties of a mass slashing', { answers: { lastPayableRequest: 0n, nextRequestId: 2n } }, /slashed/],
   ]
   for (const [name, seen, expected] of cases) {
-    it(name, async () => assert.match((await outlook(workWith(seen))) ?? 'nothing', expected))
+    it(name, async () => assert.match((await waitingReason(workWith(seen))) ?? 'nothing', expected))
   }
 
   it('a lower fee of the beacon chain', async () => {
     const refusal = { status: 'refused', error: 'FeeTooLow', args: {} } as const
-    assert.match((await outlook(workWith({}), { refusal })) ?? 'nothing', /fee .* too high$/)
+    assert.match((await waitingReason(workWith({}), { refusal })) ?? 'nothing', /fee .* too high$/)
   })
 
   it('nothing but a count when the ETH is there', async () => {
-    assert.equal(await outlook(workWith({ answers: { freeEther: 0n } })), undefined)
+    assert.equal(await waitingReason(workWith({ answers: { freeEther: 0n } })), undefined)
   })
 })

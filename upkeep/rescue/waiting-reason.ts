@@ -1,11 +1,11 @@
 import { ethText } from '../../client/amounts.ts'
 import { span } from '../../client/text.ts'
-import { refusalSentence } from '../../upkeep/contracts/refusals.ts'
-import { FIRST_DEPOSIT } from '../../upkeep/core/network.ts'
-import type { TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
-import { read, validatorsOf, type Work } from '../../upkeep/task.ts'
-import { livePools } from '../../upkeep/tasks/pools.ts'
-import { canGive } from '../../upkeep/tasks/withdrawals.ts'
+import { refusalSentence } from '../contracts/refusals.ts'
+import { FIRST_DEPOSIT } from '../core/network.ts'
+import type { TransactionOutcome } from '../core/ports/chain.ts'
+import { read, validatorsOf, type Work } from '../task.ts'
+import { livePools } from '../tasks/pools.ts'
+import { canGive } from '../tasks/withdrawals.ts'
 
 /** `PoolWithdrawals.asked`. The amount is in gwei. */
 type Asked = { readonly amount: bigint; readonly until: bigint }
@@ -21,7 +21,7 @@ type Known = {
  * Says what open withdrawal requests wait for, and how long. Undefined if their ETH is there: the
  * next count pays them.
  */
-export async function outlook(work: Work, { free, refusal }: Known = {}): Promise<string | undefined> {
+export async function waitingReason(work: Work, { free, refusal }: Known = {}): Promise<string | undefined> {
   if (await isHeld(work)) return 'waiting: several pools were slashed, and their penalties have to be counted first'
   const lacking = -(free ?? (await read<bigint>(work, 'stakingPool', 'freeEther')))
   if (lacking <= 0n) return undefined

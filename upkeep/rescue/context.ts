@@ -1,25 +1,20 @@
-import type { Command } from 'commander'
-import type { TransactionReceipt, Wallet } from 'ethers'
-import type { Network } from '../../client/network.ts'
 import { toAmount, toBytes } from '../../client/rpc/quantity.ts'
 import { isRevert } from '../../client/rpc/revert.ts'
 import { toAddress, toEpoch, toPoolId, toRoot, toSlot } from '../../ethereum/core/parse.ts'
 import { silentLog } from '../../ethereum/core/ports/log.ts'
 import type { Rpc } from '../../ethereum/execution/rpc.ts'
-import { Backoff } from '../../upkeep/backoff.ts'
-import { openClients } from '../../upkeep/clients.ts'
-import { createContracts } from '../../upkeep/contracts/contracts.ts'
-import { decodeRevert } from '../../upkeep/contracts/revert.ts'
-import { readLastIds, readNetwork } from '../../upkeep/contracts/views.ts'
-import type { TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
-import { provableMoment, type Work } from '../../upkeep/task.ts'
-import type { TransactionSender } from '../../upkeep/transactions/sender.ts'
-import { beaconUrl } from '../support/flags.ts'
-import { transactAgain, type WalletFlags, withWallet } from './connection.ts'
+import { Backoff } from '../backoff.ts'
+import { openClients } from '../clients.ts'
+import { createContracts } from '../contracts/contracts.ts'
+import { decodeRevert } from '../contracts/revert.ts'
+import { readLastIds, readNetwork } from '../contracts/views.ts'
+import type { TransactionOutcome } from '../core/ports/chain.ts'
+import { provableMoment, type Work } from '../task.ts'
+import type { TransactionSender } from '../transactions/sender.ts'
+import type { Account, Progress } from './account.ts'
 
-export type BeaconFlags = WalletFlags & { readonly beaconUrl: string }
-
-export const withBeacon = (command: Command): Command => withWallet(command).addOption(beaconUrl())
+export type Nodes = { readonly rpcUrl: string; readonly beaconUrl: string }
+export type ContextRequest = { readonly nodes: Nodes; readonly progress: Progress; readonly signal: AbortSignal }
 
 /**
  * Takes requests to the beacon chain (EIP-7002). A call without data returns the fee of the next
@@ -29,26 +24,17 @@ const WITHDRAWAL_REQUESTS = '0x00000961Ef480Eb55e80D19ad83579A64c007002'
 /** Most wei for one request. When more is asked, this program waits. */
 const MOST_FEE = 10n ** 16n
 
-/** Called with the name of each call that was included, such as `counts.snapshot`. */
-export type OnSent = (call: string, receipt: TransactionReceipt) => void
-
-type Person = { readonly network: Network; readonly wallet: Wallet; readonly onSent: OnSent }
-
 /**
  * Prepares one person for what operators do for the network: the same tasks, paid by the person's
  * wallet. Returns what looks at the network, at the head of that moment. Everything ends with the
  * signal.
  */
-export async function openWork(
-  flags: BeaconFlags,
-  { network: { addresses }, wallet, onSent }: Person,
-  signal: AbortSignal,
-): Promise<() => Promise<Work>> {
-  const clients = { rpcUrls: [flags.rpcUrl], beaconUrls: [flags.beaconUrl], directory: toAddress(addresses.directory) }
+export async function openContext(account: Account, { nodes, progress, signal }: ContextRequest): Promise<() => Promise<Work>> {
+  const clients = { rpcUrls: [nodes.rpcUrl], beaconUrls: [nodes.beaconUrl], directory: toAddress(account.network.addresses.directory) }
   const { rpc, deployment, beacon, proofs } = await openClients(clients, signal)
-  const contracts = createContracts({ rpc, deployment, sender: senderOf(wallet, onSent) })
+  const contracts = createContracts({ rpc, deployment, sender: senderOf(account, progress.onSent) })
   const common = {
-    payer: toAddress(wallet.address),
+    payer: toAddress(account.address),
     contracts,
     beacon,
     proofs,
@@ -78,14 +64,14 @@ async function exitFee(rpc: Rpc): Promise<bigint> {
  * Sends with the person's wallet. A contract's refusal costs nothing: another was faster, or the
  * call is not due.
  */
-export function senderOf(wallet: Wallet, onSent: OnSent): Pick<TransactionSender, 'simulate' | 'send'> {
+export function senderOf(account: Account, onSent: Progress['onSent']): Pick<TransactionSender, 'simulate' | 'send'> {
   return {
     async simulate({ to, data, value }) {
-      return wallet.call({ to, data, value }).then(() => undefined, refusalOf)
+      return account.network.provider.call({ from: account.address, to, data, value }).then(() => undefined, refusalOf)
     },
     async send({ to, data, value, label }) {
       try {
-        const receipt = await transactAgain(wallet, { to, data, value })
+        const receipt = await account.send({ to, data, value })
         onSent(label, receipt)
         return { status: 'included', hash: toRoot(receipt.hash), blockNumber: receipt.blockNumber, gasUsed: receipt.gasUsed }
       } catch (error) {

@@ -1,0 +1,38 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Address } from '../../client/ids.ts'
+import { countCalls } from '../../dapp/server/count-calls.ts'
+import { servePage } from '../../dapp/server/serve.ts'
+import { connect } from '../staker/connection.ts'
+import { pageOnDemand } from './on-demand.ts'
+
+type Flags = {
+  readonly rpcUrl: string
+  readonly beaconUrl?: string
+  readonly directory?: Address
+  readonly port: number
+  readonly write?: string
+}
+
+/** Serves the page, or writes it into a folder. */
+export async function page({ beaconUrl, port, write, ...flags }: Flags): Promise<void> {
+  const { rpcUrl } = flags
+  const { chainId, addresses, provider } = await connect(flags)
+  const { directory } = addresses
+  provider.destroy()
+  const files = pageOnDemand()
+  if (write !== undefined) {
+    const network = { name: 'network.json', content: JSON.stringify({ chainId: Number(chainId), directory }) }
+    for (const { name, content } of [...(await files()), network]) {
+      const path = join(write, name)
+      mkdirSync(dirname(path), { recursive: true })
+      writeFileSync(path, content)
+    }
+    return console.log(`The page is in ${write}: put this folder on any web host.`)
+  }
+  const prover = beaconUrl && {
+    countCall: countCalls({ rpcUrls: [rpcUrl], beaconUrls: [beaconUrl], directory }, new AbortController().signal),
+  }
+  const { url } = await servePage({ files, directory, rpcUrls: [rpcUrl], ...prover }, port)
+  console.log(`The page is at ${url}`)
+}

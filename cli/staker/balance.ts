@@ -1,0 +1,49 @@
+import { ethText, exactEth } from '../../client/amounts.ts'
+import { isYearly, netRate, prices, type Rate } from '../../client/history.ts'
+import { latest, type Network } from '../../client/network.ts'
+import { overview, type Position, position, requests, valueOfShares } from '../../client/queries.ts'
+import { span } from '../../client/text.ts'
+import { connect, type OwnerFlags, ownerOf, say } from './connection.ts'
+import { requestText } from './request-text.ts'
+
+/** Days over which the rate is told. */
+const PERIODS = [7, 30] as const
+const DAYS_A_YEAR = 365
+/** Rates are multiplied by this number, so that bigint can be used. */
+const PARTS = 10 ** 12
+
+export async function showBalance(flags: OwnerFlags): Promise<void> {
+  const address = ownerOf(flags)
+  const network = await connect(flags)
+  const moment = await latest(network)
+  const seen = await overview(network, moment)
+  const [held, open, points] = await Promise.all([position(network, moment, address), requests(moment, seen, address), prices(moment)])
+  const [balance, wrapped] = [held.shares, held.wrapped].map((shares) => valueOfShares(seen, shares)) as [bigint, bigint]
+  const rates = PERIODS.flatMap((days) => netRate(points, days) ?? [])
+  const growth = dailyGrowth(balance + wrapped, rates[0])
+  const counted = `all balances were last counted ${span(seen.time - seen.countedAt)} ago`
+  const sentences = [
+    `${address} holds ${ethText(balance)} as bETH${wrappedText(held, wrapped)}`,
+    rates.length === 0 ? `its yearly rate is known after two counts; ${counted}` : `${ratesText(network, rates)}; ${counted}`,
+    ...(growth > 0n ? [`at this rate it grows by ${ethText(growth)} a day`] : []),
+    ...open.map(requestText),
+  ]
+  const data = { address, balance, shares: held.shares, wrapped: held.wrapped, rates, dailyGrowth: growth }
+  say(flags, sentences, { ...data, countedAt: seen.countedAt, requests: open })
+}
+
+const wrappedText = ({ wrapped }: Position, value: bigint): string =>
+  wrapped === 0n ? '' : `, and ${exactEth(wrapped)} wbETH worth ${ethText(value)}`
+
+/** Returns what a balance gains in a day (wei). */
+const dailyGrowth = (balance: bigint, rate: Rate | undefined): bigint =>
+  rate === undefined ? 0n : (balance * BigInt(Math.round((rate.yearly / DAYS_A_YEAR) * PARTS))) / BigInt(PARTS)
+
+/** A young network has one period for both questions. */
+function ratesText(network: Network, rates: readonly Rate[]): string {
+  const texts = rates.map((rate) => {
+    const [part, year] = isYearly(network, rate) ? [rate.yearly, 'a year over'] : [rate.growth, 'in']
+    return `${(part * 100).toFixed(2)} % ${year} the last ${span(rate.days * 86_400)}`
+  })
+  return `stakers earned, after fees: ${[...new Set(texts)].join(', ')}`
+}

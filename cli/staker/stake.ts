@@ -1,0 +1,48 @@
+import * as actions from '../../client/actions.ts'
+import { ethText, exactEth } from '../../client/amounts.ts'
+import { valueOfShares } from '../../client/queries.ts'
+import { StakerError } from '../../upkeep/rescue/account.ts'
+import { type Amount, holdingsOf } from '../../upkeep/rescue/requests.ts'
+import { connectAccount, transact, type WalletFlags } from './connection.ts'
+
+export async function stake(flags: WalletFlags & { readonly amount: bigint }): Promise<void> {
+  const account = await connectAccount(flags)
+  const { network, address } = account
+  const amount = ethText(flags.amount)
+  const summary = [`Stake ${amount}. You receive ${amount} as bETH. Getting it back can take days or weeks.`]
+  await transact(flags, account, { summary, transactions: [actions.deposit(network, flags.amount)] }, async () => {
+    // The deposit is done, whether the client still answers or not.
+    const { balance } = await holdingsOf(account).catch(() => ({ balance: null }))
+    const held = balance === null ? '"openpools balance" tells what it came to' : `${address} now holds ${ethText(balance)} as bETH`
+    return { sentence: `staked ${amount}; ${held}`, data: { address, deposited: flags.amount, balance } }
+  })
+}
+
+export async function wrap(flags: WalletFlags & { readonly amount: Amount }): Promise<void> {
+  const account = await connectAccount(flags)
+  const { network, address } = account
+  const { seen, balance } = await holdingsOf(account)
+  const amount = flags.amount === 'all' ? balance : flags.amount
+  if (balance === 0n || amount > balance)
+    throw new StakerError('NOTHING_HELD', `${address} holds ${ethText(balance)} as bETH: that is all it can wrap`)
+  const summary = [`Wrap ${ethText(amount)} of bETH. You receive about ${exactEth((amount * seen.shares) / seen.pooled)} wbETH.`]
+  await transact(flags, account, { summary, transactions: actions.wrap(network, amount, address), needsAllowance: true }, async () => {
+    const { wrapped } = await holdingsOf(account)
+    return { sentence: `wrapped ${ethText(amount)}; ${address} now holds ${exactEth(wrapped)} wbETH`, data: { address, amount, wrapped } }
+  })
+}
+
+export async function unwrap(flags: WalletFlags & { readonly amount: Amount }): Promise<void> {
+  const account = await connectAccount(flags)
+  const { network, address } = account
+  const { seen, wrapped } = await holdingsOf(account)
+  const amount = flags.amount === 'all' ? wrapped : flags.amount
+  if (wrapped === 0n || amount > wrapped)
+    throw new StakerError('NOTHING_HELD', `${address} holds ${exactEth(wrapped)} wbETH: that is all it can unwrap`)
+  const summary = [`Unwrap ${exactEth(amount)} wbETH. You receive ${ethText(valueOfShares(seen, amount))} as bETH.`]
+  await transact(flags, account, { summary, transactions: [actions.unwrap(network, amount, address)] }, async () => {
+    const { balance } = await holdingsOf(account)
+    const sentence = `unwrapped ${exactEth(amount)} wbETH; ${address} now holds ${ethText(balance)} as bETH`
+    return { sentence, data: { address, amount, balance } }
+  })
+}

@@ -1,0 +1,77 @@
+import { InvalidArgumentError } from 'commander'
+import { getAddress, type Provider, type Wallet } from 'ethers'
+import { ethText, gweiText } from '../../client/amounts.ts'
+import { openWallet } from '../../ethereum/keys/wallet.ts'
+import { assertHolds } from '../../ethereum/transactions/transact.ts'
+import { confirm } from './confirm.ts'
+import { print } from './print.ts'
+
+export type KeyFlags = { readonly keyFile?: string; readonly keyPasswordFile?: string }
+export type PayerFlags = KeyFlags & { readonly from?: string; readonly print?: true; readonly yes?: true }
+
+/** Returns who pays. There is no wallet with --print. Throws if the flags name no account. */
+export function payerOf({ from, keyFile, keyPasswordFile, print: isPrinted }: PayerFlags): {
+  readonly address: string
+  readonly wallet?: Wallet
+} {
+  if (from !== undefined) return { address: getAddress(from) }
+  if (keyFile === undefined)
+    throw new InvalidArgumentError('which account pays? Give --key-file, or --print and --from for a wallet elsewhere')
+  const wallet = openWallet({ keyFile, passwordFile: keyPasswordFile })
+  return { address: wallet.address, ...(isPrinted === undefined && { wallet }) }
+}
+
+type Unsigned = {
+  readonly to?: string
+  readonly data: string
+  readonly value: bigint
+  readonly nonce?: number
+  readonly gasLimit?: bigint
+  /** Its gas, if the caller has simulated it already. */
+  readonly estimate?: bigint
+}
+
+export type Plan = {
+  /** Says what is given and what is received. */
+  readonly summary: readonly string[]
+  /** What is sent, in order. Empty if only the work itself tells that. */
+  readonly transactions: readonly Unsigned[]
+  /** The first transaction allows the second, which cannot be simulated before. */
+  readonly needsAllowance?: true
+  /** About how much gas the work takes whose transactions are not known yet. */
+  readonly gas?: bigint
+}
+
+/**
+ * Comes before all that a staker or a deployer sends. Simulates the transactions, and shows the
+ * summary with their cost on stderr. Then it asks, or with --print it prints one JSON line for
+ * each. Returns whether to send them. Throws `ConfirmError`, `WalletError` TOO_LITTLE, or a revert.
+ */
+export async function approve(
+  flags: PayerFlags,
+  payer: { readonly provider: Provider; readonly address: string },
+  plan: Plan,
+): Promise<boolean> {
+  const { provider, address: from } = payer
+  const { transactions, needsAllowance } = plan
+  const value = transactions.reduce((sum, each) => sum + each.value, 0n)
+  await assertHolds({ ...payer, value })
+  let gas = plan.gas ?? 0n
+  for (const { estimate, ...transaction } of needsAllowance ? transactions.slice(0, 1) : transactions) {
+    // Not every client tells the reason of a revert when it estimates.
+    if (estimate === undefined) await provider.call({ ...transaction, from })
+    gas += estimate ?? (await provider.estimateGas({ ...transaction, from }))
+  }
+  const [{ chainId }, { gasPrice }] = await Promise.all([provider.getNetwork(), provider.getFeeData()])
+  const unknown = needsAllowance ? ' for the allowance, and more for a second transaction, which cannot be estimated before' : ''
+  const summary = [
+    ...plan.summary,
+    `  account  ${from} on chain ${chainId}`,
+    ...(value > 0n ? [`  sends    ${ethText(value)}`] : []),
+    `  gas      about ${ethText(gas * (gasPrice ?? 0n))} (${gas} gas at ${gweiText(gasPrice ?? 0n)})${unknown}`,
+  ]
+  await confirm(summary, flags.print ? { yes: true } : flags)
+  if (flags.print === undefined) return true
+  for (const { estimate: _, ...transaction } of transactions) print({ json: true, text: [], data: { chainId, from, ...transaction } })
+  return false
+}

@@ -1,0 +1,52 @@
+import type { TransactionReceipt } from 'ethers'
+import type { Call } from '../../client/actions.ts'
+import { OpenPoolsError } from '../../client/errors.ts'
+import type { Network } from '../../client/network.ts'
+import { refusalOf } from '../../client/refusals.ts'
+
+/**
+ * Says why a staker’s command failed.
+ * - REFUSED: a contract refused the transaction
+ * - NO_NETWORK: no network at the address of --directory, or none is published for the chain
+ * - NOTHING_HELD: the account holds less than the command needs
+ * - NOTHING_TO_CLAIM: no request is paid yet
+ * - NO_ACCOUNT: the command needs an address or a key file
+ */
+export class StakerError extends OpenPoolsError<'REFUSED' | 'NO_NETWORK' | 'NOTHING_HELD' | 'NOTHING_TO_CLAIM' | 'NO_ACCOUNT'> {}
+
+/** A staker's account in a network. */
+export type Account = {
+  readonly network: Network
+  readonly address: string
+  /** Simulates a call, sends it, and waits for its inclusion. A revert is thrown as ethers does. */
+  readonly send: (call: Call) => Promise<TransactionReceipt>
+}
+
+/** Hears how a rescue or a count goes on. */
+export type Progress = {
+  /**
+   * Gets each included call with its name, such as `counts.snapshot`, and words for its amounts.
+   */
+  readonly onSent: (name: string, receipt: TransactionReceipt, sentence?: string) => void
+  readonly onWaiting: (reason: string) => void
+}
+
+/** Throws `StakerError` REFUSED for a revert that stakers know, and any other error as it is. */
+export function throwRefusal(cause: unknown): never {
+  const refusal = refusalOf(cause)
+  throw refusal === undefined ? cause : new StakerError('REFUSED', refusal, {}, { cause })
+}
+
+/** Returns the first call that `run` would send. Sends nothing. Undefined if there is none. */
+export async function dryRun(account: Account, run: (account: Account) => Promise<unknown>): Promise<Call | undefined> {
+  let first: Call | undefined
+  const send = async (call: Call): Promise<never> => {
+    if (first === undefined) await account.network.provider.call({ ...call, from: account.address })
+    first ??= call
+    throw new Error('a dry run ends at its first call')
+  }
+  await run({ ...account, send }).catch((error: unknown) => {
+    if (first === undefined) throw error
+  })
+  return first
+}

@@ -1,0 +1,41 @@
+import type { Call } from '../../client/actions.ts'
+import { refusalSentence } from '../contracts/refusals.ts'
+import { read, type Work } from '../task.ts'
+import { type Need, nextCountCall } from '../tasks/counts.ts'
+import { type Account, dryRun, StakerError } from './account.ts'
+import { type ContextRequest, openContext } from './context.ts'
+
+/** Counts the balances of all pools as they are now. Throws like `completeCount`. */
+export async function countNow(account: Account, request: ContextRequest): Promise<void> {
+  const work = await (await openContext(account, request))()
+  const { lastRequestId } = await read<{ readonly lastRequestId: bigint }>(work, 'stakingPool', 'moment')
+  await completeCount(work, { since: work.epoch, request: lastRequestId })
+}
+
+/**
+ * Returns the next call of a count, for a wallet that takes hours to sign. So it goes on with any
+ * snapshot after the last count that can still be proven.
+ */
+export const nextCall = (account: Account, request: ContextRequest): Promise<Call | undefined> =>
+  dryRun(account, async (dry) => {
+    const work = await (await openContext(dry, request))()
+    await completeCount(work, { since: Number(await read<bigint>(work, 'stakingPool', 'countedEpoch')) + 1, request: 0n })
+  })
+
+/**
+ * Counts all pools. Others may do a step first, so the chain tells what is next after each. Throws
+ * `StakerError` REFUSED if the chain still needs a step that it refuses.
+ */
+export async function completeCount(work: Work, need: Need): Promise<void> {
+  for (let last = ''; ; ) {
+    const call = await nextCountCall(work, need)
+    if (call === undefined) return
+    const [snapshotId, firstPool] = call.args
+    const step = [call.method, snapshotId, firstPool].join('/')
+    const outcome = await work.send(call)
+    if (outcome.status === 'refused' && step === last) {
+      throw new StakerError('REFUSED', refusalSentence({ name: outcome.error, args: outcome.args }))
+    }
+    last = outcome.status === 'refused' ? step : ''
+  }
+}

@@ -1,0 +1,119 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Call, unwrap } from '../../client/actions.ts'
+import { ethText, exactEth } from '../../client/amounts.ts'
+import type { Network } from '../../client/network.ts'
+import { WalletError } from '../../ethereum/execution/provider.ts'
+import { ReceiptError } from '../../ethereum/transactions/receipt.ts'
+import { explain } from '../contracts/revert.ts'
+import { ProofsError } from '../core/ports/proofs.ts'
+import { isEnded, type Work } from '../task.ts'
+import { endingTask } from '../tasks/ending.ts'
+import { type Account, dryRun, type Progress, StakerError, throwRefusal } from './account.ts'
+import { type Nodes, openContext } from './context.ts'
+import { Keeper } from './keeper.ts'
+import { type Amount, claimAll, holdingsOf, requestCall, requestIn } from './requests.ts'
+import { redeemPart } from './wind-down.ts'
+
+export type RescueRequest = { readonly amount: Amount; readonly nodes: Nodes; readonly progress: Progress; readonly signal: AbortSignal }
+
+/** The result of one round: wei that were paid, and whether anything more will come. */
+type Round = { readonly paid: bigint; readonly isOver: boolean }
+
+const POLL_MS = 2_000
+
+/**
+ * Gets a staker's ETH out without any operator: asks for it, does the upkeep that the account's
+ * requests need, and claims them. Returns the wei that were paid. Throws `StakerError`,
+ * `WalletError` and `ReceiptError`. Other failures are tried again, once it has begun.
+ */
+export async function rescue(account: Account, request: RescueRequest): Promise<bigint> {
+  const { progress, signal } = request
+  await untilNonePending(account, progress)
+  const { round, slotMs } = await begin(account, request)
+  let paid = 0n
+  for (let refusal = ''; ; await sleep(slotMs, undefined, { signal })) {
+    try {
+      const done = await round()
+      paid += done.paid
+      if (done.isOver) return paid
+      refusal = ''
+    } catch (error) {
+      if (isFinal(error, refusal)) throw error
+      refusal = explain(error)
+      progress.onWaiting(`${refusal}; trying again`)
+    }
+  }
+}
+
+/** Returns the call that `rescue` would send next. Undefined while it would wait, or has ended. */
+export const nextRescueCall = (account: Account, request: RescueRequest): Promise<Call | undefined> =>
+  dryRun(account, async (dry) => (await begin(dry, request)).round())
+
+/** Asks for the ETH. Returns what does one round of the further steps. */
+async function begin(account: Account, { amount, nodes, progress, signal }: RescueRequest) {
+  const { network, address, send } = account
+  const atHead = await openContext(account, { nodes, progress, signal })
+  const first = await atHead()
+  const { wrapped } = await holdingsOf(account)
+  if (amount === 'all' && wrapped > 0n) {
+    const receipt = await send(unwrap(network, wrapped, address)).catch(throwRefusal)
+    progress.onSent('wrappedBondEther.redeem', receipt, `unwrapped ${exactEth(wrapped)} wbETH`)
+  }
+  const holdings = await holdingsOf(account)
+  if (!holdings.seen.isEnded && hasToAsk(network, { amount, held: holdings.balance, open: holdings.open.length })) {
+    const receipt = await send(requestCall(account, holdings, amount)).catch(throwRefusal)
+    const made = requestIn(network, receipt)
+    progress.onSent('withdrawalQueue.requestWithdrawal', receipt, `asked for ${ethText(made.amount)} with request ${made.requestId}`)
+  }
+  const keeper = new Keeper()
+  async function round(): Promise<Round> {
+    const work = await atHead()
+    if (await isEnded(work)) return redeemPart(account, work, progress)
+    return advance(account, work, { keeper, progress }).catch(async (error: unknown) => {
+      // Nothing can be proven any more. After weeks of that, the contract lets the network end.
+      if (error instanceof ProofsError) await endingTask.run(work)
+      throw error
+    })
+  }
+  return { round, slotMs: first.beacon.spec.slotDurationMs }
+}
+
+/** Waits for what the account has sent before. An earlier rescue may have asked for the amount. */
+async function untilNonePending({ network, address }: Account, { onWaiting }: Progress): Promise<void> {
+  const nonce = (block: string) => network.provider.getTransactionCount(address, block)
+  const sent = await nonce('pending')
+  while ((await nonce('latest')) < Math.min(sent, await nonce('pending'))) {
+    onWaiting('an earlier transaction of this account is in no block yet: waiting for it')
+    await sleep(POLL_MS)
+  }
+}
+
+type Wanted = { readonly amount: Amount; readonly held: bigint; readonly open: number }
+
+/**
+ * Returns whether a rescue of `amount` has to ask for ETH first. It asks for all that the account
+ * holds also beside open requests. It asks for an amount once: a rescue that goes on has open
+ * requests.
+ */
+export const hasToAsk = ({ minRequest }: Pick<Network, 'minRequest'>, { amount, held, open }: Wanted): boolean =>
+  open === 0 || (amount === 'all' && held >= minRequest)
+
+/**
+ * Returns whether a failure ends a rescue. Waiting takes days, so a client that does not answer
+ * ends nothing. A failure that costs gas each time does.
+ * @param last What the round before failed with. A refusal ends the rescue only if it comes again:
+ * the step may have been done elsewhere.
+ */
+export const isFinal = (error: unknown, last: string): boolean =>
+  error instanceof WalletError || error instanceof ReceiptError || (error instanceof StakerError && explain(error) === last)
+
+/** Does what is due for the account's requests. */
+async function advance(account: Account, work: Work, { keeper, progress }: { readonly keeper: Keeper; readonly progress: Progress }) {
+  const paid = await claimAll(account, (await holdingsOf(account)).open, progress)
+  const { open } = await holdingsOf(account)
+  const unpaid = open.filter(({ stage }) => stage !== 'ready')
+  const [first, last] = [unpaid[0]?.id, unpaid.at(-1)?.id]
+  const reason = first === undefined || last === undefined ? undefined : await keeper.advance(work, { first, last })
+  if (reason !== undefined) progress.onWaiting(reason)
+  return { paid, isOver: open.length === 0 }
+}

@@ -1,0 +1,46 @@
+import { redeem, takeBack } from '../../client/actions.ts'
+import { ethText } from '../../client/amounts.ts'
+import { latest } from '../../client/network.ts'
+import { FIRST_DEPOSIT } from '../core/network.ts'
+import type { Work } from '../task.ts'
+import { endingTask } from '../tasks/ending.ts'
+import { livePools } from '../tasks/pools.ts'
+import { type Account, type Progress, throwRefusal } from './account.ts'
+import { claimAll, holdingsOf } from './requests.ts'
+
+/** Wei. Less is left for a later payment, as long as more comes. */
+const LEAST_PAYMENT = 10n ** 17n
+
+/**
+ * After the end of the network: makes validators exit, and takes the person's part of all ETH that
+ * has arrived. Returns the wei that were paid, and whether that was all.
+ */
+export async function redeemPart(account: Account, work: Work, progress: Progress) {
+  const { network, address, send } = account
+  const { open } = await holdingsOf(account)
+  let paid = await claimAll(account, open, progress)
+  for (const { id, stage } of open) {
+    if (stage !== 'ready')
+      progress.onSent('withdrawalQueue.takeBack', await send(takeBack(network, id)).catch(throwRefusal), `took request ${id} back`)
+  }
+  await endingTask.run(work)
+  const isAll = await isEmpty(work)
+  const due = await (await latest(network)).ask<bigint>('windDown', 'redeemable', address)
+  if (due >= LEAST_PAYMENT || (isAll && due > 0n)) {
+    progress.onSent(
+      'windDown.redeem',
+      await send(redeem(network)).catch(throwRefusal),
+      `took ${ethText(due)}, your part of what has arrived`,
+    )
+    paid += due
+  }
+  if (!isAll) progress.onWaiting('the network has ended: its validators exit, and their ETH comes within days or weeks')
+  return { paid, isOver: isAll }
+}
+
+async function isEmpty(work: Work): Promise<boolean> {
+  const indices = livePools(work).map(({ validatorIndex }) => validatorIndex)
+  if (indices.length === 0) return true
+  const validators = await work.beacon.validators(indices, 'head', work.signal)
+  return validators.every(({ balance }) => balance < FIRST_DEPOSIT)
+}
