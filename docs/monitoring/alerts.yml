@@ -99,6 +99,14 @@ groups:
         annotations:
           summary: "The operator key has {{ $value }} ETH for gas."
           runbook: little-eth-for-gas
+      # A call that another operator has sent is not tried again. So only repeated tries raise this.
+      - alert: OpenPoolsGasHeldBack
+        expr: openpools_gas_held_back_timestamp_seconds > 0 and time() - openpools_gas_held_back_timestamp_seconds < 3 * 3600
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: The gas ceiling or the daily budget has held transactions back for six hours.
+          runbook: a-transaction-is-held-back
       - alert: OpenPoolsUpdate
         expr: openpools_unknown_fork_timestamp_seconds - time() < 60 * 86400
         for: 1h

@@ -142,6 +142,12 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
   const pools = gauge('pools', 'Seats of the producers in clusters', ['producer', 'phase'])
   const block = gauge('synced_block', 'Last execution block that was taken in', ['tag'])
   const balance = gauge('operator_balance_eth', 'ETH that the account has that pays the gas')
+  const spent = gauge('gas_spent_eth', 'Gas of the last 24 hours, with the most that waiting transactions can cost')
+  const budget = gauge('gas_budget_eth', 'What --daily-gas-budget allows in 24 hours for calls without a deadline')
+  const heldBack = gauge(
+    'gas_held_back_timestamp_seconds',
+    'When the limits for gas last held back a call that is not sent since; 0 if none',
+  )
   const earned = gauge('earned_eth', 'Pay in bETH that waits for the owner', ['producer'])
   const fork = gauge('unknown_fork_timestamp_seconds', 'When a fork begins that this release does not know')
   const counted = gauge('last_count_timestamp_seconds', 'When the last completed count was taken')
@@ -169,6 +175,9 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
     counted.set(status.countedAt === null ? Number.NaN : status.countedAt / 1_000)
     fork.set(status.unknownFork === null ? Number.NaN : status.unknownFork.at / 1_000)
     balance.set(eth(status.balance))
+    spent.set(eth(status.gas?.spent))
+    budget.set(eth(status.gas?.dailyGasBudget))
+    heldBack.set(Math.max(0, ...(status.gas?.heldBack ?? []).map(({ at }) => at)) / 1_000)
     ready.set(status.ready ? 1 : 0)
     peers.set(status.peersConnected)
     known.set(status.peersKnown)

@@ -57,3 +57,19 @@ tests:
           - { labels: '{alertname="OpenPoolsBondCharged",instance="a",producer="1"}', value: 1 }
           - { labels: '{alertname="OpenPoolsBondLow",instance="a",producer="1"}', value: 1 }
           - { labels: '{alertname="OpenPoolsBackupOld",instance="a"}', value: 1 }
+  - name: a holds a call back each hour, b did once, c never, and d has sent its call at last
+    interval: 5m
+    input_series:
+      - { series: 'openpools_ready{instance="a"}', values: 1x96 }
+      - {
+          series: 'openpools_gas_held_back_timestamp_seconds{instance="a"}',
+          values: 0x11 3600x11 7200x11 10800x11 14400x11 18000x11 21600x11 25200x12,
+        }
+      - { series: 'openpools_gas_held_back_timestamp_seconds{instance="b"}', values: 0x11 3600x84 }
+      - { series: 'openpools_gas_held_back_timestamp_seconds{instance="c"}', values: 0x96 }
+      - { series: 'openpools_gas_held_back_timestamp_seconds{instance="d"}', values: 0+300x90 0x5 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 8h
+        exp_samples:
+          - { labels: '{alertname="OpenPoolsGasHeldBack",instance="a"}', value: 1 }

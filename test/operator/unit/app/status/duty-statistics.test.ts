@@ -72,12 +72,20 @@ describe('duty statistics', () => {
       ],
       unknownFork: null,
       balance: '500000000000000000',
+      gas: {
+        spent: '20000000000000000',
+        dailyGasBudget: '50000000000000000',
+        heldBack: [{ at: 1_700_000_060_000 }, { at: 1_700_000_000_000 }],
+      },
       countedAt: 1_800_000_000_000,
       head: { block: 5 },
       finalized: { block: null },
     } as never)
     for (const line of [
       'openpools_operator_balance_eth 0.5',
+      'openpools_gas_spent_eth 0.02',
+      'openpools_gas_budget_eth 0.05',
+      'openpools_gas_held_back_timestamp_seconds 1700000060',
       'openpools_earned_eth{producer="4"} 1.5',
       'openpools_last_count_timestamp_seconds 1800000000',
       'openpools_duties_due_total{producer="4",type="proposal"} 1',
