@@ -19,13 +19,13 @@ contract Payroll is IPayroll, PaySheets {
     using SafeCast for uint256;
 
     /// @dev One storage slot.
-    struct Purse {
+    struct Funds {
         uint128 booked; // all shares here that were shared out or set aside. More than that is a new fee
         uint128 upkeep; // set aside for upkeep
     }
 
     /// @dev One storage slot.
-    struct Crew {
+    struct Accrual {
         uint112 rest; // shares that could not be shared out: no pool was active, or a few wei were left
         uint32 lastPaid; // the last count that was paid
         uint32 activePools;
@@ -71,8 +71,8 @@ contract Payroll is IPayroll, PaySheets {
     uint256 private immutable CDT_EMISSION;
     uint256 private immutable NOMINAL_POOLS;
 
-    Purse private _purse;
-    Crew private _crew;
+    Funds private _funds;
+    Accrual private _accrual;
     Earnings private _earnings;
     mapping(PoolId poolId => Account) private _accounts;
     mapping(uint256 snapshotId => PaidCount) private _counts;
@@ -92,7 +92,7 @@ contract Payroll is IPayroll, PaySheets {
         CDT_EMISSION = parameters.cdtEmission;
         NOMINAL_POOLS = parameters.nominalPools;
         _counts[0].epoch = uint40(_epoch());
-        _crew.since = uint40(block.timestamp);
+        _accrual.since = uint40(block.timestamp);
     }
 
     modifier only(address caller) {
@@ -114,7 +114,7 @@ contract Payroll is IPayroll, PaySheets {
             _proven[snapshotIds[i]][msg.sender] = 0;
         }
         if (shares == 0) return 0;
-        _purse.booked -= uint128(shares);
+        _funds.booked -= uint128(shares);
         emit UpkeepClaimed(msg.sender, shares);
         STAKING_POOL.transferShares(msg.sender, shares);
     }
@@ -129,10 +129,10 @@ contract Payroll is IPayroll, PaySheets {
         bool isPools = msg.sender == address(POOLS) || msg.sender == address(POOL_WITHDRAWALS);
         if (!isPools && msg.sender != CLUSTERS) revert NotAllowed(msg.sender);
         uint256 parts = upkeep == Upkeep.Draw ? DRAW : upkeep == Upkeep.Fill ? FILL : WITHDRAWAL;
-        uint256 available = _purse.upkeep;
-        uint256 shares = Math.min(parts * _counts[_crew.lastPaid].price, available);
+        uint256 available = _funds.upkeep;
+        uint256 shares = Math.min(parts * _counts[_accrual.lastPaid].price, available);
         if (shares == 0) return;
-        _purse.upkeep = uint128(available - shares);
+        _funds.upkeep = uint128(available - shares);
         _unclaimed[helper] += shares;
     }
 
@@ -140,19 +140,19 @@ contract Payroll is IPayroll, PaySheets {
 
     /// @inheritdoc IPayroll
     function book(Count calldata count) external only(address(COUNTS)) {
-        (Purse memory purse, Crew memory crew) = (_purse, _crew);
-        uint256 fee = STAKING_POOL.sharesOf(address(this)) - purse.booked;
+        (Funds memory funds, Accrual memory accrual) = (_funds, _accrual);
+        uint256 fee = STAKING_POOL.sharesOf(address(this)) - funds.booked;
         // If nobody has locked CDT, pools get that part too. Otherwise it would grow, and wait for
         // the first who locks a little.
         uint256 lockers = CDT_STAKING.coinSeconds() == 0 ? 0 : fee - fee * COMMISSION / BASIS_POINTS;
         uint256 upkeep = fee * MAX_UPKEEP / BASIS_POINTS;
-        purse.booked += uint128(fee - lockers);
-        purse.upkeep += uint128(upkeep);
-        uint256 left = crew.rest + fee - lockers - upkeep + _payCount(purse, crew, count);
+        funds.booked += uint128(fee - lockers);
+        funds.upkeep += uint128(upkeep);
+        uint256 left = accrual.rest + fee - lockers - upkeep + _payCount(funds, accrual, count);
 
-        uint256 eachPool = crew.activePools == 0 ? 0 : left / crew.activePools;
-        crew.rest = (left - eachPool * crew.activePools).toUint112();
-        (_purse, _crew) = (purse, crew);
+        uint256 eachPool = accrual.activePools == 0 ? 0 : left / accrual.activePools;
+        accrual.rest = (left - eachPool * accrual.activePools).toUint112();
+        (_funds, _accrual) = (funds, accrual);
         _earnings.shares += uint128(eachPool);
         emit FeeShared(count.snapshotId, fee, lockers, eachPool);
         if (lockers == 0) return;
@@ -165,14 +165,14 @@ contract Payroll is IPayroll, PaySheets {
     /// @inheritdoc IPayroll
     function start(PoolId poolId) external only(address(POOLS)) {
         Earnings memory now_ = _accrue();
-        ++_crew.activePools;
+        ++_accrual.activePools;
         _accounts[poolId] = Account({shares: uint120(now_.shares), cdt: uint120(now_.cdt), isActive: true});
     }
 
     /// @inheritdoc IPayroll
     function stop(PoolId poolId) external only(address(POOLS)) {
         _accrue();
-        --_crew.activePools;
+        --_accrual.activePools;
         (uint256 shares, uint256 cdt) = earned(poolId);
         _accounts[poolId] = Account({shares: uint120(shares), cdt: uint120(cdt), isActive: false});
         _noteEnd(poolId);
@@ -187,10 +187,10 @@ contract Payroll is IPayroll, PaySheets {
             (uint256 earned_,) = _release(poolIds[i]);
             _giveBack(earned_);
         }
-        _giveBack(_purse.upkeep + _crew.rest);
-        (_purse.upkeep, _crew.rest) = (0, 0);
+        _giveBack(_funds.upkeep + _accrual.rest);
+        (_funds.upkeep, _accrual.rest) = (0, 0);
         // Whatever they are worth.
-        return STAKING_POOL.charge(type(uint128).max, STAKING_POOL.sharesOf(address(this)) - _purse.booked);
+        return STAKING_POOL.charge(type(uint128).max, STAKING_POOL.sharesOf(address(this)) - _funds.booked);
     }
 
     // Questions
@@ -199,7 +199,7 @@ contract Payroll is IPayroll, PaySheets {
     function earned(PoolId poolId) public view returns (uint256 shares, uint256 cdt) {
         Account memory account = _accounts[poolId];
         if (!account.isActive) return (account.shares, account.cdt);
-        Earnings memory now_ = _earningsNow(_crew);
+        Earnings memory now_ = _earningsNow(_accrual);
         return (now_.shares - account.shares, now_.cdt - account.cdt);
     }
 
@@ -208,7 +208,7 @@ contract Payroll is IPayroll, PaySheets {
         shares = _unclaimed[helper];
         snapshotIds = new uint256[](atMost);
         uint256 found = 0;
-        uint256 snapshotId = _crew.lastPaid;
+        uint256 snapshotId = _accrual.lastPaid;
         for (uint256 i = 0; i < atMost && snapshotId != 0; ++i) {
             uint256 pools = _proven[snapshotId][helper];
             if (pools > 0) snapshotIds[found++] = snapshotId;
@@ -223,12 +223,12 @@ contract Payroll is IPayroll, PaySheets {
 
     /// @inheritdoc IPayroll
     function activePools() external view returns (uint256) {
-        return _crew.activePools;
+        return _accrual.activePools;
     }
 
     /// @inheritdoc IPayroll
     function priceAt(uint256 epoch, uint256 provenPools) external view returns (uint256) {
-        return _price(_purse, _crew, epoch, provenPools + SNAPSHOT_AND_LAST_CALL);
+        return _price(_funds, _accrual, epoch, provenPools + SNAPSHOT_AND_LAST_CALL);
     }
 
     // Pay sheets
@@ -243,12 +243,12 @@ contract Payroll is IPayroll, PaySheets {
 
     /// @inheritdoc PaySheets
     function _giveBack(uint256 shares) internal override {
-        _purse.booked -= uint128(shares);
+        _funds.booked -= uint128(shares);
     }
 
     /// @inheritdoc PaySheets
     function _payOut(address to, uint256 shares, uint256 cdt) internal override {
-        _purse.booked -= uint128(shares);
+        _funds.booked -= uint128(shares);
         CDT.mint(to, cdt);
         STAKING_POOL.transferShares(to, shares);
     }
@@ -257,37 +257,37 @@ contract Payroll is IPayroll, PaySheets {
 
     /// @dev Returns the price of one part. It is 0 until `COUNT_INTERVAL` after the last paid
     ///      count. Then it rises for another `COUNT_INTERVAL`.
-    function _price(Purse memory purse, Crew memory crew, uint256 epoch, uint256 parts) private view returns (uint256) {
-        uint256 late = Math.saturatingSub(epoch, _counts[crew.lastPaid].epoch + COUNT_INTERVAL);
-        return purse.upkeep * Math.min(late, COUNT_INTERVAL) / COUNT_INTERVAL / parts;
+    function _price(Funds memory funds, Accrual memory accrual, uint256 epoch, uint256 parts) private view returns (uint256) {
+        uint256 late = Math.saturatingSub(epoch, _counts[accrual.lastPaid].epoch + COUNT_INTERVAL);
+        return funds.upkeep * Math.min(late, COUNT_INTERVAL) / COUNT_INTERVAL / parts;
     }
 
     /// @dev Returns the shares that upkeep does not need. They go to the pools little by little:
     ///      some counts bring no fee, and have to be paid too.
-    function _payCount(Purse memory purse, Crew memory crew, Count calldata count) private returns (uint256 spare) {
+    function _payCount(Funds memory funds, Accrual memory accrual, Count calldata count) private returns (uint256 spare) {
         uint256 parts = count.proven + count.provenBefore + SNAPSHOT_AND_LAST_CALL;
-        uint256 price = _price(purse, crew, count.epoch, parts);
+        uint256 price = _price(funds, accrual, count.epoch, parts);
         if (price == 0) return 0;
         _unclaimed[count.prover] += price * (count.proven + SNAPSHOT_AND_LAST_CALL);
-        _counts[count.snapshotId] = PaidCount({price: uint128(price), epoch: uint40(count.epoch), previous: crew.lastPaid});
-        crew.lastPaid = uint32(count.snapshotId);
-        purse.upkeep -= uint128(price * parts);
-        spare = purse.upkeep / 4;
-        purse.upkeep -= uint128(spare);
+        _counts[count.snapshotId] = PaidCount({price: uint128(price), epoch: uint40(count.epoch), previous: accrual.lastPaid});
+        accrual.lastPaid = uint32(count.snapshotId);
+        funds.upkeep -= uint128(price * parts);
+        spare = funds.upkeep / 4;
+        funds.upkeep -= uint128(spare);
         emit CountPaid(count.snapshotId, price, parts);
     }
 
     /// @dev Stores the CDT that pools have earned until now. Call it before the number of active
     ///      pools changes.
     function _accrue() private returns (Earnings memory now_) {
-        now_ = _earningsNow(_crew);
+        now_ = _earningsNow(_accrual);
         _earnings = now_;
-        _crew.since = uint40(block.timestamp);
+        _accrual.since = uint40(block.timestamp);
     }
 
-    function _earningsNow(Crew memory crew) private view returns (Earnings memory now_) {
+    function _earningsNow(Accrual memory accrual) private view returns (Earnings memory now_) {
         now_ = _earnings;
-        uint256 sharers = Math.max(crew.activePools, NOMINAL_POOLS);
-        now_.cdt += uint128(CDT_EMISSION * (block.timestamp - crew.since) / 365 days / sharers);
+        uint256 sharers = Math.max(accrual.activePools, NOMINAL_POOLS);
+        now_.cdt += uint128(CDT_EMISSION * (block.timestamp - accrual.since) / 365 days / sharers);
     }
 }

@@ -160,7 +160,7 @@ describe('The payroll', function () {
     assert.deepEqual(prices, [0n, 0n, full / 10n / parts, full / 2n / parts, full / parts, full / parts])
   })
 
-  it('pays for fillings and withdrawals at the price of the last count, while the purse holds', async () => {
+  it('pays for fillings and withdrawals at the price of the last count, while the upkeep fund lasts', async () => {
     const life = await withPools(1)
     const { alice, payroll, stakingPool } = life
     await life.openPool(life.deployer, alice)
