@@ -82,7 +82,8 @@ export const quoted = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ?
  */
 export function keptByNpm(name: string, flags: readonly string[]): string | undefined {
   if (process.env.npm_lifecycle_event !== name) return undefined
-  const kept = flags.filter((flag) => `npm_config_${flag.replaceAll('-', '_')}` in process.env).map((flag) => `--${flag}`)
+  // Some people have "yes" in npm's settings. Without --yes a command only asks.
+  const kept = flags.filter((flag) => flag !== 'yes' && `npm_config_${flag.replaceAll('-', '_')}` in process.env).map((flag) => `--${flag}`)
   if (kept.length === 0) return undefined
   return `npm took ${kept.join(', ')} for itself, as "--" is missing: write "npm run ${name} -- " and then the rest`
 }

@@ -61,7 +61,7 @@ it('says that "--" is missing when npm has kept the flags, before anything is se
     })
   const said = (program: string, flag: string) =>
     `${program}: npm took ${flag} for itself, as "--" is missing: write "npm run ${program} -- " and then the rest`
-  const byNpm = await run('npm', ['run', '--silent', 'openpools', 'stake', '--amount', '1'])
+  const byNpm = await run('npm', ['run', '--silent', 'openpools', 'stake', '--amount', '1'], { npm_config_yes: 'true' })
   assert.ok(byNpm.includes(said('openpools', '--amount')), byNpm)
   // As npm starts them: the flags are in the environment.
   for (const [program, script, flag] of [
