@@ -1,7 +1,8 @@
-import { dataLength, isError } from 'ethers'
+import { dataLength } from 'ethers'
 import { cutBatch } from './batch.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
 import type { Network } from './network.ts'
+import { isRefusal } from './rpc/revert.ts'
 
 /** A transaction that any wallet, Safe or script can send. */
 export type Call = { readonly to: string; readonly data: string; readonly value: bigint }
@@ -38,7 +39,7 @@ export async function claims(network: Network, requestIds: readonly bigint[], ow
     bytes: ({ data }: Call) => dataLength(data),
     gas: (each: Call) =>
       network.provider.estimateGas({ ...each, from: owner }).catch((error: unknown) => {
-        if (isError(error, 'CALL_EXCEPTION')) return undefined
+        if (isRefusal(error)) return undefined
         throw error
       }),
   }

@@ -1,5 +1,6 @@
-import { type AbstractProvider, getCreateAddress, isError, type TransactionResponse } from 'ethers'
+import { type AbstractProvider, getCreateAddress, type TransactionResponse } from 'ethers'
 import { ChainError } from './rpc/errors.ts'
+import { isRefusal } from './rpc/revert.ts'
 
 /**
  * Blocks after the directory's in which the rest of a deployment is looked for: all are sent at
@@ -22,7 +23,7 @@ export async function findCreations(
   for (let number = fromBlock; number <= last && found.size < wanted.size; number++) {
     const block = await provider.getBlock(number, true).catch((error: unknown) => {
       // Clients refuse a pruned block with code 4444, or in words of their own.
-      if (isError(error, 'UNKNOWN_ERROR')) return null
+      if (isRefusal(error)) return null
       throw error
     })
     if (block === null) {

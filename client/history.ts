@@ -1,6 +1,7 @@
 import { id, type Log, zeroPadValue } from 'ethers'
 import { interfaceOf } from './contracts.ts'
 import { countOf, type Moment, type Network, timeOfBlock } from './network.ts'
+import { logsOf } from './rpc/logs.ts'
 
 /** The price at a completed count: a share was worth `pooled / shares` wei. */
 export type PricePoint = { readonly time: number; readonly pooled: bigint; readonly shares: bigint }
@@ -77,10 +78,10 @@ const TOPICS = [id('Transfer(address,address,uint256)'), id('SharesTransferred(a
 export async function movements(network: Network, { block }: Moment, account: string): Promise<readonly Movement[]> {
   const { provider, addresses, deploymentBlock } = network
   const topic = zeroPadValue(account, 32)
-  const range = { address: addresses.stakingPool, fromBlock: deploymentBlock, toBlock: block.number }
+  const range = { from: deploymentBlock, to: block.number }
   const [sent, received] = await Promise.all([
-    provider.getLogs({ ...range, topics: [TOPICS, topic] }),
-    provider.getLogs({ ...range, topics: [TOPICS, null, topic] }),
+    logsOf(provider, { address: addresses.stakingPool, topics: [TOPICS, topic] }, range),
+    logsOf(provider, { address: addresses.stakingPool, topics: [TOPICS, null, topic] }, range),
   ])
   const times = new Map<number, Promise<number>>()
   const timeOf = (number: number): Promise<number> => {

@@ -2,6 +2,7 @@ import { type AbstractProvider, type Block, isError, type Result } from 'ethers'
 import { type Ask, type AskWords, askAt, askWordsAt, type ContractName } from './contracts.ts'
 import { DIRECTORIES } from './directories.ts'
 import { ClientError } from './errors.ts'
+import { isRevert } from './rpc/revert.ts'
 
 type Facts = Readonly<Record<string, bigint>>
 
@@ -47,14 +48,8 @@ export async function openNetwork(provider: AbstractProvider, address?: string):
   if (directory === undefined) throw new ClientError('NOT_PUBLISHED', { chainId })
   const ask = askAt({ directory } as Record<ContractName, string>, provider, 'latest')
   const asked = Promise.all([ask<Result>('directory', 'deployment'), ask<bigint>('directory', 'deploymentBlock')])
-  const [deployment, deploymentBlock] = await asked.catch(async (error: unknown) => {
-    if (!isError(error, 'CALL_EXCEPTION') && !isError(error, 'BAD_DATA')) throw error
-    // An execution client that is down looks like a contract that refuses.
-    if (isError(error, 'CALL_EXCEPTION')) {
-      await provider.getCode(directory).catch(() => {
-        throw new ClientError('NO_ANSWER', {})
-      })
-    }
+  const [deployment, deploymentBlock] = await asked.catch((error: unknown) => {
+    if (!isRevert(error) && !isError(error, 'BAD_DATA')) throw isError(error, 'CALL_EXCEPTION') ? new ClientError('NO_ANSWER', {}) : error
     throw new ClientError('NO_NETWORK', { directory, chainId })
   })
   const [addresses, chain, parameters] = deployment.map((part: Result) => part.toObject()) as [Record<ContractName, string>, Facts, Facts]

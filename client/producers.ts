@@ -3,6 +3,7 @@ import type { Call } from './actions.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
 import { type Moment, type Network, timeOfBlock } from './network.ts'
 import { type Overview, valueOfShares } from './queries.ts'
+import { logsOf } from './rpc/logs.ts'
 
 /** What a producer has earned and not claimed: bETH (wei), and the smallest units of CDT. */
 export type Pay = { readonly ether: bigint; readonly cdt: bigint }
@@ -36,7 +37,7 @@ type Events = readonly [contract: ContractName, event: string, indexed: readonly
 async function eventsOf({ provider, addresses, deploymentBlock }: Network, { block }: Moment, [name, event, indexed]: Events) {
   const contract = interfaceOf(name)
   const topics = contract.encodeFilterTopics(event, indexed)
-  const logs = await provider.getLogs({ address: addresses[name], topics, fromBlock: deploymentBlock, toBlock: block.number })
+  const logs = await logsOf(provider, { address: addresses[name], topics }, { from: deploymentBlock, to: block.number })
   return logs.map((log) => ({ log, values: contract.decodeEventLog(event, log.data, log.topics).toObject() }))
 }
 

@@ -4,6 +4,8 @@ import { type ContractName, interfaceOf } from './contracts.ts'
 import { ClientError } from './errors.ts'
 import type { Network } from './network.ts'
 import type { Overview } from './queries.ts'
+import { ChainError } from './rpc/errors.ts'
+import { answerBehind, isRevert, isTransient } from './rpc/revert.ts'
 
 const OUT_OF_DATE =
   'Balances have not been counted for too long, so nobody knows the price. Staking opens again after the next count. Anybody can make it: "openpools count".'
@@ -77,19 +79,21 @@ export function requestRefusal(
 export function explain(thrown: unknown): string {
   if (isError(thrown, 'ACTION_REJECTED')) return 'You declined in your wallet. Nothing was sent.'
   if (isError(thrown, 'INSUFFICIENT_FUNDS')) return 'Your account has too little ETH for the amount and the network fee.'
-  if (isError(thrown, 'CALL_EXCEPTION')) {
-    return refusalOf(thrown) ?? 'The contract refused this. Nothing was changed.'
-  }
+  if (isRevert(thrown)) return refusalOf(thrown) ?? 'The contract refused this. Nothing was changed.'
   if (thrown instanceof ClientError && thrown.code === 'NO_NETWORK') {
     return `There is no Open Pools network at ${String(thrown.data.directory)} on chain ${String(thrown.data.chainId)}.`
   }
   if (thrown instanceof ClientError && thrown.code === 'NOT_PUBLISHED') {
     return `No Open Pools network is published for chain ${String(thrown.data.chainId)}. To use another, give the address of its directory.`
   }
-  if (isError(thrown, 'NETWORK_ERROR') || isError(thrown, 'SERVER_ERROR') || isError(thrown, 'TIMEOUT') || thrown instanceof ClientError) {
-    return 'Ethereum does not answer. That does not touch your ETH; this page tries again.'
-  }
+  if (isOutage(thrown)) return 'Ethereum does not answer. That does not touch your ETH; this page tries again.'
   return wordsOf(thrown)
+}
+
+function isOutage(thrown: unknown): boolean {
+  if (thrown instanceof ClientError || isTransient(thrown)) return true
+  if (thrown instanceof ChainError) return thrown.code !== 'HISTORY_PRUNED' && thrown.code !== 'REFUSED'
+  return isError(thrown, 'NETWORK_ERROR') || isError(thrown, 'SERVER_ERROR') || isError(thrown, 'TIMEOUT')
 }
 
 /** Characters of a strange message that are shown. */
@@ -97,12 +101,8 @@ const LONGEST = 200
 
 /** Returns what a wallet or a client said. The errors of ethers have that inside, and more. */
 function wordsOf(thrown: unknown): string {
-  const { error, shortMessage, message } = Object(thrown) as {
-    readonly error?: { readonly message?: unknown }
-    readonly shortMessage?: unknown
-    readonly message?: unknown
-  }
-  const words = error?.message ?? shortMessage ?? message
+  const { shortMessage, message } = Object(thrown) as { readonly shortMessage?: unknown; readonly message?: unknown }
+  const words = answerBehind(thrown)?.message ?? shortMessage ?? message
   return typeof words === 'string' && words !== '' ? words.slice(0, LONGEST) : 'That did not work, and nothing says why. Try again.'
 }
 

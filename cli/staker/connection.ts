@@ -5,13 +5,13 @@ import { ClientError } from '../../client/errors.ts'
 import type { Address } from '../../client/ids.ts'
 import { type Network, openNetwork } from '../../client/network.ts'
 import { explain } from '../../client/refusals.ts'
+import { ReceiptError } from '../../client/rpc/receipt.ts'
 import { connectProvider } from '../../ethereum/execution/provider.ts'
-import { ReceiptError } from '../../ethereum/transactions/receipt.ts'
 import { untilNoneWaits } from '../../ethereum/transactions/stuck.ts'
+import { transact as sendAndWait } from '../../ethereum/transactions/transact.ts'
 import { type Account, StakerError, throwRefusal } from '../../upkeep/rescue/account.ts'
 import { approve, type KeyFlags, type PayerFlags, type Plan, payerOf } from '../support/approve.ts'
 import { print } from '../support/print.ts'
-import { seeThrough } from './sending.ts'
 
 export type ConnectionFlags = { readonly rpcUrl: string; readonly directory?: Address; readonly json?: true }
 export type WalletFlags = ConnectionFlags & PayerFlags
@@ -46,15 +46,15 @@ export async function connectAccount(flags: WalletFlags): Promise<Payer> {
 }
 
 /**
- * Sends a transaction like `seeThrough`, and again if it was included but reverted. Another account
+ * Sends a transaction, and sends it again if it was included but reverted. Another account
  * may have done the same step first. Then the second try costs nothing, and ends with the
  * contract's reason.
  */
 export async function transactAgain(wallet: Wallet, request: TransactionRequest): Promise<TransactionReceipt> {
   try {
-    return await seeThrough(wallet, request)
+    return await sendAndWait(wallet, request)
   } catch (error) {
-    if (error instanceof ReceiptError && error.code === 'REVERTED') return seeThrough(wallet, request)
+    if (error instanceof ReceiptError && error.code === 'REVERTED') return sendAndWait(wallet, request)
     throw error
   }
 }

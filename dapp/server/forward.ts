@@ -1,7 +1,7 @@
 import { z } from 'zod'
+import { readText } from '../../client/rpc/read-text.ts'
+import { targetOf } from '../../client/rpc/url.ts'
 import { withFailover } from '../../ethereum/endpoints/failover.ts'
-import { readText } from '../../ethereum/endpoints/read-text.ts'
-import { targetOf } from '../../ethereum/endpoints/url.ts'
 
 /** Methods that the page calls. None of them sends, signs or changes anything. */
 const METHODS = new Set([
@@ -53,10 +53,10 @@ export async function forward(body: string, { rpcUrls, isLocal }: Passage): Prom
   try {
     const ask = (rpcUrl: string): Promise<Answer> => post(rpcUrl, JSON.stringify(asked.data))
     const { status, text } = await withFailover({ servers: rpcUrls, ask, patienceMs: NEXT_MS, isEnough: isJson })
-    return isJson({ text }) ? text : failAll(INTERNAL, `the execution client answered with HTTP status ${status}`)
+    return isJson({ text }) ? text : failAll(INTERNAL, `the execution client answered with HTTP status ${status}: try again`)
   } catch {
     // The reason may name the URL, which may hold a key.
-    return failAll(INTERNAL, 'the execution client does not answer')
+    return failAll(INTERNAL, 'the execution client does not answer: try again')
   }
 }
 

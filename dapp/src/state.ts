@@ -1,5 +1,5 @@
 import { batch, computed, signal, useSignal, useSignalEffect } from '@preact/signals'
-import { type AbstractProvider, JsonRpcProvider } from 'ethers'
+import type { AbstractProvider } from 'ethers'
 import { useRef } from 'preact/hooks'
 import type { Call } from '../../client/actions.ts'
 import { ClientError } from '../../client/errors.ts'
@@ -8,17 +8,11 @@ import { isLocalChain } from '../../client/local-chain.ts'
 import { latest, type Moment, type Network, openNetwork } from '../../client/network.ts'
 import { type Overview, overview, type Position, position, valueOfShares } from '../../client/queries.ts'
 import { explain } from '../../client/refusals.ts'
-import {
-  browserProviderOf,
-  type Connection,
-  connection,
-  isBusy,
-  isDeclined,
-  pause,
-  readChainId,
-  reconnect,
-  sendTogether,
-} from './wallet.ts'
+import { gasLimitOf } from '../../client/rpc/gas-limit.ts'
+import { JsonRpc } from '../../client/rpc/json-rpc.ts'
+import { NodeProvider } from '../../client/rpc/provider.ts'
+import { type ReceiptError, waitForReceipt } from '../../client/rpc/receipt.ts'
+import { type Connection, connection, isBusy, isDeclined, nodeOf, readChainId, reconnect, sendOne, sendTogether } from './wallet.ts'
 
 /** `network.json`, beside the page: which network it is for. */
 type Settings = {
@@ -157,11 +151,8 @@ async function readSettings(): Promise<Settings> {
  * chain.
  */
 function askedBy({ chainId: id, rpc }: Settings): AbstractProvider | undefined {
-  if (rpc === undefined) return isWrongChain.value || connection.value === undefined ? undefined : browserProviderOf(connection.value)
-  return (
-    network.value?.provider ??
-    new JsonRpcProvider(new URL(rpc, location.href).href, id, { staticNetwork: true, pollingInterval: 500, cacheTimeout: -1 })
-  )
+  if (rpc === undefined) return isWrongChain.value || connection.value === undefined ? undefined : nodeOf(connection.value)
+  return network.value?.provider ?? new NodeProvider(new JsonRpc(new URL(rpc, location.href).href), id)
 }
 
 /**
@@ -196,7 +187,6 @@ export async function start(): Promise<void> {
   })
 }
 
-const RECEIPT_POLL_MS = 500
 /** Most transactions are in a block within a minute. */
 const RECEIPT_PATIENCE_MS = 600_000
 const DISAGREE = 'Your wallet’s node names other contracts than the node of this page: one of them lies. Nothing was sent.'
@@ -220,9 +210,10 @@ const agreed = new WeakMap<Connection['provider'], Network>()
  * Asks the wallet's node too which contracts belong to the network. Otherwise one node that lies
  * could have people send their ETH to anybody.
  */
-async function assertSameContracts({ provider }: Connection, known: Network): Promise<void> {
+async function assertSameContracts(wallet: Connection, known: Network): Promise<void> {
+  const { provider } = wallet
   if (agreed.get(provider) === known) return
-  const { addresses } = await openNetwork(browserProviderOf({ provider }), known.addresses.directory)
+  const { addresses } = await openNetwork(nodeOf(wallet), known.addresses.directory)
   const names = Object.keys(addresses) as (keyof Network['addresses'])[]
   if (names.some((name) => addresses[name] !== known.addresses[name])) throw new Error(DISAGREE)
   agreed.set(provider, known)
@@ -256,24 +247,15 @@ export async function send(calls: Calls, wallet: Connection, onStep: (step: Step
   for await (const call of isSent ? [] : calls) {
     // Some clients estimate gas for calls that revert. This one tells the reason.
     await check(call)
+    const [estimate, head] = await Promise.all([provider.estimateGas({ ...call, from: wallet.account }), provider.getBlock('latest')])
     onStep('signing')
     await assertChain(wallet)
-    const signer = await browserProviderOf(wallet).getSigner(wallet.account)
-    const hash = await signer.sendUncheckedTransaction({ ...call, chainId: wallet.chainId })
+    const hash = await sendOne(wallet, call, gasLimitOf({ estimate, blockGasLimit: head?.gasLimit }))
     onStep('sent')
-    // Asked for again and again: ethers would wait for the block after it, and a quiet chain may
-    // have none.
-    const sentAt = Date.now()
-    // A request that fails says nothing about the transaction.
-    const look = () => provider.getTransactionReceipt(hash).catch(() => null)
-    let receipt = await look()
-    while (receipt === null) {
+    await waitForReceipt(provider, hash, { patienceMs: RECEIPT_PATIENCE_MS }).catch((error: ReceiptError) => {
       // The wallet may have replaced it by another, for a higher fee.
-      if (Date.now() - sentAt > RECEIPT_PATIENCE_MS) throw new Error(LATE)
-      await pause(RECEIPT_POLL_MS)
-      receipt = await look()
-    }
-    if (receipt.status !== 1) throw new Error(FAILED)
+      throw new Error(error.code === 'REVERTED' ? FAILED : LATE)
+    })
     if (isStepwise) onStep('proving')
   }
   await refresh()

@@ -1,5 +1,7 @@
-import { BaseWallet, JsonRpcProvider, SigningKey, toQuantity } from 'ethers'
+import { BaseWallet, SigningKey, toQuantity } from 'ethers'
 import { TEST_KEY } from '../../client/local-chain.ts'
+import { JsonRpc } from '../../client/rpc/json-rpc.ts'
+import { NodeProvider } from '../../client/rpc/provider.ts'
 
 type Question = { readonly method: string; readonly params?: readonly unknown[] }
 
@@ -10,20 +12,19 @@ const ICON = `data:image/svg+xml,${encodeURIComponent("<svg xmlns='http://www.w3
  * Everybody knows its key.
  */
 export function announceTestAccount(rpc: string, chainId: number): void {
-  const wallet = new BaseWallet(new SigningKey(TEST_KEY), new JsonRpcProvider(rpc, chainId, { staticNetwork: true, cacheTimeout: -1 }))
+  const node = new JsonRpc(rpc)
+  const wallet = new BaseWallet(new SigningKey(TEST_KEY), new NodeProvider(node, chainId))
   const provider = {
     request: async ({ method, params = [] }: Question): Promise<unknown> => {
       if (method === 'eth_requestAccounts' || method === 'eth_accounts') return [wallet.address]
       if (method === 'eth_chainId') return toQuantity(chainId)
       if (method === 'eth_sendTransaction') {
-        const { to, data, value = '0x0' } = params[0] as { readonly to: string; readonly data: string; readonly value?: string }
-        // Other transactions may come first, and make this one dearer.
-        const gasLimit = ((await wallet.estimateGas({ to, data, value })) * 3n) / 2n
-        return (await wallet.sendTransaction({ to, data, value, gasLimit })).hash
+        const { to, data, value, gas } = params[0] as Readonly<Record<'to' | 'data' | 'value' | 'gas', string>>
+        return (await wallet.sendTransaction({ to, data, value, gasLimit: gas })).hash
       }
       // EIP-1193 asks for this error.
       if (method.startsWith('wallet_')) throw Object.assign(new Error('The test account cannot do this.'), { code: 4200 })
-      return (wallet.provider as JsonRpcProvider).send(method, [...params])
+      return node.request(method, params)
     },
   }
   const info = { uuid: 'b3a4a8f1-6f0e-4f6e-9d3e-0c6f6a1d2e57', name: 'Test account', rdns: 'open-pools.test-account', icon: ICON }

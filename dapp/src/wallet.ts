@@ -1,6 +1,9 @@
 import { signal } from '@preact/signals'
-import { BrowserProvider, type Eip1193Provider, getAddress, isAddress, isError, toQuantity } from 'ethers'
+import { type Eip1193Provider, getAddress, isAddress, isHexString, toQuantity } from 'ethers'
 import { createStore } from 'mipd'
+import type { Call } from '../../client/actions.ts'
+import { NodeProvider, walletTransport } from '../../client/rpc/provider.ts'
+import { sleep } from '../../client/rpc/sleep.ts'
 
 type Provider = Eip1193Provider & {
   on?(event: 'accountsChanged' | 'chainChanged' | 'disconnect', listener: () => void): void
@@ -107,7 +110,7 @@ export async function reconnect(): Promise<void> {
   }
   if (last === null) return
   store.subscribe(() => void tryNow())
-  await Promise.race([tryNow(), pause(PATIENCE_MS)])
+  await Promise.race([tryNow(), sleep(PATIENCE_MS)])
 }
 
 export function disconnect(): void {
@@ -122,16 +125,23 @@ export async function switchChain({ provider }: Connection, chainId: bigint): Pr
   if (current !== undefined) connection.value = { ...current, chainId: await readChainId(provider) }
 }
 
-const browserProviders = new WeakMap<Provider, BrowserProvider>()
+const nodeProviders = new WeakMap<Provider, Map<bigint, NodeProvider>>()
 
-/** Returns what asks a wallet, and has it sign. */
-export function browserProviderOf({ provider }: Pick<Connection, 'provider'>): BrowserProvider {
-  const known = browserProviders.get(provider) ?? new BrowserProvider(provider, 'any', { cacheTimeout: -1 })
-  browserProviders.set(provider, known)
+/** Returns what asks the node behind a wallet. It is the same for the same wallet and chain. */
+export function nodeOf({ provider, chainId }: Connection): NodeProvider {
+  const byChain = nodeProviders.get(provider) ?? new Map<bigint, NodeProvider>()
+  const known = byChain.get(chainId) ?? new NodeProvider(walletTransport(provider), chainId)
+  nodeProviders.set(provider, byChain.set(chainId, known))
   return known
 }
 
-export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
+/** Has the wallet sign and send a call. Returns the hash of the transaction. */
+export async function sendOne({ provider, account, chainId }: Connection, { to, data, value }: Call, gas: bigint): Promise<string> {
+  const transaction = { from: account, to, data, value: toQuantity(value), gas: toQuantity(gas), chainId: toQuantity(chainId) }
+  const hash: unknown = await provider.request({ method: 'eth_sendTransaction', params: [transaction] })
+  if (!isHexString(hash, 32)) throw new Error(`${STRANGE} Look in your wallet whether it has sent the transaction.`)
+  return hash
+}
 
 const BATCH_POLL_MS = 500
 /** EIP-5792: below this a batch is still on its way, and from `BATCH_FAILED` on it failed. */
@@ -152,11 +162,7 @@ async function canBatch({ provider, account, chainId }: Connection): Promise<boo
 }
 
 /** Sends calls as one batch. Returns false if the wallet has no batches: then nothing was sent. */
-export async function sendTogether(
-  wallet: Connection,
-  calls: readonly { readonly to: string; readonly data: string; readonly value: bigint }[],
-  onSent: () => void,
-): Promise<boolean | 'failed'> {
+export async function sendTogether(wallet: Connection, calls: readonly Call[], onSent: () => void): Promise<boolean | 'failed'> {
   if (!(await canBatch(wallet))) return false
   const { provider, account, chainId } = wallet
   const batch = {
@@ -172,7 +178,7 @@ export async function sendTogether(
     const { status } = (await provider.request({ method: 'wallet_getCallsStatus', params: [id] })) as { readonly status: number }
     if (status >= BATCH_FAILED) return 'failed'
     if (status >= BATCH_DONE) return true
-    await pause(BATCH_POLL_MS)
+    await sleep(BATCH_POLL_MS)
   }
 }
 
@@ -182,7 +188,8 @@ export const showToken = ({ provider }: Connection, token: { readonly address: s
 
 const codeOf = (error: unknown): unknown => (error as { readonly code?: unknown } | null)?.code
 
-export const isDeclined = (error: unknown): boolean => isError(error, 'ACTION_REJECTED') || codeOf(error) === 4001
+export const isDeclined = (error: unknown): boolean =>
+  codeOf(error) === 4001 || /user (denied|rejected)/i.test(String(Object(error).message))
 
 /** Tells whether the wallet waits for an answer to an earlier question. */
-export const isBusy = (error: unknown): boolean => codeOf(isError(error, 'UNKNOWN_ERROR') ? error.error : error) === -32_002
+export const isBusy = (error: unknown): boolean => codeOf(error) === -32_002

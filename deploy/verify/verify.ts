@@ -1,5 +1,6 @@
 import { getBytes, isError, type JsonRpcProvider, keccak256, type TransactionResponse } from 'ethers'
 import { findCreations } from '../../client/creations.ts'
+import { isRevert } from '../../client/rpc/revert.ts'
 import { Directory__factory } from '../../typechain-types/factories/contracts/Directory__factory.ts'
 import { DeployError } from '../errors.ts'
 import { CONTRACT_NAMES, type ContractName, type Creation, type NetworkPlan, planCreations } from '../plan.ts'
@@ -68,7 +69,7 @@ async function readDirectory(
     const [addresses, chain, parameters] = deployment.map(plain)
     return { plan: { addresses, chain, parameters } as unknown as NetworkPlan, deploymentBlock }
   } catch (cause) {
-    if (!isError(cause, 'CALL_EXCEPTION') && !isError(cause, 'BAD_DATA')) throw cause
+    if (!isRevert(cause) && !isError(cause, 'BAD_DATA')) throw cause
     const message = `expected the directory of a deployment of this source at ${directory}, found none`
     throw new DeployError('NOT_VERIFIED', message, { directory }, { cause })
   }

@@ -1,4 +1,4 @@
-import { shownUrl, targetOf } from './url.ts'
+import { shownUrl, targetOf } from '../../client/rpc/url.ts'
 
 const TIMEOUT_MS = 5_000
 

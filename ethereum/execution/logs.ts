@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Address, Root } from '../../client/ids.ts'
-import { ChainError } from '../../client/rpc/errors.ts'
+import { type BlockRange, LogPager } from '../../client/rpc/logs.ts'
 import { toQuantity } from '../../client/rpc/quantity.ts'
 import { type BlockRef, parseLogs, type ServedLog } from './blocks.ts'
 import { bloomMayHold } from './bloom.ts'
@@ -11,13 +11,9 @@ export type Wanted = ReadonlyMap<Address, readonly Root[]>
 
 /** The logs to ask for. Without topics, all logs of these contracts. */
 export type LogFilter = { readonly addresses: readonly Address[]; readonly topics?: readonly Root[] }
-/** A range of blocks, with both ends. */
-export type BlockRange = { readonly from: number; readonly to: number }
 
 /** The longest range of blocks in one request. */
 const MOST_BLOCKS = 2_000
-/** Ranges that a client must accept in a row before larger ones are tried again. */
-const TAKEN_TO_GROW = 16
 
 /**
  * How often a head is read if its bloom announces logs that are missing, and the pause between. On
@@ -52,38 +48,21 @@ export async function logsOfBlock(
   }
 }
 
-/**
- * Reads logs of ranges of blocks. If a client refuses a range, half of it is read, and the next
- * ranges are shorter.
- */
+/** Reads logs of ranges of blocks, and remembers how long a range the client takes. */
 export class LogRanges {
   readonly #rpc: Rpc
-  #size = MOST_BLOCKS
-  #taken = 0
+  readonly #pager = new LogPager(MOST_BLOCKS)
 
   constructor(rpc: Rpc) {
     this.#rpc = rpc
   }
 
   /** Throws `ChainError`. */
-  async read({ from, to, ...filter }: BlockRange & LogFilter, signal?: AbortSignal): Promise<readonly ServedLog[]> {
-    const logs: ServedLog[] = []
-    for (let at = from; at <= to; ) {
-      const last = Math.min(to, at + this.#size - 1)
-      try {
-        const range = { fromBlock: toQuantity(at), toBlock: toQuantity(last) }
-        for (const log of await parseLogs(await this.#rpc.request('eth_getLogs', [{ ...asked(filter), ...range }], signal))) logs.push(log)
-      } catch (error) {
-        const isTooLarge = error instanceof ChainError && (error.code === 'REFUSED' || error.code === 'TIMEOUT')
-        this.#taken = 0
-        this.#size = isTooLarge && last > at ? Math.ceil((last - at) / 2) : MOST_BLOCKS
-        if (isTooLarge && last > at) continue
-        throw error
-      }
-      at = last + 1
-      if (++this.#taken % TAKEN_TO_GROW === 0) this.#size = Math.min(MOST_BLOCKS, 2 * this.#size)
-    }
-    return logs
+  read(wanted: BlockRange & LogFilter, signal?: AbortSignal): Promise<readonly ServedLog[]> {
+    return this.#pager.read(wanted, async ({ from, to }) => {
+      const filter = { ...asked(wanted), fromBlock: toQuantity(from), toBlock: toQuantity(to) }
+      return parseLogs(await this.#rpc.request('eth_getLogs', [filter], signal))
+    })
   }
 }
 

@@ -1,7 +1,7 @@
-import { FetchRequest, JsonRpcProvider } from 'ethers'
+import type { JsonRpcProvider } from 'ethers'
 import { OpenPoolsError, reasonOf } from '../../client/errors.ts'
-import { toAmount } from '../../client/rpc/quantity.ts'
-import { targetOf } from '../endpoints/url.ts'
+import { JsonRpc } from '../../client/rpc/json-rpc.ts'
+import { NodeProvider } from '../../client/rpc/provider.ts'
 import { readChainId } from './rpc.ts'
 
 /**
@@ -20,33 +20,10 @@ export function stuckError(account: string, nonce: number, facts: readonly strin
   return new WalletError('STUCK', `${found}. ${advice}`, { nonce })
 }
 
-const POLL_MS = 250
-/** Methods that return a number. */
-const COUNTING = new Set(['eth_getBalance', 'eth_getTransactionCount', 'eth_estimateGas', 'eth_gasPrice', 'eth_blockNumber'])
-
-/** Names the request if the answer is no number. The error of ethers does not. */
-class CheckedProvider extends JsonRpcProvider {
-  override async send(...request: Parameters<JsonRpcProvider['send']>): Promise<unknown> {
-    const answer: unknown = await super.send(...request)
-    const [method] = request
-    if (COUNTING.has(method)) toAmount(method, answer)
-    return answer
-  }
-}
-
 /** Returns a provider for an endpoint that has answered. Throws `WalletError`. */
 export async function connectProvider(rpcUrl: string): Promise<JsonRpcProvider> {
   const chainId = await readChainId(rpcUrl).catch((cause: unknown) => {
     throw new WalletError('UNREACHABLE', reasonOf(cause), {}, { cause })
   })
-  // Answers are not cached. Otherwise two transactions in a row would get the same nonce.
-  const options = { staticNetwork: true, pollingInterval: POLL_MS, batchMaxCount: 1, cacheTimeout: -1 }
-  return new CheckedProvider(requestTo(rpcUrl), chainId, options)
-}
-
-function requestTo(rpcUrl: string): FetchRequest {
-  const { url, headers } = targetOf(rpcUrl)
-  const request = new FetchRequest(url.href)
-  for (const [name, value] of Object.entries(headers)) request.setHeader(name, value)
-  return request
+  return new NodeProvider(new JsonRpc(rpcUrl), chainId)
 }

@@ -1,13 +1,13 @@
 import { reasonOf } from '../../client/errors.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
+import { JsonRpc } from '../../client/rpc/json-rpc.ts'
 import { toAmount, toQuantity } from '../../client/rpc/quantity.ts'
+import { shownUrl } from '../../client/rpc/url.ts'
 import type { EndpointState } from '../core/ports/health.ts'
 import { HealthMonitor } from '../endpoints/health.ts'
 import { notAnExecutionClient, servesBeaconApi } from '../endpoints/kinds.ts'
-import { shownUrl } from '../endpoints/url.ts'
 import { type BlockRef, parseBlock } from './blocks.ts'
 import { CallQueue } from './call-queue.ts'
-import { JsonRpc } from './json-rpc.ts'
 
 /** Methods that make the client execute contracts. */
 const EXECUTING = new Set(['eth_call', 'eth_estimateGas'])

@@ -1,13 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type BaseWallet, isError, type JsonRpcProvider, Transaction, type TransactionRequest } from 'ethers'
+import { type BaseWallet, type JsonRpcProvider, Transaction, type TransactionRequest } from 'ethers'
+import { answerBehind } from '../../client/rpc/revert.ts'
 import { stuckError } from '../execution/provider.ts'
 import { isOutbid } from './fees.ts'
-
-/**
- * Errors of ethers which mean that the client has refused a transaction. After any other error the
- * client may have taken it.
- */
-const REFUSALS = ['INSUFFICIENT_FUNDS', 'NONCE_EXPIRED', 'REPLACEMENT_UNDERPRICED', 'UNSUPPORTED_OPERATION', 'UNKNOWN_ERROR'] as const
 
 const ATTEMPTS = 3
 const PAUSE_MS = 1_000
@@ -33,7 +28,8 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
     } catch (error) {
       // A repeated transaction is refused as "already known", or for its nonce.
       if (await isKnown(provider, hash)) return hash
-      isRefused &&= REFUSALS.some((code) => isError(error, code))
+      // Without an answer the client may have taken it.
+      isRefused &&= answerBehind(error) !== undefined
       if (isRefused && isOutbid(String(error))) throw stuckError(String(from), nonce)
       if (attempt === ATTEMPTS && isRefused) throw error
       if (attempt === ATTEMPTS) return hash

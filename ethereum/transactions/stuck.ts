@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { BaseWallet, JsonRpcProvider, TransactionReceipt } from 'ethers'
 import { ethText, gweiText } from '../../client/amounts.ts'
 import { toQuantity } from '../../client/rpc/quantity.ts'
+import { waitForReceipt } from '../../client/rpc/receipt.ts'
 import { stuckError, WalletError } from '../execution/provider.ts'
 import { broadcast, sign } from './broadcast.ts'
 import type { Fees } from './fees.ts'
-import { waitForReceipt } from './receipt.ts'
 
 /** Blocks that may leave an older transaction out before it counts as stuck. */
 const BLOCKS = 4

@@ -1,19 +1,80 @@
 import type { BaseWallet, JsonRpcProvider, Provider, TransactionReceipt, TransactionRequest } from 'ethers'
+import { Transaction } from 'ethers'
 import { ethTexts } from '../../client/amounts.ts'
+import { reasonOf } from '../../client/errors.ts'
+import { gasLimitOf } from '../../client/rpc/gas-limit.ts'
+import { PATIENCE_MS, POLL_MS, ReceiptError, succeeded, untilIncluded } from '../../client/rpc/receipt.ts'
 import { WalletError } from '../execution/provider.ts'
 import { broadcast, sign } from './broadcast.ts'
-import { gasLimitOf } from './gas-limit.ts'
-import { waitForReceipt } from './receipt.ts'
+import { bumpFees, type Fees } from './fees.ts'
 import { untilNoneWaits } from './stuck.ts'
 
+type Waiting = {
+  /** Milliseconds between two looks at the fee. */
+  readonly patienceMs?: number
+  readonly tell?: (sentence: string) => void
+}
+
 /**
- * Sends a person's transaction, and waits until a block includes it. Simulates it first, so that a
- * refusal costs nothing and has a reason. Throws `ReceiptError` after it was sent. Before that it
- * throws `WalletError` TOO_LITTLE or STUCK, or the client's error (see `explain`).
+ * Sends a person's transaction, and waits until a block includes it, however long that takes.
+ * Simulates it first, so that a refusal costs nothing and has a reason. If gas gets dearer, a
+ * version with a higher fee follows. All versions have one nonce, so at most one is included.
+ *
+ * Throws `WalletError` TOO_LITTLE or STUCK, or the client's error (see `explain`). After it was
+ * sent it throws only `ReceiptError`: NOT_INCLUDED if another transaction has used the nonce.
  */
-export async function transact(wallet: BaseWallet, request: TransactionRequest): Promise<TransactionReceipt> {
+export async function transact(
+  wallet: BaseWallet,
+  request: TransactionRequest,
+  { patienceMs = PATIENCE_MS, tell = console.error }: Waiting = {},
+): Promise<TransactionReceipt> {
   const provider = wallet.provider as JsonRpcProvider
-  return waitForReceipt(provider, await broadcast(provider, await prepare(wallet, request)))
+  let signed = await prepare(wallet, request)
+  let hash = await broadcast(provider, signed)
+  let sentAt = Date.now()
+  const hashes = new Set([hash])
+  const { nonce } = Transaction.from(signed)
+  const raiseFee = async (): Promise<void> => {
+    const next = await atPresentFees(wallet, signed)
+    hashes.add(String(Transaction.from(next).hash))
+    hash = await broadcast(provider, next)
+    signed = next
+  }
+  const onPending = async (): Promise<void> => {
+    if (Date.now() - sentAt < patienceMs) return
+    // The client is away, or the account cannot pay more. Then the earlier version stays.
+    await raiseFee().catch(() => undefined)
+    sentAt = Date.now()
+    tell(`transaction ${hash} is in no block yet: waiting on. If you stop this command, it may still be included`)
+  }
+  const onError = (error: unknown): void => {
+    if (Date.now() - sentAt < patienceMs) return
+    sentAt = Date.now()
+    tell(`transaction ${hash} was sent, but the execution client tells nothing of it (${reasonOf(error)}): waiting on`)
+  }
+  const receipt = await untilIncluded({
+    receipt: async () => (await Promise.all([...hashes].map((each) => provider.getTransactionReceipt(each)))).find(Boolean) ?? undefined,
+    isNonceUsed: async () => (await wallet.getNonce('latest')) > nonce,
+    receiptLooks: Math.ceil(patienceMs / POLL_MS),
+    onPending,
+    onError,
+  })
+  if (receipt !== undefined) return succeeded(receipt)
+  const message = `transaction ${hash} was sent, but another one of this account has used its nonce ${nonce}: look at that one before you try again`
+  throw new ReceiptError('NOT_INCLUDED', message, { hash })
+}
+
+/** Returns the transaction signed with higher fees if gas has become dearer, otherwise as it is. */
+async function atPresentFees(wallet: BaseWallet, signed: string): Promise<string> {
+  const { to, data, value, nonce, gasLimit, ...sent } = Transaction.from(signed).toJSON()
+  const feesOf = (some: Partial<Record<keyof Fees, bigint | string | null>> = {}): Fees => ({
+    maxFeePerGas: BigInt(some.maxFeePerGas ?? 0),
+    maxPriorityFeePerGas: BigInt(some.maxPriorityFeePerGas ?? 0),
+  })
+  const [before, now] = [feesOf(sent), feesOf(await wallet.provider?.getFeeData())]
+  const isDearer = now.maxFeePerGas > before.maxFeePerGas || now.maxPriorityFeePerGas > before.maxPriorityFeePerGas
+  const fees = isDearer ? bumpFees(before, now) : undefined
+  return fees === undefined ? signed : sign(wallet, { to, data, value, nonce, gasLimit, ...fees })
 }
 
 /** Simulates a person's transaction, and returns it signed. Throws like `transact`. */

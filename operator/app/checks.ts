@@ -4,11 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { reasonOf } from '../../client/errors.ts'
 import type { Address } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
+import type { JsonRpc } from '../../client/rpc/json-rpc.ts'
+import { readText } from '../../client/rpc/read-text.ts'
 import { isHead, readEvents } from '../../ethereum/beacon/api/event-stream.ts'
 import { endpoint, getData, refusal, unreachable } from '../../ethereum/beacon/api/rest.ts'
 import { BeaconError, type ChainSpec } from '../../ethereum/core/ports/beacon.ts'
-import { readText } from '../../ethereum/endpoints/read-text.ts'
-import type { JsonRpc } from '../../ethereum/execution/json-rpc.ts'
 
 /** What is wrong with a node, and what to do about it. */
 export type Fault = { readonly found: string; readonly advice: string }

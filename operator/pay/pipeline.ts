@@ -1,6 +1,6 @@
 import { bitsOf, memberIndexOf } from '../../client/cluster.ts'
 import type { Epoch, MemberIndex, ProducerId, ValidatorIndex } from '../../client/ids.ts'
-import { ChainError } from '../../client/rpc/errors.ts'
+import { isRevert } from '../../client/rpc/revert.ts'
 import { logged } from '../../ethereum/core/background.ts'
 import type { Clock } from '../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
@@ -50,7 +50,7 @@ export async function duePeriod(contracts: Contracts, { id, validatorIndex }: Po
     return until <= epoch && until > since ? { poolId: id, since, until } : undefined
   } catch (error) {
     // The pool has not earned anything yet.
-    if (error instanceof ChainError && error.code === 'REFUSED') return undefined
+    if (isRevert(error)) return undefined
     throw error
   }
 }

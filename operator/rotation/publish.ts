@@ -1,7 +1,7 @@
 import { bitsOf } from '../../client/cluster.ts'
 import { reasonOf } from '../../client/errors.ts'
 import type { Epoch, MemberIndex, ProducerId } from '../../client/ids.ts'
-import { ChainError } from '../../client/rpc/errors.ts'
+import { isRevert } from '../../client/rpc/revert.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import { type Call, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import { TURN_BLOCKS } from '../../upkeep/core/turns.ts'
@@ -97,7 +97,7 @@ async function isSheetDue({ contracts, clock, beacon }: RotationPorts, { poolId 
     return genesisTimeMs + Number(dueEpoch) * slotsPerEpoch * slotDurationMs <= clock.now()
   } catch (error) {
     // A pool that has earned nothing yet has no sheet.
-    return !(error instanceof ChainError && error.code === 'REFUSED')
+    return !isRevert(error)
   }
 }
 

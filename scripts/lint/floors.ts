@@ -15,7 +15,7 @@ const FLOORS: readonly (readonly string[])[] = [
 export const SOURCE_FOLDERS: readonly string[] = FLOORS.slice(1).flat()
 
 /** Types, ports and pure functions. Code that runs in simulation imports nothing but these. */
-const CORE = [/^client\/(?!rpc\/(?!errors\.ts))/, 'ethereum/core/', 'upkeep/core/']
+const CORE = [/^client\/(?!rpc\/(?!(errors|revert)\.ts))/, 'ethereum/core/', 'upkeep/core/']
 const PROTOCOL = [...CORE, 'operator/core/', 'operator/protocol/']
 const LOWER = ['client/', 'ethereum/', 'upkeep/']
 

@@ -2,6 +2,7 @@ import { dataLength, type ParamType } from 'ethers'
 import type { Hex } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
 import { toAmount, toBytes, toQuantity } from '../../client/rpc/quantity.ts'
+import { isRefusal } from '../../client/rpc/revert.ts'
 import { atBlock } from '../../ethereum/execution/at-block.ts'
 import type { Rpc } from '../../ethereum/execution/rpc.ts'
 import type { Call, Contracts } from '../core/ports/chain.ts'
@@ -27,7 +28,7 @@ export function createReader({ rpc, deployment }: Source): Pick<Contracts, 'read
         return toAmount('eth_estimateGas', await rpc.request('eth_estimateGas', [{ from, to, data, value: toQuantity(value) }]))
       } catch (error) {
         // Each client has other words for a lack of gas.
-        if (error instanceof ChainError && error.code === 'REFUSED') return undefined
+        if (isRefusal(error)) return undefined
         throw error
       }
     },

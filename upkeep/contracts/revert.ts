@@ -1,5 +1,6 @@
 import { type Interface, isError } from 'ethers'
 import { reasonOf } from '../../client/errors.ts'
+import { ChainError } from '../../client/rpc/errors.ts'
 import { answerBehind, isRevert } from '../../client/rpc/revert.ts'
 import { INTERFACES } from './interfaces.ts'
 import { type CustomError, refusalSentence } from './refusals.ts'
@@ -36,7 +37,7 @@ export function explain(thrown: unknown): string {
   if (isError(thrown, 'NONCE_EXPIRED') || isError(thrown, 'REPLACEMENT_UNDERPRICED')) {
     return 'another transaction of the same account came in between: try again when it is included'
   }
-  if (isError(thrown, 'UNKNOWN_ERROR') || isError(thrown, 'CALL_EXCEPTION')) {
+  if (isError(thrown, 'UNKNOWN_ERROR') || isError(thrown, 'CALL_EXCEPTION') || thrown instanceof ChainError) {
     const answer = answerBehind(thrown)
     if (typeof answer?.message === 'string') return `the execution client refused: ${answer.message}`
   }

@@ -1,9 +1,10 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import { Transaction } from 'ethers'
 import { reasonOf } from '../../client/errors.ts'
 import type { Hex } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
+import { gasLimitOf } from '../../client/rpc/gas-limit.ts'
 import { toAmount, toCount, toQuantity } from '../../client/rpc/quantity.ts'
+import { untilIncluded, type Watch } from '../../client/rpc/receipt.ts'
 import { isRevert } from '../../client/rpc/revert.ts'
 import { toAddress, toRoot } from '../../ethereum/core/parse.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
@@ -13,7 +14,6 @@ import { orAbort } from '../../ethereum/core/time.ts'
 import type { BlockRef } from '../../ethereum/execution/blocks.ts'
 import type { Rpc } from '../../ethereum/execution/rpc.ts'
 import { bumpFees, capFees, type Fees, isOutbid, leastFee, outbiddingFees, suggestFees } from '../../ethereum/transactions/fees.ts'
-import { gasLimitOf } from '../../ethereum/transactions/gas-limit.ts'
 import { decodeRevert } from '../contracts/revert.ts'
 import { isHeldBack, type TransactionOutcome } from '../core/ports/chain.ts'
 import type { GasBudget } from './gas-budget.ts'
@@ -226,23 +226,25 @@ export class TransactionSender {
    */
   async #settle(first: PendingTransaction): Promise<TransactionOutcome | 'replaced'> {
     let transaction = first
-    for (let looks = 0; ; ) {
-      await delay(this.#options.pollMs, undefined, { signal: this.#closed })
-      try {
-        const used = await this.#lookAtNonces()
-        if (used > transaction.nonce) {
-          const outcome = (await this.#receiptOf(transaction)) ?? (++looks < RECEIPT_LOOKS ? undefined : 'replaced')
-          if (outcome === undefined) continue
-          this.#pending.delete(transaction.nonce)
-          return outcome
-        }
-        looks = 0
+    let used = 0
+    const { pollMs, bumpAfterMs, log } = this.#options
+    const watch: Watch<TransactionOutcome | 'replaced'> = {
+      pollMs,
+      receiptLooks: RECEIPT_LOOKS,
+      receipt: () => this.#receiptOf(transaction),
+      isNonceUsed: async () => {
+        used = await this.#lookAtNonces()
+        return used > transaction.nonce
+      },
+      onPending: async () => {
         if (used < transaction.nonce) await this.#inLine(() => this.#closeGap())
-        if (Date.now() - transaction.sentAt > this.#options.bumpAfterMs) transaction = await this.#bumpIfPassedOver(transaction)
-      } catch (error) {
-        this.#options.log.debug('cannot look after a transaction', { label: transaction.label, reason: reasonOf(error) })
-      }
+        if (Date.now() - transaction.sentAt > bumpAfterMs) transaction = await this.#bumpIfPassedOver(transaction)
+      },
+      onError: (error) => log.debug('cannot look after a transaction', { label: transaction.label, reason: reasonOf(error) }),
     }
+    const outcome = await untilIncluded(watch, this.#closed)
+    this.#pending.delete(transaction.nonce)
+    return outcome ?? 'replaced'
   }
 
   /**

@@ -1,6 +1,6 @@
 import { createParser as createEventParser } from 'eventsource-parser'
+import { readText } from '../../../client/rpc/read-text.ts'
 import { BeaconError } from '../../core/ports/beacon.ts'
-import { readText } from '../../endpoints/read-text.ts'
 import { endpoint, refusal } from './rest.ts'
 
 export type ServerEvent = { readonly type: string; readonly data: string }

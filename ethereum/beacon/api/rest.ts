@@ -1,7 +1,7 @@
 import { fetchReasonOf } from '../../../client/errors.ts'
+import { isMovedForGood, redirectSentence } from '../../../client/rpc/http-status.ts'
+import { readText } from '../../../client/rpc/read-text.ts'
 import { BeaconError } from '../../core/ports/beacon.ts'
-import { isMovedForGood, redirectSentence } from '../../endpoints/http-status.ts'
-import { readText } from '../../endpoints/read-text.ts'
 
 export type RestRequest = { readonly url: string; readonly path: string; readonly timeoutMs: number }
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { reasonOf } from '../../../client/errors.ts'
-import { shownUrl } from '../../../ethereum/endpoints/url.ts'
+import { shownUrl } from '../../../client/rpc/url.ts'
 import type { OperatorStatus } from '../status.ts'
 import { ceremonyTable } from './ceremony-table.ts'
 import { readStatus } from './table.ts'

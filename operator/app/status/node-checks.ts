@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Address } from '../../../client/ids.ts'
+import { JsonRpc } from '../../../client/rpc/json-rpc.ts'
+import { shownUrl } from '../../../client/rpc/url.ts'
 import { logged } from '../../../ethereum/core/background.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { shownUrl } from '../../../ethereum/endpoints/url.ts'
-import { JsonRpc } from '../../../ethereum/execution/json-rpc.ts'
 import { BEACON_CHECKS, type Check, type CheckedBeaconNode, EXECUTION_CHECKS, type Fault } from '../checks.ts'
 
 /** For each check, the fault of each node in the order of the URLs. Undefined: none is known. */

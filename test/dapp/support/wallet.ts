@@ -1,7 +1,7 @@
 import { type BaseWallet, type JsonRpcProvider, toQuantity } from 'ethers'
 import type { Page } from 'playwright-core'
 
-type Transaction = { readonly to: string; readonly data: string; readonly value?: string }
+type Transaction = { readonly to: string; readonly data: string; readonly value?: string; readonly gas?: string }
 type Answer = { readonly result: unknown } | { readonly error: { readonly code: number; readonly message: string } }
 
 /** A browser wallet with a key of its own. Tests change what it does. */
@@ -75,8 +75,8 @@ export async function installWallet(page: Page, person: BaseWallet, chainId: str
       wallet.asked += 1
       if (wallet.declines) throw Object.assign(new Error('User rejected the request.'), { code: 4001 })
       if (wallet.replaces) return `0x${'ab'.repeat(32)}`
-      const { to, data, value = '0x0' } = params[0] as Transaction
-      return (await person.sendTransaction({ to, data, value })).hash
+      const { to, data, value = '0x0', gas = null } = params[0] as Transaction
+      return (await person.sendTransaction({ to, data, value, gasLimit: gas })).hash
     }
     if (wallet.hasBatches) {
       if (method === 'wallet_getCapabilities') return { [wallet.chainId]: { atomic: { status: 'supported' } } }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { readText } from '../../../client/rpc/read-text.ts'
 import { createParser } from '../../../ethereum/beacon/api/event-stream.ts'
-import { readText } from '../../../ethereum/endpoints/read-text.ts'
 
 it('reads an answer as it is, and none that does not end', async () => {
   assert.equal(await readText(new Response('½ an answer')), '½ an answer')

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { RateLimiter } from '../../../client/rpc/rate-limiter.ts'
 import { toAddress, toRoot } from '../../../ethereum/core/parse.ts'
 import { LOGS_A_TURN, parseLogs } from '../../../ethereum/execution/blocks.ts'
 import { LogRanges, logsOfBlock } from '../../../ethereum/execution/logs.ts'
-import { RateLimiter } from '../../../ethereum/execution/rate-limiter.ts'
 import { ChainRpc, type Rpc } from '../../../ethereum/execution/rpc.ts'
 import { sendJson, TestServer } from '../../support/adapters/http.ts'
 

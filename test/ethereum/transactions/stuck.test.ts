@@ -3,7 +3,6 @@ import { describe, it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BrowserProvider, type Eip1193Provider, parseEther, parseUnits, toQuantity, Wallet } from 'ethers'
 import { network } from 'hardhat'
-import { seeThrough } from '../../../cli/staker/sending.ts'
 import { cancel } from '../../../ethereum/transactions/stuck.ts'
 import { transact } from '../../../ethereum/transactions/transact.ts'
 
@@ -39,11 +38,11 @@ describe('an older transaction of the account', { timeout: 120_000, concurrency:
     it(`is named if it is stuck, and can be cancelled, with a client that ${isTold ? 'tells' : 'hides'} its pool`, async (t) => {
       const { provider, wallet, to, old, whileMining } = await withWaiting(t, { isTold })
       const message = new RegExp(`is stuck \\(${isTold ? `nonce 0, ${old.hash}, 1 ETH to .*2 gwei` : 'nonce 0'}\\).*cancel --nonce 0`)
-      for (const send of [seeThrough, transact]) await assert.rejects(whileMining(send(wallet, { to, value })), { code: 'STUCK', message })
+      for (const send of [transact, transact]) await assert.rejects(whileMining(send(wallet, { to, value })), { code: 'STUCK', message })
       await assert.rejects(cancel(wallet, 1), { code: 'NOT_STUCK' })
       await whileMining(cancel(wallet, 0))
       await assert.rejects(cancel(wallet, 0), { code: 'NOT_STUCK', message: /in a block already/ })
-      await whileMining(seeThrough(wallet, { to, value: 1n }))
+      await whileMining(transact(wallet, { to, value: 1n }))
       assert.equal(await provider.getBalance(to), 1n)
     })
   }

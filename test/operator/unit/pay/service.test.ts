@@ -47,7 +47,7 @@ function setUp() {
       if (method === 'payOf') return { shares: world.payable, cdt: 0n }
       if (method === 'earned') return { shares: world.earned.get(Number(args[0])) ?? 0n, cdt: 0n }
       const due = world.due.get(Number(args[0]))
-      if (due === undefined) throw new ChainError('REFUSED', 'NothingEarned')
+      if (due === undefined) throw new ChainError('REFUSED', 'execution reverted: NothingEarned', { rpcCode: 3 })
       return { since: BigInt(due.since), dueEpoch: BigInt(due.dueEpoch) }
     },
     send: async ({ method, args }: Call) => {

@@ -1,6 +1,18 @@
-import { STATUS_CODES } from 'node:http'
 import { shownUrl } from './url.ts'
 
+const NAMES: Readonly<Record<number, string>> = {
+  400: 'Bad Request',
+  401: 'Unauthorized',
+  402: 'Payment Required',
+  403: 'Forbidden',
+  404: 'Not Found',
+  405: 'Method Not Allowed',
+  429: 'Too Many Requests',
+  500: 'Internal Server Error',
+  502: 'Bad Gateway',
+  503: 'Service Unavailable',
+  504: 'Gateway Timeout',
+}
 const ADVICE: Readonly<Record<number, string>> = {
   401: 'its key, user or password is missing or wrong: check the URL',
   402: 'its plan is used up: pay for more, or use another endpoint',
@@ -19,7 +31,7 @@ export function statusSentence(endpoint: string, status: number, said: string): 
   // Some servers repeat the path, which can have a key in it.
   const { pathname } = new URL(endpoint)
   const words = (pathname === '/' ? said : said.replaceAll(pathname, '…')).replace(/\s+/g, ' ').trim().slice(0, 120)
-  return `${shownUrl(endpoint)} answers with status ${status} ${STATUS_CODES[status] ?? ''}: ${advice}${words && ` (${words})`}`
+  return `${shownUrl(endpoint)} answers with status ${[status, NAMES[status] ?? []].flat().join(' ')}: ${advice}${words && ` (${words})`}`
 }
 
 /** Returns whether a redirect is permanent. */

@@ -60,7 +60,7 @@ async function limitOfPerson(estimate: bigint): Promise<bigint> {
     getBlock: async () => ({ gasLimit: BLOCK_GAS }),
     getFeeData: async () => ({ maxFeePerGas: 1n, maxPriorityFeePerGas: 1n }),
     getNetwork: async () => ({ chainId: 1n }),
-    getTransactionCount: async () => 0,
+    getTransactionCount: async () => (sent === 0n ? 0 : 1),
     getTransactionReceipt: async () => ({ status: 1 }),
     call: async () => '0x',
     estimateGas: async () => estimate,

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises'
+import { sleep } from './sleep.ts'
 
 const LEAST_GAP_MS = 20
 const MOST_GAP_MS = 1_000
@@ -22,7 +22,7 @@ export class RateLimiter {
     const now = performance.now()
     const at = Math.max(now, this.#nextAt)
     this.#nextAt = at + this.#gapMs
-    if (at > now) await delay(at - now, undefined, signal === undefined ? {} : { signal })
+    if (at > now) await sleep(at - now, signal)
     return performance.now()
   }
 

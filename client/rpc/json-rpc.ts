@@ -1,9 +1,10 @@
-import { fetchReasonOf } from '../../client/errors.ts'
-import { ChainError } from '../../client/rpc/errors.ts'
-import { isMovedForGood, redirectSentence, statusSentence } from '../endpoints/http-status.ts'
-import { readText } from '../endpoints/read-text.ts'
-import { shownUrl, targetOf } from '../endpoints/url.ts'
+import { fetchReasonOf } from '../errors.ts'
+import { ChainError } from './errors.ts'
+import { isMovedForGood, redirectSentence, statusSentence } from './http-status.ts'
 import { RateLimiter } from './rate-limiter.ts'
+import { readText } from './read-text.ts'
+import { type RpcError, refusalOf } from './revert.ts'
+import { shownUrl, targetOf } from './url.ts'
 
 const TIMEOUT_MS = 15_000
 const TOO_MANY_REQUESTS = 429
@@ -11,14 +12,13 @@ const TOO_MANY_REQUESTS = 429
 const TRIES = 8
 const LONGEST_WAIT_MS = 30_000
 
-type Refused = { readonly code?: unknown; readonly message?: unknown; readonly data?: unknown }
-type Answer = { readonly result?: unknown; readonly error?: Refused | null }
+type Answer = { readonly result?: unknown; readonly error?: RpcError | null }
 type Received = Pick<Response, 'status' | 'headers'> & { readonly text: string }
 
 /** Sends JSON-RPC requests over HTTP. Slows down if the server limits requests. */
 export class JsonRpc {
   readonly #url: string
-  readonly #pace = new RateLimiter()
+  readonly #limiter = new RateLimiter()
   #lastId = 0
 
   constructor(url: string) {
@@ -28,15 +28,15 @@ export class JsonRpc {
   /** Sends one request. Throws `ChainError`, or the signal's reason. */
   async request(method: string, params: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     for (let attempt = 1; ; attempt++) {
-      const sentAt = await this.#pace.turn(signal)
+      const sentAt = await this.#limiter.turn(signal)
       const received = await this.#post(method, params, signal)
       const answer = answerIn(received.text)
       if (received.status !== TOO_MANY_REQUESTS && answer?.error?.code !== TOO_MANY_REQUESTS) {
-        this.#pace.speedUp()
+        this.#limiter.speedUp()
         return this.#resultOf(method, received, answer)
       }
       if (attempt === TRIES) throw this.#refusedBy(TOO_MANY_REQUESTS, method, wordsOf(received, answer))
-      this.#pace.slowDown(sentAt, Math.min(LONGEST_WAIT_MS, 1_000 * (Number(received.headers.get('retry-after')) || 0)))
+      this.#limiter.slowDown(sentAt, Math.min(LONGEST_WAIT_MS, 1_000 * (Number(received.headers.get('retry-after')) || 0)))
     }
   }
 
@@ -71,8 +71,7 @@ export class JsonRpc {
     // A server refuses an unknown customer in JSON-RPC, or in some other way.
     if (status === 401 || (status >= 400 && answer?.error === undefined)) throw this.#refusedBy(status, method, wordsOf(received, answer))
     if (answer?.error != null) {
-      const { code, message, data } = answer.error
-      throw new ChainError('REFUSED', `${method}: ${String(message)}`, { method, rpcCode: code, revert: revertData(data) })
+      throw refusalOf(method, answer.error)
     }
     if (answer !== undefined && 'result' in answer) return answer.result
     const found = `${shownUrl(this.#url)} answers, but not as the JSON-RPC endpoint of an execution client`
@@ -98,10 +97,4 @@ function answerIn(text: string): Answer | undefined {
 /** Returns the words of the server, without a page of HTML. */
 function wordsOf({ text }: Received, answer: Answer | undefined): string {
   return answer?.error?.message === undefined ? text.replace(/<[^>]*>?/g, ' ') : String(answer.error.message)
-}
-
-// Returns the revert data. Clients have it as hex, as "Reverted 0x…", or inside an object.
-function revertData(data: unknown): string | undefined {
-  const text = typeof data === 'object' ? JSON.stringify(data) : String(data)
-  return text?.match(/0x(?:[0-9a-fA-F]{2})*/)?.[0]
 }

@@ -6,10 +6,15 @@ export async function readText(response: Response, most = MOST_CHARACTERS): Prom
   const decoder = new TextDecoder()
   const parts: string[] = []
   let length = 0
-  for await (const chunk of response.body ?? []) {
-    const part = decoder.decode(chunk, { stream: true })
+  // Not every browser can iterate over a stream.
+  const reader = response.body?.getReader()
+  for (let chunk = await reader?.read(); chunk?.done === false; chunk = await reader?.read()) {
+    const part = decoder.decode(chunk.value, { stream: true })
     length += part.length
-    if (length > most) throw new Error(`expected an answer of at most ${most} characters, it goes on`)
+    if (length > most) {
+      await reader?.cancel()
+      throw new Error(`expected an answer of at most ${most} characters, it goes on`)
+    }
     parts.push(part)
   }
   return [...parts, decoder.decode()].join('')

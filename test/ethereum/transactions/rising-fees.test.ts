@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { BrowserProvider, type Eip1193Provider, parseEther, parseUnits, toQuantity, Wallet } from 'ethers'
 import { network } from 'hardhat'
-import { seeThrough } from '../../../cli/staker/sending.ts'
+import { transact } from '../../../ethereum/transactions/transact.ts'
 import { until } from '../../support/adapters/wait.ts'
 
 const value = parseEther('1')
@@ -16,7 +16,7 @@ async function waitingTransfer(t: TestContext) {
   await provider.send('hardhat_setBalance', [wallet.address, toQuantity(10n * value)])
   await provider.send('evm_setAutomine', [false])
   const told: string[] = []
-  const sending = seeThrough(wallet, { to, value }, { patienceMs: 1, tell: (sentence) => told.push(sentence) })
+  const sending = transact(wallet, { to, value }, { patienceMs: 1, tell: (sentence) => told.push(sentence) })
   sending.catch(() => undefined)
   await until('a wait in vain', () => told.length > 0, 60_000)
   const mine = () => provider.send('evm_mine', [])

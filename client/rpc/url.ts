@@ -1,5 +1,3 @@
-import { unescape as decoded } from 'node:querystring'
-
 type Target = { readonly url: URL; readonly headers: Readonly<Record<string, string>> }
 
 /**
@@ -8,12 +6,16 @@ type Target = { readonly url: URL; readonly headers: Readonly<Record<string, str
  */
 export function targetOf(endpoint: string): Target {
   const url = new URL(endpoint)
-  const [user, password] = [url.username, url.password].map((part) => decoded(part))
+  const [user, password] = [url.username, url.password].map(bytesOf)
   url.username = ''
   url.password = ''
   if (user === '' && password === '') return { url, headers: {} }
-  return { url, headers: { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` } }
+  return { url, headers: { authorization: `Basic ${btoa(`${user}:${password}`)}` } }
 }
 
 /** Returns a URL for people to read, without its path, query and user. Providers put keys there. */
 export const shownUrl = (endpoint: string): string => new URL(endpoint).origin
+
+/** Decodes a part of a URL into one character for each byte. A lone "%" stays. */
+const bytesOf = (part: string): string =>
+  part.replace(/%([0-9a-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))

@@ -1,0 +1,63 @@
+import { AbiCoder, type Eip1193Provider, isError, JsonRpcProvider } from 'ethers'
+import { ChainError } from './errors.ts'
+import { toAmount } from './quantity.ts'
+import { answerBehind, isRevert, isTransient, refusalOf } from './revert.ts'
+import { sleep } from './sleep.ts'
+
+/** Sends requests of JSON-RPC to a node. Every failure is a `ChainError`. */
+export type Transport = { request(method: string, params: readonly unknown[]): Promise<unknown> }
+
+const POLL_MS = 250
+/** Milliseconds before each further try of a request that met a transient error. */
+const BACKOFF_MS = [200, 400, 800, 1_600]
+/** Methods that return a number. */
+const COUNTING = new Set(['eth_getBalance', 'eth_getTransactionCount', 'eth_estimateGas', 'eth_gasPrice', 'eth_blockNumber'])
+
+/**
+ * A provider of ethers that sends through a transport. It repeats a request after a transient
+ * error. Only a revert throws CALL_EXCEPTION: a node's own trouble is a `ChainError`.
+ */
+export class NodeProvider extends JsonRpcProvider {
+  readonly #transport: Transport
+
+  constructor(transport: Transport, chainId: bigint | number) {
+    // Answers are not cached. Otherwise two transactions in a row would get the same nonce.
+    super(undefined, chainId, { staticNetwork: true, pollingInterval: POLL_MS, cacheTimeout: -1 })
+    this.#transport = transport
+  }
+
+  override async send(method: string, params: unknown[]): Promise<unknown> {
+    for (let tries = 0; ; tries++) {
+      try {
+        const answer = await this.#transport.request(method, params)
+        if (COUNTING.has(method)) toAmount(method, answer)
+        return answer
+      } catch (error) {
+        const backoff = BACKOFF_MS[tries]
+        if (backoff === undefined || this.destroyed || !isTransient(error)) throw this.#forEthers(method, params, error)
+        await sleep(backoff)
+      }
+    }
+  }
+
+  /** Returns the error of ethers where it has a meaning, such as INSUFFICIENT_FUNDS. */
+  #forEthers(method: string, params: unknown[], error: unknown): unknown {
+    const answer = answerBehind(error)
+    if (!(error instanceof ChainError) || answer === undefined) return error
+    if (isRevert(error)) {
+      const data = typeof error.data.revert === 'string' ? error.data.revert : null
+      return AbiCoder.getBuiltinCallException(method === 'eth_call' ? 'call' : 'estimateGas', Object(params[0]), data)
+    }
+    const said = { code: Number(answer.code), message: String(answer.message) }
+    const known = this.getRpcError({ id: 0, jsonrpc: '2.0', method, params }, { id: 0, error: said })
+    return isError(known, 'CALL_EXCEPTION') || isError(known, 'UNKNOWN_ERROR') ? error : known
+  }
+}
+
+/** Returns the transport to the node behind a wallet (EIP-1193). */
+export const walletTransport = (wallet: Eip1193Provider): Transport => ({
+  request: (method, params) =>
+    wallet.request({ method, params: [...params] }).catch((error: unknown) => {
+      throw refusalOf(method, Object(error))
+    }),
+})

@@ -1,0 +1,81 @@
+import type { Provider, TransactionReceipt } from 'ethers'
+import { OpenPoolsError, reasonOf } from '../errors.ts'
+import { sleep } from './sleep.ts'
+
+/**
+ * Says why a transaction has no good receipt.
+ * - NOT_INCLUDED: no block included the transaction in time
+ * - REVERTED: the transaction was included and failed
+ */
+export class ReceiptError extends OpenPoolsError<'NOT_INCLUDED' | 'REVERTED'> {}
+
+export const POLL_MS = 250
+/** Milliseconds: longer than a few blocks of any chain. */
+export const PATIENCE_MS = 180_000
+
+/** How to follow a transaction that was sent. */
+export type Watch<Receipt> = {
+  /** Returns the receipt of any version of the transaction. Undefined while there is none. */
+  receipt(): Promise<Receipt | undefined>
+  /** Returns whether a block has used its nonce. Only then the receipt is asked for. */
+  isNonceUsed?(): Promise<boolean>
+  /** Runs after each look while the nonce is free, for example to raise the fee. */
+  onPending?(): Promise<void>
+  /** A failed request says nothing about the transaction, so the wait goes on. */
+  onError?(error: unknown): void
+  /** Milliseconds between two looks. */
+  readonly pollMs?: number
+  /** Looks for the receipt after the nonce was used. Some nodes learn of it later. */
+  readonly receiptLooks?: number
+  /** Milliseconds after which the wait ends. */
+  readonly patienceMs?: number
+}
+
+/**
+ * Waits until a block includes a transaction. Undefined if another transaction has used its nonce,
+ * or if the patience is over. Throws only the signal's reason.
+ */
+export async function untilIncluded<Receipt>(watch: Watch<Receipt>, signal?: AbortSignal): Promise<Receipt | undefined> {
+  const { pollMs = POLL_MS, receiptLooks = Number.POSITIVE_INFINITY, patienceMs = Number.POSITIVE_INFINITY } = watch
+  const deadline = Date.now() + patienceMs
+  for (let looks = 0; looks < receiptLooks && Date.now() < deadline; ) {
+    await sleep(pollMs, signal)
+    try {
+      if ((await watch.isNonceUsed?.()) === false) {
+        looks = 0
+        await watch.onPending?.()
+        continue
+      }
+      const receipt = await watch.receipt()
+      if (receipt !== undefined) return receipt
+      looks++
+    } catch (error) {
+      watch.onError?.(error)
+    }
+  }
+  return undefined
+}
+
+/** Returns a receipt if its transaction succeeded. Throws `ReceiptError` REVERTED. */
+export function succeeded(receipt: TransactionReceipt): TransactionReceipt {
+  if (receipt.status !== 0) return receipt
+  const message = `transaction ${receipt.hash} was included, but reverted: it cost its gas and did nothing else`
+  throw new ReceiptError('REVERTED', message, { hash: receipt.hash })
+}
+
+/** Waits for a transaction of which only the hash is known. Throws only `ReceiptError`. */
+export async function waitForReceipt(
+  provider: Pick<Provider, 'getTransactionReceipt'>,
+  hash: string,
+  { patienceMs = PATIENCE_MS }: { readonly patienceMs?: number } = {},
+): Promise<TransactionReceipt> {
+  let trouble = ''
+  const look = async () => (await provider.getTransactionReceipt(hash)) ?? undefined
+  const onError = (error: unknown): void => {
+    trouble = ` (when last asked: ${reasonOf(error)})`
+  }
+  const receipt = (await look().catch(onError)) ?? (await untilIncluded({ receipt: look, onError, patienceMs }))
+  if (receipt !== undefined) return succeeded(receipt)
+  const message = `transaction ${hash} was sent, but not seen in a block within ${patienceMs / 1000} s${trouble}`
+  throw new ReceiptError('NOT_INCLUDED', `${message}: it may still be included, so look for it before you try again`, { hash })
+}
