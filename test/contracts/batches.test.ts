@@ -8,8 +8,8 @@ import { Keeper } from '../../upkeep/rescue/keeper.ts'
 import { countAll } from '../../upkeep/tasks/counts.ts'
 import { withdraw } from '../../upkeep/tasks/withdrawals.ts'
 import { at } from '../support/at.ts'
-import { beaconState, MAINNET, type ValidatorContent } from '../support/network/beacon-state.ts'
-import { deployMoney, GENESIS_VALIDATORS_ROOT, type Money } from '../support/network/money.ts'
+import { MAINNET, type ValidatorContent } from '../support/network/beacon-state.ts'
+import { deployMoney, type Money } from '../support/network/money.ts'
 import { type Beacon, workOn } from '../support/network/money-upkeep.ts'
 
 const ETH = 10n ** 18n
@@ -42,16 +42,7 @@ describe('Upkeep of 300 pools among a million validators', function () {
       validators[index] = { publicKey: `${keccak256(toBeHex(i + 1))}${'00'.repeat(16)}`, withdrawalCredentials, ...record }
       balances[index] = gwei
     }
-    const slot = money.epoch() * MAINNET.slotsPerEpoch
-    const state = beaconState({
-      layout: 'fixed',
-      preset: MAINNET,
-      slot,
-      genesisValidatorsRoot: GENESIS_VALIDATORS_ROOT,
-      validators,
-      balances,
-    })
-    await money.setBlockRoot(money.timeOf(money.epoch()), state.blockRoot)
+    const state = await money.publishState({ validators, balances })
     return { state, balances, indices: places }
   }
 

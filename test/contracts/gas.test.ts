@@ -3,8 +3,8 @@ import { type Contract, type ContractTransactionReceipt, type ContractTransactio
 import { network } from 'hardhat'
 import { at } from '../support/at.ts'
 import { GasSnapshot } from '../support/contracts/gas-snapshot.ts'
-import { beaconState, MAINNET, type ProvableState, type ValidatorContent } from '../support/network/beacon-state.ts'
-import { deployMoney, GENESIS_VALIDATORS_ROOT, type Money } from '../support/network/money.ts'
+import { MAINNET, type ProvableState, type ValidatorContent } from '../support/network/beacon-state.ts'
+import { deployMoney, type Money } from '../support/network/money.ts'
 
 const ETH = 10n ** 18n
 const POOLS = 300
@@ -50,16 +50,7 @@ describe('Gas of the contracts', function () {
       validators[indexOf(pool)] = { publicKey: keyOf(pool), withdrawalCredentials: credentials, effectiveBalance: balance, ...records }
       balances[indexOf(pool)] = balance + pool
     }
-    const slot = money.epoch() * MAINNET.slotsPerEpoch
-    const state = beaconState({
-      layout: 'fixed',
-      preset: MAINNET,
-      slot,
-      genesisValidatorsRoot: GENESIS_VALIDATORS_ROOT,
-      validators,
-      balances,
-    })
-    await money.setBlockRoot(money.timeOf(money.epoch()), state.blockRoot)
+    const state = await money.publishState({ validators, balances })
     return { timestamp: money.timeOf(money.epoch()), state }
   }
 

@@ -5,7 +5,6 @@ import { network } from 'hardhat'
 import type { StakingPool } from '../../../typechain-types/contracts/staking/StakingPool.ts'
 import type { WithdrawalQueue } from '../../../typechain-types/contracts/staking/WithdrawalQueue.ts'
 import { at } from '../../support/at.ts'
-import { beaconState, MINIMAL } from '../../support/network/beacon-state.ts'
 import { deployMoney, GENESIS_VALIDATORS_ROOT } from '../../support/network/money.ts'
 
 const eth = parseEther
@@ -28,9 +27,7 @@ const staked = async () => {
     const id: bigint = await counts.getFunction('snapshot').staticCall()
     await money.next()
     await counts.getFunction('snapshot')()
-    const slot = money.epoch() * MINIMAL.slotsPerEpoch
-    const state = beaconState({ layout: 'fixed', preset: MINIMAL, slot, genesisValidatorsRoot: GENESIS_VALIDATORS_ROOT })
-    await money.setBlockRoot(money.timeOf(money.epoch()), state.blockRoot)
+    const state = await money.publishState({})
     const proof = { state: state.state, balances: state.balances([]), records: [], payload: [] }
     return async () => {
       await money.next()

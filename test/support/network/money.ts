@@ -4,7 +4,7 @@ import type { NetworkConnection } from 'hardhat/types/network'
 import { type ProtocolParameters, readParameters } from '../../../deploy/parameters.ts'
 import systemContracts from '../../../devnet/chain/execution/system-contracts.json' with { type: 'json' }
 import { at } from '../at.ts'
-import { MINIMAL, type Preset } from './beacon-state.ts'
+import { beaconState, MINIMAL, type Preset, type StateContent } from './beacon-state.ts'
 
 export const SECONDS_PER_EPOCH = 480
 export const GENESIS_VALIDATORS_ROOT = `0x${'67'.repeat(32)}`
@@ -52,6 +52,8 @@ export async function deployMoney(
   const genesisTime = (await networkHelpers.time.latest()) + 1
   /** The time of all blocks of an epoch. */
   const timeOf = (epoch: number) => genesisTime + epoch * SECONDS_PER_EPOCH + SECONDS_PER_EPOCH / 2
+  const setBlockRoot = (timestamp: number, root: string) =>
+    networkHelpers.setStorageAt(systemContracts.beaconRoots.address, toBeHex(timestamp, 32), root)
   let epoch = 0
   /** The next block comes in the present epoch. */
   const next = () => networkHelpers.time.setNextBlockTimestamp(timeOf(epoch))
@@ -109,8 +111,14 @@ export async function deployMoney(
       epoch = to
     },
     /** Makes EIP-4788 know a block's root under a timestamp. */
-    setBlockRoot: (timestamp: number, root: string) =>
-      networkHelpers.setStorageAt(systemContracts.beaconRoots.address, toBeHex(timestamp, 32), root),
+    setBlockRoot,
+    /** Makes a state at the start of the present epoch. EIP-4788 knows its block at the time of that epoch. */
+    async publishState(content: Pick<StateContent, 'validators' | 'balances'>) {
+      const slot = epoch * preset.slotsPerEpoch
+      const state = beaconState({ layout: 'fixed', preset, slot, genesisValidatorsRoot: GENESIS_VALIDATORS_ROOT, ...content })
+      await setBlockRoot(timeOf(epoch), state.blockRoot)
+      return state
+    },
     /** Makes EIP-2935 know an execution block's hash. */
     setBlockHash: (number: number, hash: string) => networkHelpers.setStorageAt(systemContracts.history.address, toBeHex(number, 32), hash),
     /** Sends ETH without a call, as the beacon chain does. */
