@@ -24,7 +24,7 @@ export function slashingProtectionCommand(): Command {
 function exportCommand(): Command {
   return command('export', {
     summary: 'write the records into a file',
-    description: ['Writes the votes and blocks that this operator has signed into a file.'],
+    description: ['Writes the attestations and blocks that this operator has signed into a file.'],
     flags: [...sharedFlags(), flag('--to <file>', 'the file to write').argParser(parsePath).makeOptionMandatory()],
     example: example('export --to records.json'),
   }).action(async ({ to, json: asJson, ...request }: Flags & { readonly to: string }) => {
@@ -38,7 +38,7 @@ function importCommand(): Command {
   return command('import', {
     summary: 'add the records of a file',
     description: [
-      'Adds the votes and blocks of a file to what this operator has signed. Afterwards it signs nothing that is older, or contradicts them.',
+      'Adds the attestations and blocks of a file to what this operator has signed. Afterwards it signs nothing that is older, or contradicts them.',
     ],
     flags: [...sharedFlags(), flag('--from <file>', 'the file to read').argParser(parsePath).makeOptionMandatory()],
     example: example('import --from records.json'),

@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os'
 import { createOperator, type Operator } from './operators.ts'
 import { createPerson, type Person } from './people.ts'
 import { eachCounted } from './wait.ts'
-import type { Ground } from './world.ts'
+import type { Setup } from './world.ts'
 
 const OPERATORS = 7
 const STAKERS = 4
@@ -11,7 +11,7 @@ const FIRST_STAKER = 20
 
 /** Makes the keys of all stakers, owners and operators. */
 export async function createAccounts(
-  { screen, processes, folder }: Ground,
+  { screen, processes, folder }: Setup,
   mnemonic: string,
 ): Promise<{ readonly stakers: readonly Person[]; readonly operators: Operator[] }> {
   const person = (name: string, place: number) => createPerson({ name, mnemonic, place, folder })

@@ -27,7 +27,7 @@ import { withdrawalsStage } from './stages/withdrawals.ts'
 import { loadPerCore, MachineWatch, ticksOfAllCores, usageOf } from './watch/machine.ts'
 import { MemoryWatch } from './watch/memory.ts'
 import { ProcessExits } from './watch/process-exits.ts'
-import type { AfterWithdrawals, Ground, Stage } from './world.ts'
+import type { AfterWithdrawals, Setup, Stage } from './world.ts'
 
 const SAMPLE_MS = 400
 const SAME_INTERRUPT_MS = 500
@@ -72,7 +72,7 @@ type Flags = {
 const LONGEST_STAY = 64n
 
 type Course = {
-  readonly ground: Ground
+  readonly setup: Setup
   readonly foreign: Awaited<ReturnType<typeof foreignOf>>
   readonly shutdown: AbortSignal
   /** Called when people can use the network. */
@@ -80,18 +80,18 @@ type Course = {
 }
 
 /** Runs the stages in their order. Each finds what the stages before it have added. */
-async function live({ ground, foreign, shutdown, onRunning }: Course): Promise<AfterWithdrawals> {
-  const then = <Found extends Ground, Added>(stage: Stage<Found, Added>, world: Found): Promise<Found & Added> =>
+async function live({ setup, foreign, shutdown, onRunning }: Course): Promise<AfterWithdrawals> {
+  const then = <Found extends Setup, Added>(stage: Stage<Found, Added>, world: Found): Promise<Found & Added> =>
     runStage(stage, world, shutdown)
-  const onEthereum = await then(foreign === undefined ? startChainStage : joinChainStage(foreign), ground)
+  const onEthereum = await then(foreign === undefined ? startChainStage : joinChainStage(foreign), setup)
   const { heads, operators, slotsPerEpoch } = onEthereum
-  ground.screen.showPulse(() => {
+  setup.screen.showStatusLine(() => {
     const position = heads.latest
     if (position === undefined) return ''
-    return statusLineOf({ operators, position, slotsPerEpoch, slotSeconds: ground.slotSeconds, now: performance.now() })
+    return statusLineOf({ operators, position, slotsPerEpoch, slotSeconds: setup.slotSeconds, now: performance.now() })
   })
   const following = heads.follow(shutdown)
-  ground.atEnd(() => following)
+  setup.atEnd(() => following)
   const deployed = await then(deployAndRegisterStage, onEthereum)
   const withKeys = await then(keysStage, deployed)
   const funded = await then(depositsStage, withKeys)
@@ -103,7 +103,7 @@ async function live({ ground, foreign, shutdown, onRunning }: Course): Promise<A
   const { shardCommitteePeriod: firstEpochs } = afterRotation.chain
   if (firstEpochs <= LONGEST_STAY) return then(withdrawalsStage, afterRotation)
   const leftOut = [withdrawalsStage, rescueStage].map(({ name }) => `“${name}”`).join(' and ')
-  ground.screen.note(`left out here: ${leftOut}; validators of this chain give back no ETH in their first ${firstEpochs} epochs`)
+  setup.screen.note(`left out here: ${leftOut}; validators of this chain give back no ETH in their first ${firstEpochs} epochs`)
   return { ...afterRotation, claimed: 0n, living: 0, exited: 0 }
 }
 
@@ -111,7 +111,7 @@ async function live({ ground, foreign, shutdown, onRunning }: Course): Promise<A
  * Runs a stage, and returns the world with what the stage added. Throws `LifeError` if the stage
  * fails or takes too long, or if a process ends in it.
  */
-async function runStage<Found extends Ground, Added>(
+async function runStage<Found extends Setup, Added>(
   stage: Stage<Found, Added>,
   world: Found,
   shutdown: AbortSignal,
@@ -197,7 +197,7 @@ async function main(): Promise<void> {
   const atEnd = (close: () => unknown): void => void closers.push(close)
   const slotSeconds = Number(foreign?.chain.secondsPerSlot ?? flags.slotSeconds ?? slotSecondsFor(measureVerification(), measureSlowdown()))
   const timeScale = timeScaleOf({ slotSeconds, slotsPerEpoch: Number(foreign?.chain.slotsPerEpoch ?? LOCAL_EPOCH) })
-  const ground: Ground = {
+  const setup: Setup = {
     startedAt: Date.now(),
     folder,
     slotSeconds,
@@ -246,7 +246,7 @@ async function main(): Promise<void> {
     const where = error instanceof LifeError ? ` in “${error.stage}”` : ''
     screen.line(`the life failed${where}: ${(error as Error).message}`)
     machine.beat()
-    const excuse = ground.exits.happened ? undefined : machine.excuse()
+    const excuse = setup.exits.happened ? undefined : machine.excuse()
     if (excuse !== undefined) screen.line(excuse)
     const ofChain = foreign === undefined ? ', of the chain in chain/beacon.log and chain/execution.log' : ''
     screen.line(`logs: ${folder}: of each operator in operator-N/operator.log${ofChain}`)
@@ -256,7 +256,7 @@ async function main(): Promise<void> {
     const onRunning = (reached: RunningWorld): void => {
       running = reached
     }
-    const world = await live({ ground, foreign, shutdown: shutdown.signal, onRunning })
+    const world = await live({ setup, foreign, shutdown: shutdown.signal, onRunning })
     try {
       const { outcome } = await runStage(booksStage, world, shutdown.signal)
       screen.line(`\n${tableOf(outcome)}\n`)

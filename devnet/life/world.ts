@@ -21,7 +21,7 @@ export type PoolFacts = {
 }
 
 /** What there is before the first stage. */
-export type Ground = {
+export type Setup = {
   /** Unix ms. */
   readonly startedAt: number
   readonly folder: string
@@ -77,7 +77,7 @@ export type Withdrawals = { readonly claimed: bigint; readonly living: number; r
 export type Rescue = { readonly rescued: bigint }
 
 // What each stage finds, from the first to the last.
-export type OnEthereum = Ground & Ethereum
+export type OnEthereum = Setup & Ethereum
 export type Deployed = OnEthereum & Deployment
 export type WithKeys = Deployed
 export type Funded = WithKeys & Deposits
@@ -92,7 +92,7 @@ export type World = AfterWithdrawals & Rescue
 /** What a stage adds for later stages, and a summary for people. */
 export type StageResult<Added> = { readonly added: Added; readonly summary: string }
 
-export type Stage<Found extends Ground, Added> = {
+export type Stage<Found extends Setup, Added> = {
   readonly name: string
   /**
    * The longest time for this stage with epochs of 4 s. Longer epochs and a busy machine give it

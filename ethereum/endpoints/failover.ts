@@ -1,6 +1,6 @@
 import { OpenPoolsError } from '../../client/errors.ts'
 
-export type Turns<Server, Answer> = {
+export type FailoverOptions<Server, Answer> = {
   /** The servers in the order in which they are asked. */
   readonly servers: readonly Server[]
   readonly ask: (server: Server) => Promise<Answer>
@@ -29,7 +29,7 @@ export const mostTelling = (errors: readonly unknown[]): unknown => errors.find(
  * Asks the first server. Asks the next too when a server fails or is late. Returns the first answer
  * that is enough. Otherwise returns the first answer, or throws the error that says most.
  */
-export function withFailover<Server, Answer>(turns: Turns<Server, Answer>): Promise<Answer> {
+export function withFailover<Server, Answer>(turns: FailoverOptions<Server, Answer>): Promise<Answer> {
   const { servers, ask, patienceMs, isEnough = () => true, isFinal = () => false, onLate } = turns
   const { promise, resolve, reject } = Promise.withResolvers<Answer>()
   const answers: Answer[] = []

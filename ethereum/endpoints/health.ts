@@ -53,8 +53,8 @@ export function createHealthReport(kind: string, log: Log): (servers: readonly E
     for (const [at, { name, state, since, reason }] of servers.entries()) {
       if ((said.get(at) ?? 'up') === state || (state !== 'up' && Date.now() - since < LASTING_MS)) continue
       said.set(at, state)
-      if (state === 'up') log.info(`${kind} is well again`, { name })
-      else log.warn(`${kind} has trouble`, { name, state, reason })
+      if (state === 'up') log.info(`${kind} is healthy again`, { name })
+      else log.warn(`${kind} is unhealthy`, { name, state, reason })
     }
   }
 }

@@ -10,7 +10,7 @@ import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
 export type Participant = { readonly id: ProducerId; readonly operator: Address }
 
 /** A signature that can be checked. `digest` is calculated only when that is needed. */
-export type Sealed = { readonly digest: () => Root; readonly signature: EcdsaSignature }
+export type SignedDigest = { readonly digest: () => Root; readonly signature: EcdsaSignature }
 
 /** A statement, as the ceremony's own codec decoded it. */
 export type Posting<Kind extends string, Body> = {
@@ -20,7 +20,7 @@ export type Posting<Kind extends string, Body> = {
   /** The bytes as they were sent, to pass them on. */
   readonly bytes: Uint8Array
   /** Null: the statement is not signed, and only its author may bring it. */
-  readonly sealed: Sealed | null
+  readonly sealed: SignedDigest | null
 }
 
 /**

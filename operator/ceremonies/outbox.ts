@@ -16,7 +16,7 @@ export function sendAfterSync({
   readonly operatorKey: Pick<OperatorKey, 'settled'>
   readonly log: Log
 }): Network {
-  const lost = (failure: unknown): void => log.error('nothing said: its record is not on disk', { reason: reasonOf(failure) })
+  const lost = (failure: unknown): void => log.error('message not sent: its record is not on disk', { reason: reasonOf(failure) })
   return {
     self: network.self,
     send(to, channel, bytes) {

@@ -24,7 +24,7 @@ import { performDuty } from './pipeline.ts'
 import { DutyError } from './reasons.ts'
 import { dutyRouter } from './router.ts'
 import type { Stopwatch } from './stage-timing.ts'
-import { observed } from './stage-timing.ts'
+import { withTiming } from './stage-timing.ts'
 import { aggregateStages, selectionStages, syncContributionStages, syncSelectionStages } from './stages/aggregation.ts'
 import { attestationStages } from './stages/attestation.ts'
 import { payloadStages } from './stages/payload.ts'
@@ -365,7 +365,7 @@ export class DutyService {
       splits: new ChainSplits({ ...this.#ports, view: this.#view, time: this.#time }),
     }
     const measured = <D extends Duty, V>(type: DutyType, stages: DutyStages<D, V>): Perform<D> => {
-      const timed = observed(type, stages, this.#ports)
+      const timed = withTiming(type, stages, this.#ports)
       return (duty, signal) => performDuty(duty, timed, signal)
     }
     const pipelines: { readonly [T in DutyType]: Perform<Extract<Duty, { readonly type: T }>> } = {

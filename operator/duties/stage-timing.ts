@@ -9,7 +9,7 @@ export type Stopwatch = () => number
  * Returns the same stages, with their times measured. `agree` counts from the moment at which the
  * own value is there.
  */
-export function observed<D extends Duty, V>(
+export function withTiming<D extends Duty, V>(
   type: DutyType,
   stages: DutyStages<D, V>,
   { metrics, stopwatch }: { readonly metrics: DutyMetrics; readonly stopwatch: Stopwatch },

@@ -3,7 +3,7 @@ import type { Candidate } from './session.ts'
 
 type JoinKeys = readonly (Hex | null)[]
 
-export type Choosing = {
+export type SelectionInput = {
   readonly presentThreshold: number
   readonly threshold: number
   /** Join keys of the next members, by number. */
@@ -24,7 +24,7 @@ export function servedBy(joinKeys: JoinKeys, candidates: readonly Candidate[]): 
  * too few serve t members. Prefers dealings that serve all prompt members. Then prefers dealings
  * that leave out only members whom many dealers leave out. Such members were probably late.
  */
-export function chooseDealings(choosing: Choosing): readonly Candidate[] | undefined {
+export function chooseDealings(choosing: SelectionInput): readonly Candidate[] | undefined {
   const { presentThreshold, threshold, joinKeys, prompt, candidates } = choosing
   const served = candidates.map((one) => servedBy(joinKeys, [one]))
   const dealersTo = (member: MemberIndex): number => served.filter((members) => members.has(member)).length

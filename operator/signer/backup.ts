@@ -29,7 +29,7 @@ export async function backUp(route: Route): Promise<number> {
  * Copies a backup into a data folder without keys, or with those of a copy that was never used.
  * Throws `KeyFileError` KEYS_EXIST, or NO_KEYS.
  */
-export async function putBack(route: Route): Promise<void> {
+export async function restoreBackup(route: Route): Promise<void> {
   const message = (target: string): string =>
     `there are keys in ${target}, perhaps newer than the backup: leave --from out to go on with them, or choose another folder`
   await copyKeys(route, message)

@@ -36,7 +36,7 @@ export class Screen {
   }
 
   /** Adds this text to each status: where the chain is, and how the operators are. */
-  showPulse(pulse: () => string): void {
+  showStatusLine(pulse: () => string): void {
     this.#pulse = pulse
   }
 

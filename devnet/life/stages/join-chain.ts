@@ -4,14 +4,14 @@ import { readParameters } from '../../../deploy/parameters.ts'
 import { createAccounts } from '../accounts.ts'
 import { OPERATOR_GAS } from '../operators.ts'
 import { startWatchers } from '../watch/watchers.ts'
-import type { Ethereum, Ground, Stage } from '../world.ts'
+import type { Ethereum, Setup, Stage } from '../world.ts'
 import { STAKES } from './deposits.ts'
 
 /** Pays for the transactions of a person, or of the deployment. */
 const GAS = parseEther('1')
 
 /** Makes all keys, and sends ETH from one account to those of a network's people. */
-export const joinChainStage = (foreign: Connected & { readonly account: Wallet }): Stage<Ground, Ethereum> => ({
+export const joinChainStage = (foreign: Connected & { readonly account: Wallet }): Stage<Setup, Ethereum> => ({
   name: 'people get ETH on this Ethereum',
   seconds: 120,
   async run(world) {

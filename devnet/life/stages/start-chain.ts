@@ -4,7 +4,7 @@ import { startChain } from '../../chain/start-chain.ts'
 import { createAccounts } from '../accounts.ts'
 import { accountAt } from '../people.ts'
 import { startWatchers } from '../watch/watchers.ts'
-import type { Ethereum, Ground, Stage } from '../world.ts'
+import type { Ethereum, Setup, Stage } from '../world.ts'
 
 /** The accounts of this mnemonic have ETH on the local chain. */
 const MNEMONIC = 'test test test test test test test test test test test junk'
@@ -12,7 +12,7 @@ const MNEMONIC = 'test test test test test test test test test test test junk'
 /**
  * Makes all keys, then starts the chain. Keys need no chain, and once there is one its slots pass.
  */
-export const startChainStage: Stage<Ground, Ethereum> = {
+export const startChainStage: Stage<Setup, Ethereum> = {
   name: 'a local Ethereum starts',
   seconds: 120,
   async run(world) {

@@ -11,7 +11,7 @@ const LONGEST_SLEEP_MS = 2 ** 31 - 1
 export const KEPT_DONE = 20_000
 
 /** Tries a job until it is done. Returns false if the queue closes first. */
-export type Finish = (job: Job) => Promise<boolean>
+export type JobRunner = (job: Job) => Promise<boolean>
 
 type Work = {
   readonly queue: string
@@ -20,7 +20,7 @@ type Work = {
 }
 
 /** Returns the function that does the jobs of a queue. Jobs between two attempts wait in memory. */
-export function finishing({ queue, concurrency, handler }: Work, log: Log, signal: AbortSignal): Finish {
+export function createJobRunner({ queue, concurrency, handler }: Work, log: Log, signal: AbortSignal): JobRunner {
   const places = new PQueue({ concurrency })
   const tryOnce = async (job: Job): Promise<JobOutcome | 'failed'> => {
     try {

@@ -6,7 +6,7 @@ import { reasonOf } from '../../../client/errors.ts'
 import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
 import type { Job, JobQueue } from '../../core/ports/queue.ts'
-import { type Finish, finishing, KEPT_DONE } from './jobs.ts'
+import { createJobRunner, type JobRunner, KEPT_DONE } from './jobs.ts'
 
 /** Milliseconds for which a job waits for Redis. Then it runs, and is stored later. */
 const ANSWER_MS = 1_000
@@ -62,7 +62,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
   })
   const stop = new AbortController()
   const queues = new Map<string, Queue<Stored>>()
-  const workers = new Map<string, { readonly worker: Worker<Stored>; readonly finish: Finish }>()
+  const workers = new Map<string, { readonly worker: Worker<Stored>; readonly finish: JobRunner }>()
   /** The jobs that this process has begun. Redis can hand a job out again, but it runs once. */
   const begun = new BoundedMap<string, Promise<boolean>>(KEPT_DONE)
 
@@ -80,7 +80,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
     }
   }
 
-  function run(name: string, job: Job, finish: Finish): Promise<boolean> {
+  function run(name: string, job: Job, finish: JobRunner): Promise<boolean> {
     const key = `${name}/${job.id}`
     const known = begun.get(key)
     if (known !== undefined) return known
@@ -117,7 +117,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
 
     process(name, concurrency, handler) {
       if (workers.has(name)) throw new Error(`queue ${name} has a handler already`)
-      const finish = finishing({ queue: name, concurrency, handler }, log, stop.signal)
+      const finish = createJobRunner({ queue: name, concurrency, handler }, log, stop.signal)
       const lockDuration = paceMs ?? LOCK_MS
       const worker = new Worker<Stored>(
         name,

@@ -5,7 +5,7 @@ import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
 import type { Store } from '../../../ethereum/core/ports/store.ts'
 import type { Job, JobQueue } from '../../core/ports/queue.ts'
-import { type Finish, finishing, KEPT_DONE } from './jobs.ts'
+import { createJobRunner, type JobRunner, KEPT_DONE } from './jobs.ts'
 
 /** Milliseconds for which closing waits for interrupted jobs. */
 const CLOSE_MS = 10_000
@@ -18,7 +18,7 @@ const spaceOf = (queue: string): string => `jobs/${queue}`
  */
 export function openStoreQueue({ store, log }: { readonly store: Store; readonly log: Log }): JobQueue {
   const stop = new AbortController()
-  const handlers = new Map<string, Finish>()
+  const handlers = new Map<string, JobRunner>()
   const running = new Map<string, Promise<void>>()
   const done = new BoundedMap<string, true>(KEPT_DONE)
 
@@ -53,7 +53,7 @@ export function openStoreQueue({ store, log }: { readonly store: Store; readonly
 
     process(queue, concurrency, handler) {
       if (handlers.has(queue)) throw new Error(`queue ${queue} has a handler already`)
-      handlers.set(queue, finishing({ queue, concurrency, handler }, log, stop.signal))
+      handlers.set(queue, createJobRunner({ queue, concurrency, handler }, log, stop.signal))
       for (const [id, text] of store.list(spaceOf(queue))) run(queue, id, text)
     },
 

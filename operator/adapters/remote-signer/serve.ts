@@ -102,7 +102,7 @@ export async function serveKeys({ host, port, accessKey, seed, producers, log, b
     arriving.set(placeOf(socket), socket)
     socket.once('close', () => arriving.delete(placeOf(socket)))
   })
-  server.on('tlsClientError', (error) => log.debug('a stranger was refused', { reason: reasonOf(error) }))
+  server.on('tlsClientError', (error) => log.debug('connection refused: the TLS handshake failed', { reason: reasonOf(error) }))
   server.listen(port, host)
   await once(server, 'listening').catch((cause: unknown) => {
     throw new RemoteSignerError('CANNOT_LISTEN', `cannot listen on ${host}:${port}: ${listenFailure(cause)}`, { host, port }, { cause })

@@ -27,7 +27,7 @@ type Reading<T> = { readonly what: string; readonly read: () => Promise<T>; read
  * Reads something each minute. Returns a function that gives the last answer, undefined before the
  * first.
  */
-export function followed<T>({ what, read, log }: Reading<T>, signal: AbortSignal): () => T | undefined {
+export function pollEachMinute<T>({ what, read, log }: Reading<T>, signal: AbortSignal): () => T | undefined {
   let known: T | undefined
   const follow = async (): Promise<void> => {
     while (!signal.aborted) {

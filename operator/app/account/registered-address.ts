@@ -3,7 +3,7 @@ import type { Log } from '../../../ethereum/core/ports/log.ts'
 import type { Call, ChainFollower, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
 import { HAS_DEADLINE } from '../../../upkeep/core/ports/chain.ts'
 import { addressToRegister } from '../../adapters/p2p/identity.ts'
-import { announcing, movedTo } from '../../protocol/state/protocols.ts'
+import { movedTo, withProtocolVersion } from '../../protocol/state/protocols.ts'
 import { AppError } from '../errors.ts'
 import { assertReachable } from './register.ts'
 
@@ -39,7 +39,7 @@ export async function keepAddresses<P extends { readonly self: ProducerId }>(
     const registered = known.get(self)
     if (registered === undefined || registered.isGone || place === undefined) continue
     const { operator, peerAddress } = registered
-    const wanted = announcing(movedTo(await addressToRegister({ address: place, seed, operator }), peerAddress), epoch)
+    const wanted = withProtocolVersion(movedTo(await addressToRegister({ address: place, seed, operator }), peerAddress), epoch)
     if (peerAddress === wanted) continue
     // A member that nobody reaches misses duties.
     const outcome = await sendAs(

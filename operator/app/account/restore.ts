@@ -5,14 +5,14 @@ import { silentLog } from '../../../ethereum/core/ports/log.ts'
 import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
 import { chainIdIn } from '../../adapters/chain/network-store.ts'
 import { openDerivedStore } from '../../adapters/store/sqlite.ts'
-import { putBack, renewRecords } from '../../signer/backup.ts'
+import { renewRecords, restoreBackup } from '../../signer/backup.ts'
 import { ProtectionLostError } from '../../signer/errors.ts'
 import { openPeerIdentity } from '../../signer/keys/peer-identity.ts'
 import { openSigner } from '../../signer/open.ts'
 import { STATE_FILE } from '../config.ts'
 import { AppError } from '../errors.ts'
 import { producerFolders, producerRoutes } from '../folders.ts'
-import { type Present, presentOf } from '../node/sync-status.ts'
+import { type ChainTime, readChainTime } from '../node/sync-status.ts'
 
 export type RestoreRequest = {
   readonly dataDir: string
@@ -27,14 +27,14 @@ export type RestoreRequest = {
  * back. Nobody knows what the operator has signed since. So everything up to now counts as signed.
  * Throws `KeyFileError`, `BeaconError` or `StoreError`, or `AppError` OTHER_CHAIN or SYNCING.
  */
-export async function restore({ dataDir, passwordFile, beaconUrl, from }: RestoreRequest): Promise<Present> {
+export async function restore({ dataDir, passwordFile, beaconUrl, from }: RestoreRequest): Promise<ChainTime> {
   const password = readOperatorPassword(passwordFile)
   // A wrong password must not leave half a copy behind.
   if (from !== undefined) openPeerIdentity({ dataDir: from, password })
   const beacon = await connectBeaconNode({ url: beaconUrl, log: silentLog })
   assertOwnChain(dataDir, beacon.spec.depositChainId)
-  const { slot, ...vote } = await presentOf(beacon, Date.now())
-  if (from !== undefined) for (const route of producerRoutes({ from, to: dataDir })) await putBack(route)
+  const { slot, ...vote } = await readChainTime(beacon, Date.now())
+  if (from !== undefined) for (const route of producerRoutes({ from, to: dataDir })) await restoreBackup(route)
   for (const folder of producerFolders(dataDir)) {
     const signer = await openSigner({ dataDir: folder, password }).catch((error: unknown) => {
       if (!(error instanceof ProtectionLostError) || error.code !== 'PROTECTION_LOST') throw error

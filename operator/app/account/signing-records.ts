@@ -5,7 +5,7 @@ import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
 import { writeDurably } from '../../signer/files.ts'
 import { openSigner, type Signer } from '../../signer/open.ts'
 import type { PresentChain } from '../../signer/protection/interchange.ts'
-import { presentOf } from '../node/sync-status.ts'
+import { readChainTime } from '../node/sync-status.ts'
 
 export type RecordsRequest = { readonly dataDir: string; readonly passwordFile: string; readonly beaconUrl: string }
 
@@ -35,7 +35,7 @@ async function withRecords(
 ): Promise<void> {
   const password = readOperatorPassword(passwordFile)
   const beacon = await connectBeaconNode({ url: beaconUrl, log: silentLog })
-  const { slot } = await presentOf(beacon, Date.now())
+  const { slot } = await readChainTime(beacon, Date.now())
   const { genesisValidatorsRoot, slotsPerEpoch } = beacon.spec
   const signer = await openSigner({ dataDir, password })
   try {

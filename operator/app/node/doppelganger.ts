@@ -59,7 +59,7 @@ type Running = {
   readonly log: Log
   readonly signers: readonly Pick<ProducerKeys, 'noteHeartbeat'>[]
   /** Lets everything up to now count as signed. */
-  readonly distrust: () => Promise<void>
+  readonly assumeSigned: () => Promise<void>
   /** Ends this process. */
   readonly end: (reason: string) => void
 }
@@ -71,7 +71,7 @@ type Running = {
  * returned.
  */
 export async function watchDoppelgangers(running: Running, heardAtStart: number, signal: AbortSignal): Promise<void> {
-  const { network, heartbeats, beacon, clock, log, signers, distrust, end } = running
+  const { network, heartbeats, beacon, clock, log, signers, assumeSigned, end } = running
   const time = new SlotClock(clock, beacon.spec)
   const few = Math.ceil(FEW_MS / time.slotMs)
   /** Heartbeats up to this slot are of this process or of one before, or were dealt with. */
@@ -96,7 +96,7 @@ export async function watchDoppelgangers(running: Running, heardAtStart: number,
       isInDoubt = true
     }
     if (!isInDoubt) return
-    await distrust()
+    await assumeSigned()
     isInDoubt = false
     log.info('everything up to now counts as signed', { reason: 'a doppelganger may have signed what the records do not show' })
   }

@@ -60,7 +60,7 @@ type Source = { readonly rpc: Rpc; readonly call: EthCall; readonly directory: A
  */
 export async function readNetwork({ rpc, call, directory, spec }: Source, signal: AbortSignal): Promise<Deployment> {
   assertSameChain({ spec, chainId: rpc.identity.chainId })
-  const deployment = await knowingly(rpc, () => readDeployment(call, directory), signal)
+  const deployment = await unlessSyncing(rpc, () => readDeployment(call, directory), signal)
   assertSameClock(spec, deployment.chain)
   return deployment
 }
@@ -69,7 +69,7 @@ export async function readNetwork({ rpc, call, directory, spec }: Source, signal
  * Asks, and checks a refusal: a client that still syncs may not have the contract yet. Throws
  * `AppError` SYNCING then, which ends by itself.
  */
-export async function knowingly<T>(rpc: Pick<Rpc, 'request'>, ask: () => T | Promise<T>, signal: AbortSignal): Promise<T> {
+export async function unlessSyncing<T>(rpc: Pick<Rpc, 'request'>, ask: () => T | Promise<T>, signal: AbortSignal): Promise<T> {
   try {
     return await ask()
   } catch (error) {

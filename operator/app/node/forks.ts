@@ -2,7 +2,7 @@ import { loadForks } from '../../../ethereum/beacon/api/spec.ts'
 import { type UnknownFork, unknownFork } from '../../../ethereum/core/forks.ts'
 import type { ChainSpec } from '../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { followed } from '../account/earnings.ts'
+import { pollEachMinute } from '../account/earnings.ts'
 
 const TIMEOUT_MS = 10_000
 
@@ -25,5 +25,5 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal): ()
     }
     return fork
   }
-  return followed({ what: 'the fork schedule', read, log }, signal)
+  return pollEachMinute({ what: 'the fork schedule', read, log }, signal)
 }

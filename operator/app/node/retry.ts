@@ -11,7 +11,7 @@ const PASSING: ReadonlySet<string> = new Set([
   ...['MALFORMED', 'MALFORMED_EVENT'],
 ])
 
-export type Waiting = {
+export type RetryOptions = {
   /** The subject of "waiting for …". */
   readonly what: string
   readonly board: StatusBoard
@@ -22,7 +22,7 @@ export type Waiting = {
  * Tries until it works. Throws an error that does not end by itself, or the signal's reason. The
  * status says what this node waits for, and why.
  */
-export async function waitFor<T>({ what, board, log }: Waiting, attempt: () => Promise<T>, signal: AbortSignal): Promise<T> {
+export async function waitFor<T>({ what, board, log }: RetryOptions, attempt: () => Promise<T>, signal: AbortSignal): Promise<T> {
   let pause = FIRST_PAUSE_MS
   board.enter(`waiting for ${what}`)
   for (;;) {

@@ -9,7 +9,7 @@ import type { Signer } from '../../signer/open.ts'
 import { AppError } from '../errors.ts'
 
 /** The present slot, and the epochs that an attestation can have now. */
-export type Present = { readonly slot: Slot; readonly sourceEpoch: Epoch; readonly targetEpoch: Epoch }
+export type ChainTime = { readonly slot: Slot; readonly sourceEpoch: Epoch; readonly targetEpoch: Epoch }
 
 /**
  * Epochs. If the clock is further ahead of the beacon node's head, it is wrong, the node is not
@@ -39,7 +39,7 @@ type Chain = Pick<BeaconNode, 'spec' | 'header' | 'finality'>
  * `BeaconError`, or `AppError` SYNCING if the two are far apart and the chain has not halted. It
  * takes some slots to tell that.
  */
-export async function presentOf(beacon: Chain, now: number, signal?: AbortSignal): Promise<Present> {
+export async function readChainTime(beacon: Chain, now: number, signal?: AbortSignal): Promise<ChainTime> {
   const { genesisTimeMs, slotDurationMs, slotsPerEpoch } = beacon.spec
   const head = (await beacon.header('head', signal))?.slot ?? 0
   const byClock = Math.floor((now - genesisTimeMs) / slotDurationMs)
@@ -71,10 +71,10 @@ type Records = {
 
 /**
  * Lets each signer compare its records with the present, and with the latest slot in which peers
- * have `heard` this node. Throws what `presentOf` throws, also if that slot is still to come.
+ * have `heard` this node. Throws what `readChainTime` throws, also if that slot is still to come.
  */
 export async function resume({ signers, beacon, clock, log }: Records, signal: AbortSignal, heard = -1): Promise<void> {
-  const { slot, ...vote } = await presentOf(beacon, clock.now(), signal)
+  const { slot, ...vote } = await readChainTime(beacon, clock.now(), signal)
   if (heard > slot) {
     const message = `peers have heard this operator in slot ${heard}, but its clock and beacon node are at slot ${slot}: set the clock`
     throw new AppError('SYNCING', message, { heard, slot })
@@ -90,10 +90,10 @@ export async function resume({ signers, beacon, clock, log }: Records, signal: A
 
 /**
  * Lets everything up to now count as signed, whatever the records say. Throws the same errors as
- * `presentOf`.
+ * `readChainTime`.
  */
-export async function distrust({ signers, beacon, clock }: Records, signal: AbortSignal): Promise<void> {
-  const { slot, ...vote } = await presentOf(beacon, clock.now(), signal)
+export async function assumeSigned({ signers, beacon, clock }: Records, signal: AbortSignal): Promise<void> {
+  const { slot, ...vote } = await readChainTime(beacon, clock.now(), signal)
   const never = Number.MAX_SAFE_INTEGER
   for (const signer of signers) signer.resume({ slot, vote }, { announced: never, heartbeat: never })
 }

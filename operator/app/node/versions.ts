@@ -1,7 +1,7 @@
 import { JsonRpc } from '../../../client/rpc/json-rpc.ts'
 import { getData } from '../../../ethereum/beacon/api/rest.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { followed } from '../account/earnings.ts'
+import { pollEachMinute } from '../account/earnings.ts'
 
 const TIMEOUT_MS = 10_000
 /** Characters of a version that are shown. */
@@ -43,5 +43,5 @@ export function watchVersions({ beaconUrls, rpcUrls, log }: Servers, signal: Abo
     ])
     return { beacon, execution }
   }
-  return followed({ what: 'the versions of the nodes', read, log }, signal)
+  return pollEachMinute({ what: 'the versions of the nodes', read, log }, signal)
 }

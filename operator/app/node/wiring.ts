@@ -12,7 +12,7 @@ import { privateKeyFromSeed } from '../../adapters/p2p/identity.ts'
 import { startNetwork } from '../../adapters/p2p/network.ts'
 import { openStoreQueue } from '../../adapters/queue/store-queue.ts'
 import { SlotClock } from '../../duties/time.ts'
-import { followed } from '../account/earnings.ts'
+import { pollEachMinute } from '../account/earnings.ts'
 import { keepAddresses } from '../account/registered-address.ts'
 import type { OperatorConfig } from '../config.ts'
 import { startHttp } from '../http.ts'
@@ -25,7 +25,7 @@ import { Readiness, RUNNING } from '../status/readiness.ts'
 import { versionText } from '../version.ts'
 import { createBeaconHub } from './beacon-hub.ts'
 import { assertNoDoppelganger, watchDoppelgangers } from './doppelganger.ts'
-import { connectExecution, knowingly } from './execution.ts'
+import { connectExecution, unlessSyncing } from './execution.ts'
 import { createFinalPayload } from './final-payload.ts'
 import { watchForks } from './forks.ts'
 import { openKeys } from './keys.ts'
@@ -33,7 +33,7 @@ import type { Lifecycle } from './lifecycle.ts'
 import { createPayer } from './payer.ts'
 import { findRegistered, peersOf, registeredOf } from './producers.ts'
 import { waitFor } from './retry.ts'
-import { distrust, presentOf, resume, resumeAfterJumps } from './sync-status.ts'
+import { assumeSigned, readChainTime, resume, resumeAfterJumps } from './sync-status.ts'
 import { watchVersions } from './versions.ts'
 import { startWork } from './workflows.ts'
 
@@ -88,14 +88,14 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   board.add({ faults: watchNodes({ beaconUrls, rpcUrls, directory, spec, log }, signal) })
   // A process whose beacon node is not synced leaves the work to others.
   const present = { what: 'the present of the chain', board, log }
-  await waitFor(present, () => presentOf(beacon, clock.now(), signal), signal)
+  await waitFor(present, () => readChainTime(beacon, clock.now(), signal), signal)
 
   // Reads the deployment, and all producers and pools. An earlier run has stored them, in case no
   // execution client answers.
   const connect = () => connectExecution({ urls: rpcUrls, directory, spec, store, log }, signal)
   const { rpc, deployment } = await waitFor({ what: 'the execution client', board, log }, connect, signal)
   const readBalance = async () => toAmount('eth_getBalance', await rpc.request('eth_getBalance', [operator, 'latest'], signal))
-  const balance = followed({ what: 'the balance that pays for gas', read: readBalance, log }, signal)
+  const balance = pollEachMinute({ what: 'the balance that pays for gas', read: readBalance, log }, signal)
   rpc.watch(spec.slotDurationMs, signal)
   board.add({ execution: rpc, balance })
   const onNews = (look: () => void): void => beacon.follow({ onHead: look, onFinalized: look }, signal)
@@ -105,7 +105,7 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   const following = { rpc, store, deployment, finalPayload, held, isEnough, pollMs: spec.slotDurationMs * 0.6, onNews, log }
   const chain = await waitFor({ what: 'the producers and pools', board, log }, () => startFollower(following, signal), signal)
   board.add({ chain })
-  const recognise = () => knowingly(rpc, () => registeredOf(keys, chain.view().head), signal)
+  const recognise = () => unlessSyncing(rpc, () => registeredOf(keys, chain.view().head), signal)
   const producers = await waitFor({ what: 'the own registration', board, log }, recognise, signal)
   const selves = producers.map(({ self }) => self)
   board.add({ selves })
@@ -152,13 +152,13 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   meet()
   chain.onChange(meet)
   board.add({ network })
-  const watched = { ...records, network, heartbeats, distrust: () => distrust(records, signal), end: lifecycle.end }
+  const watched = { ...records, network, heartbeats, assumeSigned: () => assumeSigned(records, signal), end: lifecycle.end }
   watchDoppelgangers(watched, heard, signal).catch(logged(log, 'looking for doppelgangers', signal))
 
   // Starts the work.
   const payer = createPayer({ rpc, deployment, store, log, slotMs: spec.slotDurationMs, limits: config, keys: first }, signal)
-  const ground = { clock, beacon, chain, network, queue, log, config, payer, statistics, metrics, lifecycle }
-  board.add({ gas: () => payer.budget.status(), producers: startWork(ground, producers) })
+  const resources = { clock, beacon, chain, network, queue, log, config, payer, statistics, metrics, lifecycle }
+  board.add({ gas: () => payer.budget.status(), producers: startWork(resources, producers) })
   const time = new SlotClock(clock, spec)
   // What is stored may be old.
   const stop = chain.onChange(() => {

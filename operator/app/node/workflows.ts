@@ -18,7 +18,7 @@ import { verifyEcdsa } from '../../protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../protocol/messages/eip712.ts'
 import { startRotations } from '../../rotation/service.ts'
 import { readBond } from '../account/bond.ts'
-import { followed, readEarnings } from '../account/earnings.ts'
+import { pollEachMinute, readEarnings } from '../account/earnings.ts'
 import type { OperatorConfig } from '../config.ts'
 import { allOf, type NodeMetrics } from '../metrics.ts'
 import { relaysOf } from '../relays.ts'
@@ -45,7 +45,7 @@ const bls = {
 const firstRoundMs = (slotMs: number): number => (slotMs < 12_000 ? slotMs / 8 : 2_000)
 
 /** Everything that a node has before it starts to work. All its producers share it. */
-export type Ground = {
+export type NodeResources = {
   readonly clock: Clock
   readonly beacon: BeaconHub
   readonly chain: ChainFollower
@@ -60,11 +60,11 @@ export type Ground = {
 }
 
 /** Starts all workflows of all producers. Returns what the status shows of each. */
-export function startWork(ground: Ground, producers: readonly OwnProducer[]): readonly ProducerSources[] {
-  const { log, config, beacon, chain, clock, payer, metrics, lifecycle } = ground
+export function startWork(resources: NodeResources, producers: readonly OwnProducer[]): readonly ProducerSources[] {
+  const { log, config, beacon, chain, clock, payer, metrics, lifecycle } = resources
   const { signal } = lifecycle
   const proofs = createProofs({ beacon, ask: proveInThread({ urls: config.beaconUrls, spec: beacon.spec }, signal) })
-  const working = producers.map((producer) => startProducer({ ...ground, proofs }, producer))
+  const working = producers.map((producer) => startProducer({ ...resources, proofs }, producer))
   const { contracts, gasPrice } = payer
   const upkeep = { clock, beacon, chain, contracts, proofs, gasPrice, log, maxExitFee: config.maxExitFee, onSent: metrics.upkeepSent }
   startUpkeep({ ...upkeep, selves: producers.map(({ self }) => self), payer: payer.address }, signal)
@@ -72,14 +72,17 @@ export function startWork(ground: Ground, producers: readonly OwnProducer[]): re
 }
 
 /** Starts what a producer does with its own keys. */
-function startProducer(ground: Ground & { readonly proofs: Proofs }, { self, operator, signer, store }: OwnProducer): ProducerSources {
-  const { clock, beacon, chain, payer, proofs, statistics, metrics, lifecycle } = ground
+function startProducer(
+  resources: NodeResources & { readonly proofs: Proofs },
+  { self, operator, signer, store }: OwnProducer,
+): ProducerSources {
+  const { clock, beacon, chain, payer, proofs, statistics, metrics, lifecycle } = resources
   const { contracts } = payer
   const { spec } = beacon
   const { signal } = lifecycle
-  const log = ground.log.child({ ownProducer: self })
-  const network = ground.network.of(self)
-  const queue = queueOf(ground.queue, self)
+  const log = resources.log.child({ ownProducer: self })
+  const network = resources.network.of(self)
+  const queue = queueOf(resources.queue, self)
 
   // Shares must know their terms before anything signs.
   enforceShareTerms({ self, shares: signer.shares, chain, spec, log }, signal)
@@ -100,7 +103,7 @@ function startProducer(ground: Ground & { readonly proofs: Proofs }, { self, ope
     settings: {
       domainSeparator: domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.keyGeneration }),
       firstRoundMs: firstRoundMs(spec.slotDurationMs),
-      relays: relaysOf(contracts.chainId, ground.config.relayUrl),
+      relays: relaysOf(contracts.chainId, resources.config.relayUrl),
     },
   })
   duties.start(signal)
@@ -113,8 +116,8 @@ function startProducer(ground: Ground & { readonly proofs: Proofs }, { self, ope
   startRotations({ ...members, network: channel.rotations, secrets: signer.rotation }, signal)
   startPay({ ...everyone, ...keys, proofs, attendance }, signal)
   const read = () => readEarnings({ contracts, chain, self })
-  const earnings = followed({ what: 'what this producer has earned', read, log }, signal)
-  const bond = followed({ what: 'the bond', read: () => readBond({ contracts, store, self }), log }, signal)
+  const earnings = pollEachMinute({ what: 'what this producer has earned', read, log }, signal)
+  const bond = pollEachMinute({ what: 'the bond', read: () => readBond({ contracts, store, self }), log }, signal)
   return { self, operator, shares, ceremonies, earnings, bond, dutyRecords: () => duties.records() }
 }
 

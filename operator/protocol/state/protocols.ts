@@ -38,7 +38,7 @@ export function protocolAt(registered: readonly string[], epoch: Epoch, newest: 
  * Returns a registered address with what this release speaks. A newer protocol counts after
  * `NOTICE_EPOCHS`, an older one at once.
  */
-export function announcing(registered: string, now: Epoch, newest: number = NEWEST_PROTOCOL): string {
+export function withProtocolVersion(registered: string, now: Epoch, newest: number = NEWEST_PROTOCOL): string {
   const known = spokenBy(registered)
   if (known.protocol === newest) return registered
   const present = protocolAt([registered], now, newest)

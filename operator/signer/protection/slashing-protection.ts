@@ -16,7 +16,7 @@ export type SignedBlock = { readonly publicKey: PublicKey; readonly slot: Slot; 
  * Nothing at these numbers or below may be signed. A source may be equal. −1 before the first
  * signature.
  */
-export type Floor = { readonly sourceEpoch: number; readonly targetEpoch: number; readonly slot: number }
+export type LowWatermark = { readonly sourceEpoch: number; readonly targetEpoch: number; readonly slot: number }
 
 /** The verdict on a request: it is new, it was signed before, or a rule forbids it. */
 export type Verdict =
@@ -24,7 +24,10 @@ export type Verdict =
   | { readonly kind: 'repeat' }
   | { readonly kind: 'refused'; readonly rule: SlashingRule; readonly reason: string }
 
-/** Epochs for which attestations are kept: two days on mainnet. A floor stands for older ones. */
+/**
+ * Epochs for which attestations are kept: two days on mainnet. A low watermark stands for older
+ * ones.
+ */
 const EPOCHS_KEPT = 512
 /** Epochs of one key that are forgotten at a time. */
 const EPOCHS_AT_ONCE = 256
@@ -69,7 +72,7 @@ export function createSlashingProtection(database: ProtectionDatabase, announcem
      target_epoch = max(target_epoch, excluded.target_epoch), slot = max(slot, excluded.slot)`,
   )
 
-  const floorFor = (publicKey: PublicKey): Floor => {
+  const floorFor = (publicKey: PublicKey): LowWatermark => {
     const row = floorOf.get(publicKey)
     return { sourceEpoch: Number(row?.source_epoch ?? -1), targetEpoch: Number(row?.target_epoch ?? -1), slot: Number(row?.slot ?? -1) }
   }
@@ -155,7 +158,7 @@ export function createSlashingProtection(database: ProtectionDatabase, announcem
       database.record(() => insertBlock.run(block.publicKey, block.slot, block.signingRoot))
     },
     /** Raises a key's floors. Never lowers them. */
-    raiseFloor(publicKey: PublicKey, floor: Floor): void {
+    raiseFloor(publicKey: PublicKey, floor: LowWatermark): void {
       // Imported records come with a floor.
       tops.delete(publicKey)
       database.record(() => raise.run(publicKey, floor.sourceEpoch, floor.targetEpoch, floor.slot))

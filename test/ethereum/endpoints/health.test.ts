@@ -21,7 +21,7 @@ it('trouble with one of several servers is logged once, when it lasts', () => {
   for (const forMs of [20_000, 30_000]) tell('down', forMs)
   tell('up', 0)
   assert.deepEqual(log.lines, [
-    'a node has trouble {"name":"http://two","state":"down","reason":"it is late"}',
-    'a node is well again {"name":"http://two"}',
+    'a node is unhealthy {"name":"http://two","state":"down","reason":"it is late"}',
+    'a node is healthy again {"name":"http://two"}',
   ])
 })

@@ -5,7 +5,7 @@ import { recordingLog } from '../../support/adapters/log.ts'
 import { Random } from '../simulation/random.ts'
 import { interview } from './beacon.ts'
 import { DECODERS } from './messages.ts'
-import { operatorAmongLiars } from './operator.ts'
+import { operatorAmongByzantinePeers } from './operator.ts'
 import { LyingRelay } from './relay.ts'
 import { fuzz } from './run.ts'
 import { attack } from './target.ts'
@@ -62,7 +62,7 @@ try {
     `${asked} questions, ${relay.spoiled} odd answers`,
     [...faults].map(([question, fault]) => `${question}: ${fault}`),
   )
-  const outcome = await operatorAmongLiars(chain, { random, ms: partMs }).then(
+  const outcome = await operatorAmongByzantinePeers(chain, { random, ms: partMs }).then(
     (spoiled) => ({ counts: `${spoiled} odd answers, and it goes on`, faults: [] }),
     (error: unknown) => ({ counts: '', faults: [String(error)] }),
   )

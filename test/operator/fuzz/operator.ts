@@ -17,7 +17,7 @@ import { LyingRelay } from './relay.ts'
  * Runs the shipped operator while both its clients give odd answers for `ms`. Then they are honest again. Returns how many answers were
  * spoiled. Throws if the operator has ended, or does not become ready again.
  */
-export async function operatorAmongLiars(
+export async function operatorAmongByzantinePeers(
   chain: RunningChain,
   { random, ms }: { readonly random: Random; readonly ms: number },
 ): Promise<number> {

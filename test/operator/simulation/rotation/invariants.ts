@@ -22,7 +22,7 @@ export function attestationOf(round: number, target: number, source = target - 1
 }
 
 /** Asks everybody to sign whatever could hurt, and writes down every rule that is broken. */
-export class RotationReferee {
+export class RotationInvariants {
   readonly violations: string[] = []
   readonly #attestations = new Map<string, Attestation>()
   readonly #faulty: ReadonlySet<ProducerId>

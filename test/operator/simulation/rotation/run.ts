@@ -20,7 +20,7 @@ import { EPOCH_MS, type FullTerm, RotationChain, SLOT_MS, START } from './chain.
 import { firstShares } from './crypto.ts'
 import { keepShare } from './disk.ts'
 import { FAULTS, type Fault, tamperOf } from './faults.ts'
-import { RotationReferee } from './invariants.ts'
+import { RotationInvariants } from './invariants.ts'
 import { Node, operatorKeyOf, signingSecretOf } from './node.ts'
 
 const SIZE = 4
@@ -124,7 +124,7 @@ export async function runRotations({
   }))
   const chain = new RotationChain({ scheduler, random: random.fork(), parties })
   chain.unpaid = plan.unpaid
-  const invariants = new RotationReferee(new Set(plan.faults.keys()))
+  const invariants = new RotationInvariants(new Set(plan.faults.keys()))
   const world = { scheduler, network, chain, random }
   const shape = { size: SIZE, presentSize: SIZE, threshold: THRESHOLD }
   const nodes = ids.map((id) => {
@@ -281,7 +281,7 @@ const pastShare = ({ disk }: Node, term: FullTerm): Share | undefined =>
   disk.past.shares.find(({ info }) => info.round === term.round && publicSharesHash(info.publicShares) === term.publicSharesHash)
 
 /** Where messages come in time, each honest member of a cluster that took over has had its share: no liar is needed to sign. */
-function judgeShares(invariants: RotationReferee, { nodes, chain, plan }: Ended): void {
+function judgeShares(invariants: RotationInvariants, { nodes, chain, plan }: Ended): void {
   for (const term of chain.finalized.terms) {
     for (const id of term.members) {
       const node = nodes[id - 1]
@@ -292,7 +292,7 @@ function judgeShares(invariants: RotationReferee, { nodes, chain, plan }: Ended)
 }
 
 /** In the end: the last cluster's shares sign with the first key, and nothing of terms that are over is on any honest disk. */
-function judgeDisks(invariants: RotationReferee, { nodes, chain, plan, groupKey }: Ended): void {
+function judgeDisks(invariants: RotationInvariants, { nodes, chain, plan, groupKey }: Ended): void {
   const { pool, terms } = chain.finalized
   const last = terms.at(-1)
   if (last === undefined) {
@@ -328,7 +328,7 @@ function judgeDisks(invariants: RotationReferee, { nodes, chain, plan, groupKey 
  * Shares of one term alone sign with the first key, shares of two terms together do not; and what is on honest disks in the end opens
  * nothing of the terms that are over: it holds no share of them, and no secret of the rotations that ended them.
  */
-function judgeTerms(invariants: RotationReferee, { nodes, chain, plan, groupKey }: Ended): void {
+function judgeTerms(invariants: RotationInvariants, { nodes, chain, plan, groupKey }: Ended): void {
   const { terms } = chain.finalized
   const message = sha('message of all terms') as Parameters<typeof verifySignature>[1]
   const partialsOf = (term: FullTerm) =>

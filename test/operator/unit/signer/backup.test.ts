@@ -3,7 +3,7 @@ import { existsSync, lstatSync, readdirSync, renameSync, symlinkSync, writeFileS
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { toSlot } from '../../../../ethereum/core/parse.ts'
-import { backUp, putBack, renewRecords } from '../../../../operator/signer/backup.ts'
+import { backUp, renewRecords, restoreBackup } from '../../../../operator/signer/backup.ts'
 import { createPeerIdentity, openPeerIdentity } from '../../../../operator/signer/keys/peer-identity.ts'
 import { openSigner } from '../../../../operator/signer/open.ts'
 import { folderOf, newSigner, password, scryptCost, withCode, withShare } from './support.ts'
@@ -24,7 +24,7 @@ describe('a backup', () => {
     const [backup, other] = [folderOf(test), folderOf(test)]
     assert.equal(await backUp({ from: dataDir, to: backup }), 1)
     running.close()
-    await putBack({ from: backup, to: other })
+    await restoreBackup({ from: backup, to: other })
     await assert.rejects(openSigner({ dataDir: other, password }), withCode('PROTECTION_LOST'))
     renewRecords(other, { slot: toSlot(100) })
     const again = await openSigner({ dataDir: other, password })
@@ -49,7 +49,7 @@ describe('a backup', () => {
     assert.deepEqual(readdirSync(backup).sort(), ['peer-identity.json', 'signer'])
     for (const to of [backup, dataDir]) await assert.rejects(backUp({ from: stranger.dataDir, to }), withCode('KEYS_EXIST'))
     await assert.rejects(backUp({ from: dataDir, to: dataDir }), withCode('KEYS_EXIST'))
-    await assert.rejects(putBack({ from: backup, to: dataDir }), withCode('KEYS_EXIST'))
+    await assert.rejects(restoreBackup({ from: backup, to: dataDir }), withCode('KEYS_EXIST'))
   })
 
   it('stays when the next one fails, and can be put back again after an interruption', async (test) => {
@@ -59,10 +59,10 @@ describe('a backup', () => {
     await backUp({ from: dataDir, to: backup })
     renameSync(join(dataDir, 'peer-identity.json'), join(dataDir, 'elsewhere'))
     for (const _ of 'ab') await assert.rejects(backUp({ from: dataDir, to: backup }), { code: 'ENOENT' })
-    for (const _ of 'ab') await putBack({ from: backup, to: other })
+    for (const _ of 'ab') await restoreBackup({ from: backup, to: other })
     assert.deepEqual(readdirSync(other).sort(), ['peer-identity.json', 'signer'])
     renewRecords(other, { slot: toSlot(100) })
-    await assert.rejects(putBack({ from: backup, to: other }), withCode('KEYS_EXIST'))
+    await assert.rejects(restoreBackup({ from: backup, to: other }), withCode('KEYS_EXIST'))
   })
 })
 

@@ -59,10 +59,10 @@ describe('an operator that runs', () => {
     const network = { beat: async (at: number) => ({ answers: 1, slot: -1, doppelgangerSince: undefined, ...answers[told.push(at) - 1] }) }
     const beacon = { spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 }, latest: () => ({ head: { slot: head } }) }
     let doubts = 0 - failures
-    const distrust = async (): Promise<void> => assert.ok(++doubts > 0, 'the beacon node is down')
+    const assumeSigned = async (): Promise<void> => assert.ok(++doubts > 0, 'the beacon node is down')
     const signers = [{ noteHeartbeat: (at: number) => void noted.push(at) }]
     const abort = new AbortController()
-    const running = { network, clock, signers, distrust, heartbeats: { owner: { since: SINCE } }, log: dutyLog().log }
+    const running = { network, clock, signers, assumeSigned, heartbeats: { owner: { since: SINCE } }, log: dutyLog().log }
     watchDoppelgangers({ ...running, beacon: beacon as never, end: (why) => ends.push(why) }, -1, abort.signal).catch(() => undefined)
     for (const _ of answers) {
       await clock.advanceTo(clock.now() + HEARTBEAT_MS)

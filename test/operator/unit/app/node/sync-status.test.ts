@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { BeaconNode } from '../../../../../ethereum/core/ports/beacon.ts'
-import { distrust, presentOf, resume, resumeAfterJumps } from '../../../../../operator/app/node/sync-status.ts'
+import { assumeSigned, readChainTime, resume, resumeAfterJumps } from '../../../../../operator/app/node/sync-status.ts'
 import type { Expected } from '../../../../../operator/core/ports/keys.ts'
 import type { SigningScope } from '../../../../../operator/core/ports/signer.ts'
 import { recordingLog, settle, slot, TestClock } from '../../duties/support.ts'
@@ -18,27 +18,27 @@ const beaconAt = (head: number, justified = 30): BeaconNode =>
 
 describe('the present', () => {
   it('is that of the clock, or of the head if that is later', async () => {
-    assert.deepEqual(await presentOf(beaconAt(1_000), 1_003 * SLOT_MS), { slot: 1_003, sourceEpoch: 30, targetEpoch: 31 })
-    assert.equal((await presentOf(beaconAt(1_000), 968 * SLOT_MS)).slot, 1_000)
+    assert.deepEqual(await readChainTime(beaconAt(1_000), 1_003 * SLOT_MS), { slot: 1_003, sourceEpoch: 30, targetEpoch: 31 })
+    assert.equal((await readChainTime(beaconAt(1_000), 968 * SLOT_MS)).slot, 1_000)
   })
 
   it('is not told by a beacon node that names slots and epochs to come: all of them would count as signed', async () => {
-    await assert.rejects(presentOf(beaconAt(1_000), 967 * SLOT_MS), { code: 'SYNCING' })
-    await assert.rejects(presentOf(beaconAt(1_000_000_000), 1_000 * SLOT_MS), { code: 'SYNCING' })
-    assert.equal((await presentOf(beaconAt(1_000, 1_000_000), 1_000 * SLOT_MS)).sourceEpoch, 31)
+    await assert.rejects(readChainTime(beaconAt(1_000), 967 * SLOT_MS), { code: 'SYNCING' })
+    await assert.rejects(readChainTime(beaconAt(1_000_000_000), 1_000 * SLOT_MS), { code: 'SYNCING' })
+    assert.equal((await readChainTime(beaconAt(1_000, 1_000_000), 1_000 * SLOT_MS)).sourceEpoch, 31)
   })
 
   it('is not known by a clock that is far ahead: it would silence the operator for as long', async () => {
-    assert.equal((await presentOf(beaconAt(1_000), 1_256 * SLOT_MS)).slot, 1_256)
-    await assert.rejects(presentOf(beaconAt(1_000), 1_000_000 * SLOT_MS), { code: 'SYNCING' })
+    assert.equal((await readChainTime(beaconAt(1_000), 1_256 * SLOT_MS)).slot, 1_256)
+    await assert.rejects(readChainTime(beaconAt(1_000), 1_000_000 * SLOT_MS), { code: 'SYNCING' })
   })
 
   it('is that of the clock while the chain has halted, but not while an old head moves', async () => {
     const halted = { ...beaconAt(1_000), spec: { ...beaconAt(0).spec, slotDurationMs: 1 } }
-    assert.deepEqual(await presentOf(halted, 3_200), { slot: 3_200, sourceEpoch: 30, targetEpoch: 100 })
+    assert.deepEqual(await readChainTime(halted, 3_200), { slot: 3_200, sourceEpoch: 30, targetEpoch: 100 })
     let head = 1_000
     const moving = { ...halted, header: () => beaconAt(head++).header('head') }
-    await assert.rejects(presentOf(moving, 1_257), { code: 'SYNCING' })
+    await assert.rejects(readChainTime(moving, 1_257), { code: 'SYNCING' })
   })
 
   it('is not before the slot in which peers have heard this node, and the records must reach that slot', async () => {
@@ -50,7 +50,7 @@ describe('the present', () => {
       resume({ signers, clock, beacon: beaconAt(1_000), log: recordingLog().log }, new AbortController().signal, heard)
     for (const heard of [-1, 900, 998, 1_000]) await resumeWith(heard)
     await assert.rejects(resumeWith(1_001), { code: 'SYNCING', message: /peers have heard this operator in slot 1001/ })
-    await distrust({ signers, clock, beacon: beaconAt(1_000), log: recordingLog().log }, new AbortController().signal)
+    await assumeSigned({ signers, clock, beacon: beaconAt(1_000), log: recordingLog().log }, new AbortController().signal)
     assert.deepEqual(told, [-1, 900, 998, 1_000, Number.MAX_SAFE_INTEGER])
   })
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Epoch } from '../../../../../client/ids.ts'
-import { addressIn, announcing, NOTICE_EPOCHS, protocolAt } from '../../../../../operator/protocol/state/protocols.ts'
+import { addressIn, NOTICE_EPOCHS, protocolAt, withProtocolVersion } from '../../../../../operator/protocol/state/protocols.ts'
 
 const ADDRESS = '/ip4/203.0.113.7/tcp/9000/p2p/12D3Koo#proof'
 const epoch = (value: number): Epoch => value as Epoch
@@ -24,15 +24,15 @@ describe('the protocol of a cluster', () => {
   })
 
   it('changes with notice to a newer one, and at once to an older one', () => {
-    const announced = announcing(ADDRESS, epoch(100), 2)
+    const announced = withProtocolVersion(ADDRESS, epoch(100), 2)
     assert.equal(announced, `${ADDRESS}#1,2@${100 + NOTICE_EPOCHS}`)
-    assert.equal(announcing(announced, epoch(101), 2), announced, 'once is enough')
+    assert.equal(withProtocolVersion(announced, epoch(101), 2), announced, 'once is enough')
     for (const at of [101, 200]) {
-      const back = announcing(announced, epoch(at), 1)
+      const back = withProtocolVersion(announced, epoch(at), 1)
       assert.equal(protocolAt([back], epoch(at), 5), 1)
       assert.equal(protocolAt([back], epoch(at + 1_000), 5), 1)
     }
-    assert.equal(announcing(ADDRESS, epoch(100), 1), ADDRESS, 'nothing to say')
+    assert.equal(withProtocolVersion(ADDRESS, epoch(100), 1), ADDRESS, 'nothing to say')
     assert.equal(addressIn(announced), ADDRESS)
   })
 })
