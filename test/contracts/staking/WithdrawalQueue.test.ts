@@ -5,7 +5,7 @@ import { network } from 'hardhat'
 import type { StakingPool } from '../../../typechain-types/contracts/staking/StakingPool.ts'
 import type { WithdrawalQueue } from '../../../typechain-types/contracts/staking/WithdrawalQueue.ts'
 import { at } from '../../support/at.ts'
-import { deployMoney, GENESIS_VALIDATORS_ROOT } from '../../support/network/money.ts'
+import { deployMoney } from '../../support/network/money.ts'
 
 const eth = parseEther
 const connection = await network.create({ override: { allowBlocksWithSameTimestamp: true } })
