@@ -1,8 +1,8 @@
 /** How many calls the client executes at a time for this operator. */
 const AT_ONCE = 2
 /** A client that did not answer in time may still be busy with the call. */
-const FIRST_REST_MS = 4_000
-const LONGEST_REST_MS = 60_000
+const FIRST_BACKOFF_MS = 4_000
+const LONGEST_BACKOFF_MS = 60_000
 
 /**
  * Spares a slow client. Calls are sent two at a time. After a timeout there is a pause, longer each
@@ -12,8 +12,8 @@ const LONGEST_REST_MS = 60_000
 export class CallQueue {
   readonly #random: () => number
   #running = 0
-  #restMs = 0
-  #restsUntil = 0
+  #backoffMs = 0
+  #pausedUntil = 0
   readonly #waiting = new Set<() => void>()
 
   constructor(random: () => number = Math.random) {
@@ -28,11 +28,11 @@ export class CallQueue {
     await this.#turn(signal)
     try {
       const answer = await work()
-      this.#restMs = 0
+      this.#backoffMs = 0
       return answer
     } catch (error) {
       if (isTimeout(error)) this.#rest()
-      else this.#restMs = 0
+      else this.#backoffMs = 0
       throw error
     } finally {
       this.#running -= 1
@@ -43,13 +43,13 @@ export class CallQueue {
   async #turn(signal?: AbortSignal): Promise<void> {
     for (;;) {
       signal?.throwIfAborted()
-      const restMs = this.#restsUntil - performance.now()
-      if (restMs <= 0 && this.#running < AT_ONCE) {
+      const pauseMs = this.#pausedUntil - performance.now()
+      if (pauseMs <= 0 && this.#running < AT_ONCE) {
         this.#running += 1
         return
       }
       await new Promise<void>((resolve) => {
-        const timer = restMs > 0 ? setTimeout(done, restMs) : undefined
+        const timer = pauseMs > 0 ? setTimeout(done, pauseMs) : undefined
         const waiting = this.#waiting
         function done(): void {
           clearTimeout(timer)
@@ -64,8 +64,8 @@ export class CallQueue {
   }
 
   #rest(): void {
-    this.#restMs = Math.min(LONGEST_REST_MS, Math.max(FIRST_REST_MS, 2 * this.#restMs))
-    this.#restsUntil = performance.now() + this.#restMs * (0.5 + this.#random())
+    this.#backoffMs = Math.min(LONGEST_BACKOFF_MS, Math.max(FIRST_BACKOFF_MS, 2 * this.#backoffMs))
+    this.#pausedUntil = performance.now() + this.#backoffMs * (0.5 + this.#random())
   }
 
   #wake(): void {

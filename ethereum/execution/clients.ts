@@ -24,7 +24,7 @@ export type ClientsOptions = {
   readonly log: Log
 }
 
-type Standing = {
+type ClientStatus = {
   readonly client: ChainRpc
   head: number
   behind: Behind | undefined
@@ -36,7 +36,7 @@ type Standing = {
  */
 export class ExecutionClients implements Rpc {
   readonly identity: ChainIdentity
-  readonly #all: readonly Standing[]
+  readonly #all: readonly ClientStatus[]
   readonly #log: Log
 
   private constructor(clients: readonly ChainRpc[], { identity, log }: { readonly identity: ChainIdentity; readonly log: Log }) {
@@ -88,7 +88,7 @@ export class ExecutionClients implements Rpc {
     const report = createHealthReport('an execution client', this.#log)
     const look = async (): Promise<void> => {
       while (!signal.aborted) {
-        await Promise.all(this.#all.map((standing) => this.#look(standing, signal)))
+        await Promise.all(this.#all.map((status) => this.#look(status, signal)))
         this.#compare()
         if (!signal.aborted) report(this.health())
         await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined)
@@ -98,21 +98,21 @@ export class ExecutionClients implements Rpc {
   }
 
   #order(): readonly ChainRpc[] {
-    const rank = ({ client, behind }: Standing): number => (client.health.current.state !== 'up' ? 2 : behind === undefined ? 0 : 1)
+    const rank = ({ client, behind }: ClientStatus): number => (client.health.current.state !== 'up' ? 2 : behind === undefined ? 0 : 1)
     return this.#all.toSorted((a, b) => rank(a) - rank(b)).map(({ client }) => client)
   }
 
-  async #look(standing: Standing, signal: AbortSignal): Promise<void> {
-    const head = await standing.client.block('latest', signal).catch(() => undefined)
-    if (head !== undefined) standing.head = head.number
+  async #look(status: ClientStatus, signal: AbortSignal): Promise<void> {
+    const head = await status.client.block('latest', signal).catch(() => undefined)
+    if (head !== undefined) status.head = head.number
   }
 
   #compare(): void {
     const newest = Math.max(...this.#all.map(({ client, head }) => (client.health.current.state === 'up' ? head : -1)))
-    for (const standing of this.#all) {
-      const blocks = newest - standing.head
+    for (const status of this.#all) {
+      const blocks = newest - status.head
       const reason = blocks > BLOCKS_BEHIND ? `its head is ${blocks} blocks older than that of another client` : undefined
-      standing.behind = behindFor(reason, standing.behind)
+      status.behind = behindFor(reason, status.behind)
     }
   }
 }
