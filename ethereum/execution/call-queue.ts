@@ -31,7 +31,7 @@ export class CallQueue {
       this.#backoffMs = 0
       return answer
     } catch (error) {
-      if (isTimeout(error)) this.#rest()
+      if (isTimeout(error)) this.#backOff()
       else this.#backoffMs = 0
       throw error
     } finally {
@@ -63,7 +63,7 @@ export class CallQueue {
     }
   }
 
-  #rest(): void {
+  #backOff(): void {
     this.#backoffMs = Math.min(LONGEST_BACKOFF_MS, Math.max(FIRST_BACKOFF_MS, 2 * this.#backoffMs))
     this.#pausedUntil = performance.now() + this.#backoffMs * (0.5 + this.#random())
   }

@@ -29,7 +29,7 @@ describe('CallQueue', () => {
     assert.deepEqual(started, [0, 1, 2, 3])
   })
 
-  it('rest after one that timed out, longer each time, and not at all after an answer', async () => {
+  it('back off after one that timed out, longer each time, and not at all after an answer', async () => {
     mock.timers.enable({ apis: ['setTimeout'] })
     const now = mock.method(performance, 'now', () => clock)
     let clock = 0
@@ -53,7 +53,7 @@ describe('CallQueue', () => {
       await second
       const third = work()
       await pass(7_000)
-      assert.equal(ran, 0, 'the second rest is twice as long')
+      assert.equal(ran, 0, 'the second pause is twice as long')
       await pass(1_001)
       await third
       assert.equal(ran, 1)
