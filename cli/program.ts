@@ -5,7 +5,7 @@ import { addBondCommand } from './producer/add-bond.ts'
 import { backupCommand } from './producer/backup.ts'
 import { ceremonyCommand } from './producer/ceremony.ts'
 import { doctorCommand } from './producer/doctor.ts'
-import { keysCommand } from './producer/keys.ts'
+import { initCommand } from './producer/init.ts'
 import { leaveCommand } from './producer/leave.ts'
 import { lostShareCommand } from './producer/lost-share.ts'
 import { registerCommand } from './producer/register.ts'
@@ -26,14 +26,14 @@ export function createProgram(): Command {
       'Open Pools: stake ETH, or run the validators that it is staked in.',
       '',
       'A staker begins with "verify" and "stake", a producer with "init", "register" and "run". Whatever spends shows its cost and asks.',
-      'Most flags can be environment variables instead: --rpc-url is OPENPOOLS_RPC_URL, and so on.',
+      'Most flags can be environment variables instead: --rpc-url is OPENPOOLS_RPC_URL, and so on. "init" keeps them in ~/.openpools/settings.env.',
     ].join('\n'),
   )
   program.option('--version', 'show the version').on('option:version', () => {
     process.stdout.write(`${versionText()}\n`)
     process.exit(0)
   })
-  const working = [keysCommand(), registerCommand(), runCommand(), statusCommand(), ceremonyCommand(), doctorCommand()]
+  const working = [initCommand(), registerCommand(), runCommand(), statusCommand(), ceremonyCommand(), doctorCommand()]
   const safety = [backupCommand(), restoreCommand(), lostShareCommand(), slashingProtectionCommand()]
   const groups = {
     'For stakers:': stakerCommands(),

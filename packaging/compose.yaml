@@ -1,5 +1,6 @@
 # Runs the operator beside the clients of eth-docker, whose network and names it uses:
-#   DIRECTORY=0x… docker compose -f packaging/compose.yaml up -d
+#   docker compose -f packaging/compose.yaml run --rm --service-ports openpools init
+#   docker compose -f packaging/compose.yaml up -d
 # ETH_NETWORK, EL_RPC_NODE and CL_NODE name other clients.
 services:
   openpools:
@@ -9,21 +10,18 @@ services:
       dockerfile: packaging/Dockerfile
     restart: unless-stopped
     stop_grace_period: 30s
-    command:
-      - run
-      - --data-dir=/data
+    command: [run]
+    # All other settings are in /data/settings.env.
+    environment:
       # For Prometheus and the beacon node, in Docker's network. The port is not published.
-      - --http-host=0.0.0.0
-      - --password-file=/run/secrets/password
-      - --rpc-url=${EL_RPC_NODE:-http://execution:8545}
-      - --beacon-url=${CL_NODE:-http://consensus:5052}
-      - --directory=${DIRECTORY:?the address of the directory contract}
+      OPENPOOLS_HTTP_HOST: 0.0.0.0
+      OPENPOOLS_LISTEN: /ip4/0.0.0.0/tcp/8640
+      OPENPOOLS_RPC_URL: ${EL_RPC_NODE:-http://execution:8545}
+      OPENPOOLS_BEACON_URL: ${CL_NODE:-http://consensus:5052}
     ports:
       - ${OPENPOOLS_PORT:-8640}:8640/tcp
     volumes:
       - data:/data
-    secrets:
-      - password
     read_only: true
     tmpfs:
       - /tmp
@@ -35,10 +33,6 @@ services:
       test: [CMD, node, -e, "fetch('http://127.0.0.1:8645/ready').then(({ ok }) => process.exit(ok ? 0 : 1))"]
       interval: 60s
       start_period: 10m
-
-secrets:
-  password:
-    file: ${PASSWORD_FILE:-./password}
 
 volumes:
   data:

@@ -35,7 +35,7 @@ writeFileSync(join(unfinished, 'package.json'), `${JSON.stringify(facts, null, 2
 for (const file of ['package-lock.json', ...BUILD_ONLY]) rmSync(join(unfinished, file))
 
 writeFileSync(join(unfinished, 'cli/page/page.json'), JSON.stringify(await buildPage()))
-for (const file of ['openpools', 'openpools.service', 'openpools.env']) cpSync(join(ROOT, 'packaging', file), join(unfinished, file))
+for (const file of ['openpools', 'openpools.service']) cpSync(join(ROOT, 'packaging', file), join(unfinished, file))
 
 rmSync(made, { recursive: true, force: true })
 renameSync(unfinished, made)

@@ -1,12 +1,26 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { ethText } from '../../client/amounts.ts'
+import { withPassword } from '../support/ask.ts'
 import { command } from '../support/command.ts'
-import { json, type ProducerFlags, printOnly, producerFlags, producerOf, walletKeyFile, walletPasswordFile } from '../support/flags.ts'
+import { confirm, yes } from '../support/confirm.ts'
+import {
+  json,
+  ownerWallet,
+  type ProducerFlags,
+  printOnly,
+  producerFlags,
+  producerOf,
+  walletKeyFile,
+  walletPasswordFile,
+} from '../support/flags.ts'
 import { print } from '../support/print.ts'
 
 type Flags = ProducerFlags & {
   readonly keyFile?: string
   readonly keyPasswordFile?: string
+  readonly ownerKeyFile?: string
+  readonly ownerPasswordFile?: string
+  readonly yes?: true
   readonly print?: true
   readonly json?: true
 }
@@ -16,30 +30,37 @@ export function addBondCommand(): Command {
     summary: 'pay into the bond what charges have taken from it',
     description: [
       'Pays into the bond what charges have taken from it, and not more. A producer with less than half its bond left has to leave.',
-      'Any wallet can pay. The bond stays the owner’s.',
+      'The owner’s wallet pays, or any other with --key-file. The bond stays the owner’s.',
     ],
-    flags: [...producerFlags(), walletKeyFile(), walletPasswordFile(), printOnly().conflicts(['json']), json()],
+    flags: [...producerFlags(), walletKeyFile(), walletPasswordFile(), ...ownerWallet(), printOnly(), yes(), json()],
     example: [
+      'openpools add-bond',
       'openpools add-bond --producer 3 --rpc-url http://127.0.0.1:8545 --directory 0x… \\',
       '  --key-file wallet.json --key-password-file wallet.password',
     ],
-  }).action(async (flags: Flags) => {
-    const { rpcUrl: url, directory: at, keyFile, keyPasswordFile: passwordFile } = flags
+  }).action(async (flags: Flags, called: Command) => {
+    const { rpcUrl: url, directory: at } = flags
+    const [keyFile, passwordFile] =
+      flags.keyFile === undefined ? [flags.ownerKeyFile, flags.ownerPasswordFile] : [flags.keyFile, flags.keyPasswordFile]
     const { restoreBond, restoringTransaction } = await import('../../operator/app/account/restore-bond.ts')
-    const request = { rpcUrl: url, directory: at, producer: producerOf(flags) }
+    const request = { rpcUrl: url, directory: at, producer: producerOf(flags, called) }
     if (flags.print) {
       const transaction = await restoringTransaction(request)
-      return print({ json: transaction !== undefined, text: ['The bond is full: there is nothing to pay.'], data: transaction ?? {} })
+      return print({
+        json: flags.json ?? transaction !== undefined,
+        text: ['The bond is full: there is nothing to pay.'],
+        data: transaction ?? {},
+      })
     }
     if (keyFile === undefined) {
       throw new InvalidArgumentError('a wallet has to pay: give --key-file and --key-password-file, or --print for a wallet elsewhere')
     }
-    const outcome = await restoreBond(request, { keyFile, passwordFile })
+    const outcome = await restoreBond(request, await withPassword({ keyFile, passwordFile }), (summary) => confirm(summary, flags))
     const { producerId, missing, transaction } = outcome
     const text =
       transaction === null
         ? `The bond of producer ${producerId} is full: there is nothing to pay.`
-        : `Paid ${ethText(missing)} ETH into the bond of producer ${producerId} (transaction ${transaction}).`
+        : `Paid ${ethText(missing)} into the bond of producer ${producerId} (transaction ${transaction}).`
     print({ json: flags.json === true, text: [text], data: outcome })
   })
 }

@@ -6,13 +6,13 @@ import {
   beaconUrls,
   dataDir,
   directory,
-  flag,
   json,
   type NodeFlags,
   operatorUrl,
   parseDialable,
   parseRelayUrl,
   rpcUrls,
+  setting,
 } from '../support/flags.ts'
 import { print } from '../support/print.ts'
 
@@ -31,13 +31,14 @@ export function doctorCommand(): Command {
       dataDir(),
       rpcUrls(),
       beaconUrls(),
-      flag('--relay-url <url>', 'the relay, or mev-boost, as for "run"').argParser(parseRelayUrl),
+      setting('--relay-url <url>', 'the relay, or mev-boost, as for "run"').argParser(parseRelayUrl),
       directory(),
-      flag('--address <multiaddr>', 'where others reach the operator, as for "register"').argParser(parseDialable),
+      setting('--address <multiaddr>', 'where others reach the operator, as for "register"').argParser(parseDialable),
       operatorUrl(),
       json(),
     ],
     example: [
+      'openpools doctor',
       'openpools doctor --data-dir ~/.openpools --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 \\',
       '  --directory 0x… --address /ip4/203.0.113.7/tcp/8640',
     ],

@@ -1,5 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { withPassword } from '../support/ask.ts'
 import { command } from '../support/command.ts'
+import { confirm, yes } from '../support/confirm.ts'
 import { json, ownerWallet, type ProducerFlags, printOnly, producerFlags, producerOf } from '../support/flags.ts'
 import { print } from '../support/print.ts'
 
@@ -9,6 +11,7 @@ type Flags = ProducerFlags & {
   readonly status?: true
   readonly takeBond?: true
   readonly wait?: true
+  readonly yes?: true
   readonly print?: true
   readonly json?: true
 }
@@ -30,18 +33,14 @@ export function leaveCommand(): Command {
       new Option('--status', 'only show how far it is; needs no key').conflicts(['takeBond', 'print']),
       new Option('--take-bond', 'take the bond; any wallet can pay the gas, the owner gets the bond'),
       new Option('--wait', 'stay until the bond can be taken, and show what changes'),
-      printOnly().conflicts(['wait', 'json']),
+      printOnly().conflicts(['wait']),
+      yes(),
       json(),
     ],
-    example: [
-      'openpools leave --data-dir ~/.openpools --rpc-url http://127.0.0.1:8545 --directory 0x… \\',
-      '  --owner-key-file owner.json --owner-password-file owner.password',
-      'openpools leave --status --producer 3 --rpc-url … --directory 0x…',
-      'openpools leave --take-bond --wait --producer 3 --rpc-url … --directory 0x… --owner-key-file … --owner-password-file …',
-    ],
-  }).action(async (flags: Flags) => {
+    example: ['openpools leave', 'openpools leave --status --producer 3', 'openpools leave --take-bond --wait'],
+  }).action(async (flags: Flags, called: Command) => {
     const { ownerKeyFile: keyFile, ownerPasswordFile: passwordFile } = flags
-    const producer = producerOf(flags)
+    const producer = producerOf(flags, called)
     const { leave, leavingTransaction } = await import('../../operator/app/account/leave.ts')
     const { leavingText } = await import('../../operator/app/account/leaving-text.ts')
     const request = {
@@ -58,7 +57,8 @@ export function leaveCommand(): Command {
     const asJson = flags.json === true
     let told = ''
     const outcome = await leave(request, {
-      ...(flags.status !== true && keyFile !== undefined && { wallet: { keyFile, passwordFile } }),
+      ...(flags.status !== true && keyFile !== undefined && { wallet: await withPassword({ keyFile, passwordFile }) }),
+      approve: (summary) => confirm(summary, flags),
       wait: flags.wait === true,
       onProgress(leaving) {
         const text = leavingText(leaving)

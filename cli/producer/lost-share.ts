@@ -1,7 +1,8 @@
 import type { Command } from 'commander'
 import type { LostShare } from '../../operator/app/account/lost-share.ts'
 import { command } from '../support/command.ts'
-import { dataDir, directory, flag, json, parsePoolId, passwordFile, rpcUrl } from '../support/flags.ts'
+import { confirm, yes } from '../support/confirm.ts'
+import { dataDir, directory, flag, json, parsePoolId, passwordFile, printOnly, rpcUrl } from '../support/flags.ts'
 import { print } from '../support/print.ts'
 
 export function lostShareCommand(): Command {
@@ -14,7 +15,7 @@ export function lostShareCommand(): Command {
       'This costs a tenth of a seat’s charge from the bond at once: 0.1 ETH on mainnet. Then another producer takes the seat.',
       'You may also wait. The pool does without this member, which earns nothing there. After two pay sheets, some eight weeks,',
       'it is replaced without a charge. Waiting harms the pool if other members are missing too.',
-      'Stop the operator for this command: both send transactions with the operator key.',
+      'Stop the operator for this command: both send transactions with the operator key. No other key can send this one.',
     ],
     flags: [
       flag('--pool <id>', 'the number of the pool').argParser(parsePoolId).makeOptionMandatory(),
@@ -22,15 +23,15 @@ export function lostShareCommand(): Command {
       passwordFile(),
       rpcUrl(),
       directory(),
+      printOnly(),
+      yes(),
       json(),
     ],
-    example: [
-      'openpools lost-share --pool 7 --data-dir ~/.openpools --password-file ~/.openpools-password \\',
-      '  --rpc-url http://127.0.0.1:8545 --directory 0x…',
-    ],
-  }).action(async (flags: LostShare & { readonly json?: true }) => {
-    const { reportLostShare } = await import('../../operator/app/account/lost-share.ts')
-    const transaction = await reportLostShare(flags)
+    example: ['openpools lost-share --pool 7'],
+  }).action(async (flags: LostShare & { readonly print?: true; readonly yes?: true; readonly json?: true }) => {
+    const { lostShareTransaction, reportLostShare } = await import('../../operator/app/account/lost-share.ts')
+    if (flags.print) return print({ json: true, text: [], data: await lostShareTransaction(flags) })
+    const transaction = await reportLostShare(flags, (summary) => confirm(summary, flags))
     const text = [`Said that the share of pool ${flags.pool} is lost (transaction ${transaction}). Another producer will take the seat.`]
     print({ json: flags.json === true, text, data: { pool: flags.pool, transaction } })
   })

@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import type { RestoreRequest } from '../../operator/app/account/restore.ts'
 import { parsePath } from '../support/arguments.ts'
 import { command } from '../support/command.ts'
+import { confirm, yes } from '../support/confirm.ts'
 import { beaconUrl, dataDir, flag, json, passwordFile } from '../support/flags.ts'
 import { print } from '../support/print.ts'
 
@@ -19,16 +20,14 @@ export function restoreCommand(): Command {
       dataDir(),
       passwordFile(),
       beaconUrl(),
-      flag('--from <folder>', 'the backup; the data folder must hold no keys yet').argParser(parsePath),
+      flag('--from <folder>', 'the backup; the data folder must hold no keys yet, or those of "init --recover"').argParser(parsePath),
+      yes(),
       json(),
     ],
-    example: [
-      'openpools restore --from /mnt/backup --data-dir ~/.openpools --password-file ~/.openpools-password \\',
-      '  --beacon-url http://127.0.0.1:5052',
-    ],
-  }).action(async (flags: RestoreRequest & { readonly json?: true }) => {
+    example: ['openpools restore --from /mnt/backup'],
+  }).action(async (flags: RestoreRequest & { readonly yes?: true; readonly json?: true }) => {
     const { restore } = await import('../../operator/app/account/restore.ts')
-    const present = await restore(flags)
+    const present = await restore(flags, (summary) => confirm(summary, flags))
     const text = [
       `Everything up to slot ${present.slot} counts as signed now: the operator attests from epoch ${present.targetEpoch + 1} on.`,
       'Start it with "openpools run".',

@@ -9,7 +9,7 @@ import {
   beaconUrls,
   dataDir,
   directory,
-  flag,
+  httpPort,
   logLevel,
   type NodeFlags,
   parseAmount,
@@ -18,11 +18,11 @@ import {
   parseGwei,
   parseMultiaddr,
   parsePlace,
-  parsePort,
   parseRedisUrl,
   parseRelayUrl,
   passwordFile,
   rpcUrls,
+  setting,
 } from '../support/flags.ts'
 
 /** Wei. The fee is one wei while few people ask validators for ETH. */
@@ -57,7 +57,7 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
   return command('run', {
     summary: 'run the operator',
     description: [
-      'Runs the operator until SIGTERM or SIGINT. Logs JSON lines to stdout.',
+      'Runs the operator until SIGTERM or SIGINT. Logs to stdout: for people in a terminal, otherwise JSON lines.',
       'Give several beacon nodes and execution clients, the preferred one first: duties go on while one beacon node answers.',
       'Endpoints that are down are waited for; /status of the HTTP port says what it waits for.',
       'The signal SIGUSR2 turns the log level "debug" on, and off again, without a restart.',
@@ -66,36 +66,36 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
     flags: [
       dataDir(),
       passwordFile().makeOptionMandatory(false),
-      flag('--signer <host:port>', 'signer process that has the keys, instead of the data folder').argParser(parsePlace),
-      flag('--signer-key-file <file>', 'copy of "signer-access.key" from the data folder of the signer process').argParser(parsePath),
-      flag(
+      setting('--signer <host:port>', 'signer process that has the keys, instead of the data folder').argParser(parsePlace),
+      setting('--signer-key-file <file>', 'copy of "signer-access.key" from the data folder of the signer process').argParser(parsePath),
+      setting(
         '--redis-url <url>',
         'Redis that several processes with one signer share for their jobs: one works, the others stand by',
       ).argParser(parseRedisUrl),
       rpcUrls(),
       beaconUrls(),
-      flag(
+      setting(
         '--relay-url <url>',
         'a relay, or mev-boost, for blocks of builders; also give your beacon node this operator’s HTTP address as its builder',
       ).argParser(parseRelayUrl),
       directory(),
-      flag('--listen <multiaddr>', 'where to listen for other operators').argParser(parseMultiaddr).default('/ip4/0.0.0.0/tcp/8640'),
-      flag('--address <multiaddr>', 'where others reach it from now on, if that is not what was registered').argParser(parseDialable),
-      flag('--http-host <address>', 'address of the HTTP server').argParser(parseHost).default('127.0.0.1'),
-      flag('--http-port <port>', 'port of the web page, and of /health, /ready, /status and /metrics').argParser(parsePort).default(8645),
-      flag(
+      setting('--listen <multiaddr>', 'where to listen for other operators').argParser(parseMultiaddr).default('/ip4/0.0.0.0/tcp/8640'),
+      setting('--address <multiaddr>', 'where others reach it from now on, if that is not what was registered').argParser(parseDialable),
+      setting('--http-host <address>', 'address of the HTTP server').argParser(parseHost).default('127.0.0.1'),
+      httpPort(),
+      setting(
         '--max-exit-fee <eth>',
         'most ETH to pay in fees for one request of ETH from a validator (EIP-7002); above it the operator waits',
       )
         .argParser(parseAmount)
         .default(DEFAULT_MAX_EXIT_FEE, exactEth(DEFAULT_MAX_EXIT_FEE)),
-      flag('--max-gas-price <gwei>', 'most to pay for a unit of gas; above it the operator holds its transactions back')
+      setting('--max-gas-price <gwei>', 'most to pay for a unit of gas; above it the operator holds its transactions back')
         .argParser(parseGwei)
         .default(DEFAULT_GAS_LIMITS.maxGasPrice, gweiText(DEFAULT_GAS_LIMITS.maxGasPrice)),
-      flag('--daily-gas-budget <eth>', 'most ETH to pay for gas in any 24 hours')
+      setting('--daily-gas-budget <eth>', 'most ETH to pay for gas in any 24 hours')
         .argParser(parseAmount)
         .default(DEFAULT_GAS_LIMITS.dailyGasBudget, exactEth(DEFAULT_GAS_LIMITS.dailyGasBudget)),
-      flag(
+      setting(
         '--max-urgency <factor>',
         `a call with a deadline may take ${HAS_DEADLINE} times these two limits, an overdue count up to this factor; 1 allows no more`,
       )
@@ -104,6 +104,7 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
       logLevel(),
     ],
     example: [
+      'openpools run',
       'openpools run --data-dir ~/.openpools --password-file ~/.openpools-password --directory 0x… \\',
       '  --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 --listen /ip4/0.0.0.0/tcp/8640',
     ],

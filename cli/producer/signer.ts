@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import type { SignerConfig } from '../../operator/app/node/signer.ts'
 import { parseHost } from '../support/arguments.ts'
 import { command } from '../support/command.ts'
-import { dataDir, flag, logLevel, parsePort, passwordFile } from '../support/flags.ts'
+import { dataDir, logLevel, parsePort, passwordFile, setting } from '../support/flags.ts'
 
 export function signerCommand(): Command {
   return command('signer', {
@@ -15,10 +15,10 @@ export function signerCommand(): Command {
     flags: [
       dataDir(),
       passwordFile(),
-      flag('--signer-host <address>', 'address to listen on; others reach it there only with the access key')
+      setting('--signer-host <address>', 'address to listen on; others reach it there only with the access key')
         .argParser(parseHost)
         .default('127.0.0.1'),
-      flag('--signer-port <port>', 'port to listen on').argParser(parsePort).default(8650),
+      setting('--signer-port <port>', 'port to listen on').argParser(parsePort).default(8650),
       logLevel(),
     ],
     example: ['openpools signer --data-dir ~/.openpools --password-file ~/.openpools-password --signer-host 10.0.0.5'],

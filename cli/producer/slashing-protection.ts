@@ -2,6 +2,7 @@ import { Command, type Option } from 'commander'
 import type { RecordsRequest } from '../../operator/app/account/signing-records.ts'
 import { parsePath } from '../support/arguments.ts'
 import { command } from '../support/command.ts'
+import { confirm, yes } from '../support/confirm.ts'
 import { beaconUrl, dataDir, flag, json, passwordFile } from '../support/flags.ts'
 import { print } from '../support/print.ts'
 
@@ -40,10 +41,11 @@ function importCommand(): Command {
     description: [
       'Adds the attestations and blocks of a file to what this operator has signed. Afterwards it signs nothing that is older, or contradicts them.',
     ],
-    flags: [...sharedFlags(), flag('--from <file>', 'the file to read').argParser(parsePath).makeOptionMandatory()],
+    flags: [...sharedFlags(), flag('--from <file>', 'the file to read').argParser(parsePath).makeOptionMandatory(), yes()],
     example: example('import --from records.json'),
-  }).action(async ({ from, json: asJson, ...request }: Flags & { readonly from: string }) => {
+  }).action(async ({ from, json: asJson, ...request }: Flags & { readonly from: string; readonly yes?: true }) => {
     const { importRecords } = await import('../../operator/app/account/signing-records.ts')
+    await confirm([`Add the records of ${from} to ${request.dataDir}. This is final, and costs the duties that they rule out.`], request)
     await importRecords(request, from)
     print({ json: asJson === true, text: [`Added the records of ${from}.`], data: { from } })
   })
@@ -51,7 +53,4 @@ function importCommand(): Command {
 
 const sharedFlags = (): readonly Option[] => [dataDir(), passwordFile(), beaconUrl(), json()]
 
-const example = (rest: string): readonly string[] => [
-  `openpools slashing-protection ${rest} --data-dir ~/.openpools \\`,
-  '  --password-file ~/.openpools-password --beacon-url http://127.0.0.1:5052',
-]
+const example = (rest: string): readonly string[] => [`openpools slashing-protection ${rest}`]

@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6 } from 'node:net'
-import { InvalidArgumentError, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { getAddress } from 'ethers/address'
 import { WEI_PER_GWEI } from '../../client/amounts.ts'
 import type { Address, PoolId, ProducerId } from '../../client/ids.ts'
@@ -8,6 +8,7 @@ import { dialersOf } from '../../operator/app/account/dialers.ts'
 import type { ProducerChoice } from '../../operator/app/account/producer.ts'
 import { LOG_LEVELS } from '../../operator/app/config.ts'
 import { assertBare, isHostName, parsePath } from './arguments.ts'
+import { isGiven, Setting } from './settings.ts'
 
 const MULTIADDR = /^\/(ip4|ip6|dns|dns4|dns6)\/([^/\s]+)\/tcp\/(\d{1,5})$/
 const HOSTS: Readonly<Record<string, string>> = { ip4: 'an IPv4 address', ip6: 'an IPv6 address' }
@@ -170,44 +171,58 @@ export const parsePoolId = parseId<PoolId>(toPoolId, 'pool')
  * Returns a flag with a value. The environment variable OPENPOOLS_<NAME> can give it too. Flags
  * without a value cannot have one: commander takes even "false" for yes.
  */
-export function flag(flags: string, description: string): Option {
-  const option = new Option(flags, description)
-  return option.env(`OPENPOOLS_${(option.long ?? '').slice(2).replaceAll('-', '_').toUpperCase()}`)
-}
+export const flag = (flags: string, description: string): Option => withVariable(new Option(flags, description))
+
+/** Returns a flag like `flag`, which the settings file can give too. */
+export const setting = (flags: string, description: string): Option => withVariable(new Setting(flags, description))
+
+/** Returns the environment variable of a flag such as --rpc-url. */
+export const variableOf = (long: string): string => `OPENPOOLS_${long.slice(2).replaceAll('-', '_').toUpperCase()}`
+const withVariable = (option: Option): Option => option.env(variableOf(option.long ?? ''))
+
+/** Returns the address to listen on: all interfaces, at the port that others dial. */
+export const listenAddress = (address: string): string =>
+  address.replace(/^.*(\/tcp\/\d+)$/, /^\/(ip|dns)6\//.test(address) ? '/ip6/::$1' : '/ip4/0.0.0.0$1')
 
 const KEY_FILE = 'an encrypted file, as geth and most wallets write it, or for tests a bare private key in hex'
 const KEY_PASSWORD = 'file with its password, if it is encrypted'
 
 // Flags that several commands share.
 export const dataDir = (): Option =>
-  flag('--data-dir <folder>', "folder of the operator's keys and state; no other operator may use it")
+  setting('--data-dir <folder>', "folder of the operator's keys and state; no other operator may use it")
     .argParser(parsePath)
     .makeOptionMandatory()
 export const passwordFile = (): Option =>
-  flag('--password-file <file>', 'file whose first line is the password of the key files, of at least 8 characters')
+  setting('--password-file <file>', 'file whose first line is the password of the key files, of at least 8 characters')
     .argParser(parsePath)
     .makeOptionMandatory()
 export const rpcUrl = (): Option =>
-  flag('--rpc-url <url>', 'JSON-RPC of an execution client').argParser(firstOf(parseUrl)).makeOptionMandatory()
+  setting('--rpc-url <url>', 'JSON-RPC of an execution client').argParser(firstOf(parseUrl)).makeOptionMandatory()
 export const beaconUrl = (): Option =>
-  flag('--beacon-url <url>', 'Beacon API of a node of the same chain').argParser(firstOf(parseBeaconUrl)).makeOptionMandatory()
+  setting('--beacon-url <url>', 'Beacon API of a node of the same chain').argParser(firstOf(parseBeaconUrl)).makeOptionMandatory()
 /** The flags of commands that take several nodes. */
 export type NodeFlags = { readonly rpcUrl: readonly string[]; readonly beaconUrl: readonly string[] }
 const AGAIN = 'repeat the flag, or put commas between URLs, for others to fall back on'
 export const rpcUrls = (): Option =>
-  flag('--rpc-url <url>', `JSON-RPC of an execution client; ${AGAIN}`).argParser(severalOf(parseUrl)).makeOptionMandatory()
+  setting('--rpc-url <url>', `JSON-RPC of an execution client; ${AGAIN}`).argParser(severalOf(parseUrl)).makeOptionMandatory()
 export const beaconUrls = (): Option =>
-  flag('--beacon-url <url>', `Beacon API of a node of the same chain; ${AGAIN}`).argParser(severalOf(parseBeaconUrl)).makeOptionMandatory()
+  setting('--beacon-url <url>', `Beacon API of a node of the same chain; ${AGAIN}`)
+    .argParser(severalOf(parseBeaconUrl))
+    .makeOptionMandatory()
 export const directory = (): Option =>
-  flag('--directory <address>', "the deployment's directory contract").argParser(parseAddress).makeOptionMandatory()
+  setting('--directory <address>', "the deployment's directory contract").argParser(parseAddress).makeOptionMandatory()
 /** The same for stakers. `client/` knows the published networks. */
 export const publishedDirectory = (): Option =>
-  flag('--directory <address>', "the deployment's directory contract, unless one is published for the chain").argParser(parseAddress)
+  setting('--directory <address>', "the deployment's directory contract, unless one is published for the chain").argParser(parseAddress)
 export const operatorUrl = (): Option =>
-  flag('--url <url>', 'HTTP address of the operator').argParser(parseUrl).default('http://127.0.0.1:8645')
+  setting('--url <url>', 'HTTP address of the operator').argParser(parseUrl).default('http://127.0.0.1:8645')
+export const httpPort = (): Option =>
+  setting('--http-port <port>', 'port of the web page, and of /health, /ready, /status and /metrics').argParser(parsePort).default(8645)
+export const owner = (): Option =>
+  setting('--owner <address>', 'the address that gets the bond back, if its wallet is elsewhere').argParser(parseAddress)
 export const ownerWallet = (): readonly Option[] => [
-  flag('--owner-key-file <file>', `the owner's key: ${KEY_FILE}`).argParser(parsePath),
-  flag('--owner-password-file <file>', KEY_PASSWORD).argParser(parsePath),
+  setting('--owner-key-file <file>', `the owner's key: ${KEY_FILE}`).argParser(parsePath),
+  setting('--owner-password-file <file>', KEY_PASSWORD).argParser(parsePath),
 ]
 /** Names a producer of a deployment. */
 export type ProducerFlags = {
@@ -219,11 +234,12 @@ export type ProducerFlags = {
 export const producerFlags = (): readonly Option[] => [
   rpcUrl(),
   directory(),
-  flag('--data-dir <folder>', "folder of the operator's keys, to know which producer it is").argParser(parsePath),
+  setting('--data-dir <folder>', "folder of the operator's keys, to know which producer it is").argParser(parsePath),
   flag('--producer <id>', 'its number, where the folder is not at hand').argParser(parseProducerId),
 ]
 /** Returns the producer that the two flags name. Throws if neither is given. */
-export function producerOf({ dataDir: folder, producer }: Pick<ProducerFlags, 'dataDir' | 'producer'>): ProducerChoice {
+export function producerOf({ dataDir: folder, producer }: Pick<ProducerFlags, 'dataDir' | 'producer'>, called: Command): ProducerChoice {
+  if (producer !== undefined && !isGiven(called, 'dataDir')) return { id: producer }
   if (folder === undefined && producer === undefined) throw new InvalidArgumentError('which producer? Give --data-dir or --producer')
   return { ...(folder !== undefined && { dataDir: folder }), ...(producer !== undefined && { id: producer }) }
 }
@@ -231,7 +247,7 @@ export function producerOf({ dataDir: folder, producer }: Pick<ProducerFlags, 'd
 export const walletKeyFile = (): Option => flag('--key-file <file>', `key of the account that pays: ${KEY_FILE}`).argParser(parsePath)
 /** Has another name than the password of the operator's keys: one environment can have both. */
 export const walletPasswordFile = (): Option => flag('--key-password-file <file>', KEY_PASSWORD).argParser(parsePath)
-export const logLevel = (): Option => flag('--log-level <level>', 'least severity to log').choices(LOG_LEVELS).default('info')
+export const logLevel = (): Option => setting('--log-level <level>', 'least severity to log').choices(LOG_LEVELS).default('info')
 /** For keys that are elsewhere: in a hardware wallet, or in a contract such as Safe. */
 export const printOnly = (): Option =>
   new Option('--print', 'send nothing: print the transaction as JSON, with value in wei, for a hardware wallet or a Safe to send')

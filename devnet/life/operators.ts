@@ -53,7 +53,7 @@ export async function createOperator(input: {
   const folder = join(input.folder, input.name)
   mkdirSync(folder, { recursive: true })
   const keys = ['--data-dir', folder, '--password-file', input.owner.passwordFile, '--count', String(input.producers ?? 1)]
-  await input.processes.run(CLI, ['keys', ...keys, '--light-kdf', '--json'])
+  await input.processes.run(CLI, ['init', ...keys, '--phrase-file', join(folder, 'recovery-phrase'), '--light-kdf', '--json'])
   const [p2pPort = 0, httpPort = 0] = await freePorts({ host: '127.0.0.1', count: 2 })
   return {
     name: input.name,
@@ -79,7 +79,7 @@ export async function registerOperator(operator: Operator, network: Endpoints, p
     ...['--rpc-url', network.executionUrl, '--directory', network.directory],
     ...['--owner-key-file', owner.keyFile, '--owner-password-file', owner.passwordFile],
     ...['--fund-operator', OPERATOR_GAS],
-    ...['--address', `/ip4/127.0.0.1/tcp/${operator.p2pPort}`, '--json'],
+    ...['--address', `/ip4/127.0.0.1/tcp/${operator.p2pPort}`, '--yes', '--json'],
   ])
   operator.producerId = (JSON.parse(output) as Registered).producers[0]?.producerId ?? 0
   nameByNumber(operator)
@@ -106,7 +106,7 @@ export async function leave({ folder, owner }: Operator, network: Endpoints, pro
   await processes.run(CLI, [
     'leave',
     ...['--data-dir', folder, '--rpc-url', network.executionUrl, '--directory', network.directory],
-    ...['--owner-key-file', owner.keyFile, '--owner-password-file', owner.passwordFile, '--json'],
+    ...['--owner-key-file', owner.keyFile, '--owner-password-file', owner.passwordFile, '--yes', '--json'],
   ])
 }
 

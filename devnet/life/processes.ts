@@ -9,6 +9,12 @@ const NODE_FLAGS = ['--disable-warning=ExperimentalWarning']
 /** Ends a process with the life, even if the life is killed. */
 const ENDS_WITH_LIFE = ['--import', new URL('../chain/execution/exit-with-parent.mjs', import.meta.url).href]
 
+/** Returns an environment in which `openpools` finds none of a person's settings. */
+export const withoutSettings = (): NodeJS.ProcessEnv => ({
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('OPENPOOLS_'))),
+  HOME: '/dev/null',
+})
+
 export type Running = {
   readonly name: string
   readonly pid: number
@@ -43,7 +49,11 @@ export class Processes {
    * fails.
    */
   async run(script: string, args: readonly string[]): Promise<string> {
-    const child = spawn(process.execPath, [...NODE_FLAGS, script, ...args], { cwd: ROOT, stdio: ['ignore', 'pipe', 'pipe'] })
+    const child = spawn(process.execPath, [...NODE_FLAGS, script, ...args], {
+      cwd: ROOT,
+      env: withoutSettings(),
+      stdio: ['ignore', 'pipe', 'pipe'],
+    })
     this.#running.add(child)
     let output = ''
     let errors = ''
@@ -65,7 +75,7 @@ export class Processes {
     const [command = '', ...words] = [...launcher, process.execPath, ...NODE_FLAGS, ...ENDS_WITH_LIFE, script, ...args]
     const child = spawn(command, words, {
       cwd: ROOT,
-      env: { ...process.env, ...env },
+      env: { ...withoutSettings(), ...env },
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     })
     this.#running.add(child)

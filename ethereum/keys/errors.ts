@@ -2,7 +2,8 @@ import { OpenPoolsError } from '../../client/errors.ts'
 
 /**
  * Says why the key files cannot be used.
- * - NO_KEYS: the folder holds no keys: run `openpools keys` first
+ * - NO_KEYS: the folder holds no keys: run `openpools init` first
+ * - BAD_PHRASE: the recovery phrase is mistyped, or is that of other keys
  * - KEYS_EXIST: the folder holds keys already
  * - NO_FOLDER: the folder cannot be made
  * - FOLDER_IN_USE: another process uses the keys
@@ -11,5 +12,5 @@ import { OpenPoolsError } from '../../client/errors.ts'
  * - BAD_PASSWORD: the password file cannot be read, or the password is too short
  */
 export class KeyFileError extends OpenPoolsError<
-  'NO_KEYS' | 'KEYS_EXIST' | 'NO_FOLDER' | 'FOLDER_IN_USE' | 'BAD_FILE' | 'WRONG_PASSWORD' | 'BAD_PASSWORD'
+  'NO_KEYS' | 'BAD_PHRASE' | 'KEYS_EXIST' | 'NO_FOLDER' | 'FOLDER_IN_USE' | 'BAD_FILE' | 'WRONG_PASSWORD' | 'BAD_PASSWORD'
 > {}

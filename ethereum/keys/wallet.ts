@@ -4,16 +4,25 @@ import { readNamed, unreadable } from './file-errors.ts'
 import { readPassword } from './password.ts'
 import { unsealWallet } from './wallet-file.ts'
 
-export type KeyFiles = { readonly keyFile: string; readonly passwordFile?: string | undefined }
+export type KeyFiles = {
+  readonly keyFile: string
+  readonly passwordFile?: string | undefined
+  /** A password that was typed, instead of its file. */
+  readonly password?: string
+}
+
+/** Returns whether a key file needs a password. Throws `KeyFileError` BAD_FILE. */
+export const isEncrypted = (keyFile: string): boolean => readKeyFile(keyFile).startsWith('{')
 
 /**
  * Opens the wallet of a person, such as a staker or a producer's owner. The file is encrypted (Web3
  * Secret Storage), or has a bare private key in hex. Throws `KeyFileError` BAD_FILE, BAD_PASSWORD
  * or WRONG_PASSWORD.
  */
-export function openWallet({ keyFile, passwordFile }: KeyFiles, provider?: JsonRpcProvider): Wallet {
+export function openWallet({ keyFile, passwordFile, password: typed }: KeyFiles, provider?: JsonRpcProvider): Wallet {
   const text = readKeyFile(keyFile)
   if (!text.startsWith('{')) return new Wallet(bareKeyIn(text, keyFile), provider)
+  if (typed !== undefined) return new Wallet(new SigningKey(unsealWallet({ text, password: typed, path: keyFile })), provider)
   if (passwordFile === undefined) {
     const message = `${keyFile} is encrypted: give the file with its password too (--key-password-file, for an owner’s key --owner-password-file)`
     throw new KeyFileError('BAD_PASSWORD', message, { keyFile })

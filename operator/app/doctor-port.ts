@@ -2,12 +2,17 @@ import { randomInt } from 'node:crypto'
 import { connect, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import type { Address } from '../../client/ids.ts'
 import { toProducerId } from '../../ethereum/core/parse.ts'
+import { ChainRpc } from '../../ethereum/execution/rpc.ts'
+import { createReader } from '../../upkeep/contracts/contracts.ts'
+import { readDeployment } from '../../upkeep/contracts/deployment.ts'
 import { readLastIds, readNetwork } from '../../upkeep/contracts/views.ts'
 import type { Contracts } from '../../upkeep/core/ports/chain.ts'
 import { placeOf } from '../adapters/p2p/identity.ts'
 import { askForDial, DIAL_MS } from '../adapters/p2p/port-check.ts'
 import { Dialable } from '../adapters/p2p/reachability.ts'
+import { callTo } from './node/execution.ts'
 import { portFinding } from './status/table.ts'
 
 /** Producers that are drawn. Some have left, and some share a node. */
@@ -21,6 +26,13 @@ export async function drawNodes(reader: Pick<Contracts, 'read'>): Promise<readon
   const { producers } = await readNetwork(reader, { producers: [...ids].map(toProducerId), pools: [] }, 'latest')
   const places = [...producers.values()].filter(({ isGone }) => !isGone).flatMap(placeOf)
   return [...new Map(places.map(({ peerId, address }) => [peerId, address])).values()]
+}
+
+/** Does the same as `drawNodes`, by the URL of an execution client. */
+export async function drawNodesAt(url: string, directory: Address): Promise<readonly Multiaddr[]> {
+  const signal = AbortSignal.timeout(60_000)
+  const rpc = await ChainRpc.connect({ url }, signal)
+  return drawNodes(createReader({ rpc, deployment: await readDeployment(callTo(rpc, signal), directory) }))
 }
 
 /**

@@ -147,7 +147,7 @@ async function relayFinding(relayUrl: string, clients: Nodes['clients']): Promis
 
 async function gasFinding(rpc: ChainRpc, dataDir: string): Promise<Finding> {
   if (!existsSync(join(dataDir, FOLDER))) {
-    const advice = 'make them with "openpools keys". If a signer process has them, give its --data-dir'
+    const advice = 'make them with "openpools init". If a signer process has them, give its --data-dir'
     return { what: 'gas', found: `cannot be checked: there are no keys in ${dataDir}`, advice }
   }
   const { operatorAddress } = publicKeysOf(dataDir)

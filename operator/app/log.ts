@@ -12,9 +12,26 @@ export type ProcessLog = Log & {
   toggleDebug(): LogLevel
 }
 
-/** Returns a log that writes JSON lines to stdout: level, time (ISO 8601), msg, and data. */
+/**
+ * Returns a line of the log for people: time, level, message and data. Control characters are
+ * escaped, because a peer's text must not steer the terminal.
+ */
+export function forPeople(line: string): string {
+  const { time, level, msg, ...data } = JSON.parse(line) as Record<string, unknown>
+  const shown = (value: unknown): string => (typeof value === 'string' && /^[^\s"]+$/.test(value) ? value : JSON.stringify(value))
+  const facts = Object.entries(data).map(([key, value]) => `  ${key}=${shown(value)}`)
+  const text = `${new Date(String(time)).toTimeString().slice(0, 8)} ${String(level).toUpperCase().padEnd(5)} ${String(msg)}${facts.join('')}`
+  return `${text.replace(/[\p{Cc}\p{Cf}]/gu, (sign) => `\\u{${sign.codePointAt(0)?.toString(16)}}`)}\n`
+}
+
+/**
+ * Returns a log that writes JSON lines to stdout: level, time (ISO 8601), msg, and data. In a
+ * terminal it writes them for people.
+ */
 export function createLog(level: LogLevel): ProcessLog {
   const stream = destination({ dest: 1, sync: false })
+  // pino calls `flushSync` after a fatal line.
+  const terminal = { write: (line: string) => void stream.write(forPeople(line)), flushSync: () => stream.flushSync() }
   let least = level
   const logger = pino(
     {
@@ -29,7 +46,7 @@ export function createLog(level: LogLevel): ProcessLog {
       timestamp: () => `,"time":"${new Date().toISOString()}"`,
       formatters: { level: (label) => ({ level: label }), log: plain },
     },
-    stream,
+    process.stdout.isTTY ? terminal : stream,
   )
   const flush = (): void => {
     try {

@@ -131,4 +131,6 @@ export interface OperatorStatus extends OperatorSummary {
   readonly countedAt: Milliseconds | null
   /** The time of the last backup, or 0. Null if a signer process has the keys. */
   readonly backedUpAt: Milliseconds | null
+  /** Shares that are newer than the last backup. No recovery phrase brings a share back. */
+  readonly sharesWithoutBackup: number
 }

@@ -10,7 +10,8 @@ import { FILES, FOLDER, readManifest } from './open.ts'
 import { restoredMetadata } from './protection/announcements.ts'
 import { createDatabase } from './protection/database.ts'
 
-const SHARE = /^(pool-\d+-round-\d+)\.json$/
+/** The file that describes a share. */
+export const SHARE = /^(pool-\d+-round-\d+)\.json$/
 
 type Route = { readonly from: string; readonly to: string }
 
@@ -22,28 +23,29 @@ type Route = { readonly from: string; readonly to: string }
  */
 export async function backUp(route: Route): Promise<number> {
   const message = (target: string): string => `expected no keys, or an earlier backup of the same, in ${target}: choose another folder`
-  return copyKeys(route, message)
+  // Keys from a recovery phrase have another id and no shares. They must not replace a backup.
+  return copyKeys(route, 'databaseId', message)
 }
 
 /**
- * Copies a backup into a data folder without keys, or with those of a copy that was never used.
- * Throws `KeyFileError` KEYS_EXIST, or NO_KEYS.
+ * Copies a backup into a data folder without keys, or with the same keys that were never used
+ * there. Throws `KeyFileError` KEYS_EXIST, or NO_KEYS.
  */
 export async function restoreBackup(route: Route): Promise<void> {
   const message = (target: string): string =>
     `there are keys in ${target}, perhaps newer than the backup: leave --from out to go on with them, or choose another folder`
-  await copyKeys(route, message)
+  await copyKeys(route, 'operatorAddress', message)
 }
 
 /**
  * Copies either all keys or none. An earlier copy stays until then. `refusal` returns what to say
  * if other keys are in the way, or keys with signing records.
  */
-async function copyKeys({ from, to }: Route, refusal: (target: string) => string): Promise<number> {
+async function copyKeys({ from, to }: Route, same: 'databaseId' | 'operatorAddress', refusal: (target: string) => string): Promise<number> {
   const [source, target] = [join(from, FOLDER), realPath(join(to, FOLDER))]
   const [unfinished, replaced] = [`${target}.tmp`, `${target}.old`]
   const manifest = readManifest(source)
-  const isCopy = (): boolean => !readdirSync(target).includes(FILES.database) && readManifest(target).databaseId === manifest.databaseId
+  const isCopy = (): boolean => !readdirSync(target).includes(FILES.database) && readManifest(target)[same] === manifest[same]
   if (existsSync(target) && !isCopy()) throw new KeyFileError('KEYS_EXIST', refusal(target), { target })
   for (const left of [unfinished, replaced]) shredKeys(left)
   makePrivateFolder(join(unfinished, FILES.shares))

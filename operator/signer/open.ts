@@ -19,6 +19,7 @@ import { yieldBetweenSteps } from './ceremonies/yield-between-steps.ts'
 import { makePrivateFolder, readIfPresent, syncFolder, writeDurably } from './files.ts'
 import { deriveKey, readKeystore, writeKeystore } from './keys/keystore.ts'
 import { assertPrivateKey, createOperatorKey, createTransactionSigner, randomOperatorKey } from './keys/operator-key.ts'
+import type { ProducerSecrets } from './keys/recovery-phrase.ts'
 import { openShareStore } from './keys/share-store.ts'
 import { createSigningKey } from './keys/signing-key.ts'
 import { bootId, openAnnouncements } from './protection/announcements.ts'
@@ -50,6 +51,7 @@ const manifestFile = z.object({
   databaseId: z.string().regex(/^[0-9a-f]{32}$/),
   operatorAddress: z.string(),
   signingKey: z.string(),
+  fromPhrase: z.boolean().optional(),
   storage: z.object({
     salt: z.string().regex(/^[0-9a-f]{64}$/),
     cost: z
@@ -79,27 +81,31 @@ export async function createSigner(options: {
   readonly password: string
   /** The cost of scrypt, a power of two. */
   readonly scryptCost?: number
+  /** The keys of a recovery phrase. Without them the keys are random. */
+  readonly secrets?: ProducerSecrets
+  /** Keys that may have signed before get no database, so they sign nothing until `restore`. */
+  readonly wasUsed?: boolean
 }): Promise<PublicKeys> {
-  const { dataDir, password, scryptCost: cost = SCRYPT_COST } = options
+  const { dataDir, password, secrets, scryptCost: cost = SCRYPT_COST } = options
   const folder = join(dataDir, FOLDER)
   if (existsSync(folder)) throw new KeyFileError('KEYS_EXIST', `expected no keys in ${folder} yet`, { folder })
   const unfinished = `${folder}.${randomBytes(6).toString('hex')}.tmp`
   makePrivateFolder(unfinished)
   try {
-    const privateKey = randomOperatorKey()
+    const privateKey = secrets?.operatorKey ?? randomOperatorKey()
     const operatorAddress = addressOf(privateKey)
     await writeDurably(join(unfinished, FILES.operatorKey), sealWallet({ privateKey, password, cost }))
     privateKey.fill(0)
-    const secret = blst.SecretKey.fromKeygen(randomBytes(32))
+    const secret = secrets?.signingKey ?? blst.SecretKey.fromKeygen(randomBytes(32))
     const signingKey = createSigningKey(secret).publicKey
     const path = join(unfinished, FILES.signingKey)
     const derived = await deriveKey(password, { kind: 'scrypt', cost })
     await writeKeystore({ path, secret, password: derived, description: 'Open Pools signing key' })
     derived.key.fill(0)
     const databaseId = randomBytes(16).toString('hex')
-    createDatabase(join(unfinished, FILES.database), databaseId)
+    if (options.wasUsed !== true) createDatabase(join(unfinished, FILES.database), databaseId)
     const storage = { salt: randomBytes(32).toString('hex'), cost }
-    const manifest = { version: 1, databaseId, operatorAddress, signingKey, storage }
+    const manifest = { version: 1, databaseId, operatorAddress, signingKey, storage, ...(secrets && { fromPhrase: true }) }
     await writeDurably(join(unfinished, FILES.manifest), `${JSON.stringify(manifest, null, 2)}\n`)
     renameSync(unfinished, folder)
     syncFolder(dataDir)
@@ -114,13 +120,16 @@ export async function createSigner(options: {
 export function readManifest(folder: string): z.infer<typeof manifestFile> {
   const text = readIfPresent(join(folder, FILES.manifest))?.toString('utf8')
   if (text === undefined)
-    throw new KeyFileError('NO_KEYS', `expected keys in ${folder}, found none: make them with "openpools keys"`, { folder })
+    throw new KeyFileError('NO_KEYS', `expected keys in ${folder}, found none: make them with "openpools init"`, { folder })
   try {
     return manifestFile.parse(JSON.parse(text))
   } catch (cause) {
     throw new KeyFileError('BAD_FILE', `expected a manifest of keys in ${folder}`, { folder }, { cause })
   }
 }
+
+/** Returns whether a data folder has a database of signing records. */
+export const hasRecords = (dataDir: string): boolean => existsSync(join(dataDir, FOLDER, FILES.database))
 
 /** Returns the public keys of a data folder. Needs no password. Throws `KeyFileError`. */
 export function publicKeysOf(dataDir: string): PublicKeys {
@@ -195,6 +204,8 @@ export async function openSigner(options: {
       noteHeartbeat: announcements.noteHeartbeat,
       resume(present, expected) {
         const isRecent = !clockJumps.isOver() && announcements.last >= expected.announced && announcements.heartbeat >= expected.heartbeat
+        // Keys that nobody knows to have worked look old too. That is no news.
+        const isFirstStart = announcements.isUnused() && expected.heartbeat < 0
         if (!isRecent) {
           database.together(() => {
             announcements.lose(present)
@@ -202,7 +213,7 @@ export async function openSigner(options: {
           })
         }
         clockJumps.accept()
-        return !isRecent
+        return !isRecent && !isFirstStart
       },
       close: () => database.close(),
     }

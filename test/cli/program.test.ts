@@ -33,7 +33,7 @@ describe('openpools', { concurrency: 2 }, () => {
     const help = await openpools(['--help'])
     assert.equal(help.status, 0)
     for (const command of [
-      'keys',
+      'init',
       'register',
       'run',
       'status',
@@ -49,9 +49,9 @@ describe('openpools', { concurrency: 2 }, () => {
       assert.match(help.stdout, new RegExp(`^ {2}${command}`, 'm'))
       const own = await openpools([command, '--help'])
       assert.equal(own.status, 0)
-      assert.match(own.stdout, new RegExp(`openpools ${command} --`), `no example for ${command}`)
+      assert.match(own.stdout, new RegExp(`^  openpools ${command}`, 'm'), `no example for ${command}`)
       assert.match(own.stdout, /env: OPENPOOLS_/)
-      if (command === 'keys') assert.match(own.stdout, /at least 8\s+characters/)
+      if (command === 'init') assert.match(own.stdout, /at least 8\s+characters/)
     }
   })
 
@@ -64,14 +64,14 @@ describe('openpools', { concurrency: 2 }, () => {
 
   it('says in one sentence what is wrong with the flags, with status 1', async () => {
     const cases: readonly (readonly [args: readonly string[], expected: RegExp])[] = [
-      [['keys'], /^openpools: required option '--data-dir <folder>' not specified/],
+      [['backup'], /^openpools: required option '--data-dir <folder>' not specified/],
       [
-        ['keys', '--datadir', 'x'],
+        ['backup', '--datadir', 'x'],
         /^openpools: required option '--data-dir <folder>' not specified\n\('--datadir' is not understood here\)\n/,
       ],
       [['leave', '--owner-key-file', SECRET], /^openpools: expected the path of a file, got a secret itself: (?!.*5c5c)/],
       [['dance'], /^openpools: unknown command 'dance'/],
-      [['keys', ...keysOf('a'), '--colour'], /^openpools: unknown option '--colour'/],
+      [['init', ...keysOf('a'), '--colour'], /^openpools: unknown option '--colour'/],
       [
         ['register', ...keysOf('a'), ...network, '--fund-operator', 'lots'],
         /'--fund-operator <eth>' argument 'lots' is invalid\. Expected an/,
@@ -91,17 +91,17 @@ describe('openpools', { concurrency: 2 }, () => {
       [['run', '--log-level', 'loud'], /Allowed choices are debug, info, warn, error/],
       [['run', '--listen', '/ip4/0.0.0.0/tcp/0'], /Expected a TCP port from 1 to 65535, got 0: others dial the port that was registered/],
       [['run', '--max-exit-fee', '0'], /'--max-exit-fee <eth>' argument '0' is invalid\. Expected an amount of ETH above 0/],
-      [['keys', '--data-dir', ''], /'--data-dir <folder>' argument '' is invalid\. Expected a path/],
+      [['init', '--data-dir', ''], /'--data-dir <folder>' argument '' is invalid\. Expected a path/],
       [
-        ['keys', '--data-dir', passwordFile, '--password-file', passwordFile],
+        ['init', '--data-dir', passwordFile, '--password-file', passwordFile],
         /^openpools: expected a folder on the way to .*, there is a file/,
       ],
       [
-        ['keys', '--data-dir', '/proc/x/y', '--password-file', passwordFile],
+        ['init', '--data-dir', '/proc/x/y', '--password-file', passwordFile],
         /^openpools: no folder can be made at \/proc\/x: its file system/,
       ],
       [
-        ['keys', '--data-dir', join(folder, 'z'), '--password-file', folder],
+        ['init', '--data-dir', join(folder, 'z'), '--password-file', folder],
         /^openpools: expected a password file at \/.*, there is a folder/,
       ],
       [[], /^Usage: openpools/],
@@ -125,7 +125,7 @@ describe('openpools', { concurrency: 2 }, () => {
   })
 
   it('makes keys once, encrypted and for their owner only', async () => {
-    const made = await openpools(['keys', ...keysOf('b'), '--json'])
+    const made = await openpools(['init', ...keysOf('b'), '--json'])
     assert.equal(made.status, 0, made.stderr)
     const [keys] = (JSON.parse(made.stdout) as { readonly producers: readonly OperatorKeys[] }).producers
     assert.match(String(keys?.operator), /^0x[0-9a-f]{40}$/)
@@ -135,9 +135,9 @@ describe('openpools', { concurrency: 2 }, () => {
       assert.doesNotMatch(readFileSync(file, 'utf8'), /private|secret/i)
     }
     const before = filesOf(join(folder, 'b')).map((file) => readFileSync(file).toString('hex'))
-    const again = await openpools(['keys', ...keysOf('b')])
-    assert.equal(again.status, 1)
-    assert.match(again.stderr, /holds the keys of operator 0x[0-9a-f]{40} already: use another folder/)
+    const again = await openpools(['init', ...keysOf('b')])
+    assert.equal(again.status, 0)
+    assert.doesNotMatch(again.stdout, /recovery phrase/)
     assert.deepEqual(
       filesOf(join(folder, 'b')).map((file) => readFileSync(file).toString('hex')),
       before,
@@ -146,7 +146,16 @@ describe('openpools', { concurrency: 2 }, () => {
 
   it('makes the keys of several producers in one folder, adds more, and copies them together', async () => {
     const make = async (count: number) => {
-      const { status, stdout, stderr } = await openpools(['keys', ...keysOf('many'), '--count', String(count), '--light-kdf', '--json'])
+      const { status, stdout, stderr } = await openpools([
+        'init',
+        ...keysOf('many'),
+        '--count',
+        String(count),
+        '--phrase-file',
+        join(folder, 'phrase'),
+        '--light-kdf',
+        '--json',
+      ])
       assert.equal(status, 0, stderr)
       return (JSON.parse(stdout) as { readonly producers: readonly OperatorKeys[] }).producers.map(({ operator }) => operator)
     }
@@ -155,43 +164,39 @@ describe('openpools', { concurrency: 2 }, () => {
     const two = await make(2)
     assert.deepEqual([two.length, operatorsIn(dataDir)], [2, two])
     const more = await make(3)
-    assert.deepEqual([more.length, operatorsIn(dataDir)], [1, [...two, ...more]])
-    for (const count of ['1', '2', '3']) {
-      assert.match((await openpools(['keys', ...keysOf('many'), '--count', count])).stderr, /holds 3 producers already/)
-    }
+    assert.deepEqual([more.slice(0, 2), more.length, operatorsIn(dataDir)], [two, 3, more])
+    assert.deepEqual(await make(1), more)
     const other = folderWithPassword('another password')
-    const refused = await openpools(['keys', '--data-dir', dataDir, '--password-file', other.passwordFile, '--count', '4'])
+    const refused = await openpools(['init', '--data-dir', dataDir, '--password-file', other.passwordFile, '--count', '4'])
     rmSync(other.folder, { recursive: true })
     assert.match(refused.stderr, /^openpools: .*many has keys with another password: give the --password-file that they were made with\n$/)
-    assert.deepEqual(operatorsIn(dataDir), [...two, ...more])
+    assert.deepEqual(operatorsIn(dataDir), more)
     // Making more was interrupted.
     mkdirSync(join(dataDir, 'producers', '4'))
     const copied = await openpools(['backup', '--data-dir', dataDir, '--to', join(folder, 'copy')])
     assert.equal(copied.status, 0, copied.stderr)
-    assert.deepEqual(operatorsIn(join(folder, 'copy')), [...two, ...more])
+    assert.deepEqual(operatorsIn(join(folder, 'copy')), more)
   })
 
   it('finds files from the folder in which npm was called, and prints the next command with quotes', async () => {
     const project = fileURLToPath(new URL('../../', import.meta.url))
     mkdirSync(join(folder, 'my home'))
     const flags = ['--data-dir', 'my pools', '--password-file=~/../password', '--light-kdf']
-    const { stdout } = await promisify(execFile)('npm', ['--prefix', project, 'run', '--silent', 'openpools', '--', 'keys', ...flags], {
+    const { stdout } = await promisify(execFile)('npm', ['--prefix', project, 'run', '--silent', 'openpools', '--', 'init', ...flags], {
       cwd: folder,
       env: { ...process.env, HOME: join(folder, 'my home') },
     })
     const made = join(folder, 'my pools')
     assert.ok(readdirSync(made).includes('signer'))
-    assert.ok(stdout.includes(`\n  npm run openpools -- register --data-dir '${made}' --password-file ${passwordFile} `), stdout)
+    assert.ok(stdout.includes(`\n  npm run openpools -- init --data-dir '${made}'\n`), stdout)
   })
 
-  it('refuses passwords that are missing, short or wrong', async () => {
-    const missing = await openpools(['keys', '--data-dir', join(folder, 'c'), '--password-file', join(folder, 'none')])
-    assert.match(missing.stderr, /^openpools: expected a password file at .*none, there is none\n$/)
+  it('refuses passwords that are short or wrong', async () => {
     const short = folderWithPassword('short')
-    const refused = await openpools(['keys', '--data-dir', join(folder, 'c'), '--password-file', short.passwordFile])
+    const refused = await openpools(['init', '--data-dir', join(folder, 'c'), '--password-file', short.passwordFile])
     assert.match(refused.stderr, /expected a password of at least 8 characters in the first line of .*, got 5/)
     rmSync(short.folder, { recursive: true })
-    await openpools(['keys', ...keysOf('d')])
+    await openpools(['init', ...keysOf('d')])
     const other = folderWithPassword('another password')
     const flags = ['--data-dir', join(folder, 'd'), '--password-file', other.passwordFile, ...network]
     const wrong = await openpools(['run', ...flags, '--beacon-url', NOWHERE])
@@ -203,8 +208,8 @@ describe('openpools', { concurrency: 2 }, () => {
   it('does not run without keys, nor register where nobody answers', async () => {
     const none = await openpools(['run', ...keysOf('e'), ...network, '--beacon-url', NOWHERE])
     assert.equal(none.status, 1)
-    assert.match(none.stderr, /^openpools: expected keys in .*, found none: make them with "openpools keys"/)
-    await openpools(['keys', ...keysOf('f')])
+    assert.match(none.stderr, /^openpools: expected keys in .*, found none: make them with "openpools init"/)
+    await openpools(['init', ...keysOf('f')])
     const owner = ['--owner-key-file', join(folder, 'none'), '--owner-password-file', passwordFile]
     const nobody = await openpools(['register', ...keysOf('f'), ...network, ...owner, ...ADDRESS])
     assert.equal(nobody.status, 1)

@@ -9,6 +9,7 @@ import { promisify } from 'node:util'
 import { gzipSync } from 'node:zlib'
 import { type BaseWallet, parseEther } from 'ethers'
 import { openNetwork } from '../../client/network.ts'
+import { withoutSettings } from '../../devnet/life/processes.ts'
 import { StakingPool__factory } from '../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
 import { until } from '../support/adapters/wait.ts'
 import { CHROMIUM } from './support/browser.ts'
@@ -233,7 +234,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     const folder = mkdtempSync(join(tmpdir(), 'open-pools-page-'))
     const args = ['page', '--rpc-url', chain.rpcUrl, '--directory', chain.addresses.directory, '--write', join(folder, 'stake')]
     const program = fileURLToPath(new URL('../../cli/main.ts', import.meta.url))
-    await promisify(execFile)(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args])
+    await promisify(execFile)(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args], { env: withoutSettings() })
     const asked: string[] = []
     const host = await serveFolder(folder, asked)
     const page = await visit.browser.newPage()

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 const FOLDERS = 'bench,client,contracts,dapp,deploy,devnet,operator,scripts,cli,ethereum,upkeep,test'
 
 const sources = globSync(`{${FOLDERS}}/**/*.{ts,tsx,sol,mjs,json}`, { exclude: ['**/node_modules/**'] })
-const code = [...sources, 'package.json'].map((path) => readFileSync(path, 'utf8')).join('\n')
+const code = [...sources, 'package.json', 'packaging/compose.yaml'].map((path) => readFileSync(path, 'utf8')).join('\n')
 const words = new Set(code.match(/[A-Za-z_]\w*/g))
 const commands = readFileSync('docs/reference/commands.md', 'utf8')
 

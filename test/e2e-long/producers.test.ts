@@ -50,9 +50,9 @@ describe('one operator of several producers', { timeout: 2_400_000 }, () => {
     const { network } = cluster.parts
     const { processes } = cluster.watchers
     const keys = ['--data-dir', folder, '--password-file', owner.passwordFile]
-    await processes.run(CLI, ['keys', ...keys, '--count', '4', '--light-kdf'])
+    await processes.run(CLI, ['init', ...keys, '--phrase-file', `${folder}/recovery-phrase`, '--count', '4', '--light-kdf'])
     const registered = await processes.run(CLI, [
-      ...['register', ...keys, '--rpc-url', network.executionUrl, '--directory', network.directory, '--json'],
+      ...['register', ...keys, '--rpc-url', network.executionUrl, '--directory', network.directory, '--yes', '--json'],
       ...['--owner-key-file', owner.keyFile, '--owner-password-file', owner.passwordFile],
       ...['--address', `/ip4/127.0.0.1/tcp/${p2pPort}`],
     ])

@@ -10,6 +10,7 @@ import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { JsonRpcProvider, parseEther, Wallet } from 'ethers'
 import { reasonOf } from '../../client/errors.ts'
+import { withoutSettings } from '../../devnet/life/processes.ts'
 import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
 import { createBeaconNode } from '../../ethereum/beacon/node.ts'
 import { toEpoch, toPoolId, toPublicKey, toValidatorIndex } from '../../ethereum/core/parse.ts'
@@ -48,7 +49,10 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
   function stake(...args: readonly string[]): { readonly child: ChildProcess; readonly end: Promise<Ended> } {
     const flags = ['--rpc-url', chain.executionUrl, '--directory', network.addresses.directory, '--key-file', join(folder, 'key')]
     const yes = args[0] === 'balance' ? [] : ['--yes']
-    const child = spawn(process.execPath, ['cli/main.ts', ...args, ...flags, ...yes], { stdio: ['ignore', 'pipe', 'pipe'] })
+    const child = spawn(process.execPath, ['cli/main.ts', ...args, ...flags, ...yes], {
+      env: withoutSettings(),
+      stdio: ['ignore', 'pipe', 'pipe'],
+    })
     running.add(child)
     const texts = { stdout: '', stderr: '' }
     for (const name of ['stdout', 'stderr'] as const) child[name]?.setEncoding('utf8').on('data', (text: string) => (texts[name] += text))

@@ -49,7 +49,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     return ['--owner-key-file', file, '--owner-password-file', passwordFile]
   }
   const register = async (name: string, index: number, more: readonly string[] = []) =>
-    openpools(['register', ...keys(name), ...network(), ...(await ownerFlags(index)), '--address', p2p(index), ...more])
+    openpools(['register', ...keys(name), ...network(), ...(await ownerFlags(index)), '--address', p2p(index), '--yes', ...more])
   function run(name: string, index: number, more: readonly string[] = []): OperatorProcess {
     const args = [...keys(name), ...network(), '--beacon-url', beacon.url, '--listen', p2p(index), ...more]
     const operator = new OperatorProcess({ args, httpPort: ports[index + 10] ?? 0 })
@@ -60,7 +60,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   before(async () => {
     writeFileSync(passwordFile, `${PASSWORD}\n`)
     ports = await freePorts({ host: '127.0.0.1', count: 20 })
-    const made = Promise.all(['first', 'second', 'printed', 'stranger'].map((name) => openpools(['keys', ...keys(name)])))
+    const made = Promise.all(['first', 'second', 'printed', 'stranger'].map((name) => openpools(['init', ...keys(name)])))
     chain = await startChain()
     ;[beacon, execution] = [new TcpProxy(chain.beaconUrl), new TcpProxy(chain.executionUrl)]
     await Promise.all([beacon.plugIn(), execution.plugIn()])
@@ -127,6 +127,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     assert.equal(facts['Pools that it serves'], 'none yet')
     assert.match(facts['Room on the disk'] ?? '', /^\d+\.\d GiB$/)
     assert.equal(facts['This operator'], versionText())
+    assert.doesNotMatch(first.said, /old copy/)
     const metrics = await first.metrics()
     assert.match(metrics, /^openpools_ready 1$/m)
     assert.match(metrics, /^openpools_endpoint_up\{endpoint="execution",server="http:\/\/127\.0\.0\.1:\d+"\} 1$/m)
@@ -182,7 +183,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   it('does not run beside its own doppelganger, on a copy of the folder', async () => {
     const copied = await openpools(['backup', '--data-dir', dataDir('first'), '--to', dataDir('doppelganger')])
     assert.match(copied.stdout, /^Copied the keys and 0 shares to /, copied.stderr)
-    const restored = await openpools(['restore', ...keys('doppelganger'), '--beacon-url', beacon.url])
+    const restored = await openpools(['restore', '--yes', ...keys('doppelganger'), '--beacon-url', beacon.url])
     assert.match(restored.stdout, /^Everything up to slot \d+ counts as signed now/, restored.stderr)
     const doppelganger = run('doppelganger', 4)
     assert.equal(await doppelganger.ended, 1)
@@ -230,7 +231,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   })
 
   it('leaves by the owner, and is told what keeps the bond', async () => {
-    const leave = async (...more: readonly string[]) => openpools(['leave', ...keys('second').slice(0, 2), ...network(), ...more])
+    const leave = async (...more: readonly string[]) => openpools(['leave', '--yes', ...keys('second').slice(0, 2), ...network(), ...more])
     const printed = JSON.parse((await leave('--print')).stdout) as Record<keyof UnsentTransaction, string>
     assert.equal(printed.value, '0')
     const early = await leave('--take-bond', ...(await ownerFlags(2)))

@@ -60,11 +60,11 @@ const SENTENCES: Readonly<Record<string, (args: Args) => string>> = {
   },
   OperatorTaken: ({ operator, by }) =>
     `operator ${operator} is registered already, as producer ${by}: run it, or make keys in another folder`,
-  SigningKeyTaken: () => 'the signing key is registered already: make keys in another folder with "openpools keys"',
+  SigningKeyTaken: () => 'the signing key is registered already: make keys in another folder with "openpools init"',
   InvalidProofOfPossession: () =>
-    'the signing key did not sign for this owner and operator: register with the data folder that "openpools keys" made',
+    'the signing key did not sign for this owner and operator: register with the data folder that "openpools init" made',
   InvalidOperatorSignature: ({ operator }) =>
-    `the key of operator ${operator} did not sign this registration: register with the data folder that "openpools keys" made`,
+    `the key of operator ${operator} did not sign this registration: register with the data folder that "openpools init" made`,
   PeerAddressTooLong: ({ expectedAtMost, actual }) =>
     `a registered address has at most ${expectedAtMost} bytes, this one has ${actual}: give a shorter --address`,
   UnknownProducer: ({ producerId }) => `there is no producer ${producerId}`,

@@ -39,7 +39,7 @@ export function assertOwner(store: Pick<Store, 'get'>, owner: FolderOwner): void
   const known = JSON.parse(text) as FolderOwner
   for (const field of ['chainId', 'genesis', 'directory'] as const) {
     if (field === 'genesis' ? !isOtherGenesis(known.genesis, owner.genesis) : known[field] === owner[field]) continue
-    const message = `expected the ${field} ${known[field]} that this data folder was used with, got ${owner[field]}: for another network, make new keys in another folder with "openpools keys"`
+    const message = `expected the ${field} ${known[field]} that this data folder was used with, got ${owner[field]}: for another network, make new keys in another folder with "openpools init"`
     throw new ChainError('OTHER_CHAIN', message, { field })
   }
 }

@@ -1,64 +1,92 @@
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import type { Address, PublicKey } from '../../../client/ids.ts'
 import { KeyFileError } from '../../../ethereum/keys/errors.ts'
 import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
+import { makePrivateFolder, writeDurably } from '../../signer/files.ts'
 import { createPeerIdentity, openPeerIdentity } from '../../signer/keys/peer-identity.ts'
-import { createSigner, publicKeysOf } from '../../signer/open.ts'
+import type { RecoveryPhrase } from '../../signer/keys/recovery-phrase.ts'
+import { createSigner, FOLDER, publicKeysOf, readManifest } from '../../signer/open.ts'
 import { producerFolder, producerFolders } from '../folders.ts'
 
 export type KeysRequest = {
   readonly dataDir: string
+  /** Is made if it is not there. */
   readonly passwordFile: string
   /** How many producers the data folder is to have. */
   readonly count: number
+  /** Undefined for a folder whose keys come from no phrase. Then the new ones are random too. */
+  readonly phrase?: RecoveryPhrase | undefined
+  /** Says whether a key may have signed before. Then it signs nothing until `restore`. */
+  readonly wasUsed?: (operator: Address) => Promise<boolean>
   readonly lightKdf?: true
 }
 
 /** The cost of scrypt for test keys: a few milliseconds and 1 MiB. */
 const LIGHT_COST = 2 ** 10
+/** Keys in a row that are not registered, before a search ends. Wallets use the same (BIP-44). */
+const GAP_LIMIT = 20
 export type OperatorKeys = { readonly operator: Address; readonly signingKey: PublicKey }
 
-/**
- * Makes the data folder of a new operator: the keys of its producers. Adds producers to a folder
- * that has fewer. Returns the new ones. Throws `KeyFileError` KEYS_EXIST, BAD_PASSWORD or
- * WRONG_PASSWORD.
- */
-export async function makeKeys({ dataDir, passwordFile, count, lightKdf }: KeysRequest): Promise<readonly OperatorKeys[]> {
-  const password = readOperatorPassword(passwordFile)
-  const kdf = lightKdf ? { scryptCost: LIGHT_COST } : {}
-  const folders = Array.from({ length: count }, (_, at) => producerFolder(dataDir, at + 1)).filter(hasNoKeys)
-  if (folders.length === 0) {
-    const { length } = producerFolders(dataDir)
-    const has = length === 1 ? `the keys of operator ${publicKeysOf(dataDir).operatorAddress}` : `${length} producers`
-    throw new KeyFileError('KEYS_EXIST', `${dataDir} holds ${has} already: use another folder, or a higher --count`, { dataDir })
-  }
-  if (!folders.includes(dataDir)) assertSamePassword(dataDir, password)
-  const made: OperatorKeys[] = []
-  for (const folder of folders) {
-    // The identity comes first. If it is there without keys, the next try replaces it.
-    await createPeerIdentity({ dataDir: folder, password, ...kdf })
-    const { operatorAddress, signingKey } = await createSigner({ dataDir: folder, password, ...kdf })
-    made.push({ operator: operatorAddress, signingKey })
-  }
-  return made
+/** Returns the numbers up to `count` for which a data folder has no producer. */
+export const missingProducers = (dataDir: string, count: number): readonly number[] =>
+  Array.from({ length: count }, (_, at) => at + 1).filter((number) => !hasKeys(producerFolder(dataDir, number)))
+
+export const hasKeys = (dataDir: string): boolean => existsSync(join(dataDir, FOLDER))
+
+/** Returns whether the keys of a data folder come from a recovery phrase. */
+export const hasPhrase = (dataDir: string): boolean => readManifest(join(dataDir, FOLDER)).fromPhrase === true
+
+/** Returns the number of a phrase's last producer that is registered, or 0. */
+export async function lastRegistered(phrase: RecoveryPhrase, isRegistered: (operator: Address) => Promise<boolean>): Promise<number> {
+  let last = 0
+  for (let number = 1; number <= last + GAP_LIMIT; number++) if (await isRegistered(phrase.operatorOf(number))) last = number
+  return last
 }
 
-/** Throws `KeyFileError` WRONG_PASSWORD. All keys of a folder have one password. */
-function assertSamePassword(dataDir: string, password: string): void {
+/**
+ * Makes the keys of the producers that a data folder lacks, and changes no others. Returns the
+ * keys of all. Throws `KeyFileError` BAD_PHRASE, BAD_PASSWORD or WRONG_PASSWORD.
+ */
+export async function makeKeys({ dataDir, passwordFile, count, phrase, wasUsed, lightKdf }: KeysRequest): Promise<readonly OperatorKeys[]> {
+  if (phrase !== undefined) assertSamePhrase(dataDir, phrase)
+  if (phrase !== undefined && !hasKeys(dataDir) && !existsSync(passwordFile)) {
+    makePrivateFolder(dirname(passwordFile))
+    await writeDurably(passwordFile, `${phrase.password}\n`)
+  }
+  const password = passwordOf(dataDir, passwordFile)
+  const kdf = lightKdf ? { scryptCost: LIGHT_COST } : {}
+  for (const number of missingProducers(dataDir, count)) {
+    const folder = { dataDir: producerFolder(dataDir, number), password, ...kdf }
+    const derived = phrase && { secrets: phrase.secretsOf(number), wasUsed: (await wasUsed?.(phrase.operatorOf(number))) === true }
+    // The identity comes first. If it is there without keys, the next try replaces it.
+    await createPeerIdentity({ ...folder, ...(phrase && { seed: phrase.peerIdentityOf(number) }) })
+    await createSigner({ ...folder, ...derived })
+  }
+  return producerFolders(dataDir)
+    .map(publicKeysOf)
+    .map(({ operatorAddress: operator, signingKey }) => ({ operator, signingKey }))
+}
+
+/** Throws `KeyFileError` BAD_PHRASE if the folder has keys of another phrase, or of none. */
+export function assertSamePhrase(dataDir: string, phrase: RecoveryPhrase): void {
+  if (!hasKeys(dataDir) || publicKeysOf(dataDir).operatorAddress === phrase.operatorOf(1)) return
+  const message = `the keys in ${dataDir} do not come from this recovery phrase: give their phrase, or another --data-dir`
+  throw new KeyFileError('BAD_PHRASE', message, { dataDir })
+}
+
+/**
+ * Reads the password of a data folder. All its keys have the same. Throws `KeyFileError`
+ * BAD_PASSWORD or WRONG_PASSWORD.
+ */
+export function passwordOf(dataDir: string, passwordFile: string): string {
+  const password = readOperatorPassword(passwordFile)
   try {
-    openPeerIdentity({ dataDir, password }).fill(0)
+    if (hasKeys(dataDir)) openPeerIdentity({ dataDir, password }).fill(0)
+    return password
   } catch (error) {
     if (!(error instanceof KeyFileError) || error.code !== 'WRONG_PASSWORD') throw error
     const message = `${dataDir} has keys with another password: give the --password-file that they were made with`
     throw new KeyFileError('WRONG_PASSWORD', message, { dataDir }, { cause: error })
-  }
-}
-
-function hasNoKeys(dataDir: string): boolean {
-  try {
-    publicKeysOf(dataDir)
-    return false
-  } catch (error) {
-    if (error instanceof KeyFileError && error.code === 'NO_KEYS') return true
-    throw error
   }
 }

@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isError } from 'ethers'
+import { ethText } from '../../../client/amounts.ts'
 import type { Address, Milliseconds, ProducerId, Root } from '../../../client/ids.ts'
 import { isRevert } from '../../../client/rpc/revert.ts'
-import { toAddress, toRoot } from '../../../ethereum/core/parse.ts'
+import { toAddress } from '../../../ethereum/core/parse.ts'
 import { type KeyFiles, openWallet } from '../../../ethereum/keys/wallet.ts'
-import { transact } from '../../../ethereum/transactions/transact.ts'
 import { IProducerRegistry__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
 import { IStakingPool__factory } from '../../../typechain-types/factories/contracts/interfaces/IStakingPool__factory.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import { decodeRevert, explain } from '../../../upkeep/contracts/revert.ts'
 import { STAYS } from '../../../upkeep/contracts/views.ts'
-import { type Chain, onChain, type ProducerChoice, producersCall, type UnsentTransaction } from './producer.ts'
+import { type Approve, type Chain, onChain, type ProducerChoice, producersCall, sendApproved, type UnsentTransaction } from './producer.ts'
 
 /** Milliseconds between two looks. */
 const PAUSE_MS = 4_000
@@ -47,6 +47,7 @@ export type LeaveOutcome = Leaving & {
 
 /** Is told how the request goes on. */
 export type LeaveListener = {
+  readonly approve: Approve
   /** Called after each look, also without news. */
   onProgress(leaving: Leaving): void
   /** Called if the client does not answer. It is asked again. */
@@ -60,7 +61,7 @@ export type LeaveListener = {
  */
 export async function leave(
   request: LeaveRequest,
-  { wallet: files, wait, onProgress, onTrouble }: LeaveListener & { readonly wallet?: KeyFiles; readonly wait: boolean },
+  { wallet: files, wait, approve, onProgress, onTrouble }: LeaveListener & { readonly wallet?: KeyFiles; readonly wait: boolean },
 ): Promise<LeaveOutcome> {
   return onChain(request, async (chain, producerId) => {
     const read = (): Promise<Leaving> => readLeaving(chain, producerId)
@@ -79,12 +80,21 @@ export async function leave(
         await sleep(PAUSE_MS)
       }
     }
-    const { standing } = await read()
+    const { standing, bond, owner, refusal } = await read()
+    const summary = request.takeBond
+      ? [`Give the bond of producer ${producerId}, ${ethText(bond)} as bETH, to its owner ${owner}.`]
+      : [`Producer ${producerId} leaves. This is final. Its bond of ${ethText(bond)} stays locked until some time after its last seat.`]
+    // Nobody sits at the terminal when a wait of weeks ends. So the question comes first.
+    const isLater = wait && request.takeBond && files !== undefined && standing === 'leaving' && refusal !== null
+    if (isLater) await approve([...summary, `${openWallet(files).address} pays the gas, at the price of that day.`])
     if (wait && request.takeBond) await untilDue()
     let transaction: Root | null = null
     if (files !== undefined && standing !== 'gone' && (request.takeBond || standing === 'active')) {
       const wallet = openWallet(files, chain.provider)
-      transaction = toRoot((await transact(wallet, transactionOf(chain, producerId, request))).hash)
+      transaction = await sendApproved(wallet, transactionOf(chain, producerId, request), {
+        summary,
+        approve: isLater ? async () => {} : approve,
+      })
     }
     if (wait && !request.takeBond) await untilDue()
     return { ...(await read()), transaction }

@@ -1,7 +1,9 @@
-import type { JsonRpcProvider } from 'ethers'
-import type { Address, Hex, ProducerId } from '../../../client/ids.ts'
-import { toProducerId } from '../../../ethereum/core/parse.ts'
+import type { JsonRpcProvider, Wallet } from 'ethers'
+import { ethText } from '../../../client/amounts.ts'
+import type { Address, Hex, ProducerId, Root } from '../../../client/ids.ts'
+import { toProducerId, toRoot } from '../../../ethereum/core/parse.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
+import { assertHolds, transact } from '../../../ethereum/transactions/transact.ts'
 import { IProducerRegistry__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
 import { type Deployment, readDeployment } from '../../../upkeep/contracts/deployment.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
@@ -25,6 +27,26 @@ export type Chain = { readonly provider: JsonRpcProvider; readonly chainId: bigi
  * address, so the chain counts too.
  */
 export type UnsentTransaction = { readonly chainId: bigint; readonly to: Address; readonly data: Hex; readonly value: bigint }
+
+/** Shows a person what is about to be done. Rejects if it must not be done. */
+export type Approve = (summary: readonly string[]) => Promise<void>
+
+/**
+ * Has a transaction approved with its cost, and sends it. Nobody is asked about a transaction that
+ * the contract would refuse. Throws like `transact` and `approve`.
+ */
+export async function sendApproved(
+  wallet: Wallet,
+  transaction: UnsentTransaction,
+  { summary, approve }: { readonly summary: readonly string[]; readonly approve: Approve },
+): Promise<Root> {
+  const provider = wallet.provider as JsonRpcProvider
+  await assertHolds({ provider, address: wallet.address, value: transaction.value })
+  await wallet.call(transaction)
+  const [gas, { gasPrice }] = await Promise.all([wallet.estimateGas(transaction), provider.getFeeData()])
+  await approve([...summary, `${wallet.address} pays about ${ethText(gas * (gasPrice ?? 0n))} for gas, on chain ${transaction.chainId}.`])
+  return toRoot((await transact(wallet, transaction)).hash)
+}
 
 /** Returns a call of the producers' contract. */
 export function producersCall({ chainId, deployment }: Chain, method: string, args: readonly unknown[], value = 0n): UnsentTransaction {
@@ -58,6 +80,12 @@ export async function onDeployment<T>(
 export function onChain<T>(request: ProducerRequest, work: (chain: Chain, producerId: ProducerId) => Promise<T>): Promise<T> {
   return onDeployment(request, async (chain) => work(chain, await producerIdOf(chain, request.producer)))
 }
+
+/** Returns whether an operator key is registered. Throws like `onDeployment`. */
+export const isRegistered = (network: Pick<ProducerRequest, 'rpcUrl' | 'directory'>, operator: Address): Promise<boolean> =>
+  onDeployment(network, async ({ provider, deployment }) => {
+    return (await IProducerRegistry__factory.connect(deployment.addresses.producers, provider).producerOf(operator)) !== 0n
+  })
 
 /** An operator of a data folder. Its producer is undefined until it is registered. */
 export type FoundOperator = { readonly folder: string; readonly operator: Address; readonly producer: ProducerId | undefined }

@@ -10,7 +10,7 @@ import { silentLog } from '../../../ethereum/core/ports/log.ts'
 import { isPublicChain } from '../../../ethereum/core/public-chains.ts'
 import { WalletError } from '../../../ethereum/execution/provider.ts'
 import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
-import { openWallet } from '../../../ethereum/keys/wallet.ts'
+import { type KeyFiles, openWallet } from '../../../ethereum/keys/wallet.ts'
 import { transact } from '../../../ethereum/transactions/transact.ts'
 import { IProducerRegistry__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
@@ -27,7 +27,15 @@ import { STATE_FILE } from '../config.ts'
 import { AppError } from '../errors.ts'
 import { LOW_BALANCE } from '../status/table.ts'
 import { dialersOf } from './dialers.ts'
-import { type Chain, type FoundOperator, onDeployment, operatorsIn, producersCall, type UnsentTransaction } from './producer.ts'
+import {
+  type Approve,
+  type Chain,
+  type FoundOperator,
+  onDeployment,
+  operatorsIn,
+  producersCall,
+  type UnsentTransaction,
+} from './producer.ts'
 
 type Place = {
   readonly dataDir: string
@@ -38,11 +46,15 @@ type Place = {
   readonly address: string
 }
 export type RegisterRequest = Place & {
-  readonly ownerKeyFile: string
-  readonly ownerPasswordFile?: string
-  /** Wei to send to the account that pays the operator's gas. */
-  readonly fundOperator: bigint
+  readonly wallet: KeyFiles
+  /** The address that the wallet has to have. */
+  readonly owner?: Address | undefined
+  /** Wei for the account that pays the operator's gas. Undefined: `FIRST_GAS` if it has little. */
+  readonly fundOperator?: bigint
 }
+
+/** Wei. */
+export const FIRST_GAS = 2n * LOW_BALANCE
 
 export type RegisteredProducer = {
   readonly producerId: ProducerId
@@ -59,6 +71,8 @@ export type Registered = {
   readonly payer: Address
   /** Whether that account held little ETH before. */
   readonly isPayerLow: boolean
+  /** Wei that it was to get. */
+  readonly funding: bigint
   /** Why that account got no ETH. Null if it did, or was to get none. */
   readonly fundingFailure: string | null
 }
@@ -81,27 +95,49 @@ type Ground = Chain & {
  * or `ReceiptError`. The next call goes on where this one failed.
  * @param onRegistered is told each producer at once
  */
-export async function register(request: RegisterRequest, onRegistered: (producer: RegisteredProducer) => void): Promise<Registered> {
+export async function register(
+  request: RegisterRequest,
+  approve: Approve,
+  onRegistered: (producer: RegisteredProducer) => void,
+): Promise<Registered> {
   return prepared(request, async (ground) => {
     assertMissing(ground)
     const { provider, deployment, each, missing } = ground
-    const wallet = openWallet({ keyFile: request.ownerKeyFile, passwordFile: request.ownerPasswordFile }, provider)
+    const wallet = openWallet(request.wallet, provider)
     const owner = toAddress(wallet.address)
     const { bond } = deployment.parameters
-    await assertAffords(wallet, { bond, count: missing.length, fundOperator: request.fundOperator })
+    if (request.owner !== undefined && request.owner !== owner) {
+      const message = `--owner is ${request.owner}, but ${request.wallet.keyFile} has the key of ${owner}: add --print for a wallet elsewhere`
+      throw new AppError('OTHER_PRODUCER', message, { owner })
+    }
     const payer = publicKeysOf(request.dataDir).operatorAddress
     const isPayerLow = (await provider.getBalance(payer)) < LOW_BALANCE
-    const producers = await each(async (keys) => {
-      const receipt = await transact(wallet, await transactionOf(ground, keys, owner)).catch((error: unknown) => {
-        if (error instanceof OpenPoolsError) throw error
-        throw new AppError('REFUSED', `registering failed: ${explain(error)}`, {}, { cause: error })
-      })
-      const [operator, signingKey] = [keys.operatorKey.address, keys.signingKey.publicKey]
-      const producer = { producerId: producerIdIn(receipt), operator, signingKey, transaction: toRoot(receipt.hash) }
+    const { fundOperator: funding = isPayerLow ? FIRST_GAS : 0n } = request
+    const [count, { gasPrice }] = [missing.length, await provider.getFeeData()]
+    await assertAffords(wallet, { bond, count, fundOperator: funding })
+    const calls = await each(async (keys) => ({
+      call: await transactionOf(ground, keys, owner),
+      operator: keys.operatorKey.address,
+      signingKey: keys.signingKey.publicKey,
+    }))
+    // Nobody is asked about a registration that the contract would refuse.
+    await wallet.call({ ...calls[0]?.call }).catch(refused)
+    const [bonds, gas] = [BigInt(count) * bond, BigInt(count) * REGISTRATION_GAS * (gasPrice ?? 0n)]
+    await approve([
+      `Register ${count === 1 ? '1 producer' : `${count} producers`} at ${request.address}, in the network ${request.directory} of chain ${ground.chainId}.`,
+      `  bond     ${ethText(bonds)}, locked until you have left. Charges can take it`,
+      ...(funding > 0n ? [`  operator ${ethText(funding)} to ${payer}, for its gas`] : []),
+      `  gas      up to about ${ethText(gas)}`,
+      `${owner} pays ${ethText(bonds + funding + gas)} in all, and owns the bond.`,
+    ])
+    const producers: RegisteredProducer[] = []
+    for (const { call, ...keys } of calls) {
+      const receipt = await transact(wallet, call).catch(refused)
+      const producer = { producerId: producerIdIn(receipt), ...keys, transaction: toRoot(receipt.hash) }
       onRegistered(producer)
-      return producer
-    })
-    return { producers, owner, bond, payer, isPayerLow, fundingFailure: await fund(wallet, payer, request.fundOperator) }
+      producers.push(producer)
+    }
+    return { producers, owner, bond, payer, isPayerLow, funding, fundingFailure: await fund(wallet, payer, funding) }
   })
 }
 
@@ -110,12 +146,21 @@ export async function register(request: RegisterRequest, onRegistered: (producer
  * Producers that are registered with another address get this one: that the owner has to send.
  * Throws the same errors as `register`.
  */
-export function registrations(request: Place & { readonly owner: Address }): Promise<readonly UnsentTransaction[]> {
+export function registrations(
+  request: Place & Pick<RegisterRequest, 'fundOperator'> & { readonly owner: Address },
+): Promise<readonly UnsentTransaction[]> {
   return prepared(request, async (ground) => {
     const moves = await movesOf(ground)
     if (moves.length === 0) assertMissing(ground)
-    return [...moves, ...(await ground.each((keys) => transactionOf(ground, keys, request.owner)))]
+    const { fundOperator: value = 0n, dataDir } = request
+    const transfer = { chainId: ground.chainId, to: publicKeysOf(dataDir).operatorAddress, data: '0x', value } as const
+    return [...moves, ...(await ground.each((keys) => transactionOf(ground, keys, request.owner))), ...(value > 0n ? [transfer] : [])]
   })
+}
+
+function refused(error: unknown): never {
+  if (error instanceof OpenPoolsError) throw error
+  throw new AppError('REFUSED', `registering failed: ${explain(error)}`, {}, { cause: error })
 }
 
 /** Finds the producers to register, and checks what a registration needs. */

@@ -1,10 +1,9 @@
+import { ethText } from '../../../client/amounts.ts'
 import type { ProducerId, Root } from '../../../client/ids.ts'
-import { toRoot } from '../../../ethereum/core/parse.ts'
 import { type KeyFiles, openWallet } from '../../../ethereum/keys/wallet.ts'
-import { transact } from '../../../ethereum/transactions/transact.ts'
 import { IProducerRegistry__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
 import { IStakingPool__factory } from '../../../typechain-types/factories/contracts/interfaces/IStakingPool__factory.ts'
-import { type Chain, onChain, type ProducerRequest, producersCall, type UnsentTransaction } from './producer.ts'
+import { type Approve, type Chain, onChain, type ProducerRequest, producersCall, sendApproved, type UnsentTransaction } from './producer.ts'
 
 export type RestoredBond = {
   readonly producerId: ProducerId
@@ -18,13 +17,13 @@ export type RestoredBond = {
  * Pays into a producer's bond what charges have taken from it. Any wallet may pay. Throws
  * `AppError` NOT_REGISTERED or OTHER_PRODUCER, or the client's error (see `explain`).
  */
-export function restoreBond(request: ProducerRequest, files: KeyFiles): Promise<RestoredBond> {
+export function restoreBond(request: ProducerRequest, files: KeyFiles, approve: Approve): Promise<RestoredBond> {
   return onChain(request, async (chain, producerId) => {
     const missing = await missingBond(chain, producerId)
     if (missing === 0n) return { producerId, missing, transaction: null }
     const wallet = openWallet(files, chain.provider)
-    const { hash } = await transact(wallet, transactionOf(chain, producerId, missing))
-    return { producerId, missing, transaction: toRoot(hash) }
+    const summary = [`Pay ${ethText(missing)} into the bond of producer ${producerId}. The bond belongs to its owner.`]
+    return { producerId, missing, transaction: await sendApproved(wallet, transactionOf(chain, producerId, missing), { summary, approve }) }
   })
 }
 

@@ -12,7 +12,9 @@ import { openSigner } from '../../signer/open.ts'
 import { STATE_FILE } from '../config.ts'
 import { AppError } from '../errors.ts'
 import { producerFolders, producerRoutes } from '../folders.ts'
+import { noteBackup } from '../last-backup.ts'
 import { type ChainTime, readChainTime } from '../node/sync-status.ts'
+import type { Approve } from './producer.ts'
 
 export type RestoreRequest = {
   readonly dataDir: string
@@ -27,14 +29,19 @@ export type RestoreRequest = {
  * back. Nobody knows what the operator has signed since. So everything up to now counts as signed.
  * Throws `KeyFileError`, `BeaconError` or `StoreError`, or `AppError` OTHER_CHAIN or SYNCING.
  */
-export async function restore({ dataDir, passwordFile, beaconUrl, from }: RestoreRequest): Promise<ChainTime> {
+export async function restore({ dataDir, passwordFile, beaconUrl, from }: RestoreRequest, approve?: Approve): Promise<ChainTime> {
   const password = readOperatorPassword(passwordFile)
   // A wrong password must not leave half a copy behind.
   if (from !== undefined) openPeerIdentity({ dataDir: from, password })
   const beacon = await connectBeaconNode({ url: beaconUrl, log: silentLog })
   assertOwnChain(dataDir, beacon.spec.depositChainId)
+  await approve?.([
+    `Restore ${dataDir}${from === undefined ? '' : ` from ${from}`}. No other machine may run these keys, now or later.`,
+    'This is final. It costs the duties of this epoch, and the operator stays out of key ceremonies that have begun.',
+  ])
   const { slot, ...vote } = await readChainTime(beacon, Date.now())
   if (from !== undefined) for (const route of producerRoutes({ from, to: dataDir })) await restoreBackup(route)
+  if (from !== undefined) await noteBackup(dataDir, from)
   for (const folder of producerFolders(dataDir)) {
     const signer = await openSigner({ dataDir: folder, password }).catch((error: unknown) => {
       if (!(error instanceof ProtectionLostError) || error.code !== 'PROTECTION_LOST') throw error

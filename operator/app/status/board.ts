@@ -7,7 +7,7 @@ import type { ShareSigner } from '../../core/ports/signer.ts'
 import type { DutyRecord } from '../../duties/tracker.ts'
 import type { Bond } from '../account/bond.ts'
 import type { Earnings } from '../account/earnings.ts'
-import { lastBackupAt } from '../last-backup.ts'
+import { lastBackupAt, sharesWithoutBackup } from '../last-backup.ts'
 import type { Versions } from '../node/versions.ts'
 import type { OperatorStatus, PoolPhase, PoolStatus, ProducerStatus, ServerStatus } from '../status.ts'
 import type { CeremonyStatistics } from './ceremony-statistics.ts'
@@ -102,6 +102,7 @@ function statusOf(sources: StatusSources, readiness: Readiness): OperatorStatus 
     ...durations,
     countedAt: counted === undefined || beacon === undefined ? null : startOf(counted, beacon.spec),
     backedUpAt: lastBackupAt(dataDir),
+    sharesWithoutBackup: sharesWithoutBackup(dataDir),
   }
 }
 

@@ -105,6 +105,12 @@ function updateNote(fork: OperatorStatus['unknownFork']): readonly (readonly [st
   return [['update', `install a newer release before ${day}: this one does not know the fork ${fork.name}`]]
 }
 
+function backupText({ backedUpAt: at, sharesWithoutBackup: shares }: OperatorStatus, now: number): string {
+  if (at === null) return '–'
+  const last = at === 0 ? 'none' : `${spanText(now - at)} ago`
+  return shares > 0 ? `${last}: ${shares === 1 ? '1 share is' : `${shares} shares are`} in no backup, call "openpools backup"` : last
+}
+
 /** Returns a status as lines for people. */
 export function statusTable(status: OperatorStatus, now = Date.now()): readonly string[] {
   const { duties, countedAt } = status
@@ -116,6 +122,7 @@ export function statusTable(status: OperatorStatus, now = Date.now()): readonly 
     ...updateNote(status.unknownFork),
     ['for gas', balanceText(status)],
     ...gasLines(status.gas, now),
+    ['backup', backupText(status, now)],
     ['peers', `${status.peersConnected} of ${status.peersKnown} connected`],
     ['port', status.reached === null ? '–' : Object.values(portFinding(status.reached)).join(': ')],
     ...endpoints('beacon node', status.endpoints.beacon, obstacles.has('BEACON_NODE')),

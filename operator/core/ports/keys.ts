@@ -21,7 +21,7 @@ export type ProducerKeys = {
   /**
    * Is told the present slot at each start, and after each jump of the clock. If the records lack
    * what is expected, the disk or the machine may be an old copy. Then everything up to now counts
-   * as signed. Returns whether that is so.
+   * as signed. Returns whether that is so, but false at the first start of new records.
    */
   resume(present: SigningScope, expected: Expected): boolean
 }

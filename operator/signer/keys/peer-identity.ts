@@ -18,12 +18,13 @@ export async function createPeerIdentity({
   dataDir,
   password,
   scryptCost = SCRYPT_COST,
+  seed = randomBytes(32),
 }: {
   readonly dataDir: string
   readonly password: string
   readonly scryptCost?: number
+  readonly seed?: Buffer
 }): Promise<Uint8Array> {
-  const seed = randomBytes(32)
   makePrivateFolder(dataDir)
   await writeDurably(join(dataDir, PEER_IDENTITY), sealWallet({ privateKey: seed, password, cost: scryptCost }))
   return seed
@@ -34,6 +35,6 @@ export function openPeerIdentity({ dataDir, password }: { readonly dataDir: stri
   const path = join(dataDir, PEER_IDENTITY)
   const text = readIfPresent(path)?.toString('utf8')
   if (text === undefined)
-    throw new KeyFileError('NO_KEYS', `expected a peer identity at ${path}, found none; create the keys first`, { path })
+    throw new KeyFileError('NO_KEYS', `expected a peer identity at ${path}, found none; make the keys with "openpools init"`, { path })
   return unsealWallet({ text, password, path })
 }

@@ -57,6 +57,8 @@ export function openAnnouncements(database: ProtectionDatabase, boot: string | u
     get last(): number {
       return announced.slot
     },
+    /** Returns whether no operator has worked with these records yet. */
+    isUnused: (): boolean => last.slot < 0 && announced.slot < 0 && heartbeat < 0,
     /** The highest slot of a heartbeat. −1 before the first. */
     get heartbeat(): number {
       return heartbeat

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
+import { withoutSettings } from '../../../devnet/life/processes.ts'
 import { rpcServer } from '../../support/adapters/json-rpc.ts'
 import { MAINNET_SPEC, specServer } from '../../support/chain/spec-server.ts'
 
@@ -16,8 +17,11 @@ describe('openpools deploy', () => {
 
   const run = async (...args: string[]): Promise<{ code: number; output: string }> =>
     new Promise((resolve) => {
-      execFile(process.execPath, ['cli/main.ts', ...(args[0] === 'verify' ? [] : ['deploy']), ...args], (error, stdout, stderr) =>
-        resolve({ code: error === null ? 0 : Number(error.code), output: stdout + stderr }),
+      execFile(
+        process.execPath,
+        ['cli/main.ts', ...(args[0] === 'verify' ? [] : ['deploy']), ...args],
+        { env: withoutSettings() },
+        (error, stdout, stderr) => resolve({ code: error === null ? 0 : Number(error.code), output: stdout + stderr }),
       )
     })
 

@@ -9,6 +9,7 @@ import { readChainFacts } from '../../../deploy/chain.ts'
 import { deployNetwork } from '../../../deploy/deploy.ts'
 import { readParameters } from '../../../deploy/parameters.ts'
 import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
+import { withoutSettings } from '../../../devnet/life/processes.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
 import { transact } from '../../../ethereum/transactions/transact.ts'
 import { badLine } from '../../support/adapters/bad-line.ts'
@@ -21,7 +22,7 @@ type Ended = { readonly code: number; readonly stdout: string; readonly stderr: 
 
 function stake(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
   return new Promise((resolve) => {
-    const options = { env: { ...process.env, ...env } }
+    const options = { env: { ...withoutSettings(), ...env } }
     execFile(process.execPath, ['cli/main.ts', ...args], options, (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     )

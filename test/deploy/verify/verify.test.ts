@@ -11,6 +11,7 @@ import { readParameters } from '../../../deploy/parameters.ts'
 import { CONTRACT_NAMES, type NetworkAddresses } from '../../../deploy/plan.ts'
 import { verifyDeployment } from '../../../deploy/verify/verify.ts'
 import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
+import { withoutSettings } from '../../../devnet/life/processes.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
 import { badLine } from '../../support/adapters/bad-line.ts'
 
@@ -21,7 +22,7 @@ type Ended = { readonly code: number; readonly stdout: string; readonly stderr: 
 
 function run(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
   return new Promise((resolve) => {
-    const options = { env: { ...process.env, ...env } }
+    const options = { env: { ...withoutSettings(), ...env } }
     execFile(process.execPath, ['cli/main.ts', ...args], options, (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     )

@@ -35,8 +35,8 @@ export async function operatorAmongByzantinePeers(
   const directory = ['--directory', addresses.directory]
   const registration = ['--rpc-url', chain.executionUrl, '--owner-key-file', owner, '--fund-operator', '5', '--address', address]
   for (const args of [
-    ['keys', ...keys, '--light-kdf'],
-    ['register', ...keys, ...directory, ...registration],
+    ['init', ...keys, '--light-kdf'],
+    ['register', ...keys, ...directory, ...registration, '--yes'],
   ]) {
     const { status, stderr } = await openpools(args)
     if (status !== 0) throw new Error(stderr)

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { withoutSettings } from '../../../devnet/life/processes.ts'
 import type { OperatorStatus } from '../../../operator/app/status.ts'
 
 const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url))
@@ -10,10 +11,12 @@ const NODE_FLAGS = ['--disable-warning=ExperimentalWarning']
 
 export type Ended = { readonly status: number | null; readonly stdout: string; readonly stderr: string }
 
-// No OPENPOOLS_ variable but those given reaches the process.
+// No OPENPOOLS_ variable but those given reaches the process, and no settings file of the real home folder.
 function start(args: readonly string[], env: Readonly<Record<string, string>>, program = MAIN): ChildProcess {
-  const clean = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('OPENPOOLS_')))
-  return spawn(process.execPath, [...NODE_FLAGS, program, ...args], { env: { ...clean, ...env }, stdio: ['ignore', 'pipe', 'pipe'] })
+  return spawn(process.execPath, [...NODE_FLAGS, program, ...args], {
+    env: { ...withoutSettings(), ...env },
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
 }
 
 /** Runs `openpools` to its end, as a person does. */

@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { PublicKey } from '../../../client/ids.ts'
+import { withoutSettings } from '../../../devnet/life/processes.ts'
 import { freePorts } from '../../../ethereum/endpoints/free-ports.ts'
 import { createPeerIdentity } from '../../../operator/signer/keys/peer-identity.ts'
 import { createSigner } from '../../../operator/signer/open.ts'
@@ -33,6 +34,7 @@ export async function startSigner(dataDir: string): Promise<SignerProcess> {
   const [port = 0] = await freePorts({ host: '127.0.0.1', count: 1 })
   const flags = ['--data-dir', dataDir, '--password-file', passwordFile, '--signer-port', String(port)]
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', MAIN, 'signer', ...flags], {
+    env: withoutSettings(),
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   let said = ''

@@ -11,9 +11,18 @@ it('a share that is there is not reported as lost, nor any while the operator ru
   const passwordFile = join(dataDir, 'password')
   writeFileSync(passwordFile, password)
   const place = { dataDir, passwordFile, rpcUrl: 'http://127.0.0.1:9', directory: toAddress(`0x${'11'.repeat(20)}`) }
-  await assert.rejects(reportLostShare({ ...place, pool: toPoolId(1) }), { code: 'FOLDER_IN_USE' })
+  await assert.rejects(
+    reportLostShare({ ...place, pool: toPoolId(1) }, async () => assert.fail('asked')),
+    { code: 'FOLDER_IN_USE' },
+  )
   signer.close()
   await withShare(dataDir)
-  await assert.rejects(reportLostShare({ ...place, pool: toPoolId(1) }), { code: 'SHARE_THERE' })
-  await assert.rejects(reportLostShare({ ...place, pool: toPoolId(2) }), { code: 'UNREACHABLE' })
+  await assert.rejects(
+    reportLostShare({ ...place, pool: toPoolId(1) }, async () => assert.fail('asked')),
+    { code: 'SHARE_THERE' },
+  )
+  await assert.rejects(
+    reportLostShare({ ...place, pool: toPoolId(2) }, async () => assert.fail('asked')),
+    { code: 'UNREACHABLE' },
+  )
 })

@@ -14,6 +14,9 @@ import { folderWithPassword } from '../../../../support/passwords.ts'
 describe('what an owner does for a producer', () => {
   const { folder, passwordFile } = folderWithPassword()
   const keyFile = join(folder, 'wallet')
+  const asked: string[] = []
+  const approve = async (summary: readonly string[]) => void asked.push(summary.join('\n'))
+  const decline = () => Promise.reject(new Error('declined'))
   let chain: ActiveNetwork
   let payer: Awaited<ReturnType<ActiveNetwork['personWith']>>
 
@@ -30,14 +33,16 @@ describe('what an owner does for a producer', () => {
   it('a bond gets back what a charge has taken, and no more', async () => {
     const request = { rpcUrl: chain.rpcUrl, directory: toAddress(chain.addresses.directory), producer: { id: toProducerId(1) } }
     assert.equal(await restoringTransaction(request), undefined)
-    assert.equal((await restoreBond(request, { keyFile })).transaction, null)
+    assert.equal((await restoreBond(request, { keyFile }, approve)).transaction, null)
 
     await chain.producers.connect(await chain.as(chain.addresses.rotations)).charge([1], ETH / 10n, 2)
     const printed = await restoringTransaction(request)
-    const { missing, transaction } = await restoreBond(request, { keyFile })
+    await assert.rejects(restoreBond(request, { keyFile }, decline), /declined/)
+    const { missing, transaction } = await restoreBond(request, { keyFile }, approve)
     assert.equal(printed?.value, missing)
+    assert.match(asked.join(), /^Pay 0\.\d+ ETH into the bond of producer 1\..*\n0x\w{40} pays about .+ for gas/)
     assert.match(transaction ?? '', /^0x[0-9a-f]{64}$/)
-    assert.equal((await restoreBond(request, { keyFile })).missing <= 1n, true)
+    assert.equal((await restoreBond(request, { keyFile }, approve)).missing <= 1n, true)
   })
 
   it('the printed transactions register new producers, and change the address of the others', async () => {
@@ -45,8 +50,17 @@ describe('what an owner does for a producer', () => {
     await makeKeys({ ...keys, count: 1, lightKdf: true })
     const place = { ...keys, rpcUrl: chain.rpcUrl, directory: toAddress(chain.addresses.directory) }
     const [here, there] = ['/dns4/a.example.org/tcp/9000', '/dns4/b.example.org/tcp/9000']
-    const request = { ...place, address: here, ownerKeyFile: keyFile, fundOperator: 0n }
-    const [first] = (await register(request, () => undefined)).producers
+    const request = { ...place, address: here, wallet: { keyFile }, fundOperator: 0n }
+    await assert.rejects(
+      register(request, decline, () => undefined),
+      /declined/,
+    )
+    const other = { ...request, owner: place.directory }
+    await assert.rejects(
+      register(other, approve, () => undefined),
+      { code: 'OTHER_PRODUCER' },
+    )
+    const [first] = (await register(request, approve, () => undefined)).producers
     const id = first?.producerId ?? assert.fail('not registered')
     const owner = toAddress(payer.address)
     await assert.rejects(registrations({ ...place, address: here, owner }), { code: 'ALREADY_REGISTERED' })
@@ -65,7 +79,7 @@ describe('what an owner does for a producer', () => {
     assert.equal(moved?.peerAddress, `${before.replace(here, there)}#1,9@10`)
     assert.ok(added?.peerAddress.startsWith(`${there}/p2p/`))
     await assert.rejects(
-      register({ ...request, address: there }, () => undefined),
+      register({ ...request, address: there }, approve, () => undefined),
       { code: 'ALREADY_REGISTERED' },
     )
   })
@@ -73,14 +87,14 @@ describe('what an owner does for a producer', () => {
   it('a registration asks for gas only if the account that pays it is low, and says to restart an operator that runs', async () => {
     const keys = { dataDir: join(folder, 'gas'), passwordFile }
     const place = { ...keys, rpcUrl: chain.rpcUrl, directory: toAddress(chain.addresses.directory), address: '/ip4/203.0.113.7/tcp/9000' }
-    const request = { ...place, ownerKeyFile: keyFile, fundOperator: 0n }
+    const request = { ...place, wallet: { keyFile }, fundOperator: 0n }
     const textWith = async (count: number): Promise<string> => {
       await makeKeys({ ...keys, count, lightKdf: true })
-      return nextText(request, await register(request, () => undefined)).join('\n')
+      return nextText(request, await register(request, approve, () => undefined)).join('\n')
     }
     const low = await textWith(1)
     assert.match(low, /^Send some ETH to 0x[0-9a-f]{40}: it pays for gas\.$/m)
-    assert.match(low, /^Start the operator, or restart it if it runs already\./m)
+    assert.match(low, /^Start the operator, or restart it if it runs already:/m)
     await (await payer.sendTransaction({ to: publicKeysOf(keys.dataDir).operatorAddress, value: ETH / 2n })).wait()
     assert.doesNotMatch(await textWith(2), /for gas/)
   })

@@ -160,7 +160,7 @@ describe('announced attestations', () => {
       close()
       return isOld
     }
-    assert.deepEqual([await resumedOn('first'), await resumedOn('first'), await resumedOn('second')], [true, false, true])
+    assert.deepEqual([await resumedOn('first'), await resumedOn('first'), await resumedOn('second')], [false, false, true])
   })
 
   it('are all up to the present if peers know a heartbeat that the records lack, also in an announced slot', async (test) => {

@@ -1,0 +1,125 @@
+import { existsSync, readdirSync } from 'node:fs'
+import { type Command, InvalidArgumentError } from 'commander'
+import type { Address } from '../../../client/ids.ts'
+import { readNamed } from '../../../ethereum/keys/file-errors.ts'
+import {
+  assertSamePhrase,
+  hasKeys,
+  hasPhrase,
+  lastRegistered,
+  makeKeys,
+  missingProducers,
+  passwordOf,
+} from '../../../operator/app/account/keys.ts'
+import { isRegistered } from '../../../operator/app/account/producer.ts'
+import { producerFolders } from '../../../operator/app/folders.ts'
+import { makePrivateFolder, writeDurably } from '../../../operator/signer/files.ts'
+import { newPhrase, type RecoveryPhrase, readPhrase } from '../../../operator/signer/keys/recovery-phrase.ts'
+import { hasRecords } from '../../../operator/signer/open.ts'
+import { quoted } from '../../support/arguments.ts'
+import { ask } from '../../support/ask.ts'
+import { listenAddress, variableOf } from '../../support/flags.ts'
+import { print } from '../../support/print.ts'
+import { changedSettings, defaultDataDir, defaultPasswordFile, isGiven, settingsFile } from '../../support/settings.ts'
+import { answerTo, askAll, tell } from './questions.ts'
+import type { InitFlags } from './types.ts'
+
+/** What `register` and `run` need. */
+const NEEDED = ['rpcUrl', 'beaconUrl', 'directory', 'address', 'owner'] as const
+
+const longOf = (name: string): string => `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
+
+function phraseText({ words }: RecoveryPhrase): readonly string[] {
+  const numbered = words.split(' ').map((word, at) => `${String(at + 1).padStart(4)} ${word.padEnd(8)}`)
+  const rows = [0, 6, 12, 18].map((at) => numbered.slice(at, at + 6).join(''))
+  return [
+    '',
+    'Your recovery phrase. Write it on paper: it is not stored, and never shown again.',
+    '',
+    ...rows.map((row) => row.trimEnd()),
+    '',
+  ]
+}
+
+/** Returns the phrase that a person has kept. Throws `KeyFileError` BAD_PHRASE. */
+async function keptPhrase(dataDir: string, phraseFile: string | undefined, mayAsk: boolean): Promise<RecoveryPhrase> {
+  const check = (phrase: RecoveryPhrase): string => {
+    assertSamePhrase(dataDir, phrase)
+    return `ok recovery phrase: its first operator is ${phrase.operatorOf(1)}`
+  }
+  const given = phraseFile === undefined ? undefined : readPhrase(readNamed(phraseFile).toString('utf8'))
+  const phrase = await answerTo({ text: 'Recovery phrase (not shown)', isSecret: true, read: readPhrase, check }, given, mayAsk)
+  if (phrase !== undefined) return phrase
+  throw new InvalidArgumentError('these keys come from your recovery phrase: give --phrase-file, or type it when asked in a terminal')
+}
+
+/** Says what is left to do. */
+function nextText(dataDir: string, open: readonly string[], backupDir: string | undefined): readonly string[] {
+  const call = (name: string): string => `  openpools ${name}${dataDir === defaultDataDir() ? '' : ` --data-dir ${quoted(dataDir)}`}`
+  if (open.length > 0) return [`Not set yet: ${open.join(', ')}. Add them with:`, call('init')]
+  if (producerFolders(dataDir).every(hasRecords)) return ['Next:', call('register'), call('run')]
+  return [
+    'These keys sign nothing yet. Make sure that no other machine runs them. Then bring the shares back, and start:',
+    `${call('restore')} --from ${backupDir === undefined ? '…' : quoted(backupDir)}    # without a backup, leave --from out`,
+    call('run'),
+  ]
+}
+
+/** Does what `openpools init` promises. Writes nothing until all answers have passed. */
+export async function setUp(flags: InitFlags, called: Command): Promise<void> {
+  const { dataDir = defaultDataDir(), phraseFile, recover, lightKdf } = flags
+  const passwordFile = flags.passwordFile ?? defaultPasswordFile(dataDir)
+  const mayAsk = process.stdin.isTTY === true && flags.yes !== true
+  // A folder that cannot be read would look like one without keys.
+  if (existsSync(dataDir)) readdirSync(dataDir)
+  const isNew = !hasKeys(dataDir) && recover !== true
+  if (hasKeys(dataDir) || existsSync(passwordFile)) passwordOf(dataDir, passwordFile)
+  if (isNew && phraseFile !== undefined && existsSync(phraseFile)) {
+    throw new InvalidArgumentError(`${phraseFile} is there already: add --recover to bring its keys back, or name a new file`)
+  }
+  const answers = await askAll({ ...flags, dataDir }, called, mayAsk)
+  const { address, directory, rpcUrl: [rpcUrl] = [] } = answers
+  const file = settingsFile(dataDir)
+  // A person may have chosen another port to listen on. It stays as long as the address does.
+  const hasMoved = changedSettings(file, new Map([[variableOf('--address'), address]])) !== changedSettings(file, new Map())
+  const changes = {
+    ...answers,
+    ...(address !== undefined && hasMoved && { listen: listenAddress(address) }),
+    ...(isGiven(called, 'httpPort') && { httpPort: flags.httpPort }),
+    passwordFile: passwordFile === defaultPasswordFile(dataDir) ? undefined : passwordFile,
+  }
+  const entries = Object.entries(changes).map(([name, value]) => [variableOf(longOf(name)), value?.toString()] as const)
+  const settings = changedSettings(file, new Map(entries))
+
+  const isKept = recover === true || (!isNew && missingProducers(dataDir, flags.count).length > 0 && hasPhrase(dataDir))
+  const phrase = isNew ? newPhrase() : isKept ? await keptPhrase(dataDir, phraseFile, mayAsk) : undefined
+  const isKnown = async (operator: Address): Promise<boolean> =>
+    isKept && rpcUrl !== undefined && directory !== undefined && isRegistered({ rpcUrl, directory }, operator)
+  const count = Math.max(flags.count, recover && phrase ? await lastRegistered(phrase, isKnown) : 0)
+  makePrivateFolder(dataDir)
+  const isShown = isNew && phraseFile === undefined
+  // No key is made before its phrase has left this process.
+  if (isNew && phraseFile !== undefined) await writeDurably(phraseFile, `${phrase?.words}\n`)
+  if (isShown && phrase !== undefined && mayAsk) {
+    tell(phraseText(phrase).join('\n'))
+    await ask('Press Enter when you have written it down. ')
+  } else if (isShown && phrase !== undefined && flags.json !== true) print({ json: false, text: phraseText(phrase), data: {} })
+  const wasUsed = async (operator: Address): Promise<boolean> => recover ?? isKnown(operator)
+  const producers = await makeKeys({ dataDir, passwordFile, count, phrase, wasUsed, ...(lightKdf && { lightKdf }) })
+  await writeDurably(file, settings)
+
+  const open = NEEDED.filter((name) => answers[name] === undefined).map(longOf)
+  const hasOwnPassword = phrase !== undefined && passwordOf(dataDir, passwordFile) !== phrase.password
+  const text = [
+    ...producers.map(({ operator }) => `operator  ${operator}`),
+    `settings  ${file}`,
+    `password  ${passwordFile}`,
+    '',
+    ...(isNew && phraseFile !== undefined ? [`The recovery phrase is in ${phraseFile}. Move it off this machine.`] : []),
+    ...(hasPhrase(dataDir) ? [] : ['These keys are older than recovery phrases. Only a backup and its password bring them back.']),
+    ...(hasOwnPassword ? [`Keep the password of ${passwordFile} too: backups need it, and the phrase does not bring it back.`] : []),
+    ...nextText(dataDir, open, answers.backupDir),
+  ]
+  const data = { producers, settings: file, notSet: open, ...(isShown && !mayAsk && { phrase: phrase?.words }) }
+  print({ json: flags.json === true, text, data })
+}

@@ -1,0 +1,25 @@
+import type { Address } from '../../../client/ids.ts'
+
+/** What `init` writes into the settings file. */
+export type Answers = {
+  readonly rpcUrl?: readonly string[]
+  readonly beaconUrl?: readonly string[]
+  readonly directory?: Address
+  readonly address?: string
+  readonly owner?: Address
+  readonly ownerKeyFile?: string
+  readonly ownerPasswordFile?: string
+  readonly backupDir?: string
+}
+
+export type InitFlags = Answers & {
+  readonly dataDir?: string
+  readonly passwordFile?: string
+  readonly httpPort: number
+  readonly count: number
+  readonly recover?: true
+  readonly phraseFile?: string
+  readonly lightKdf?: true
+  readonly yes?: true
+  readonly json?: true
+}

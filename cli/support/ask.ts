@@ -1,0 +1,28 @@
+import { createInterface } from 'node:readline/promises'
+import { Writable } from 'node:stream'
+import type { KeyFiles } from '../../ethereum/keys/wallet.ts'
+import { ConfirmError } from './confirm.ts'
+
+/**
+ * Asks a question in the terminal, and returns the answer. Throws `ConfirmError` DECLINED after
+ * Ctrl-C or Ctrl-D.
+ * @param isSecret whether to hide what is typed
+ */
+export async function ask(question: string, isSecret = false): Promise<string> {
+  const output = isSecret ? new Writable({ write: (_chunk, _encoding, done) => done() }) : process.stderr
+  const terminal = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 })
+  if (isSecret) process.stderr.write(question)
+  const closed = new Promise<undefined>((resolve) => terminal.once('close', () => resolve(undefined)))
+  const answer = await Promise.race([terminal.question(question).catch(() => undefined), closed])
+  terminal.close()
+  if (isSecret || answer === undefined) process.stderr.write('\n')
+  if (answer === undefined) throw new ConfirmError('DECLINED', 'nothing was done, as the question got no answer')
+  return answer
+}
+
+/** Asks for the password of an encrypted key file, if there is a terminal and no file has it. */
+export async function withPassword(files: KeyFiles): Promise<KeyFiles> {
+  const { isEncrypted } = await import('../../ethereum/keys/wallet.ts')
+  if (files.passwordFile !== undefined || process.stdin.isTTY !== true || !isEncrypted(files.keyFile)) return files
+  return { ...files, password: await ask(`Password of ${files.keyFile} (not shown, not stored): `, true) }
+}

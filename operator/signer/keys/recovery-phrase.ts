@@ -1,0 +1,57 @@
+// Derives the keys of a data folder from one phrase (docs/decisions/0045-one-recovery-phrase.md).
+import { randomBytes } from 'node:crypto'
+import { getBytes, HDNodeWallet, Mnemonic, wordlists } from 'ethers'
+import type { Address } from '../../../client/ids.ts'
+import { KeyFileError } from '../../../ethereum/keys/errors.ts'
+import { blst } from '../../protocol/bls/backend.ts'
+import { addressOf } from '../../protocol/messages/ecdsa.ts'
+import type { NativeSecretKey } from './keystore.ts'
+
+/** The first level of all paths: "OP" in ASCII. Wallets have 44 there, and validators 12381. */
+const PURPOSE = 0x4f50
+const USES = { operatorKey: 0, peerIdentity: 1, password: 2 } as const
+
+/** The secrets of a producer that no ceremony makes. */
+export type ProducerSecrets = { readonly operatorKey: Buffer; readonly signingKey: NativeSecretKey }
+
+export type RecoveryPhrase = {
+  readonly words: string
+  /** A password for the key files. With it the phrase also opens their backups. */
+  readonly password: string
+  /** Returns the address of a producer's operator key. The first producer has the number 1. */
+  operatorOf(number: number): Address
+  secretsOf(number: number): ProducerSecrets
+  /** Returns the 32-byte seed of a peer id. */
+  peerIdentityOf(number: number): Buffer
+}
+
+/** Returns a new phrase of 24 words (BIP-39). */
+export const newPhrase = (): RecoveryPhrase => keysOf(Mnemonic.fromEntropy(randomBytes(32)))
+
+/** Reads a phrase (BIP-39). Throws `KeyFileError` BAD_PHRASE, which repeats none of its words. */
+export function readPhrase(text: string): RecoveryPhrase {
+  const words = text.toLowerCase().match(/\p{L}+/gu) ?? []
+  const refuse = (why: string) => new KeyFileError('BAD_PHRASE', `expected the recovery phrase that "openpools init" has shown, ${why}`)
+  if (words.length !== 24) throw refuse(`which has 24 words, got ${words.length}`)
+  const unknown = words.findIndex((word) => wordlists.en?.getWordIndex(word) === -1)
+  if (unknown >= 0) throw refuse(`but word ${unknown + 1} is not one of BIP-39: look for a typo`)
+  if (!Mnemonic.isValidMnemonic(words.join(' '))) throw refuse('but its checksum is wrong: check the words and their order')
+  return keysOf(Mnemonic.fromPhrase(words.join(' ')))
+}
+
+function keysOf(mnemonic: Mnemonic): RecoveryPhrase {
+  const seed = getBytes(mnemonic.computeSeed())
+  const root = HDNodeWallet.fromSeed(seed).derivePath(`m/${PURPOSE}'`)
+  // Each level is hardened (BIP-32), so no key tells anything about another.
+  const derive = (number: number, use: number): Buffer => Buffer.from(getBytes(root.derivePath(`${number}'/${use}'`).privateKey))
+  return {
+    words: mnemonic.phrase,
+    password: derive(0, USES.password).toString('base64url'),
+    operatorOf: (number) => addressOf(derive(number, USES.operatorKey)),
+    secretsOf: (number) => ({
+      operatorKey: derive(number, USES.operatorKey),
+      signingKey: blst.SecretKey.deriveMasterEip2333(seed).deriveChildEip2333(PURPOSE).deriveChildEip2333(number),
+    }),
+    peerIdentityOf: (number) => derive(number, USES.peerIdentity),
+  }
+}

@@ -1,0 +1,132 @@
+import assert from 'node:assert/strict'
+import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { parseReachable } from '../../cli/producer/init/questions.ts'
+import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
+import { sharesWithoutBackup } from '../../operator/app/last-backup.ts'
+import { createPeerIdentity, openPeerIdentity } from '../../operator/signer/keys/peer-identity.ts'
+import { createSigner, openSigner } from '../../operator/signer/open.ts'
+import { type ActiveNetwork, ETH, startActiveNetwork } from '../dapp/support/active-network.ts'
+import { startMainnet } from '../operator/unit/app/account/support.ts'
+import { openpools } from '../support/processes/operator-process.ts'
+
+describe('openpools init', () => {
+  const home = mkdtempSync(join(tmpdir(), 'openpools-home-'))
+  const [dataDir, keyFile, backup, phraseFile] = [
+    join(home, '.openpools'),
+    join(home, 'owner'),
+    join(home, 'my backup'),
+    join(home, 'phrase'),
+  ]
+  const atHome = (args: readonly string[], env = {}) => openpools(args, { HOME: home, ...env })
+  const done = async (...args: string[]) => {
+    const { status, stdout, stderr } = await atHome([...args, '--json'])
+    assert.equal(status, 0, stderr)
+    return JSON.parse(stdout)
+  }
+  let chain: ActiveNetwork
+  let network: string[]
+  let made: { readonly phrase: string; readonly producers: readonly { readonly operator: string }[] }
+
+  before(async () => {
+    chain = await startActiveNetwork()
+    writeFileSync(keyFile, (await chain.personWith(100n * ETH)).privateKey)
+    network = ['--rpc-url', chain.rpcUrl, '--directory', chain.addresses.directory]
+  })
+  after(() => {
+    chain?.close()
+    rmSync(home, { recursive: true })
+  })
+
+  it('writes nothing if an answer is wrong', async () => {
+    const { stderr } = await atHome(['init', '--rpc-url', chain.rpcUrl, '--directory', `0x${'11'.repeat(20)}`])
+    assert.match(stderr, /^openpools: .*0x1111/m)
+    assert.equal(existsSync(dataDir), false)
+  })
+
+  it('leaves nothing to type for a registration, which asks first', async () => {
+    const [port] = await freePorts({ host: '127.0.0.1', count: 1 })
+    const rest = ['--address', `/ip4/127.0.0.1/tcp/${port}`, '--owner-key-file', keyFile, '--backup-dir', backup]
+    made = await done('init', ...network, ...rest, '--count', '2', '--light-kdf')
+    for (const file of ['settings.env', 'password']) assert.equal(statSync(join(dataDir, file)).mode & 0o777, 0o600)
+    assert.match(readFileSync(join(dataDir, 'settings.env'), 'utf8'), new RegExp(`^OPENPOOLS_LISTEN=/ip4/0.0.0.0/tcp/${port}$`, 'm'))
+    const unasked = await atHome(['register'])
+    assert.match(unasked.stderr, /^Register 2 producers at .*\n {2}bond +8 ETH.*\n {2}operator 0\.1 ETH[\s\S]*add --yes/)
+    const { producers } = await done('register', '--yes')
+    assert.equal(producers.length, 2)
+    const leave = ['leave', '--producer', String(producers[0].producerId)]
+    assert.match((await atHome(leave)).stderr, /This is final[\s\S]*for gas[\s\S]*add --yes/)
+    assert.equal((await done(...leave, '--status')).standing, 'active')
+  })
+
+  it('lets flags beat the environment, and that the file', async () => {
+    const [env, flag] = [{ OPENPOOLS_BACKUP_DIR: join(home, 'env') }, ['--to', join(home, 'flag')]]
+    assert.match((await atHome(['backup', ...flag], env)).stdout, /to \S+\/flag\.$/m)
+    assert.match((await atHome(['backup'], env)).stdout, /to \S+\/env\.$/m)
+    mkdirSync(join(dataDir, 'signer/shares'), { recursive: true })
+    writeFileSync(join(dataDir, 'signer/shares/pool-1-round-0.json'), '{}')
+    assert.equal(sharesWithoutBackup(dataDir), 1)
+    assert.equal((await done('backup')).to, backup)
+    assert.equal(sharesWithoutBackup(dataDir), 0)
+  })
+
+  it('brings all producers back from the phrase, and they sign nothing until they are restored', async (t) => {
+    const next = join(home, 'next')
+    writeFileSync(phraseFile, made.phrase)
+    const back = await done('init', '--recover', '--phrase-file', phraseFile, '--data-dir', next, ...network, '--light-kdf')
+    assert.deepEqual([back.producers, back.phrase], [made.producers, undefined])
+    const password = readFileSync(join(next, 'password'), 'utf8').trim()
+    assert.deepEqual(openPeerIdentity({ dataDir: next, password }), openPeerIdentity({ dataDir, password }))
+    const folders = [next, join(next, 'producers/2')]
+    for (const folder of folders) await assert.rejects(openSigner({ dataDir: folder, password }), { code: 'PROTECTION_LOST' })
+    // A daily job must not replace the shares with nothing.
+    assert.match((await atHome(['backup', '--data-dir', next, '--to', backup])).stderr, /choose another folder/)
+    await done('restore', '--yes', '--data-dir', next, '--from', backup, '--beacon-url', (await startMainnet(t)).beaconUrl)
+    for (const folder of folders) {
+      const signer = await openSigner({ dataDir: folder, password })
+      assert.ok(Number(signer.restoredIn) > 0)
+      signer.close()
+    }
+  })
+
+  it('keeps the lines of a person, and names a bad one without its value', async () => {
+    const file = join(dataDir, 'settings.env')
+    appendFileSync(file, '# mine\nOPENPOOLS_LOG_LEVEL="debug"\n')
+    const kept = readFileSync(file, 'utf8')
+    await done('init')
+    assert.equal(readFileSync(file, 'utf8'), kept)
+    for (const [line, expected] of [
+      ['OPENPOOLS_RCP_URL=hush', 'OPENPOOLS_RCP_URL is no setting'],
+      ['OPENPOOLS_RELAY_URL=hush', 'OPENPOOLS_RELAY_URL is invalid. Expected a URL'],
+      ['hush', 'expected NAME=value'],
+    ]) {
+      writeFileSync(file, `${kept}${line}\n`)
+      const { stderr } = await atHome(['status'])
+      assert.ok(stderr.startsWith(`openpools: line ${kept.split('\n').length} of ${file}: ${expected}`), stderr)
+      assert.doesNotMatch(stderr, /hush/)
+    }
+  })
+
+  it('takes over a folder whose keys come from no phrase', async () => {
+    const [old, passwordFile] = [join(home, 'old'), join(home, 'old-password')]
+    writeFileSync(passwordFile, 'correct horse battery')
+    const keys = { dataDir: old, password: 'correct horse battery', scryptCost: 1_024 }
+    await Promise.all([createSigner(keys), createPeerIdentity(keys)])
+    const init = ['init', '--data-dir', old, '--password-file', passwordFile, '--light-kdf']
+    const { producers, phrase } = await done(...init, '--count', '2')
+    assert.deepEqual([producers.length, phrase], [2, undefined])
+    assert.match((await atHome([...init, '--recover', '--phrase-file', phraseFile])).stderr, /do not come from this recovery phrase/)
+  })
+
+  it('takes an address as people write it', () => {
+    assert.deepEqual(['203.0.113.7', 'node.example.org:9', '2001:db8::1', '[2001:db8::1]:9'].map(parseReachable), [
+      '/ip4/203.0.113.7/tcp/8640',
+      '/dns4/node.example.org/tcp/9',
+      '/ip6/2001:db8::1/tcp/8640',
+      '/ip6/2001:db8::1/tcp/9',
+    ])
+    for (const wrong of ['0.0.0.0', '1.2.3', 'http://a.example']) assert.throws(() => parseReachable(wrong))
+  })
+})
