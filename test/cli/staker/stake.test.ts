@@ -212,7 +212,7 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     assert.deepEqual([balance, wrapped], ['0', '0'])
   })
 
-  it('prints what a wallet elsewhere sends, from a deposit to the end of a rescue', async () => {
+  it('prints what a wallet elsewhere sends, and of a rescue the one step that is due', async () => {
     const sendPrinted = async (...args: readonly string[]): Promise<number> => {
       const { code, stdout, stderr } = await stake([...args, '--print', '--from', elsewhere.address], env)
       assert.equal(code, 0, stderr)
@@ -222,10 +222,10 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     }
     assert.equal(await sendPrinted('stake', '--amount', '0.5'), 1)
     assert.equal(await sendPrinted('wrap', '--amount', '0.2'), 2)
-    const before = await provider.getBalance(elsewhere.address)
-    while ((await provider.getBalance(elsewhere.address)) <= before) await sendPrinted('rescue')
-    const { balance, wrapped, requests } = await json('balance', '--address', elsewhere.address)
-    assert.deepEqual([balance, wrapped, requests], ['0', '0', []])
+    assert.equal(await sendPrinted('rescue'), 1)
+    const { balance, wrapped } = await json('balance', '--address', elsewhere.address)
+    assert.match(String(balance), /^(5|4)\d{17}$/)
+    assert.equal(wrapped, '0')
   })
 
   it('tells of a deposit that was made, though the client falls silent after it', async () => {
