@@ -5,6 +5,7 @@ import { countGas, GAS_KEPT } from '../../client/gas.ts'
 import { latest } from '../../client/network.ts'
 import { overview, valueOfShares } from '../../client/queries.ts'
 import { span } from '../../client/text.ts'
+import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
 import type { Account, Progress } from '../../upkeep/rescue/account.ts'
 import { countNow, nextCall } from '../../upkeep/rescue/count.ts'
 import { type Amount, holdingsOf } from '../../upkeep/rescue/requests.ts'
@@ -45,7 +46,8 @@ function requestOf(flags: BeaconFlags, write: (sentence: string) => void) {
 /** Prints the one step that is due. The next depends on the block that includes it. */
 async function printStep(flags: WalletFlags, { network, address }: Account, call: Call | undefined): Promise<void> {
   if (call === undefined) return console.error('no transaction is due now: call this again later')
-  const summary = ['This is the next step. Send it soon, because proofs expire, and then call this again.']
+  const [name] = Object.values(INTERFACES).flatMap((contract) => contract.parseTransaction(call)?.name ?? [])
+  const summary = [`The next step is the call ${name}. Send it soon, because proofs expire, and then call this again.`]
   await approve(flags, { provider: network.provider, address }, { summary, transactions: [call] })
 }
 
