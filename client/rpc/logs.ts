@@ -8,6 +8,10 @@ export type BlockRange = { readonly from: number; readonly to: number }
 /** Ranges that a node must accept in a row before larger ones are tried again. */
 const TAKEN_TO_GROW = 16
 
+/** Nodes refuse a range in words of their own, by HTTP status 413, or by taking too long. */
+const mayBeTooLarge = (error: unknown): boolean =>
+  answerBehind(error) !== undefined || (error instanceof ChainError && (error.code === 'TIMEOUT' || error.data.status === 413))
+
 /**
  * Pages through the logs of a range of blocks. If a node refuses a range, half of it is read, and
  * the next ranges are shorter.
@@ -31,7 +35,7 @@ export class LogPager {
       try {
         for (const log of await ask({ from: at, to: last })) logs.push(log)
       } catch (error) {
-        const isTooLarge = last > at && (answerBehind(error) !== undefined || (error instanceof ChainError && error.code === 'TIMEOUT'))
+        const isTooLarge = last > at && mayBeTooLarge(error)
         this.#taken = 0
         this.#size = isTooLarge ? Math.ceil((last - at) / 2) : this.#most
         if (isTooLarge) continue
