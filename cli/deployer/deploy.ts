@@ -20,7 +20,7 @@ type Flags = PayerFlags & {
 /** Deploys all contracts. */
 export async function deploy(flags: Flags): Promise<void> {
   const parameters = chosenParameters(flags)
-  const { address, wallet } = payerOf(flags)
+  const { address, wallet } = await payerOf(flags)
   const { provider, chain } = await connectChain(flags)
   if (flags.network !== undefined) assertSuits(flags.network, chain)
   const signer = wallet?.connect(provider)

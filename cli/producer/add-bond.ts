@@ -40,8 +40,9 @@ export function addBondCommand(): Command {
     ],
   }).action(async (flags: Flags, called: Command) => {
     const { rpcUrl: url, directory: at } = flags
-    const [keyFile, passwordFile] =
-      flags.keyFile === undefined ? [flags.ownerKeyFile, flags.ownerPasswordFile] : [flags.keyFile, flags.keyPasswordFile]
+    // A key file in the settings or the environment is that of a staker.
+    const isOwner = flags.ownerKeyFile !== undefined && called.getOptionValueSource('keyFile') !== 'cli'
+    const [keyFile, passwordFile] = isOwner ? [flags.ownerKeyFile, flags.ownerPasswordFile] : [flags.keyFile, flags.keyPasswordFile]
     const { restoreBond, restoringTransaction } = await import('../../operator/app/account/restore-bond.ts')
     const request = { rpcUrl: url, directory: at, producer: producerOf(flags, called) }
     if (flags.print) {

@@ -13,7 +13,7 @@ const DAYS_A_YEAR = 365
 const PARTS = 10 ** 12
 
 export async function showBalance(flags: OwnerFlags): Promise<void> {
-  const address = ownerOf(flags)
+  const address = await ownerOf(flags)
   const network = await connect(flags)
   const moment = await latest(network)
   const seen = await overview(network, moment)

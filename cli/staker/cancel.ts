@@ -5,7 +5,7 @@ import { costText, receiptData, say, type WalletFlags } from './connection.ts'
 
 /** Needs no network, so it also serves an owner and a deployer. */
 export async function cancel(flags: WalletFlags & { readonly nonce: number }): Promise<void> {
-  const { address, wallet } = payerOf(flags)
+  const { address, wallet } = await payerOf(flags)
   const { nonce } = flags
   const provider = await connectProvider(flags.rpcUrl)
   const summary = [`Replace the transaction with nonce ${nonce} by an empty transfer. Its fees have to be an eighth above the old ones.`]

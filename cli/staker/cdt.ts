@@ -27,7 +27,7 @@ async function positionsOf(network: Network, address: string): Promise<readonly 
 }
 
 export async function showEarned(flags: OwnerFlags): Promise<void> {
-  const address = ownerOf(flags)
+  const address = await ownerOf(flags)
   const positions = await positionsOf(await connect(flags), address)
   say(flags, positions.length === 0 ? `${address} has locked no CDT` : positions.map(positionText), { address, positions })
 }

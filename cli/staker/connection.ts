@@ -28,17 +28,17 @@ export async function connect(flags: ConnectionFlags): Promise<Network & { reado
 }
 
 /** Returns the account that a question is about. */
-export function ownerOf(flags: OwnerFlags): string {
+export async function ownerOf(flags: OwnerFlags): Promise<string> {
   if (flags.address !== undefined) return flags.address
   if (flags.keyFile === undefined) throw new StakerError('NO_ACCOUNT', 'whose account? Give --address, or --key-file')
-  return payerOf(flags).address
+  return (await payerOf(flags)).address
 }
 
 /** An account of the command line. It has no wallet with --print. */
 type Payer = Account & { readonly wallet: Wallet | undefined }
 
 export async function connectAccount(flags: WalletFlags): Promise<Payer> {
-  const { address, wallet: key } = payerOf(flags)
+  const { address, wallet: key } = await payerOf(flags)
   const network = await connect(flags)
   const wallet = key?.connect(network.provider)
   const send = (call: Call) => (wallet === undefined ? Promise.reject(new Error('--print sends nothing')) : transactAgain(wallet, call))

@@ -9,7 +9,7 @@ import { connect, connectAccount, type OwnerFlags, ownerOf, say, transact, type 
 import { periodText, requestText } from './request-text.ts'
 
 export async function showRequests(flags: OwnerFlags): Promise<void> {
-  const address = ownerOf(flags)
+  const address = await ownerOf(flags)
   const network = await connect(flags)
   const moment = await latest(network)
   const seen = await overview(network, moment)

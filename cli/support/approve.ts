@@ -3,21 +3,21 @@ import { getAddress, type Provider, type Wallet } from 'ethers'
 import { ethText, gweiText } from '../../client/amounts.ts'
 import { openWallet } from '../../ethereum/keys/wallet.ts'
 import { assertHolds } from '../../ethereum/transactions/transact.ts'
+import { withPassword } from './ask.ts'
 import { confirm } from './confirm.ts'
 import { print } from './print.ts'
 
 export type KeyFlags = { readonly keyFile?: string; readonly keyPasswordFile?: string }
 export type PayerFlags = KeyFlags & { readonly from?: string; readonly print?: true; readonly yes?: true }
 
+type Payer = { readonly address: string; readonly wallet?: Wallet }
+
 /** Returns who pays. There is no wallet with --print. Throws if the flags name no account. */
-export function payerOf({ from, keyFile, keyPasswordFile, print: isPrinted }: PayerFlags): {
-  readonly address: string
-  readonly wallet?: Wallet
-} {
+export async function payerOf({ from, keyFile, keyPasswordFile, print: isPrinted }: PayerFlags): Promise<Payer> {
   if (from !== undefined) return { address: getAddress(from) }
   if (keyFile === undefined)
     throw new InvalidArgumentError('which account pays? Give --key-file, or --print and --from for a wallet elsewhere')
-  const wallet = openWallet({ keyFile, passwordFile: keyPasswordFile })
+  const wallet = openWallet(await withPassword({ keyFile, passwordFile: keyPasswordFile }))
   return { address: wallet.address, ...(isPrinted === undefined && { wallet }) }
 }
 

@@ -244,9 +244,9 @@ export function producerOf({ dataDir: folder, producer }: Pick<ProducerFlags, 'd
   return { ...(folder !== undefined && { dataDir: folder }), ...(producer !== undefined && { id: producer }) }
 }
 /** The wallet that sends a transaction and pays its gas. */
-export const walletKeyFile = (): Option => flag('--key-file <file>', `key of the account that pays: ${KEY_FILE}`).argParser(parsePath)
+export const walletKeyFile = (): Option => setting('--key-file <file>', `key of the account that pays: ${KEY_FILE}`).argParser(parsePath)
 /** Has another name than the password of the operator's keys: one environment can have both. */
-export const walletPasswordFile = (): Option => flag('--key-password-file <file>', KEY_PASSWORD).argParser(parsePath)
+export const walletPasswordFile = (): Option => setting('--key-password-file <file>', KEY_PASSWORD).argParser(parsePath)
 export const logLevel = (): Option => setting('--log-level <level>', 'least severity to log').choices(LOG_LEVELS).default('info')
 /** For keys that are elsewhere: in a hardware wallet, or in a contract such as Safe. */
 export const printOnly = (): Option =>

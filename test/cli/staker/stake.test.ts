@@ -161,6 +161,14 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     assert.equal(await provider.getTransactionCount(address, 'pending'), 0)
   })
 
+  it('takes the wallet from the settings of a producer, whose own password is another', async () => {
+    writeFileSync(String(env.OPENPOOLS_PASSWORD_FILE), 'not that of the wallet')
+    const lines = Object.entries(env).map(([name, value]) => `${name}=${value}\n`)
+    writeFileSync(join(folder, 'settings.env'), lines.join(''))
+    const { stdout, stderr } = await stake(['requests'], { OPENPOOLS_DATA_DIR: folder })
+    assert.equal(stdout, `${address} has no open withdrawal requests\n`, stderr)
+  })
+
   it('takes a deposit; people see round amounts, programs exact ones', async () => {
     const deposited = await stake(['stake', '--yes', '--amount', '0.5'], env)
     assert.match(deposited.stdout, /^staked 0\.5 ETH; 0x\w{40} now holds 0\.5 ETH as bETH \(gas: \S+ \w+\)\n$/, deposited.stderr)
