@@ -3,7 +3,7 @@ import type { electra, phase0 } from '@lodestar/types'
 import type { Gwei, Root, Slot } from '../../client/ids.ts'
 import { logged } from '../core/background.ts'
 import { hasProposerLookahead } from '../core/forks.ts'
-import { bytesToHex, hexToBytes, toEpoch, toPublicKey, toRoot, toSlot, toValidatorIndex } from '../core/parse.ts'
+import { bytesToHex, hexToBytes, toEpoch, toNatural, toPublicKey, toRoot, toSlot, toValidatorIndex } from '../core/parse.ts'
 import {
   BeaconError,
   type BeaconNode,
@@ -86,10 +86,10 @@ export function createBeaconNode({ url, spec, log, reading = readBlocksInThread(
           duties(answer.meta().dependentRoot, answer.value(), (duty) => ({
             validatorIndex: toValidatorIndex(duty.validatorIndex),
             slot: toSlot(duty.slot),
-            committeeIndex: duty.committeeIndex,
-            committeeLength: duty.committeeLength,
-            committeesAtSlot: duty.committeesAtSlot,
-            validatorCommitteeIndex: duty.validatorCommitteeIndex,
+            committeeIndex: toNatural(duty.committeeIndex),
+            committeeLength: toNatural(duty.committeeLength),
+            committeesAtSlot: toNatural(duty.committeesAtSlot),
+            validatorCommitteeIndex: toNatural(duty.validatorCommitteeIndex),
           })),
         signal,
       })
@@ -283,16 +283,18 @@ function checkpoint({ epoch, root }: phase0.Checkpoint): Checkpoint {
 
 type ServedValidator = { readonly index: number; readonly balance: number; readonly status: string; readonly validator: phase0.Validator }
 
+const epochOrNever = (epoch: number): number => (epoch === Number.POSITIVE_INFINITY ? epoch : toEpoch(epoch))
+
 function validatorInfo({ index, balance, status, validator }: ServedValidator): ValidatorInfo {
   return {
     index: toValidatorIndex(index),
     publicKey: toPublicKey(bytesToHex(validator.pubkey)),
     status,
-    balance: BigInt(balance) as Gwei,
+    balance: BigInt(toNatural(balance)) as Gwei,
     slashed: validator.slashed,
-    activationEpoch: validator.activationEpoch,
-    exitEpoch: validator.exitEpoch,
-    withdrawableEpoch: validator.withdrawableEpoch,
+    activationEpoch: epochOrNever(validator.activationEpoch),
+    exitEpoch: epochOrNever(validator.exitEpoch),
+    withdrawableEpoch: epochOrNever(validator.withdrawableEpoch),
   }
 }
 

@@ -45,6 +45,7 @@ function hexOf(kind: string, bytes: number, value: unknown): Hex {
 export const toSlot = (value: unknown): Slot => natural('slot', value, 0) as Slot
 export const toEpoch = (value: unknown): Epoch => natural('epoch', value, 0) as Epoch
 export const toValidatorIndex = (value: unknown): ValidatorIndex => natural('validator index', value, 0) as ValidatorIndex
+export const toNatural = (value: unknown): number => natural('number', value, 0)
 export const toPoolId = (value: unknown): PoolId => natural('pool id', value, 1) as PoolId
 export const toProducerId = (value: unknown): ProducerId => natural('producer id', value, 1) as ProducerId
 export const toMemberIndex = (value: unknown): MemberIndex => natural('member index', value, 1) as MemberIndex

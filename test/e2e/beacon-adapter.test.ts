@@ -112,12 +112,12 @@ describe('beacon node adapter on a real chain', { timeout: 600_000 }, () => {
     assert.equal(data.target.epoch, Math.floor(data.slot / node.spec.slotsPerEpoch))
   })
 
-  it('gives a typed error or a possible value, whatever the node answers', async () => {
+  it('gives a typed error or a possible value, whatever the node answers', async (t) => {
     const relay = await new LyingRelay(chain.beaconUrl, new Random(1)).start()
+    t.after(() => relay.stop())
     const asked = await connectBeaconNode({ url: relay.url, log: recordingLog() })
     relay.lies = true
     const random = new Random(2)
     while (relay.spoiled < 50) assert.deepEqual((await interview(asked, { random, until: Date.now() + 1_000 })).faults, new Map())
-    relay.stop()
   })
 })

@@ -2,7 +2,7 @@ import { SLOTS_PER_EPOCH } from '@lodestar/params'
 import type { electra, gloas, phase0 } from '@lodestar/types'
 import type { Root, Slot } from '../../../client/ids.ts'
 import { BoundedMap } from '../../core/bounded-map.ts'
-import { bytesToHex, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
+import { bytesToHex, toNatural, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
 import { BeaconError, type BeaconHeaderInfo, type IncludedCommittee } from '../../core/ports/beacon.ts'
 import type { BeaconSession } from '../api/session.ts'
 import { includedCommittees } from '../attestations.ts'
@@ -111,7 +111,8 @@ export class BlockReader {
   async gasLimit(blockId: string): Promise<bigint | undefined> {
     const body = await this.body(blockId)
     if (body === undefined) return undefined
-    return BigInt('executionPayload' in body ? body.executionPayload.gasLimit : body.signedExecutionPayloadBid.message.gasLimit)
+    const { gasLimit } = 'executionPayload' in body ? body.executionPayload : body.signedExecutionPayloadBid.message
+    return BigInt(toNatural(gasLimit))
   }
 
   /** Returns the newest payload that is on the chain if this block is. Throws `BeaconError`. */
@@ -161,7 +162,7 @@ export class BlockReader {
 }
 
 function payloadInfo({ blockNumber, blockHash, timestamp }: electra.ExecutionPayload | gloas.ExecutionPayload): Payload {
-  return { number: blockNumber, hash: toRoot(bytesToHex(blockHash)), timestamp }
+  return { number: toNatural(blockNumber), hash: toRoot(bytesToHex(blockHash)), timestamp: toNatural(timestamp) }
 }
 
 function headerInfo(root: Uint8Array, header: phase0.BeaconBlockHeader): BeaconHeaderInfo {

@@ -168,7 +168,7 @@ export class ForkingChain {
    * last slot of the branch that was left, when both clients stand at the last common block.
    */
   async leaveAfter(slot: number): Promise<number> {
-    return await this.#withFailover(async () => {
+    return await this.#serially(async () => {
       const left = this.#chain
       const branch = this.#open()
       for (let at = 1; at <= slot; at++) {
@@ -192,7 +192,7 @@ export class ForkingChain {
 
   /** Makes no block until the work is done. So the beacon node forgets no state, however long the work takes. */
   standingStill<T>(work: () => Promise<T>): Promise<T> {
-    return this.#withFailover(work)
+    return this.#serially(work)
   }
 
   async stop(): Promise<void> {
@@ -205,7 +205,7 @@ export class ForkingChain {
     return this.#present.branch.chain
   }
 
-  #withFailover<T>(work: () => Promise<T>): Promise<T> {
+  #serially<T>(work: () => Promise<T>): Promise<T> {
     const turn = this.#step.then(work, work)
     this.#step = turn.catch(() => undefined)
     return turn
@@ -215,7 +215,7 @@ export class ForkingChain {
     let failures = 0
     while (this.#running) {
       const began = Date.now()
-      failures = await this.#withFailover(() => this.#slot(this.#clock.inHand + 1)).then(
+      failures = await this.#serially(() => this.#slot(this.#clock.inHand + 1)).then(
         () => 0,
         // On a busy machine the execution client may not answer in time: then a slot stays empty.
         (error: unknown) => (failures < MOST_FAILURES ? failures + 1 : Promise.reject(error)),

@@ -29,8 +29,8 @@ describe('Turns', () => {
   it('go round: at each block it is the turn of one place, for as long as a turn takes', () => {
     for (const turnBlocks of [TURN_BLOCKS, 8]) {
       for (let block = 0; block < 60; block++) {
-        const withFailover = [0, 1, 2].filter((rank) => untilTurn({ rank, count: 3, turnBlocks }, block) === 0)
-        assert.deepEqual(withFailover, [Math.floor(block / turnBlocks) % 3])
+        const inTurn = [0, 1, 2].filter((rank) => untilTurn({ rank, count: 3, turnBlocks }, block) === 0)
+        assert.deepEqual(inTurn, [Math.floor(block / turnBlocks) % 3])
       }
     }
   })
