@@ -85,7 +85,8 @@ function decode({ contract, method }: Call, answer: string): unknown {
     const [first] = outputs
     return outputs.length === 1 && first !== undefined ? plain(values[0], first) : named(values, outputs)
   } catch (cause) {
-    throw new ChainError('MALFORMED', `${contract}.${method}: expected its return values, got ${answer.slice(0, 80)}`, {}, { cause })
+    const message = `${contract}.${method}: expected its return values, got ${answer.slice(0, 80)}`
+    throw new ChainError('MALFORMED', message, { hasNoCode: answer === '0x' }, { cause })
   }
 }
 

@@ -258,8 +258,9 @@ function idsUpTo(last: { readonly producerId: number; readonly poolId: number })
 
 /**
  * Returns whether a client refuses to answer because it no longer has a state or old events.
- * Each client has its own words for it.
+ * Each client has its own words for it. A deployment takes several blocks, and their states cannot
+ * be read either.
  */
 function isGone(error: unknown): boolean {
-  return error instanceof ChainError && error.code === 'REFUSED' && !isRevert(error)
+  return error instanceof ChainError && (error.data.hasNoCode === true || (error.code === 'REFUSED' && !isRevert(error)))
 }

@@ -3,7 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { BrowserProvider } from 'ethers'
 import { network } from 'hardhat'
+import { openNetwork } from '../../../../../client/network.ts'
 import { ChainError } from '../../../../../client/rpc/errors.ts'
 import { toAddress, toPoolId, toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { NetworkStore } from '../../../../../operator/adapters/chain/network-store.ts'
@@ -36,7 +38,8 @@ async function begin(t: TestContext) {
   const connection = await network.create()
   t.after(() => connection.close())
   const world = await startNetwork(connection)
-  return { world, chain: new SimulatedChain(connection, world.addresses.directory), store: newStore(t), helpers: connection.networkHelpers }
+  const [chain, provider] = [new SimulatedChain(connection, world.addresses.directory), new BrowserProvider(connection.provider as never)]
+  return { world, chain, provider, store: newStore(t), helpers: connection.networkHelpers }
 }
 
 const idsOf = ({ producers }: NetworkState): readonly number[] => [...producers.keys()]
@@ -209,6 +212,22 @@ test('while the client lacks the final block’s state, what was saved serves, o
   assert.deepEqual(idsOf(restarted.final.state), [1, 2])
   await restored.poll()
   assert.deepEqual(restored.final.state, await chain.all(chain.final))
+})
+
+test('a final block in the middle of the deployment stops neither a start nor the head', async (t) => {
+  const { world, chain, store, helpers, provider } = await begin(t)
+  const { deploymentBlock } = await openNetwork(provider, world.addresses.directory)
+  chain.final = deploymentBlock - 1
+  const early = await chain.follow(store)
+  await world.register()
+  chain.final = deploymentBlock + 1
+  await early.poll()
+  const late = await chain.follow(newStore(t))
+  assert.deepEqual([idsOf(early.head.state), idsOf(late.head.state)], [[1], [1]])
+  chain.final = await helpers.time.latestBlock()
+  await helpers.mine()
+  await Promise.all([early.poll(), late.poll()])
+  assert.deepEqual([idsOf(early.final.state), idsOf(late.final.state)], [[1], [1]])
 })
 
 test('on a new disk, a pool has its duties although the client lacks the final state', async (t) => {
