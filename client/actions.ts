@@ -2,6 +2,7 @@ import { dataLength } from 'ethers'
 import { cutBatch } from './batch.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
 import type { Network } from './network.ts'
+import { type Overview, type Position, stakeOf } from './queries.ts'
 import { isRefusal } from './rpc/revert.ts'
 
 /** A transaction that any wallet, Safe or script can send. */
@@ -25,6 +26,23 @@ export const depositWrapped = (network: Network, amount: bigint, receiver: strin
  */
 export const requestWithdrawal = (network: Network, amount: bigint): Call =>
   call(network, ['withdrawalQueue', 'requestWithdrawal', [amount]])
+
+/**
+ * Asks for `amount` (wei) of an account's whole stake in ETH. Its bETH goes first. If that is too
+ * little, a first call unwraps the missing wbETH.
+ */
+export function withdraw(
+  network: Network,
+  seen: Overview,
+  held: Position & { readonly address: string },
+  amount: bigint | 'all',
+): readonly Call[] {
+  // The stake grows until a block takes the request, and more than the balance asks for all.
+  const asked = amount === 'all' ? 2n * stakeOf(seen, held) : amount
+  const missing = (asked * seen.shares + seen.pooled - 1n) / seen.pooled - held.shares
+  const unwrapped = missing < held.wrapped ? missing : held.wrapped
+  return [...(unwrapped > 0n ? [unwrap(network, unwrapped, held.address)] : []), requestWithdrawal(network, asked)]
+}
 
 /** Sends `receiver` the ETH that was set aside for requests of the sender. */
 export const claim = (network: Network, requestIds: readonly bigint[], receiver: string): Call =>

@@ -1,5 +1,4 @@
-import { id, type Log, zeroPadValue } from 'ethers'
-import { interfaceOf } from './contracts.ts'
+import { dataSlice, id, type Log, zeroPadValue } from 'ethers'
 import { countOf, type Moment, type Network, timeOfBlock } from './network.ts'
 import { logsOf } from './rpc/logs.ts'
 
@@ -64,24 +63,27 @@ export const isYearly = ({ secondsPerEpoch }: Pick<Network, 'secondsPerEpoch'>, 
   secondsPerEpoch >= EPOCH && days >= 0.9
 
 /**
- * bETH that an account got, or gave away if negative: both in shares, and in wei at the price of
- * that moment.
+ * Stake that an account got, or gave away if negative, as bETH or as wbETH: both in shares, and in
+ * wei at the price of that moment. A transfer of wbETH tells no price, so it has no `amount`.
  */
-export type Movement = { readonly time: number; readonly shares: bigint; readonly amount: bigint }
+export type Movement = { readonly time: number; readonly shares: bigint; readonly amount?: bigint | undefined }
 
-const TOPICS = [id('Transfer(address,address,uint256)'), id('SharesTransferred(address,address,uint256)')]
+const TRANSFER = id('Transfer(address,address,uint256)')
+const SHARES = id('SharesTransferred(address,address,uint256)')
+/** The event of ERC-4626 that follows a mint of wbETH. Its first word is the amount in wei. */
+const DEPOSIT = id('Deposit(address,address,uint256,uint256)')
 
-/**
- * Returns all movements of an account's bETH, the oldest first. Each has two events, one after the
- * other.
- */
+const wordOf = ({ data }: Log): bigint => BigInt(dataSlice(data, 0, 32))
+
+/** Returns all movements of an account's bETH and wbETH, the oldest first. */
 export async function movements(network: Network, { block }: Moment, account: string): Promise<readonly Movement[]> {
   const { provider, addresses, deploymentBlock } = network
   const topic = zeroPadValue(account, 32)
+  const address = [addresses.stakingPool, addresses.wrappedBondEther]
   const range = { from: deploymentBlock, to: block.number }
   const [sent, received] = await Promise.all([
-    logsOf(provider, { address: addresses.stakingPool, topics: [TOPICS, topic] }, range),
-    logsOf(provider, { address: addresses.stakingPool, topics: [TOPICS, null, topic] }, range),
+    logsOf(provider, { address, topics: [[TRANSFER, SHARES], topic] }, range),
+    logsOf(provider, { address, topics: [[TRANSFER, SHARES, DEPOSIT], null, topic] }, range),
   ])
   const times = new Map<number, Promise<number>>()
   const timeOf = (number: number): Promise<number> => {
@@ -89,19 +91,38 @@ export async function movements(network: Network, { block }: Moment, account: st
     times.set(number, time)
     return time
   }
+  // The event after a transfer has the other unit: the shares of bETH, or the wei of new wbETH.
   const read = (logs: readonly Log[], sign: bigint) =>
     logs.flatMap((log, place) => {
+      if (log.topics[0] !== TRANSFER) return []
       const next = logs[place + 1]
-      if (log.topics[0] !== TOPICS[0] || next === undefined) return []
-      return [{ log, amount: sign * wordOf(log), shares: sign * wordOf(next) }]
+      const other = next === undefined || next.topics[0] === TRANSFER ? undefined : sign * wordOf(next)
+      if (log.address === addresses.wrappedBondEther) return [{ log, shares: sign * wordOf(log), amount: other }]
+      return [{ log, shares: other ?? 0n, amount: sign * wordOf(log) }]
     })
   const all = [...read(sent, -1n), ...read(received, 1n)].sort((a, b) => a.log.blockNumber - b.log.blockNumber || a.log.index - b.log.index)
-  return Promise.all(all.map(async ({ log, amount, shares }) => ({ time: await timeOf(log.blockNumber), amount, shares })))
+  // Wrapping and unwrapping move the same shares out and in. The stake stays as it is.
+  const kept: typeof all = []
+  for (const each of all) {
+    const last = kept.at(-1)
+    if (last?.log.transactionHash === each.log.transactionHash && last.shares === -each.shares) kept.pop()
+    else kept.push(each)
+  }
+  return Promise.all(kept.map(async ({ log, amount, shares }) => ({ time: await timeOf(log.blockNumber), amount, shares })))
 }
 
-const wordOf = (log: Log): bigint => interfaceOf('stakingPool').parseLog(log)?.args[2] ?? 0n
+/**
+ * Returns the value (wei) of shares at a time between two prices. A gain flows into the price over
+ * time, and is taken as even here. A loss comes at once, with the later count.
+ */
+function valueBetween({ time, shares }: Movement, before: PricePoint, after: PricePoint): bigint {
+  const [first, last] = [(shares * before.pooled) / before.shares, (shares * after.pooled) / after.shares]
+  if (time >= after.time) return last
+  if (time <= before.time || after.pooled * before.shares < before.pooled * after.shares) return first
+  return first + ((last - first) * BigInt(time - before.time)) / BigInt(after.time - before.time)
+}
 
-/** What an account's bETH earned between two counts. */
+/** What an account's stake earned between two counts. */
 export type Gain = {
   readonly time: number
   /** Wei. Negative is a loss. */
@@ -111,22 +132,25 @@ export type Gain = {
 }
 
 /**
- * Returns what bETH has earned until each count, and until `now`, the oldest first. A gain is what
- * the balance grew by beyond what came in and went out. So all gains together are the balance of
- * today, plus all that went out, less all that came in.
+ * Returns what a stake has earned until each count, and until `now`, the oldest first. A gain is
+ * what the balance grew by beyond what came in and went out. So all gains together are the balance
+ * of today, plus all that went out, less all that came in.
  */
 export function gains(points: readonly PricePoint[], moved: readonly Movement[], now: PricePoint): readonly Gain[] {
   const found: Gain[] = []
   let [place, shares, balance] = [0, 0n, 0n]
+  // A share begins at one wei.
+  let before: PricePoint = { time: moved[0]?.time ?? 0, pooled: 1n, shares: 1n }
   for (const point of [...points.filter(({ time }) => time < now.time), now]) {
     let paidIn = 0n
     for (let next = moved[place]; next !== undefined && next.time <= point.time; next = moved[++place]) {
       shares += next.shares
-      paidIn += next.amount
+      paidIn += next.amount ?? valueBetween(next, before, point)
     }
     const value = (shares * point.pooled) / point.shares
     const gain = value - balance - paidIn
     balance = value
+    before = point
     if (shares > 0n || paidIn !== 0n) found.push({ time: point.time, gain, balance })
   }
   return found

@@ -87,6 +87,9 @@ export async function position(network: Network, { block, ask }: Moment, account
 /** Returns the value (wei) of shares, rounded down as the contracts round. */
 export const valueOfShares = ({ pooled, shares }: Pick<Overview, 'pooled' | 'shares'>, owned: bigint): bigint => (owned * pooled) / shares
 
+/** Returns the value (wei) of an account's bETH and wbETH together. */
+export const stakeOf = (seen: Overview, { shares, wrapped }: Position): bigint => valueOfShares(seen, shares + wrapped)
+
 /** Where a withdrawal request stands. */
 export type Stage =
   /** It waits for the next count. */

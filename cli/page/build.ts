@@ -18,8 +18,12 @@ const config: InlineConfig = {
 export async function buildPage(): Promise<readonly PageFile[]> {
   const built = await build({ ...config, define: { SOURCE: JSON.stringify(sourceOfPage()) } })
   if (!('output' in built)) throw new Error('expected one build, got several')
-  return built.output.map((file) => ({
+  const files = built.output.map((file) => ({
     name: file.fileName,
     content: file.type === 'chunk' ? file.code : Buffer.from(file.source).toString(),
   }))
+  // Safe lists a page as an app only with this file.
+  const iconPath = files.find(({ name }) => name.endsWith('.svg'))?.name
+  const manifest = { name: 'Open Pools', description: 'Stake any amount of ETH, and take it back.', iconPath }
+  return [...files, { name: 'manifest.json', content: JSON.stringify(manifest) }]
 }

@@ -58,6 +58,9 @@ export class NodeProvider extends JsonRpcProvider {
 export const walletTransport = (wallet: Eip1193Provider): Transport => ({
   request: (method, params) =>
     wallet.request({ method, params: [...params] }).catch((error: unknown) => {
-      throw refusalOf(method, Object(error))
+      // MetaMask says "Internal JSON-RPC error", and has the node's own error inside.
+      const { data } = Object(error)
+      const inner = [data?.originalError, data?.cause, data].find((each) => typeof each?.message === 'string')
+      throw refusalOf(method, inner ?? Object(error))
     }),
 })

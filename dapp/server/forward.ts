@@ -15,11 +15,13 @@ const METHODS = new Set([
   'eth_getBlockByNumber',
   'eth_getCode',
   'eth_getLogs',
+  'eth_getTransactionByHash',
+  'eth_getTransactionCount',
   'eth_getTransactionReceipt',
   'eth_maxPriorityFeePerGas',
 ])
-/** Methods that the page's test account needs. Only a local chain is asked for them. */
-const SENDING = new Set(['eth_sendRawTransaction', 'eth_getTransactionCount'])
+/** The method that the page's test account needs. Only a local chain is asked for it. */
+const SENDING = 'eth_sendRawTransaction'
 const PATIENCE_MS = 30_000
 /** Milliseconds after which the next client is asked too. */
 const NEXT_MS = 5_000
@@ -48,7 +50,7 @@ export async function forward(body: string, { rpcUrls, isLocal }: Passage): Prom
     const failures = all.map(({ id }) => failure(id, code, message))
     return JSON.stringify(Array.isArray(asked.data) ? failures : failures[0])
   }
-  const unknown = all.find(({ method }) => !METHODS.has(method) && !(isLocal && SENDING.has(method)))
+  const unknown = all.find(({ method }) => !METHODS.has(method) && !(isLocal && method === SENDING))
   if (unknown !== undefined) return failAll(UNKNOWN_METHOD, `this page may not call ${unknown.method}: use your wallet`)
   try {
     const ask = (rpcUrl: string): Promise<Answer> => post(rpcUrl, JSON.stringify(asked.data))

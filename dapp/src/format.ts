@@ -1,4 +1,4 @@
-import { formatEther, parseEther } from 'ethers'
+import { formatEther } from 'ethers'
 import type { Period } from '../../client/wait-times.ts'
 
 const GROUPS = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
@@ -18,12 +18,6 @@ export function ethColumn(wei: bigint, digits = 6): string {
   const size = wei < 0n ? -wei : wei
   const [whole = '0', fraction = ''] = formatEther(size).split('.')
   return `${wei < 0n ? '−' : ''}${GROUPS.format(BigInt(whole))}.${fraction.padEnd(digits, '0').slice(0, digits)}`
-}
-
-/** Reads what a person typed: "1.5", "1,5" or " 2 ". Undefined if it is no amount of ETH. */
-export function parseAmount(text: string): bigint | undefined {
-  const plain = text.trim().replace(/^(\d+),(\d+)$/, '$1.$2')
-  return /^(\d+\.?\d{0,18}|\.\d{1,18})$/.test(plain) ? parseEther(plain) : undefined
 }
 
 export const percent = (part: number): string => `${(part * 100).toFixed(2)} %`

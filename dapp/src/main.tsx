@@ -1,12 +1,20 @@
 import { render } from 'preact'
 import { App } from './app.tsx'
 import { start } from './state.ts'
+import { connectOnly } from './wallet.ts'
+
+async function show(page: HTMLElement): Promise<void> {
+  if (window.top !== window) {
+    // Another website could have people click here unseen. Only some web hosts can forbid that.
+    page.append('Open Pools works in a window of its own only, or as an app in Safe.')
+    if (window.top !== window.parent) return
+    const { safeAbove } = await import('./safe.ts')
+    await connectOnly(await safeAbove())
+    page.replaceChildren()
+  }
+  render(<App />, page)
+  await start()
+}
 
 const page = document.getElementById('page')
-if (window.top !== window) {
-  // Another website could have people click here unseen. Only some web hosts can forbid that.
-  page?.append('Open Pools works in a window of its own only.')
-} else if (page !== null) {
-  render(<App />, page)
-  void start()
-}
+if (page !== null) void show(page)

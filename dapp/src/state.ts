@@ -1,18 +1,15 @@
 import { batch, computed, signal, useSignal, useSignalEffect } from '@preact/signals'
 import type { AbstractProvider } from 'ethers'
 import { useRef } from 'preact/hooks'
-import type { Call } from '../../client/actions.ts'
 import { ClientError } from '../../client/errors.ts'
 import { type PricePoint, prices } from '../../client/history.ts'
 import { isLocalChain } from '../../client/local-chain.ts'
 import { latest, type Moment, type Network, openNetwork } from '../../client/network.ts'
-import { type Overview, overview, type Position, position, valueOfShares } from '../../client/queries.ts'
+import { type Overview, overview, type Position, position, stakeOf } from '../../client/queries.ts'
 import { explain } from '../../client/refusals.ts'
-import { gasLimitOf } from '../../client/rpc/gas-limit.ts'
 import { JsonRpc } from '../../client/rpc/json-rpc.ts'
 import { NodeProvider } from '../../client/rpc/provider.ts'
-import { type ReceiptError, waitForReceipt } from '../../client/rpc/receipt.ts'
-import { type Connection, connection, isBusy, isDeclined, nodeOf, readChainId, reconnect, sendOne, sendTogether } from './wallet.ts'
+import { connection, nodeOf, reconnect } from './wallet.ts'
 
 /** `network.json`, beside the page: which network it is for. */
 type Settings = {
@@ -52,8 +49,8 @@ let readAt = 0
 /** The chain's time now, in seconds: the last block's, and what has passed since. */
 export const chainTime = (): number => (now.value?.time ?? 0) + (performance.now() - readAt) / 1_000
 
-/** Wei of bETH, at the last block. */
-export const balance = computed(() => (now.value && account.value ? valueOfShares(now.value, account.value.shares) : 0n))
+/** The account's whole stake at the last block, in wei: its bETH and its wbETH. */
+export const balance = computed(() => (now.value && account.value ? stakeOf(now.value, account.value) : 0n))
 
 /** The chain that this page is for. */
 export const chainId = computed(() => (settings.value === undefined ? undefined : BigInt(settings.value.chainId)))
@@ -185,83 +182,4 @@ export async function start(): Promise<void> {
   document.addEventListener('visibilitychange', () => {
     if (!document.hidden) void refresh()
   })
-}
-
-/** Most transactions are in a block within a minute. */
-const RECEIPT_PATIENCE_MS = 600_000
-const DISAGREE = 'Your wallet’s node names other contracts than the node of this page: one of them lies. Nothing was sent.'
-const LATE = 'Ethereum has not taken this transaction yet. Your wallet shows what became of it.'
-const FAILED = 'The transaction was included, but the contract refused it. Only the network fee was paid.'
-
-/**
- * Asks the wallet for its chain: some change it and say nothing. ETH that is sent on another chain
- * is lost.
- */
-async function assertChain(wallet: Connection): Promise<void> {
-  const id = await readChainId(wallet.provider)
-  if (id === chainId.value) return
-  connection.value = { ...wallet, chainId: id }
-  throw new Error('Your wallet has changed its network. Nothing was sent.')
-}
-
-const agreed = new WeakMap<Connection['provider'], Network>()
-
-/**
- * Asks the wallet's node too which contracts belong to the network. Otherwise one node that lies
- * could have people send their ETH to anybody.
- */
-async function assertSameContracts(wallet: Connection, known: Network): Promise<void> {
-  const { provider } = wallet
-  if (agreed.get(provider) === known) return
-  const { addresses } = await openNetwork(nodeOf(wallet), known.addresses.directory)
-  const names = Object.keys(addresses) as (keyof Network['addresses'])[]
-  if (names.some((name) => addresses[name] !== known.addresses[name])) throw new Error(DISAGREE)
-  agreed.set(provider, known)
-}
-
-/** What a button is doing. */
-export type Step = 'proving' | 'signing' | 'sent'
-
-/** Transactions that are known now, or that follow from one another. */
-export type Calls = readonly Call[] | AsyncIterable<Call>
-
-/**
- * Sends transactions, in one batch if the wallet can, and reads the chain again. What a contract
- * would refuse is refused here, before the wallet asks for a signature.
- */
-export async function send(calls: Calls, wallet: Connection, onStep: (step: Step) => void): Promise<void> {
-  const known = network.value
-  if (known === undefined) return
-  const { provider } = known
-  const check = (call: Call) => provider.call({ ...call, from: wallet.account })
-  const isStepwise = Symbol.asyncIterator in calls
-  const all = isStepwise ? [] : calls
-  const [first] = all
-  if (first !== undefined) await check(first)
-  onStep(isStepwise ? 'proving' : 'signing')
-  await assertChain(wallet)
-  await assertSameContracts(wallet, known)
-  // A wallet makes one transaction of a batch. Only an approval with its call is sure to fit.
-  const isSent = all.length === 2 && first?.to !== all[1]?.to && (await sendTogether(wallet, all, () => onStep('sent')))
-  if (isSent === 'failed') throw new Error(FAILED)
-  for await (const call of isSent ? [] : calls) {
-    // Some clients estimate gas for calls that revert. This one tells the reason.
-    await check(call)
-    const [estimate, head] = await Promise.all([provider.estimateGas({ ...call, from: wallet.account }), provider.getBlock('latest')])
-    onStep('signing')
-    await assertChain(wallet)
-    const hash = await sendOne(wallet, call, gasLimitOf({ estimate, blockGasLimit: head?.gasLimit }))
-    onStep('sent')
-    await waitForReceipt(provider, hash, { patienceMs: RECEIPT_PATIENCE_MS }).catch((error: ReceiptError) => {
-      // The wallet may have replaced it by another, for a higher fee.
-      throw new Error(error.code === 'REVERTED' ? FAILED : LATE)
-    })
-    if (isStepwise) onStep('proving')
-  }
-  await refresh()
-}
-
-export function reasonFor(error: unknown): string {
-  if (isDeclined(error)) return 'You declined in your wallet. Nothing was sent.'
-  return isBusy(error) ? 'Your wallet has a question for you already. Open it and answer.' : explain(error)
 }

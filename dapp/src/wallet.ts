@@ -2,6 +2,8 @@ import { signal } from '@preact/signals'
 import { type Eip1193Provider, getAddress, isAddress, isHexString, toQuantity } from 'ethers'
 import { createStore } from 'mipd'
 import type { Call } from '../../client/actions.ts'
+import { ChainError } from '../../client/rpc/errors.ts'
+import type { Outcome } from '../../client/rpc/inclusion.ts'
 import { NodeProvider, walletTransport } from '../../client/rpc/provider.ts'
 import { sleep } from '../../client/rpc/sleep.ts'
 
@@ -22,14 +24,36 @@ export type Connection = {
   readonly chainId: bigint
 }
 
-const store = createStore()
-/** Wallets in this browser, as they announce themselves (EIP-6963). */
-export const wallets = signal(store.getProviders())
-store.subscribe((found) => {
-  wallets.value = found
-})
+/** A wallet that the person can choose. */
+export type Wallet = {
+  readonly info: { readonly uuid: string; readonly rdns: string; readonly name: string; readonly icon?: string }
+  readonly provider: Provider
+}
 
-export type Wallet = (typeof wallets.value)[number]
+/** The `rdns` of the wallet that this page offers on a local chain. */
+export const TEST_ACCOUNT = 'open-pools.test-account'
+
+const store = createStore()
+const INJECTED = { uuid: 'window.ethereum', rdns: 'window.ethereum', name: 'Browser wallet' }
+/** The Safe that shows this page. Then there is no other choice. */
+let only: Wallet | undefined
+
+/** Wallets in this browser. */
+export const wallets = signal<readonly Wallet[]>([])
+
+/**
+ * Lists the wallets that announce themselves (EIP-6963), and one that is `window.ethereum` only.
+ */
+export function findWallets(): void {
+  const announced = store.getProviders()
+  const { ethereum } = window as { readonly ethereum?: Provider }
+  const isOther = typeof ethereum?.request === 'function' && !announced.some(({ provider }) => provider === ethereum)
+  wallets.value = only === undefined ? [...announced, ...(isOther ? [{ info: INJECTED, provider: ethereum }] : [])] : [only]
+}
+findWallets()
+store.subscribe(findWallets)
+// The browsers of some wallet apps set `window.ethereum` after the page has loaded.
+addEventListener('ethereum#initialized', findWallets)
 
 export const connection = signal<Connection | undefined>(undefined)
 
@@ -92,6 +116,13 @@ export async function connect(wallet: Wallet): Promise<void> {
   stored((storage) => storage.setItem(LAST_WALLET, wallet.info.rdns))
 }
 
+/** Connects a wallet, and offers no other. */
+export function connectOnly(wallet: Wallet): Promise<void> {
+  only = wallet
+  findWallets()
+  return connect(wallet)
+}
+
 /** What a wallet takes at most to tell whether the page may see its account. */
 const PATIENCE_MS = 500
 
@@ -100,16 +131,15 @@ const PATIENCE_MS = 500
  * later than the page.
  */
 export async function reconnect(): Promise<void> {
-  const last = stored((storage) => storage.getItem(LAST_WALLET))
   const tryNow = async () => {
+    const last = stored((storage) => storage.getItem(LAST_WALLET))
     const wallet = wallets.value.find(({ info }) => info.rdns === last)
     if (wallet === undefined || connection.value !== undefined) return
     const now = await read(wallet, 'eth_accounts').catch(() => undefined)
     connection.value ??= now
     watch(wallet)
   }
-  if (last === null) return
-  store.subscribe(() => void tryNow())
+  wallets.subscribe(() => void tryNow())
   await Promise.race([tryNow(), sleep(PATIENCE_MS)])
 }
 
@@ -130,41 +160,49 @@ const nodeProviders = new WeakMap<Provider, Map<bigint, NodeProvider>>()
 /** Returns what asks the node behind a wallet. It is the same for the same wallet and chain. */
 export function nodeOf({ provider, chainId }: Connection): NodeProvider {
   const byChain = nodeProviders.get(provider) ?? new Map<bigint, NodeProvider>()
-  const known = byChain.get(chainId) ?? new NodeProvider(walletTransport(provider), chainId)
+  const request = async (method: string, params: readonly unknown[]) => {
+    // The person may change the chain while the page waits. Its nonces would tell of a
+    // cancellation.
+    const now = connection.value
+    if (now?.provider === provider && now.chainId !== chainId) throw new ChainError('OTHER_CHAIN', 'the wallet uses another chain now')
+    return walletTransport(provider).request(method, params)
+  }
+  const known = byChain.get(chainId) ?? new NodeProvider({ request }, chainId)
   nodeProviders.set(provider, byChain.set(chainId, known))
   return known
 }
 
-/** Has the wallet sign and send a call. Returns the hash of the transaction. */
-export async function sendOne({ provider, account, chainId }: Connection, { to, data, value }: Call, gas: bigint): Promise<string> {
-  const transaction = { from: account, to, data, value: toQuantity(value), gas: toQuantity(gas), chainId: toQuantity(chainId) }
+/** Has the wallet sign and send a call. Without `gas` the wallet sets the limit. Returns a hash. */
+export async function sendOne({ provider, account, chainId }: Connection, { to, data, value }: Call, gas?: bigint): Promise<string> {
+  const limit = gas === undefined ? {} : { gas: toQuantity(gas) }
+  const transaction = { from: account, to, data, value: toQuantity(value), chainId: toQuantity(chainId), ...limit }
   const hash: unknown = await provider.request({ method: 'eth_sendTransaction', params: [transaction] })
   if (!isHexString(hash, 32)) throw new Error(`${STRANGE} Look in your wallet whether it has sent the transaction.`)
   return hash
 }
 
-const BATCH_POLL_MS = 500
-/** EIP-5792: below this a batch is still on its way, and from `BATCH_FAILED` on it failed. */
-const [BATCH_DONE, BATCH_FAILED] = [200, 300]
-
-/** Tells whether a wallet sends several calls as one, all or nothing (EIP-5792). */
-async function canBatch({ provider, account, chainId }: Connection): Promise<boolean> {
+/**
+ * Tells whether an account sends several calls as one, all or nothing (EIP-5792). An account that
+ * is only "ready" would need an upgrade (EIP-7702). This page asks nobody for that.
+ */
+export async function canBatch({ provider, account, chainId }: Connection): Promise<boolean> {
   const id = toQuantity(chainId)
   try {
     const found = (await provider.request({ method: 'wallet_getCapabilities', params: [account, [id]] })) as Record<
       string,
       { readonly atomic?: { readonly status?: string } }
     >
-    return ['supported', 'ready'].includes(found[id]?.atomic?.status ?? '')
+    return found[id]?.atomic?.status === 'supported'
   } catch {
     return false
   }
 }
 
-/** Sends calls as one batch. Returns false if the wallet has no batches: then nothing was sent. */
-export async function sendTogether(wallet: Connection, calls: readonly Call[], onSent: () => void): Promise<boolean | 'failed'> {
-  if (!(await canBatch(wallet))) return false
-  const { provider, account, chainId } = wallet
+/** Errors of EIP-5792, EIP-1193 and JSON-RPC that refuse a batch as such. 5750 is an upgrade. */
+const NO_BATCH = new Set<unknown>([5700, 5710, 5740, 5750, 5760, 4200, -32_601, -32_602])
+
+/** Sends calls as one batch, and returns its id. Undefined if the wallet sends no batch. */
+export async function sendBatch({ provider, account, chainId }: Connection, calls: readonly Call[]): Promise<string | undefined> {
   const batch = {
     version: '2.0.0',
     from: account,
@@ -172,14 +210,23 @@ export async function sendTogether(wallet: Connection, calls: readonly Call[], o
     atomicRequired: true,
     calls: calls.map(({ to, data, value }) => ({ to, data, value: toQuantity(value) })),
   }
-  const { id } = (await provider.request({ method: 'wallet_sendCalls', params: [batch] })) as { readonly id: string }
-  onSent()
-  for (;;) {
-    const { status } = (await provider.request({ method: 'wallet_getCallsStatus', params: [id] })) as { readonly status: number }
-    if (status >= BATCH_FAILED) return 'failed'
-    if (status >= BATCH_DONE) return true
-    await sleep(BATCH_POLL_MS)
+  try {
+    const answer = await provider.request({ method: 'wallet_sendCalls', params: [batch] })
+    // The first version of EIP-5792 returns the id alone.
+    return String(answer?.id ?? answer)
+  } catch (error) {
+    if (NO_BATCH.has(codeOf(error))) return undefined
+    throw error
   }
+}
+
+/** Outcomes by the first digit of a status of EIP-5792. A status of 1xx is pending. */
+const OUTCOMES: Readonly<Record<number, Outcome>> = { 2: 'done', 4: 'replaced', 5: 'failed', 6: 'failed' }
+
+/** Asks the wallet what became of a batch. Undefined while it is pending. */
+export async function batchOutcome({ provider }: Connection, id: string): Promise<Outcome | undefined> {
+  const { status } = (await provider.request({ method: 'wallet_getCallsStatus', params: [id] })) as { readonly status: number }
+  return OUTCOMES[Math.floor(status / 100)]
 }
 
 /** Asks the wallet to list a token (EIP-747). */

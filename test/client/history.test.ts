@@ -45,7 +45,10 @@ describe('gains', () => {
         [0n, (ETH * 1_003n) / 1_000n],
       ],
     )
-    const [sum, paidIn] = [found.reduce((total, { gain }) => total + gain, 0n), moved.reduce((total, { amount }) => total + amount, 0n)]
+    const [sum, paidIn] = [
+      found.reduce((total, { gain }) => total + gain, 0n),
+      moved.reduce((total, { amount = 0n }) => total + amount, 0n),
+    ]
     assert.equal(sum + paidIn, found.at(-1)?.balance)
   })
 
@@ -54,6 +57,20 @@ describe('gains', () => {
     assert.deepEqual(
       found.map(({ gain }) => gain),
       [0n, -ETH / 100n, 0n],
+    )
+  })
+
+  it('take a transfer of wbETH at the price between the counts around it', () => {
+    const [first, second] = [at(1, 1_000_000), at(3, 1_020_000)]
+    const got = { time: (first.time + second.time) / 2, shares: ETH }
+    assert.deepEqual(
+      gains([first], [got], second).map(({ gain }) => gain),
+      [ETH / 100n],
+    )
+    // A loss comes at once, with the count.
+    assert.deepEqual(
+      gains([first], [got], at(3, 980_000)).map(({ gain }) => gain),
+      [-ETH / 50n],
     )
   })
 

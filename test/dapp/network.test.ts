@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { type BaseWallet, formatEther } from 'ethers'
+import { eth } from '../../dapp/src/format.ts'
 import { Cdt__factory } from '../../typechain-types/factories/contracts/tokens/Cdt__factory.ts'
+import { WrappedBondEther__factory } from '../../typechain-types/factories/contracts/tokens/WrappedBondEther__factory.ts'
 import { g1, newKey, operatorSignature, proofOfPossession } from '../support/contracts/signatures.ts'
 import { randomWallet } from '../support/randomness.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from './support/active-network.ts'
@@ -165,6 +167,8 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
   it('offers only the way out when the network has ended', async () => {
     await (await chain.stakingPool.connect(person).deposit({ value: 2n * ETH })).wait()
     await (await chain.withdrawalQueue.connect(person).requestWithdrawal(ETH / 2n)).wait()
+    const wrapper = WrappedBondEther__factory.connect(chain.addresses.wrappedBondEther, person)
+    await (await wrapper.depositEth(person.address, { value: ETH })).wait()
     await chain.toEpoch(BigInt(await chain.epochNow()) + 1_001n)
     await chain.windDown.declare()
     await visit.to('stake')
@@ -172,6 +176,9 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
     assert.equal(await visit.page.getByRole('link', { name: 'Stake' }).count(), 0)
     const before = await chain.provider.getBalance(person.address)
     await visit.button('Take my ETH').waitFor()
+    // The part that is shown has that of wbETH in it.
+    const parts = await Promise.all([person.address, wrapper].map((owner) => chain.windDown.redeemable(owner)))
+    await visit.says(`${eth(parts.reduce((sum, part) => sum + part))} ETH`)
     await visit.tabTo('Take my ETH')
     await visit.page.keyboard.press('Enter')
     await visit.says('Done. The ETH is in your account.')

@@ -38,7 +38,8 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     chain?.close()
   })
 
-  const balanceOf = () => StakingPool__factory.connect(chain.addresses.stakingPool, chain.provider).balanceOf(person.address)
+  const pool = () => StakingPool__factory.connect(chain.addresses.stakingPool, chain.provider)
+  const balanceOf = () => pool().balanceOf(person.address)
   it('takes a stake by keyboard alone, and says before what would be refused', async () => {
     await visit.says('Balances proven')
     await visit.tabTo('Connect')
@@ -63,11 +64,11 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
   })
 
   it('says that nothing was sent when the person declines', async () => {
-    visit.wallet.declines = true
+    visit.wallet.declinesAfter = 0
     await visit.page.getByLabel('Amount').fill('1')
     await visit.button('Stake 1 ETH').click()
     await visit.says('You declined in your wallet. Nothing was sent.')
-    visit.wallet.declines = false
+    visit.wallet.declinesAfter = Number.POSITIVE_INFINITY
   })
 
   it('names the wrong network, and switches', async () => {
@@ -124,19 +125,19 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
   })
 
   it('turns bETH into wbETH, with one signature if the wallet has batches', async () => {
-    visit.wallet.hasBatches = true
+    visit.wallet.atomic = 'supported'
     await visit.to('stake')
     await visit.page.getByText('Turn bETH into wbETH, or back').click()
     await visit.page.getByLabel('From bETH to wbETH').fill('0.25')
     await visit.button('Turn into wbETH').click()
     await visit.says('Done. It is wbETH now.')
     assert.equal(visit.wallet.batches, 1)
-    await visit.says(/and 0.2\d+ wbETH, worth 0.2\d+ ETH/)
+    await visit.says(/held as 1\.2\d+ bETH and 0\.2\d+ wbETH/)
   })
 
   it('asks for a withdrawal, shows its steps, and claims it', async () => {
     await visit.to('withdraw')
-    await visit.says(/You have 1\.2/)
+    await visit.says(/You have 1\.5/)
     const asked = visit.wallet.asked
     await visit.tabTo('Amount')
     await visit.page.keyboard.type('0.5')
@@ -177,18 +178,14 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await chain.earn(ETH / 1_000n)
     await chain.count()
     await visit.to('withdraw')
-    await visit.says('You also have 0.2')
-    await visit.page.getByText('Turn bETH into wbETH, or back').click()
-    const wrapped = visit.page.locator('details')
-    await wrapped.getByRole('button', { name: 'Max' }).click()
-    await visit.button('Turn into bETH').click()
-    await visit.page.getByText('You also have').waitFor({ state: 'detached' })
+    await visit.says(/You have 1\.0/)
     // The last count's gain flows into the balance meanwhile.
     await visit.button('Max').click()
     await chain.pass(HOUR)
     await visit.button(/^Ask for/).click()
     await visit.says('are on the list below.')
     assert.equal(await balanceOf(), 0n)
+    assert.equal(await pool().sharesOf(chain.addresses.wrappedBondEther), 0n)
   })
 
   it('stakes all but the gas, for wbETH', async () => {
@@ -198,7 +195,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await visit.page.getByLabel('wbETH').check()
     await visit.button('Max').click()
     await visit.button(/^Stake 0\.9/).click()
-    await visit.says(/and 0\.\d+ wbETH, worth 0\.9/)
+    await visit.says(/held as 0\.\d+ wbETH/)
     const left = await chain.provider.getBalance(person.address)
     assert.ok(left > 0n && left < ETH / 50n, `expected some gas, got ${left} wei`)
   })
@@ -277,12 +274,12 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     assert.equal(visit.wallet.asked, asked)
   })
 
-  it('does not wait for ever for a transaction that the wallet has replaced', async () => {
+  it('lets the person stop waiting for a transaction that no block takes', async () => {
     const tab = await visit.tab()
     await tab.page.clock.install()
     await tab.to('stake')
     await tab.connect()
-    tab.wallet.replaces = true
+    tab.wallet.broadcast = async () => undefined
     await tab.page.getByLabel('Amount').fill('1')
     // A request that fails says nothing about the transaction.
     let failed = 0
@@ -293,7 +290,8 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await until('more requests for the receipt', () => failed > 2, 30_000)
     await tab.says('Waiting for Ethereum')
     await tab.page.clock.fastForward('11:00')
-    await tab.says('Ethereum has not taken this transaction yet.')
+    await tab.button('Stop waiting').click()
+    await tab.says('Ethereum has not taken this transaction yet, but it still can.')
     await tab.page.close()
   })
 

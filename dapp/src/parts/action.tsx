@@ -1,7 +1,9 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
+import { useEffect, useRef } from 'preact/hooks'
 import { chainName } from '../format.ts'
-import { type Calls, chainId, isWrongChain, now, reasonFor, type Step, send } from '../state.ts'
+import { type Calls, reasonFor, type Step, send } from '../send.ts'
+import { chainId, isWrongChain, now } from '../state.ts'
 import { type Connection, connection, switchChain } from '../wallet.ts'
 import { chooseWallet } from './wallet-button.tsx'
 
@@ -9,6 +11,33 @@ const STEPS: Readonly<Record<Step, string>> = {
   proving: 'Proving all balances …',
   signing: 'Confirm in your wallet …',
   sent: 'Waiting for Ethereum …',
+}
+
+/** Most transactions are in a block within a minute. */
+const LATE_MS = 60_000
+const STOPPED = 'Ethereum has not taken this transaction yet, but it still can. Look in your wallet before you try again.'
+
+/** Explains a long wait for a block, and lets the person end it. */
+function LongWait({ onStop }: { readonly onStop: () => void }) {
+  const isLate = useSignal(false)
+  useEffect(() => {
+    const timer = setTimeout(() => {
+      isLate.value = true
+    }, LATE_MS)
+    return () => clearTimeout(timer)
+  }, [])
+  if (!isLate.value) return null
+  return (
+    <>
+      <p class="note">
+        No block has it yet. Its fee may be low, or your Safe needs more signatures. Do not send it again: it stays valid, even if you close
+        this page.
+      </p>
+      <button type="button" class="quiet" onClick={onStop}>
+        Stop waiting
+      </button>
+    </>
+  )
 }
 
 type Choices = {
@@ -34,6 +63,7 @@ type Choices = {
 export function Action({ children, calls, refusal, isWaiting = false, isSecond = false, isHidden = false, onDone }: Choices) {
   const step = useSignal<Step | undefined>(undefined)
   const [failure, done] = [useSignal(''), useSignal('')]
+  const waiting = useRef<AbortController>(undefined)
   const wallet = connection.value
   const run = async (task: () => Promise<void>) => {
     ;[failure.value, done.value] = ['', '']
@@ -48,9 +78,11 @@ export function Action({ children, calls, refusal, isWaiting = false, isSecond =
     run(async () => {
       // The button is disabled while the calls are made.
       step.value = 'signing'
-      await send(await calls(connected), connected, (next) => {
+      waiting.current = new AbortController()
+      const onStep = (next: Step) => {
         step.value = next
-      })
+      }
+      await send(await calls(connected), connected, { onStep, signal: waiting.current.signal })
       done.value = onDone()
     })
 
@@ -64,7 +96,8 @@ export function Action({ children, calls, refusal, isWaiting = false, isSecond =
   }
   const [label, onClick] = button()
   const canSend = now.value !== undefined && refusal === undefined && !isWaiting && step.value === undefined
-  const said = failure.value || refusal
+  // The balance may show a transaction before this button has heard of it.
+  const said = failure.value || (step.value === undefined ? refusal : undefined)
   const outcome = (
     <p class={said ? 'refusal' : 'done'} role="status">
       {said || done.value}
@@ -86,6 +119,7 @@ export function Action({ children, calls, refusal, isWaiting = false, isSecond =
       >
         {label}
       </button>
+      {step.value === 'sent' && <LongWait onStop={() => waiting.current?.abort(new Error(STOPPED))} />}
       {outcome}
     </div>
   )

@@ -1,7 +1,8 @@
 import type { Signal } from '@preact/signals'
-import { formatEther } from 'ethers'
 import { useId } from 'preact/hooks'
+import { exactEth } from '../../../client/amounts.ts'
 import { eth } from '../format.ts'
+import { amountText, meaningsOf } from '../typed-amount.ts'
 
 type Choices = {
   readonly label: string
@@ -16,9 +17,10 @@ type Choices = {
 /** A field for an amount, with what there is and a button for all of it. */
 export function Amount({ label, unit, text, held, most }: Choices) {
   const id = useId()
-  const takeAll = async () => {
-    text.value = formatEther(await most()).replace(/\.0$/, '')
+  const fill = (wei: bigint) => {
+    text.value = amountText(wei)
   }
+  const meanings = meaningsOf(text.value)
   return (
     <div class="amount">
       <div class="row">
@@ -41,9 +43,19 @@ export function Amount({ label, unit, text, held, most }: Choices) {
           }}
         />
         <span class="unit">{unit}</span>
-        <button type="button" onClick={() => void takeAll()} disabled={!held}>
+        <button type="button" onClick={() => void most().then(fill)} disabled={!held}>
           Max
         </button>
+      </div>
+      <div class="meanings" role="status">
+        {meanings.length === 0 && /[^\s.,]/.test(text.value) && <p class="refusal">Enter an amount of {unit}, such as 1.5.</p>}
+        {meanings.length > 1 && <p>Which do you mean?</p>}
+        {meanings.length > 1 &&
+          meanings.map((wei) => (
+            <button key={String(wei)} type="button" onClick={() => fill(wei)}>
+              {exactEth(wei)} {unit}
+            </button>
+          ))}
       </div>
     </div>
   )

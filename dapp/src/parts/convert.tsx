@@ -1,7 +1,9 @@
 import { useSignal } from '@preact/signals'
 import { unwrap, wrap } from '../../../client/actions.ts'
-import { eth, parseAmount } from '../format.ts'
-import { account, balance, network } from '../state.ts'
+import { valueOfShares } from '../../../client/queries.ts'
+import { eth } from '../format.ts'
+import { account, balance, network, now } from '../state.ts'
+import { parseAmount } from '../typed-amount.ts'
 import { Action } from './action.tsx'
 import { Amount } from './amount.tsx'
 
@@ -9,17 +11,13 @@ type Token = 'bETH' | 'wbETH'
 const OTHER = { bETH: 'wbETH', wbETH: 'bETH' } as const satisfies Record<Token, Token>
 
 /** Turns bETH into wbETH, and back. */
-export function Convert({ first = 'bETH' }: { readonly first?: Token }) {
-  const [from, text] = [useSignal<Token>(first), useSignal('')]
-  const [known, held] = [network.value, account.value]
-  if (known === undefined || held === undefined || (balance.value === 0n && held.wrapped === 0n)) return null
-  const most = from.value === 'bETH' ? balance.value : held.wrapped
+export function Convert() {
+  const [from, text] = [useSignal<Token>('bETH'), useSignal('')]
+  const [known, seen, held] = [network.value, now.value, account.value]
+  if (known === undefined || seen === undefined || held === undefined || balance.value === 0n) return null
+  const most = from.value === 'bETH' ? valueOfShares(seen, held.shares) : held.wrapped
   const amount = parseAmount(text.value)
-  const refusal = () => {
-    if (text.value === '') return undefined
-    if (amount === undefined) return 'Enter an amount, such as 1.5.'
-    return amount > most ? `You have ${eth(most)} ${from.value}.` : undefined
-  }
+  const refusal = amount !== undefined && amount > most ? `You have ${eth(most)} ${from.value}.` : undefined
   const turn = () => {
     from.value = OTHER[from.value]
     text.value = ''
@@ -32,7 +30,7 @@ export function Convert({ first = 'bETH' }: { readonly first?: Token }) {
         Other way round
       </button>
       <Action
-        refusal={refusal()}
+        refusal={refusal}
         isWaiting={!amount}
         calls={({ account: owner }) => {
           if (amount === undefined) return []

@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals'
-import { network, reasonFor } from '../state.ts'
+import { reasonFor } from '../send.ts'
+import { network } from '../state.ts'
 import { type Verdict, verify } from '../verify.ts'
 
 /** Compares the deployment with the source that this page was built from. */

@@ -1,8 +1,10 @@
 import { signal } from '@preact/signals'
 import { useRef } from 'preact/hooks'
 import { shortAddress } from '../format.ts'
-import { isWrongChain, network, reasonFor } from '../state.ts'
-import { type Connection, connect, connection, disconnect, showToken, type Wallet, wallets } from '../wallet.ts'
+import { reasonFor } from '../send.ts'
+import { isWrongChain, network } from '../state.ts'
+import { type Connection, connect, connection, disconnect, findWallets, showToken, TEST_ACCOUNT, type Wallet, wallets } from '../wallet.ts'
+import { NoWallet } from './no-wallet.tsx'
 
 const TOKENS = [
   ['bETH', 'stakingPool'],
@@ -15,6 +17,7 @@ const refusal = signal<string | undefined>(undefined)
 /** Opens the list of wallets, from anywhere on the page. */
 export function chooseWallet(): void {
   refusal.value = undefined
+  findWallets()
   document.querySelector<HTMLDialogElement>('#wallets')?.showModal()
 }
 
@@ -48,15 +51,13 @@ export function WalletButton() {
       <dialog id="wallets" ref={dialog} aria-labelledby="wallets-title">
         <h2 id="wallets-title">{wallet === undefined ? 'Choose your wallet' : wallet.name}</h2>
         {wallet !== undefined && <p class="address">{wallet.account}</p>}
-        {wallet === undefined && wallets.value.length === 0 && (
-          <p>This browser has no Ethereum wallet. Install one and reload this page. On a phone, open this page inside your wallet app.</p>
-        )}
-        {wallet === undefined && (
+        {wallet === undefined && wallets.value.every(({ info }) => info.rdns === TEST_ACCOUNT) && <NoWallet />}
+        {wallet === undefined && wallets.value.length > 0 && (
           <ul class="wallets">
             {wallets.value.map((found) => (
               <li key={found.info.uuid}>
                 <button type="button" onClick={() => void choose(found)}>
-                  <img src={found.info.icon} alt="" width="28" height="28" />
+                  {found.info.icon !== undefined && <img src={found.info.icon} alt="" width="28" height="28" />}
                   {found.info.name}
                 </button>
               </li>

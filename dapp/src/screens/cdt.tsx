@@ -1,12 +1,13 @@
 import { useSignal } from '@preact/signals'
 import { claimCdt, lockCdt, unlockCdt } from '../../../client/actions.ts'
 import { type CdtPosition, cdtPositions } from '../../../client/queries.ts'
-import { day, eth, parseAmount } from '../format.ts'
+import { day, eth } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { Amount } from '../parts/amount.tsx'
 import { ConnectFirst } from '../parts/connect-first.tsx'
 import { Fact } from '../parts/fact.tsx'
 import { chainTime, network, now, useReading } from '../state.ts'
+import { parseAmount } from '../typed-amount.ts'
 import { connection } from '../wallet.ts'
 
 function Position({ position }: { readonly position: CdtPosition }) {
@@ -48,11 +49,7 @@ export function Cdt() {
   const isEnded = now.value?.isEnded === true
   // After the end there is no fee to share.
   const held = isEnded ? 0n : (found?.held ?? 0n)
-  const refusal = () => {
-    if (text.value === '') return undefined
-    if (amount === undefined) return 'Enter an amount of CDT, such as 100.'
-    return amount > held ? `You have ${eth(held)} CDT.` : undefined
-  }
+  const refusal = amount !== undefined && amount > held ? `You have ${eth(held)} CDT.` : undefined
   return (
     <>
       <section class="hero">
@@ -78,7 +75,7 @@ export function Cdt() {
             {held > 0n && <Amount label="Amount" unit="CDT" text={text} held={held} most={async () => held} />}
             <Action
               isHidden={held === 0n}
-              refusal={refusal()}
+              refusal={refusal}
               isWaiting={!amount}
               calls={() => (amount === undefined ? [] : lockCdt(known, amount))}
               onDone={() => {

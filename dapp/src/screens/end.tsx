@@ -6,7 +6,6 @@ import { Action } from '../parts/action.tsx'
 import { ConnectFirst } from '../parts/connect-first.tsx'
 import { Fact } from '../parts/fact.tsx'
 import { type Account, account, balance, network, useReading } from '../state.ts'
-import { connection } from '../wallet.ts'
 
 /** Wei. Less is not worth its gas. */
 const DUST = 10n ** 12n
@@ -42,8 +41,7 @@ function Rest({ held, asked, redeemable }: Left & { readonly held: Account }) {
       <dl class="facts inside">
         {claimable > 0n && <Fact name="Set aside for you">{eth(claimable)} ETH</Fact>}
         {waiting > 0n && <Fact name="Open requests, which end now">{eth(waiting)} ETH</Fact>}
-        {held.wrapped > 0n && <Fact name="wbETH">{eth(held.wrapped)}</Fact>}
-        <Fact name="Your stake">{eth(balance.value)} bETH</Fact>
+        <Fact name="Your stake">{eth(balance.value)} ETH</Fact>
         <Fact name="Your part of the ETH that has arrived">{eth(redeemable)} ETH</Fact>
       </dl>
       <Action
@@ -60,11 +58,17 @@ function Rest({ held, asked, redeemable }: Left & { readonly held: Account }) {
 
 /** The only screen for stakers when the network is wound down. */
 export function End() {
-  const left = useReading(async (_, at, seen): Promise<Left | undefined> => {
-    const owner = connection.value?.account
-    if (owner === undefined) return undefined
-    const [asked, redeemable] = await Promise.all([requests(at, seen, owner, MOST), at.ask<bigint>('windDown', 'redeemable', owner)])
-    return { asked, redeemable }
+  const left = useReading(async ({ addresses }, at, seen): Promise<Left | undefined> => {
+    if (account.value === undefined) return undefined
+    const { address, wrapped } = account.value
+    const [asked, own, ofWrapper, wrapperShares] = await Promise.all([
+      requests(at, seen, address, MOST),
+      at.ask<bigint>('windDown', 'redeemable', address),
+      at.ask<bigint>('windDown', 'redeemable', addresses.wrappedBondEther),
+      at.ask<bigint>('stakingPool', 'sharesOf', addresses.wrappedBondEther),
+    ])
+    // The contract of wbETH never redeems, so its holders share all that is due to it.
+    return { asked, redeemable: own + (wrapperShares === 0n ? 0n : (ofWrapper * wrapped) / wrapperShares) }
   })
   const held = account.value
   return (

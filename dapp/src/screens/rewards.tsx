@@ -23,9 +23,9 @@ function csvOf(gains: readonly Gain[]): string {
 
 let last: { readonly key: string; readonly moved: Promise<readonly Movement[]> } | undefined
 
-/** Looks through the events of the past again only after the account has moved some bETH. */
-function movementsOf(known: Network, at: Moment, { address, shares }: Account): Promise<readonly Movement[]> {
-  const key = `${address}/${shares}`
+/** Looks through the events of the past again only after the account has moved some stake. */
+function movementsOf(known: Network, at: Moment, { address, shares, wrapped }: Account): Promise<readonly Movement[]> {
+  const key = `${address}/${shares}/${wrapped}`
   if (last?.key !== key) {
     const moved = movements(known, at, address)
     last = { key, moved }

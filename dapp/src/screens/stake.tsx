@@ -3,17 +3,21 @@ import { deposit, depositWrapped } from '../../../client/actions.ts'
 import { GAS_KEPT } from '../../../client/gas.ts'
 import { valueOfShares } from '../../../client/queries.ts'
 import { depositRefusal } from '../../../client/refusals.ts'
-import { eth, parseAmount } from '../format.ts'
+import { eth } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { Amount } from '../parts/amount.tsx'
 import { Convert } from '../parts/convert.tsx'
 import { Facts } from '../parts/facts.tsx'
 import { LiveBalance } from '../parts/live-balance.tsx'
 import { account, balance, network, now } from '../state.ts'
+import { parseAmount } from '../typed-amount.ts'
 import { connection } from '../wallet.ts'
 
 /** "Max" is rounded down to this: 0.0001 ETH. */
 const STEP = 10n ** 14n
+
+/** Wei of bETH that are not worth a word. Rounding leaves them behind. */
+const DUST = 10n ** 12n
 
 /**
  * Returns the most that can be staked: what the account has, less the gas, and no more than fits
@@ -28,8 +32,8 @@ async function most(): Promise<bigint> {
 }
 
 const TOKENS = [
-  { token: 'bETH', title: 'LiveBalance balance', note: 'You see your rewards arrive. Best for most people.' },
-  { token: 'wbETH', title: 'LiveBalance price', note: 'The number stays, its worth grows. For other apps.' },
+  { token: 'bETH', title: 'Growing balance', note: 'You see your rewards arrive. Best for most people.' },
+  { token: 'wbETH', title: 'Growing price', note: 'The number stays, its worth grows. For other apps.' },
 ] as const
 
 export function Stake() {
@@ -39,13 +43,12 @@ export function Stake() {
   const amount = parseAmount(text.value)
 
   const refusal = () => {
-    if (text.value === '' || known === undefined || seen === undefined) return undefined
-    if (amount === undefined) return 'Enter an amount of ETH, such as 1.5.'
+    if (amount === undefined || known === undefined || seen === undefined) return undefined
     const refused = depositRefusal(known, seen, amount)
     if (refused !== undefined) return refused
     return held !== undefined && amount >= held.ether ? 'Your account has too little ETH for this and the network fee.' : undefined
   }
-  const wrapped = seen !== undefined && held !== undefined && held.wrapped > 0n ? valueOfShares(seen, held.wrapped) : 0n
+  const plain = seen !== undefined && held !== undefined ? valueOfShares(seen, held.shares) : 0n
   return (
     <>
       {balance.value > 0n || (connection.value !== undefined && held === undefined) ? (
@@ -59,9 +62,10 @@ export function Stake() {
           <p>It earns Ethereum’s staking rewards. Taking it back can take weeks, and you can lose some or all of it.</p>
         </section>
       )}
-      {wrapped > 0n && (
+      {held !== undefined && held.wrapped > 0n && (
         <p class="aside">
-          and <span class="number">{eth(held?.wrapped ?? 0n)}</span> wbETH, worth <span class="number">{eth(wrapped)}</span> ETH
+          held as {plain >= DUST && `${eth(plain)} bETH and `}
+          {eth(held.wrapped)} wbETH
         </p>
       )}
       <section class="card">

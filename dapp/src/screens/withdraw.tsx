@@ -1,15 +1,15 @@
 import { useSignal } from '@preact/signals'
-import { claims, requestWithdrawal } from '../../../client/actions.ts'
+import { claims, withdraw } from '../../../client/actions.ts'
 import { requests, type WithdrawalRequest } from '../../../client/queries.ts'
 import { requestRefusal } from '../../../client/refusals.ts'
 import { readyPeriod, type Waits, waits } from '../../../client/wait-times.ts'
-import { day, eth, parseAmount, period } from '../format.ts'
+import { day, eth, period } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { Amount } from '../parts/amount.tsx'
-import { Convert } from '../parts/convert.tsx'
 import { CountNow } from '../parts/count-now.tsx'
 import { calendarOf, save } from '../save.ts'
 import { account, balance, history, network, now, useReading } from '../state.ts'
+import { parseAmount } from '../typed-amount.ts'
 import { connection } from '../wallet.ts'
 
 /** Returns how long a request for `amount` (wei) takes, as far as the chain tells. */
@@ -111,8 +111,7 @@ export function Withdraw() {
   }
   // The balance grows while somebody types: all of it is asked for by its last known value.
   const refusal = () => {
-    if (text.value === '' || known === undefined || seen === undefined || held === undefined) return undefined
-    if (amount === undefined) return 'Enter an amount of ETH, such as 1.5.'
+    if (amount === undefined || known === undefined || seen === undefined || held === undefined) return undefined
     return requestRefusal(known, seen, { amount, balance: balance.value })
   }
   const expected = useReading(waits)
@@ -122,7 +121,7 @@ export function Withdraw() {
   })
   const open = asked?.filter(({ stage }) => stage !== 'ready') ?? []
   const hasNothing = held !== undefined && balance.value === 0n
-  const hasWrapped = held !== undefined && held.wrapped > 0n
+  const calls = known && seen && held && amount ? withdraw(known, seen, held, amount === all.value ? 'all' : amount) : []
   return (
     <>
       <section class="hero">
@@ -130,7 +129,7 @@ export function Withdraw() {
         <p>Ask for any amount. You can claim it as soon as it is here.</p>
       </section>
       <Claim requests={asked ?? []} />
-      {hasNothing && asked?.length === 0 && !hasWrapped && (
+      {hasNothing && asked?.length === 0 && (
         <section class="card empty">
           <p>You have nothing staked yet.</p>
           <a href="#stake">Stake ETH</a>
@@ -141,15 +140,14 @@ export function Withdraw() {
         {held !== undefined && !hasNothing && expected !== undefined && refusal() === undefined && (
           <p class="note">{patience(amount ?? balance.value, expected)}</p>
         )}
+        {calls.length > 1 && refusal() === undefined && (
+          <p class="note">This turns wbETH into bETH on the way. Your wallet may ask you twice.</p>
+        )}
         <Action
           isHidden={hasNothing}
           refusal={refusal()}
           isWaiting={!amount}
-          calls={() => {
-            if (known === undefined || amount === undefined) return []
-            // More than the balance asks for all of it.
-            return [requestWithdrawal(known, amount === all.value ? 2n * amount : amount)]
-          }}
+          calls={() => calls}
           onDone={() => {
             text.value = ''
             return `Done. Your ${eth(amount ?? 0n)} ETH are on the list below.`
@@ -158,14 +156,6 @@ export function Withdraw() {
           Ask for {amount ? eth(amount) : 'your'} ETH
         </Action>
       </section>
-      {hasWrapped && (
-        <section>
-          <p class="note">
-            You also have <span class="number">{eth(held.wrapped)}</span> wbETH. Turn it into bETH first, then ask for it here.
-          </p>
-          <Convert first="wbETH" />
-        </section>
-      )}
       {open.length > 0 && (
         <section>
           <h2>Your requests</h2>

@@ -6,7 +6,7 @@ import { countCalls } from '../../../dapp/server/count-calls.ts'
 import { servePage } from '../../../dapp/server/serve.ts'
 import { openBrowser } from './browser.ts'
 import { assertKeyboard, assertReadable } from './checks.ts'
-import { installWallet } from './wallet.ts'
+import { installWallet, type Presence } from './wallet.ts'
 
 /** The name of what has the focus. */
 const FOCUSED = "document.activeElement.labels?.[0]?.textContent ?? document.activeElement.textContent ?? ''"
@@ -21,6 +21,14 @@ type Choices = {
   /** The server then proves counts. */
   readonly beaconUrl?: string
 }
+export type TabChoices = {
+  readonly person?: BaseWallet
+  readonly presence?: Presence
+  readonly isPhone?: boolean
+  /** Without a server the page is a folder on a web host, and the wallet answers all questions. */
+  readonly hasServer?: boolean
+}
+export type Tab = Awaited<ReturnType<Visit['tab']>>
 export type Visit = Awaited<ReturnType<typeof openVisit>>
 
 /** Serves the page, and opens it in a browser with one tab and one wallet. */
@@ -31,11 +39,12 @@ export async function openVisit({ chainId, directory, rpcUrl, beaconUrl, person 
     beaconUrl === undefined ? {} : { countCall: countCalls({ directory, rpcUrls: [rpcUrl], beaconUrls: [beaconUrl] }, ended.signal) }
   const server = await servePage({ files: async () => files, directory, rpcUrls: [rpcUrl], ...prover })
 
-  /** Opens a tab with a wallet of its own, for the same person. */
-  const tab = async () => {
-    const page: Page = await browser.newPage()
+  /** Opens a tab with a wallet of its own, by default for the same person. */
+  const tab = async ({ person: owner = person, presence, isPhone = false, hasServer = true }: TabChoices = {}) => {
+    const page: Page = await browser.newPage(isPhone ? { isMobile: true, hasTouch: true, viewport: { width: 360, height: 740 } } : {})
     page.setDefaultTimeout(30_000)
-    const wallet = await installWallet(page, person, toQuantity(chainId))
+    if (!hasServer) await page.route('**/network.json', (route) => route.fulfill({ json: { chainId: Number(chainId), directory } }))
+    const wallet = await installWallet(page, owner, toQuantity(chainId), presence)
     const button = (name: string | RegExp) => page.getByRole('button', { name })
     return {
       page,
@@ -76,6 +85,7 @@ export async function openVisit({ chainId, directory, rpcUrl, beaconUrl, person 
 
   return {
     ...first,
+    url: server.url,
     files,
     browser,
     complaints,

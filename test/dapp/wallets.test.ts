@@ -1,0 +1,281 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { after, afterEach, before, describe, it } from 'node:test'
+import { type BaseWallet, parseEther, type TransactionLike } from 'ethers'
+import type { Page } from 'playwright-core'
+import { StakingPool__factory } from '../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
+import { WrappedBondEther__factory } from '../../typechain-types/factories/contracts/tokens/WrappedBondEther__factory.ts'
+import { until } from '../support/adapters/wait.ts'
+import { CHROMIUM } from './support/browser.ts'
+import { startNetwork, type TestNetwork } from './support/network.ts'
+import { createSafe, openAsSafeApp } from './support/safe.ts'
+import { openVisit, type Tab, type TabChoices, type Visit } from './support/visit.ts'
+import { type RpcError, UPGRADE_DECLINED } from './support/wallet.ts'
+
+const ETH = parseEther('1')
+const HOUR = 3_600
+
+/** Each test has a person and a tab of its own, on one chain and in one browser. */
+describe('the page with real wallets', {
+  skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
+}, () => {
+  let chain: TestNetwork
+  let visit: Visit
+  let stranger: BaseWallet
+  const pages: Page[] = []
+
+  before(async () => {
+    chain = await startNetwork()
+    stranger = await chain.personWith(100n * ETH)
+    visit = await openVisit({ ...chain, directory: chain.addresses.directory, person: stranger })
+    await visit.page.close()
+  })
+  afterEach(() => Promise.all(pages.splice(0).map((page) => page.close())))
+  after(async () => {
+    await visit?.close()
+    chain?.close()
+  })
+
+  const pool = (person = stranger) => StakingPool__factory.connect(chain.addresses.stakingPool, person)
+  const wrapper = (person = stranger) => WrappedBondEther__factory.connect(chain.addresses.wrappedBondEther, person)
+  const newTab = async (choices: TabChoices = {}, ether = 10n * ETH) => {
+    const person = await chain.personWith(ether)
+    const tab = await visit.tab({ person, ...choices })
+    pages.push(tab.page)
+    return { ...tab, person }
+  }
+  const enter = async (tab: Tab, screen = 'stake') => {
+    await tab.to(screen)
+    await tab.connect()
+  }
+  const stake = async (tab: Tab, amount: string) => {
+    await tab.page.getByLabel('Amount').fill(amount)
+    await tab.button(`Stake ${amount} ETH`).click()
+  }
+  /** Lets the page's clock run ahead of its polls, until it says something. */
+  const saysSoon = async ({ page }: Tab, text: string) => {
+    for (let polls = 0; polls < 300 && !(await page.getByText(text).isVisible()); polls++) {
+      await page.clock.fastForward(2_000)
+      await page.waitForTimeout(100)
+    }
+    assert.ok(await page.getByText(text).isVisible(), `expected "${text}", got "${await page.locator('main').textContent()}"`)
+  }
+  const gain = async (amount: bigint) => {
+    await chain.pass(20 * HOUR)
+    await chain.earn(amount)
+    await chain.count()
+  }
+
+  it('stakes though a count or another deposit comes between the estimate and the block', async (t) => {
+    const tab = await newTab()
+    await enter(tab)
+    const { broadcast } = tab.wallet
+    // The deposit that makes 31 ETH free notes the time, and that costs more gas.
+    const gap = parseEther('30.95') - (await pool().freeEther())
+    const comings = { '0.1': () => pool().deposit({ value: gap }), '0.2': () => gain(gap) }
+    for (const [amount, comeFirst] of Object.entries(comings)) {
+      const undo = await chain.remember()
+      const estimates: bigint[] = []
+      const estimate = async () => estimates.push(await pool(tab.person).deposit.estimateGas({ value: parseEther(amount) }))
+      tab.wallet.broadcast = async (signed, transaction) => {
+        await estimate()
+        await comeFirst()
+        await estimate()
+        t.diagnostic(`gas before and after: ${estimates.join(', ')}; limit: ${transaction.gasLimit}`)
+        return broadcast(signed, transaction)
+      }
+      await stake(tab, amount)
+      await tab.says(`Done. ${amount} ETH are staked`).finally(undo)
+      const [first = 0n, needed = 0n] = estimates
+      assert.ok(needed > first, 'expected a bare estimate to be too little')
+      await tab.page.reload()
+    }
+  })
+
+  it('follows a deposit that is sped up or cancelled, in the public pool or sent in private', async () => {
+    const tab = await newTab()
+    await tab.page.clock.install()
+    await enter(tab)
+    for (const [isPublic, isCancelled, amount] of [
+      [true, false, '0.1'],
+      [false, false, '0.2'],
+      [true, true, '0.3'],
+      [false, true, '0.4'],
+    ] as const) {
+      const first = Promise.withResolvers<TransactionLike>()
+      await chain.provider.send('evm_setAutomine', [false])
+      tab.wallet.broadcast = async (signed, transaction) => {
+        if (isPublic) await chain.provider.broadcastTransaction(signed)
+        first.resolve(transaction)
+      }
+      await stake(tab, amount)
+      await tab.says('Waiting for Ethereum')
+      const sent = await first.promise
+      const fees = { maxFeePerGas: 2n * BigInt(sent.maxFeePerGas ?? 0), maxPriorityFeePerGas: 2n * BigInt(sent.maxPriorityFeePerGas ?? 0) }
+      await tab.person.sendTransaction({ ...sent, ...fees, ...(isCancelled ? { to: tab.person.address, data: '0x', value: 0n } : {}) })
+      // The same deposit of somebody else proves nothing.
+      await pool().deposit({ value: parseEther(amount), gasLimit: 500_000 })
+      await chain.provider.send('evm_mine', [])
+      await chain.provider.send('evm_setAutomine', [true])
+      await saysSoon(tab, isCancelled ? 'This transaction was cancelled' : `Done. ${amount} ETH are staked`)
+    }
+  })
+
+  it('waits for the owners of a Safe as long as they take, and names no gas for it', async () => {
+    const tab = await newTab()
+    const safe = await createSafe(tab.person)
+    tab.wallet.safe = safe
+    await tab.page.clock.install()
+    await enter(tab)
+    await stake(tab, '1')
+    await tab.says('Waiting for Ethereum')
+    assert.equal(safe.proposals[0]?.calls[0]?.gas, undefined)
+    await pool().depositFor(safe.address, { value: ETH })
+    await tab.page.clock.fastForward('02:00:00')
+    await saysSoon(tab, 'your Safe needs more signatures')
+    assert.ok(await tab.button('Waiting for Ethereum').isDisabled())
+    await safe.execute()
+    await saysSoon(tab, 'Done. 1 ETH are staked')
+  })
+
+  it('is a Safe App, which sends two calls as one proposal', async () => {
+    const tab = await newTab({ presence: 'absent', hasServer: false })
+    const safe = await createSafe(tab.person)
+    await wrapper().depositEth(safe.address, { value: ETH })
+    const contentOf = (wanted: string) => visit.files.find((file) => file.name === wanted)?.content
+    const { name, description, iconPath } = JSON.parse(contentOf('manifest.json') ?? '')
+    assert.ok(name && description && contentOf(iconPath))
+    await openAsSafeApp(tab.page, safe, { files: visit.files, screen: 'withdraw' })
+    const app = tab.page.frameLocator('iframe')
+    await app.getByLabel('Amount').fill('0.5')
+    for (const isRejected of [true, false]) {
+      await app.getByRole('button', { name: 'Ask for 0.5 ETH' }).click()
+      await app.getByText('Waiting for Ethereum').waitFor()
+      if (isRejected) Object.assign(safe.proposals[0] ?? {}, { status: 'CANCELLED' })
+      else await safe.execute()
+      await app.getByText(isRejected ? 'This transaction was cancelled' : 'Done. Your 0.5 ETH').waitFor()
+    }
+    assert.equal(safe.proposals[1]?.calls.length, 2)
+  })
+
+  it('does nothing in the frame of a website that only answers like Safe', async () => {
+    const tab = await newTab({ presence: 'absent', hasServer: false })
+    const loading = tab.page.waitForResponse(/assets\/safe-/)
+    await openAsSafeApp(tab.page, await createSafe(tab.person), {
+      files: visit.files,
+      screen: 'stake',
+      origin: 'https://app.safe.global.example',
+    })
+    await loading
+    await tab.page.waitForTimeout(500)
+    assert.match(String(await tab.page.frameLocator('iframe').locator('#page').textContent()), /^Open Pools works in a window of its own/)
+  })
+
+  it('wraps with two plain transactions if the person wants no upgrade of EIP-7702, and tells if only one was sent', async () => {
+    const tab = await newTab()
+    await pool(tab.person).deposit({ value: ETH })
+    await enter(tab)
+    await tab.page.getByText('Turn bETH into wbETH, or back').click()
+    const wrap = async (said: string, asked: number) => {
+      await tab.page.getByLabel('From bETH to wbETH').fill('0.1')
+      await tab.button('Turn into wbETH').click()
+      await until('the signatures', () => tab.wallet.asked === asked, 30_000)
+      await tab.says(said)
+    }
+    await wrap('Done. It is wbETH now.', 2)
+    // This wallet promises batches, and asks for the upgrade all the same.
+    Object.assign(tab.wallet, { atomic: 'supported', batchError: UPGRADE_DECLINED, declinesAfter: 3 })
+    await wrap('The first transaction is done, but not the next. You declined in your wallet.', 4)
+  })
+
+  it('connects a wallet that is `window.ethereum` only, and asks what "2,000" means', async () => {
+    const tab = await newTab({ presence: 'injected' }, 2_000n * ETH)
+    await tab.to('stake')
+    await tab.button('Connect').first().click()
+    await tab.button('Browser wallet').click()
+    await tab.page.reload()
+    await tab.says('You have 2,000 ETH')
+    await tab.page.getByLabel('Amount').fill('2,000')
+    await tab.says('Which do you mean?')
+    assert.ok(await tab.button(/^Stake$/).isDisabled())
+    await tab.button(/^2000 ETH$/).click()
+    await tab.button('Stake 2,000 ETH').waitFor()
+  })
+
+  it('leads from a phone’s browser into wallet apps', async () => {
+    const tab = await newTab({ presence: 'absent', isPhone: true, hasServer: false })
+    const asked: string[] = []
+    tab.page.on('request', (request) => asked.push(new URL(request.url()).origin))
+    await tab.to('stake')
+    await tab.button('Connect').first().click()
+    const linkOf = (name: string) => tab.page.getByRole('link', { name }).getAttribute('href')
+    const { host, origin } = new URL(visit.url)
+    assert.equal(await linkOf('MetaMask'), `https://link.metamask.io/dapp/${host}/`)
+    assert.equal(new URL(String(await linkOf('Coinbase Wallet'))).searchParams.get('cb_url'), `${origin}/`)
+    assert.deepEqual([...new Set(asked)], [origin])
+  })
+
+  it('shows wbETH as part of the one stake, in the tax file too, and withdraws it in one step', async () => {
+    const tab = await newTab()
+    const { person } = tab
+    await wrapper(person).depositEth(person.address, { value: 3n * ETH })
+    await gain(ETH / 1_000n)
+    await chain.pass(5 * HOUR)
+    await wrapper(person).redeem(ETH, person.address, person.address)
+    await gain(ETH / 1_000n)
+    await chain.pass(30 * HOUR)
+    await chain.count()
+    const shares = (await pool().sharesOf(person.address)) + (await wrapper().balanceOf(person.address))
+    const whole = await pool().getPooledEthByShares(shares)
+    await enter(tab)
+    await tab.page.locator('.growing', { hasText: /^3\.00/ }).waitFor()
+    await tab.page.getByRole('link', { name: 'Rewards' }).click()
+    const downloading = tab.page.waitForEvent('download')
+    await tab.button('Download as CSV').click()
+    const file = readFileSync(await (await downloading).path(), 'utf8')
+    const rows = file.trim().split('\r\n').slice(1)
+    const read = rows.map((row) => row.split(',').slice(1).map(parseEther))
+    const earned = read.reduce((sum, [reward = 0n]) => sum + reward, 0n)
+    assert.ok(whole > 3n * ETH)
+    assert.deepEqual([earned, read.at(-1)?.[1]], [whole - 3n * ETH, whole])
+    await tab.page.getByRole('link', { name: 'Withdraw' }).click()
+    await tab.page.getByLabel('Amount').fill('2')
+    await tab.button('Ask for 2 ETH').click()
+    await tab.says('Done. Your 2 ETH are on the list below.')
+    await tab.page.locator('.request', { hasText: /^(2|1\.9999) ETH/ }).waitFor()
+    await tab.says('You have 1.00')
+  })
+
+  for (const hasServer of [true, false]) {
+    it(`works if ${hasServer ? 'the page’s' : 'the wallet’s'} node fails one call in ten, and gives logs for 5,000 blocks at a time`, async () => {
+      const tab = await newTab({ hasServer })
+      await chain.provider.send('hardhat_mine', ['0x2000', '0x1'])
+      let [calls, refused] = [0, 0]
+      const trouble = (method: string, [first]: readonly unknown[]): RpcError | undefined => {
+        if (++calls % 20 === 1) return { code: -32_000, message: 'header not found' }
+        if (calls % 20 === 11) return { code: -32_005, message: 'limit exceeded' }
+        const { fromBlock, toBlock } = Object(first)
+        if (method !== 'eth_getLogs' || toBlock - fromBlock < 5_000) return undefined
+        refused++
+        return { code: -32_005, message: 'block range is too wide' }
+      }
+      tab.wallet.trouble = trouble
+      await tab.page.route('**/rpc', (route) => {
+        const { id, method, params } = route.request().postDataJSON()
+        const error = trouble(method, params)
+        return error === undefined ? route.continue() : route.fulfill({ json: { jsonrpc: '2.0', id, error } })
+      })
+      await enter(tab)
+      await stake(tab, '0.5')
+      await tab.says('Done. 0.5 ETH are staked')
+      await tab.page.getByRole('link', { name: 'Rewards' }).click()
+      await tab.says('You have earned')
+      assert.ok(refused > 0)
+      // Now the node fails for good.
+      if (hasServer) return
+      tab.wallet.trouble = () => ({ code: -32_000, message: 'header not found' })
+      await tab.page.reload()
+      await tab.says('Ethereum does not answer.')
+    })
+  }
+})
