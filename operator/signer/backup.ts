@@ -34,7 +34,16 @@ export async function backUp(route: Route): Promise<number> {
 export async function restoreBackup(route: Route): Promise<void> {
   const message = (target: string): string =>
     `there are keys in ${target}, perhaps newer than the backup: leave --from out to go on with them, or choose another folder`
+  // A folder that has lost only its records has the only copy of its newest shares.
+  const backedUp = sharesIn(route.from)
+  const target = join(route.to, FOLDER)
+  if (sharesIn(route.to).some((file) => !backedUp.includes(file))) throw new KeyFileError('KEYS_EXIST', message(target), { target })
   await copyKeys(route, 'operatorAddress', message)
+}
+
+function sharesIn(dataDir: string): readonly string[] {
+  const folder = join(dataDir, FOLDER, FILES.shares)
+  return existsSync(folder) ? readdirSync(folder).filter((file) => SHARE.test(file)) : []
 }
 
 /**

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { existsSync, lstatSync, readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { toSlot } from '../../../../ethereum/core/parse.ts'
@@ -50,6 +50,18 @@ describe('a backup', () => {
     for (const to of [backup, dataDir]) await assert.rejects(backUp({ from: stranger.dataDir, to }), withCode('KEYS_EXIST'))
     await assert.rejects(backUp({ from: dataDir, to: dataDir }), withCode('KEYS_EXIST'))
     await assert.rejects(restoreBackup({ from: backup, to: dataDir }), withCode('KEYS_EXIST'))
+  })
+
+  it('erases no newer share of a folder that has only lost its records', async (test) => {
+    const { dataDir, signer } = await newSigner(test)
+    signer.close()
+    await createPeerIdentity({ dataDir, password, scryptCost })
+    const backup = folderOf(test)
+    await backUp({ from: dataDir, to: backup })
+    await withShare(dataDir)
+    rmSync(join(dataDir, 'signer', 'protection.sqlite'))
+    await assert.rejects(restoreBackup({ from: backup, to: dataDir }), withCode('KEYS_EXIST'))
+    assert.equal(readdirSync(join(dataDir, 'signer', 'shares')).length, 2)
   })
 
   it('stays when the next one fails, and can be put back again after an interruption', async (test) => {
