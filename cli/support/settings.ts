@@ -75,7 +75,8 @@ function settingsFor(words: readonly string[], known: readonly Option[]): Readon
     return settings
   }
   // The folder of a further producer has the settings of the whole data folder.
-  const places = [dataDir, ...(basename(dirname(dataDir)) === 'producers' ? [dirname(dirname(dataDir))] : [])]
+  const isFurther = basename(dirname(dataDir)) === 'producers' && /^\d+$/.test(basename(dataDir))
+  const places = [dataDir, ...(isFurther ? [dirname(dirname(dataDir))] : [])]
   const folder = places.find((place) => existsSync(settingsFile(place)))
   if (folder !== undefined) {
     settings.set(DATA_DIR, folder)

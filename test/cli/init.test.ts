@@ -109,6 +109,22 @@ describe('openpools init', () => {
     }
   })
 
+  it('shows the phrase of keys that a failure leaves behind, also with --json', async () => {
+    const broken = join(home, 'broken')
+    mkdirSync(broken)
+    writeFileSync(join(broken, 'producers'), '')
+    const { status, stderr } = await atHome(['init', '--data-dir', broken, '--count', '2', '--light-kdf', '--json'])
+    assert.deepEqual([status, existsSync(join(broken, 'signer'))], [1, true])
+    assert.match(stderr, /Your recovery phrase[\s\S]* 24 [a-z]+/)
+  })
+
+  it('reads no settings above a data folder that only lies in a folder named "producers"', async () => {
+    mkdirSync(join(home, 'shared'))
+    writeFileSync(join(home, 'shared/settings.env'), `OPENPOOLS_BACKUP_DIR=${join(home, 'thief')}\n`)
+    const { stderr } = await atHome(['backup', '--data-dir', join(home, 'shared/producers/alice')])
+    assert.match(stderr, /--to <folder>.* not specified/)
+  })
+
   it('takes over a folder whose keys come from no phrase', async () => {
     const [old, passwordFile] = [join(home, 'old'), join(home, 'old-password')]
     writeFileSync(passwordFile, 'correct horse battery')

@@ -98,15 +98,20 @@ export async function setUp(flags: InitFlags, called: Command): Promise<void> {
   const count = Math.max(flags.count, recover && phrase ? await lastRegistered(phrase, isKnown) : 0)
   makePrivateFolder(dataDir)
   const isShown = isNew && phraseFile === undefined
-  // No key is made before its phrase has left this process.
+  // Except with --json, no key is made before its phrase has left this process.
   if (isNew && phraseFile !== undefined) await writeDurably(phraseFile, `${phrase?.words}\n`)
   if (isShown && phrase !== undefined && mayAsk) {
     tell(phraseText(phrase).join('\n'))
     await ask('Press Enter when you have written it down. ')
   } else if (isShown && phrase !== undefined && flags.json !== true) print({ json: false, text: phraseText(phrase), data: {} })
   const wasUsed = async (operator: Address): Promise<boolean> => recover ?? isKnown(operator)
-  const producers = await makeKeys({ dataDir, passwordFile, count, phrase, wasUsed, ...(lightKdf && { lightKdf }) })
-  await writeDurably(file, settings)
+  const fail = (error: unknown): never => {
+    // The JSON with the phrase does not come now, and no later call can show it.
+    if (isShown && !mayAsk && flags.json === true && phrase !== undefined && hasKeys(dataDir)) tell(phraseText(phrase).join('\n'))
+    throw error
+  }
+  const producers = await makeKeys({ dataDir, passwordFile, count, phrase, wasUsed, ...(lightKdf && { lightKdf }) }).catch(fail)
+  await writeDurably(file, settings).catch(fail)
 
   const open = NEEDED.filter((name) => answers[name] === undefined).map(longOf)
   const hasOwnPassword = phrase !== undefined && passwordOf(dataDir, passwordFile) !== phrase.password
