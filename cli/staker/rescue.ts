@@ -5,6 +5,7 @@ import { countGas, GAS_KEPT } from '../../client/gas.ts'
 import { latest } from '../../client/network.ts'
 import { overview, valueOfShares } from '../../client/queries.ts'
 import { span } from '../../client/text.ts'
+import { untilNoneWaits } from '../../ethereum/transactions/stuck.ts'
 import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
 import type { Account, Progress } from '../../upkeep/rescue/account.ts'
 import { countNow, nextCall } from '../../upkeep/rescue/count.ts'
@@ -62,7 +63,10 @@ export async function rescue(flags: BeaconFlags & { readonly amount: Amount }): 
   const { network, address } = account
   const { amount } = flags
   const request = { ...requestOf(flags, flags.json || flags.print ? console.error : console.log), amount }
+  if (flags.print && amount !== 'all') console.error('Stop when the ETH is claimed: the call after that asks for the same amount again.')
   if (flags.print) return printStep(flags, account, await upkeep.nextRescueCall(account, request))
+  // An earlier rescue may have asked for the amount.
+  if (account.wallet !== undefined) await untilNoneWaits(account.wallet)
   const { seen, balance, wrapped, open } = await holdingsOf(account)
   const queued = open.reduce((sum, each) => sum + (each.stage === 'ready' ? each.claimable : each.amount), 0n)
   const asked = amount === 'all' ? balance + valueOfShares(seen, wrapped) : open.length === 0 ? amount : 0n

@@ -19,16 +19,14 @@ export type RescueRequest = { readonly amount: Amount; readonly nodes: Nodes; re
 /** The result of one round: wei that were paid, and whether anything more will come. */
 type Round = { readonly paid: bigint; readonly isOver: boolean }
 
-const POLL_MS = 2_000
-
 /**
  * Gets a staker's ETH out without any operator: asks for it, does the upkeep that the account's
  * requests need, and claims them. Returns the wei that were paid. Throws `StakerError`,
- * `WalletError` and `ReceiptError`. Other failures are tried again, once it has begun.
+ * `WalletError` and `ReceiptError`. Other failures are tried again, once it has begun. No
+ * earlier transaction of the account may wait: it could be a request for the same amount.
  */
 export async function rescue(account: Account, request: RescueRequest): Promise<bigint> {
   const { progress, signal } = request
-  await untilNonePending(account, progress)
   const { round, slotMs } = await begin(account, request)
   let paid = 0n
   for (let refusal = ''; ; await sleep(slotMs, undefined, { signal })) {
@@ -60,32 +58,24 @@ async function begin(account: Account, { amount, nodes, progress, signal }: Resc
     progress.onSent('wrappedBondEther.redeem', receipt, `unwrapped ${exactEth(wrapped)} wbETH`)
   }
   const holdings = await holdingsOf(account)
+  const ids = new Set(holdings.open.map(({ id }) => id))
   if (!holdings.seen.isEnded && hasToAsk(network, { amount, held: holdings.balance, open: holdings.open.length })) {
     const receipt = await send(requestCall(account, holdings, amount)).catch(throwRefusal)
     const made = requestIn(network, receipt)
+    ids.add(made.requestId)
     progress.onSent('withdrawalQueue.requestWithdrawal', receipt, `asked for ${ethText(made.amount)} with request ${made.requestId}`)
   }
   const keeper = new Keeper()
   async function round(): Promise<Round> {
     const work = await atHead()
     if (await isEnded(work)) return redeemPart(account, work, progress)
-    return advance(account, work, { keeper, progress }).catch(async (error: unknown) => {
+    return advance(account, work, { ids, keeper, progress }).catch(async (error: unknown) => {
       // Nothing can be proven any more. After weeks of that, the contract lets the network end.
       if (error instanceof ProofsError) await endingTask.run(work)
       throw error
     })
   }
   return { round, slotMs: first.beacon.spec.slotDurationMs }
-}
-
-/** Waits for what the account has sent before. An earlier rescue may have asked for the amount. */
-async function untilNonePending({ network, address }: Account, { onWaiting }: Progress): Promise<void> {
-  const nonce = (block: string) => network.provider.getTransactionCount(address, block)
-  const sent = await nonce('pending')
-  while ((await nonce('latest')) < Math.min(sent, await nonce('pending'))) {
-    onWaiting('an earlier transaction of this account is in no block yet: waiting for it')
-    await sleep(POLL_MS)
-  }
 }
 
 type Wanted = { readonly amount: Amount; readonly held: bigint; readonly open: number }
@@ -107,10 +97,16 @@ export const hasToAsk = ({ minRequest }: Pick<Network, 'minRequest'>, { amount, 
 export const isFinal = (error: unknown, last: string): boolean =>
   error instanceof WalletError || error instanceof ReceiptError || (error instanceof StakerError && explain(error) === last)
 
-/** Does what is due for the account's requests. */
-async function advance(account: Account, work: Work, { keeper, progress }: { readonly keeper: Keeper; readonly progress: Progress }) {
-  const paid = await claimAll(account, (await holdingsOf(account)).open, progress)
-  const { open } = await holdingsOf(account)
+type Serving = { readonly ids: ReadonlySet<bigint>; readonly keeper: Pick<Keeper, 'advance'>; readonly progress: Progress }
+
+/**
+ * Does what is due for the requests with which the rescue began. Anybody can give an account
+ * further ones, and each would cost it a count of all pools.
+ */
+export async function advance(account: Account, work: Work, { ids, keeper, progress }: Serving): Promise<Round> {
+  const served = async () => (await holdingsOf(account)).open.filter(({ id }) => ids.has(id))
+  const paid = await claimAll(account, await served(), progress)
+  const open = await served()
   const unpaid = open.filter(({ stage }) => stage !== 'ready')
   const [first, last] = [unpaid[0]?.id, unpaid.at(-1)?.id]
   const reason = first === undefined || last === undefined ? undefined : await keeper.advance(work, { first, last })
