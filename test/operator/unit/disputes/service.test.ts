@@ -7,6 +7,7 @@ import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts
 import { disputeCall, startDisputes } from '../../../../operator/disputes/service.ts'
 import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
 import type { Call, ChainFollower, Contracts, TransactionOutcome } from '../../../../upkeep/core/ports/chain.ts'
+import { HAS_DEADLINE } from '../../../../upkeep/core/ports/chain.ts'
 import { Scheduler } from '../../simulation/scheduler.ts'
 import { type JobDisk, jobQueue } from '../keygen/support/queue.ts'
 
@@ -151,7 +152,7 @@ describe('disputes', () => {
     await pass(10)
     assert.equal(sent.length, 1)
     assert.ok(areDone())
-    assert.deepEqual(sent[0], disputeCall(dispute))
+    assert.deepEqual(sent[0], { ...disputeCall(dispute), urgency: HAS_DEADLINE })
   })
 
   it('bring the signed dealing and what is against it, as the contract takes them', () => {
