@@ -42,7 +42,12 @@ export function createProgram(): Command {
     'For anybody:': [verifyCommand(), ...accountCommands(), deployCommand()],
   }
   for (const [heading, commands] of Object.entries(groups)) for (const command of commands) program.addCommand(command.helpGroup(heading))
-  inherit(program.helpCommand(false).configureHelp({ ...program.configureHelp(), subcommandTerm: (command) => command.name() }))
+  program.commandsGroup('For anybody:')
+  inherit(
+    program
+      .helpCommand('help [command]', 'show the help of a command')
+      .configureHelp({ ...program.configureHelp(), subcommandTerm: (command) => command.name() }),
+  )
   return program
 }
 

@@ -11,7 +11,7 @@ import {
   owner,
   ownerWallet,
   parseCount,
-  parseDialable,
+  parseReachable,
   passwordFile,
   publishedDirectory,
   rpcUrls,
@@ -33,7 +33,7 @@ export function initCommand(): Command {
     flags: [
       ...[dataDir(), passwordFile(), rpcUrls(), beaconUrls()].map((option) => option.makeOptionMandatory(false)),
       publishedDirectory(),
-      setting('--address <multiaddr>', 'where other operators reach this one').argParser(parseDialable),
+      setting('--address <host>', 'where other operators reach this one').argParser(parseReachable),
       owner(),
       ...ownerWallet(),
       setting('--backup-dir <folder>', 'where "backup" copies to: a folder on another disk').argParser(parsePath),

@@ -14,7 +14,7 @@ import {
   owner,
   ownerWallet,
   parseAmountOrZero,
-  parseDialable,
+  parseReachable,
   passwordFile,
   printOnly,
   rpcUrl,
@@ -76,8 +76,8 @@ export function registerCommand(): Command {
       directory(),
       ...ownerWallet(),
       flag('--fund-operator <eth>', 'ETH to send to the first operator key for gas').argParser(parseAmountOrZero),
-      setting('--address <multiaddr>', 'where other operators reach this one; the peer id is added')
-        .argParser(parseDialable)
+      setting('--address <host>', 'where other operators reach this one; the peer id is added')
+        .argParser(parseReachable)
         .makeOptionMandatory(),
       owner(),
       printOnly(),

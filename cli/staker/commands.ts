@@ -38,7 +38,9 @@ export const stakerCommands = (): readonly Command[] => [
     summary: 'deposit ETH, get bETH whose balance grows',
     flags: sending(needed('--amount <eth>', 'amount in ETH, such as 1.5', flags.parseAmount)),
     example: [...paid('stake --amount 1.5'), `openpools stake --amount 1.5 ${NODE} --print --from 0x…`],
-  }).action(once(async () => (await import('./stake.ts')).stake)),
+  })
+    .alias('deposit')
+    .action(once(async () => (await import('./stake.ts')).stake)),
   command('balance', {
     summary: 'show an account’s bETH, what it earns, and its requests',
     flags: asking(),
@@ -48,7 +50,9 @@ export const stakerCommands = (): readonly Command[] => [
     summary: 'ask for ETH for bETH; "claim" gets it once it is paid',
     flags: sending(needed('--amount <eth>', 'amount in ETH, or "all"', parseAmountOrAll)),
     example: paid('withdraw --amount all'),
-  }).action(once(async () => (await import('./withdrawals.ts')).withdraw)),
+  })
+    .alias('unstake')
+    .action(once(async () => (await import('./withdrawals.ts')).withdraw)),
   command('requests', {
     summary: 'show withdrawal requests, and when they are ready',
     flags: asking(),

@@ -18,4 +18,8 @@ const timeText = (seconds: number): string => `${new Date(seconds * 1_000).toISO
 
 /** Says when something is expected. */
 export const periodText = ({ from, to }: Period): string =>
-  to === undefined ? `after ${timeText(from)}` : `between ${timeText(from)} and ${timeText(to)}`
+  to === undefined
+    ? `after ${timeText(from)}`
+    : timeText(from) === timeText(to)
+      ? `at about ${timeText(to)}`
+      : `between ${timeText(from)} and ${timeText(to)}`

@@ -130,6 +130,17 @@ export function parseDialable(text: string): string {
   )
 }
 
+/** The TCP port at which operators reach each other, unless an address names another. */
+export const DEFAULT_PORT = 8640
+
+/** Reads a multiaddress, or a host with or without a port. */
+export function parseReachable(text: string): string {
+  if (text.startsWith('/')) return parseDialable(text)
+  const [, named = text, port = DEFAULT_PORT] = /^(\[.*\]|[^:]*)(?::(\d+))?$/.exec(text) ?? []
+  const host = named.replace(/^\[|\]$/g, '')
+  return parseDialable(`/${isIPv4(host) ? 'ip4' : isIPv6(host) ? 'ip6' : 'dns4'}/${host}/tcp/${port}`)
+}
+
 /** Reads an amount of ETH. Returns wei. */
 function parseEth(allowZero: boolean): (text: string) => bigint {
   const expected = allowZero ? 'an amount of ETH such as 0.5' : 'an amount of ETH above 0, such as 26 or 10.5'

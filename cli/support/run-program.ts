@@ -19,6 +19,12 @@ function strayWord(program: Command, complaint: string): string {
   return word === undefined || complaint.includes(word) ? '' : `('${word}' is not understood here)\n`
 }
 
+/** Names the other ways to give a missing node or network. */
+const settingHint = (complaint: string): string =>
+  /required option '--(rpc-url|beacon-url|directory) /.test(complaint)
+    ? 'A variable can give it too, and "openpools init" keeps it for all commands.\n'
+    : ''
+
 /**
  * Sets how a program speaks: help is as wide as the terminal, and an error is one line that begins
  * with the program's name.
@@ -29,7 +35,7 @@ export function configureOutput(program: Command): Command {
     .configureOutput({
       writeOut: (text) => void process.stdout.write(asTyped(text)),
       writeErr: (text) => void process.stderr.write(asTyped(text)),
-      outputError: (text, write) => write(text.replace(/^error: /, `${program.name()}: `) + strayWord(program, text)),
+      outputError: (text, write) => write(text.replace(/^error: /, `${program.name()}: `) + strayWord(program, text) + settingHint(text)),
     })
     .showHelpAfterError('See --help of the command for examples.')
 }

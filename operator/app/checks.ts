@@ -65,7 +65,9 @@ async function checkSync({ url, spec }: CheckedBeaconNode, signal: AbortSignal):
   const isOff = ahead > (behind === 0 ? spec.slotsPerEpoch : 1) || late > 1
   if (!isOff) return undefined
   const found = `has another time: this clock is ${ahead > 1 ? `${ahead} slots ahead` : `${late} slots behind`}`
-  return { found, advice: 'set the clock of both machines, and keep them right with NTP' }
+  const clock = 'set the clock of both machines, and keep them right with NTP'
+  // Such a node does not tell its own time. Its head may just be old.
+  return { found, advice: ahead > 1 && behind === 0 ? `look whether the node is overloaded or has no peers. Otherwise ${clock}` : clock }
 }
 
 /** Does an event tell of a new head in time? A proxy that buffers answers holds it back. */

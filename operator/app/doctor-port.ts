@@ -59,7 +59,8 @@ export async function checkPort(address: string, nodes: readonly Multiaddr[]): P
     const doubt = 'check --address, unless this machine has both'
     if (other !== undefined) return { found: `another operator sees this machine at ${other}, not at ${host}`, advice: doubt }
     const again = answers.length === 0 ? {} : { advice: 'no other operator has answered: try again in a minute' }
-    if (await isOpen(host, Number(port))) return { found: `${host} answers at ${port}, dialed from here alone`, ...again }
+    const taken = server.listening ? '' : '. A program here has that port: if it is not this operator, choose another port'
+    if (await isOpen(host, Number(port))) return { found: `${host} answers at ${port}, dialed from here alone${taken}`, ...again }
     const advice = `open TCP port ${port} in the firewall, and forward it in the router. Some routers do not let you dial yourself: then run this command elsewhere`
     return { found: `${host} does not answer at ${port}, dialed from here alone`, advice }
   } finally {

@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { parseReachable } from '../../cli/producer/init/questions.ts'
+import { parseReachable } from '../../cli/support/flags.ts'
 import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
 import { sharesWithoutBackup } from '../../operator/app/last-backup.ts'
 import { createPeerIdentity, openPeerIdentity } from '../../operator/signer/keys/peer-identity.ts'

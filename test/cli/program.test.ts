@@ -71,6 +71,7 @@ describe('openpools', { concurrency: 2 }, () => {
       ],
       [['leave', '--owner-key-file', SECRET], /^openpools: expected the path of a file, got a secret itself: (?!.*5c5c)/],
       [['dance'], /^openpools: unknown command 'dance'/],
+      [['unstake', '--amount', '1'], /^openpools: required option '--rpc-url <url>' not specified\n.*openpools init/],
       [['init', ...keysOf('a'), '--colour'], /^openpools: unknown option '--colour'/],
       [
         ['register', ...keysOf('a'), ...network, '--fund-operator', 'lots'],

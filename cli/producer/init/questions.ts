@@ -1,5 +1,4 @@
 import { existsSync, statSync } from 'node:fs'
-import { isIPv4, isIPv6 } from 'node:net'
 import { dirname } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
 import { ethText } from '../../../client/amounts.ts'
@@ -16,12 +15,11 @@ import { explain } from '../../../upkeep/contracts/revert.ts'
 import { parsePath } from '../../support/arguments.ts'
 import { ask, withPassword } from '../../support/ask.ts'
 import { ConfirmError } from '../../support/confirm.ts'
-import { parseAddress, parseDialable } from '../../support/flags.ts'
+import { DEFAULT_PORT, parseAddress, parseReachable } from '../../support/flags.ts'
 import { isGiven } from '../../support/settings.ts'
 import type { Answers, InitFlags } from './types.ts'
 
 const PATIENCE_MS = 20_000
-const DEFAULT_PORT = 8640
 
 export const tell = (line: string): void => void process.stderr.write(`${line}\n`)
 
@@ -55,14 +53,6 @@ export async function answerTo<T>(question: Question<T>, given: T | undefined, m
       tell(`  !! ${fileErrorSentence(error) ?? explain(error)}`)
     }
   }
-}
-
-/** Reads a multiaddress, or a host with or without a port. */
-export function parseReachable(text: string): string {
-  if (text.startsWith('/')) return parseDialable(text)
-  const [, named = text, port = DEFAULT_PORT] = /^(\[.*\]|[^:]*)(?::(\d+))?$/.exec(text) ?? []
-  const host = named.replace(/^\[|\]$/g, '')
-  return parseDialable(`/${isIPv4(host) ? 'ip4' : isIPv6(host) ? 'ip6' : 'dns4'}/${host}/tcp/${port}`)
 }
 
 async function chainOf(url: string): Promise<bigint> {

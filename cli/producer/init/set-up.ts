@@ -54,10 +54,10 @@ async function keptPhrase(dataDir: string, phraseFile: string | undefined, mayAs
 }
 
 /** Says what is left to do. */
-function nextText(dataDir: string, open: readonly string[], backupDir: string | undefined): readonly string[] {
+function nextText(dataDir: string, open: readonly string[], backupDir: string | undefined, areRegistered: boolean): readonly string[] {
   const call = (name: string): string => `  openpools ${name}${dataDir === defaultDataDir() ? '' : ` --data-dir ${quoted(dataDir)}`}`
   if (open.length > 0) return [`Not set yet: ${open.join(', ')}. Add them with:`, call('init')]
-  if (producerFolders(dataDir).every(hasRecords)) return ['Next:', call('register'), call('run')]
+  if (producerFolders(dataDir).every(hasRecords)) return ['Next:', ...(areRegistered ? [] : [call('register')]), call('run')]
   return [
     'These keys sign nothing yet. Make sure that no other machine runs them. Then bring the shares back, and start:',
     `${call('restore')} --from ${backupDir === undefined ? '…' : quoted(backupDir)}    # without a backup, leave --from out`,
@@ -114,6 +114,9 @@ export async function setUp(flags: InitFlags, called: Command): Promise<void> {
   await writeDurably(file, settings).catch(fail)
 
   const open = NEEDED.filter((name) => answers[name] === undefined).map(longOf)
+  const isOnChain = async (operator: Address): Promise<boolean> =>
+    !isNew && rpcUrl !== undefined && directory !== undefined && isRegistered({ rpcUrl, directory }, operator).catch(() => false)
+  const areRegistered = (await Promise.all(producers.map(({ operator }) => isOnChain(operator)))).every(Boolean)
   const hasOwnPassword = phrase !== undefined && passwordOf(dataDir, passwordFile) !== phrase.password
   const text = [
     ...producers.map(({ operator }) => `operator  ${operator}`),
@@ -123,7 +126,7 @@ export async function setUp(flags: InitFlags, called: Command): Promise<void> {
     ...(isNew && phraseFile !== undefined ? [`The recovery phrase is in ${phraseFile}. Move it off this machine.`] : []),
     ...(hasPhrase(dataDir) ? [] : ['These keys are older than recovery phrases. Only a backup and its password bring them back.']),
     ...(hasOwnPassword ? [`Keep the password of ${passwordFile} too: backups need it, and the phrase does not bring it back.`] : []),
-    ...nextText(dataDir, open, answers.backupDir),
+    ...nextText(dataDir, open, answers.backupDir, areRegistered),
   ]
   const data = { producers, settings: file, notSet: open, ...(isShown && !mayAsk && { phrase: phrase?.words }) }
   print({ json: flags.json === true, text, data })

@@ -34,6 +34,9 @@ export const missingProducers = (dataDir: string, count: number): readonly numbe
 
 export const hasKeys = (dataDir: string): boolean => existsSync(join(dataDir, FOLDER))
 
+/** Returns the first operator of a data folder. Undefined if it has no keys. */
+export const operatorIn = (dataDir: string): Address | undefined => (hasKeys(dataDir) ? publicKeysOf(dataDir).operatorAddress : undefined)
+
 /** Returns whether the keys of a data folder come from a recovery phrase. */
 export const hasPhrase = (dataDir: string): boolean => readManifest(join(dataDir, FOLDER)).fromPhrase === true
 
