@@ -12,7 +12,7 @@ const flowing = (text: string): string => text.replace(/(?<!\n)\n(?!\n)/g, ' ')
  */
 function strayWord(program: Command, complaint: string): string {
   const calledBy = (parent: Command): Command => {
-    const next = parent.commands.find((command) => command.name() === parent.args[0])
+    const next = parent.commands.find((command) => [command.name(), ...command.aliases()].includes(parent.args[0] ?? ''))
     return next === undefined ? parent : calledBy(next)
   }
   const [word] = calledBy(program).args
