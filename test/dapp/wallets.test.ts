@@ -193,6 +193,8 @@ describe('the page with real wallets', {
     await tab.to('stake')
     await tab.button('Connect').first().click()
     await tab.button('Browser wallet').click()
+    // The page remembers the wallet only after the wallet has answered.
+    await tab.says('You have 2,000 ETH')
     await tab.page.reload()
     await tab.says('You have 2,000 ETH')
     await tab.page.getByLabel('Amount').fill('2,000')

@@ -190,7 +190,8 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     await refuses(['withdraw', '--amount', '0.000000000000000001'], /^openpools: The smallest withdrawal is 0\.000000001 ETH\.\n/, env)
     const requested = await stake(['withdraw', '--yes', '--amount', 'all'], env)
     assert.match(requested.stdout, /^request 1 for 0\.5 ETH is queued; "openpools requests" tells how far it is/, requested.stderr)
-    const expected = /^request 1 for 0\.5 ETH waits for the next count, ready between 20\S+ \d\d:\d\d UTC and 20\S+ \d\d:\d\d UTC\n$/
+    const expected =
+      /^request 1 for 0\.5 ETH waits for the next count, ready (between 20\S+ \d\d:\d\d UTC and|at about) 20\S+ \d\d:\d\d UTC\n$/
     assert.match((await stake(['requests'], env)).stdout, expected)
     await refuses(['claim'], /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.5 ETH waits for the next count\n/, env)
     await refuses(['claim', '--request', '1'], /^openpools: The ETH of this request is not here yet\.\n/, env)

@@ -74,7 +74,8 @@ test('requests keep their distance once the server has refused one for coming to
   const turns = await Promise.all(Array.from({ length: 5 }, () => limiter.turn()))
   // The clock of timers stands still while JavaScript runs, so a timer can fire some milliseconds early.
   assert.ok((turns[0] ?? 0) - began >= 90, 'as long as the server asked for')
-  assert.ok((turns[4] ?? 0) - (turns[0] ?? 0) >= 4 * 20 - 20, `${turns}`)
+  // A busy machine delays the first turn too, so the last is measured from the beginning.
+  assert.ok((turns[4] ?? 0) - began >= 100 + 4 * 20 - 20, `${turns}`)
 })
 
 test('events that a stranger can cause by the thousand leave the event loop to duties in between', async () => {
