@@ -1,12 +1,26 @@
-import { toValidatorIndex } from '../ethereum/core/parse.ts'
+import { bytesToHex, toPublicKey, toValidatorIndex } from '../ethereum/core/parse.ts'
+import { DEPOSIT_BYTES } from '../ethereum/proofs/pending-deposits.ts'
 import { openState } from '../ethereum/proofs/provable-state.ts'
 import { ssz } from '../ethereum/ssz.ts'
 import { type BenchResult, figure } from './support/figures.ts'
 
 const RECORD_BYTES = 121
 
-/** Returns the SSZ of a Fulu state with this many validators, made without a tree of objects. */
-export function stateOf(validators: number): Uint8Array {
+/** Returns a key that no validator of the state has. */
+function waitingKey(position: number): Buffer {
+  const key = Buffer.alloc(48, 9)
+  key.writeUInt32BE(position, 44)
+  return key
+}
+
+function queueOf(deposits: number): Uint8Array {
+  const queue = new Uint8Array(deposits * DEPOSIT_BYTES)
+  for (let i = 0; i < deposits; i++) queue.set(waitingKey(i), i * DEPOSIT_BYTES)
+  return queue
+}
+
+/** Returns the SSZ of a Fulu state with this many validators and deposits, made without a tree of objects. */
+export function stateOf(validators: number, deposits = 0): Uint8Array {
   const type = ssz.fulu.BeaconState
   const small = type.serialize(type.defaultValue())
   const ranges = type.getFieldRanges(new DataView(small.buffer, small.byteOffset, small.byteLength), 0, small.byteLength)
@@ -22,6 +36,7 @@ export function stateOf(validators: number): Uint8Array {
   })
   const lists: Readonly<Record<string, Uint8Array>> = {
     validators: new Uint8Array(validators * RECORD_BYTES),
+    pendingDeposits: queueOf(deposits),
     balances: new Uint8Array(validators * 8).fill(1),
     inactivityScores: new Uint8Array(validators * 8),
     previousEpochParticipation: new Uint8Array(validators).fill(7),
@@ -53,19 +68,29 @@ export function stateOf(validators: number): Uint8Array {
   return bytes
 }
 
-/** Opens a state of mainnet's size and proves 300 balances in it, as a count does. */
-export async function benchState({ validators = 2_100_000, pools = 300 } = {}): Promise<BenchResult> {
-  const bytes = stateOf(validators)
+/** Opens a state of mainnet's size and proves balances and pending deposits, as a count does. */
+export async function benchState({ validators = 2_100_000, pools = 300, deposits = 100_000, waiting = 200 } = {}): Promise<BenchResult> {
+  const bytes = stateOf(validators, deposits)
   const start = process.cpuUsage()
   const state = openState({ fork: 'fulu', bytes, slotsPerEpoch: 32 })
   const opened = process.cpuUsage(start)
   state.balances(Array.from({ length: pools }, (_, i) => toValidatorIndex(Math.floor((i * validators) / pools))))
   const proven = process.cpuUsage(start)
+  const positions = Array.from({ length: waiting }, (_, i) => {
+    const publicKey = toPublicKey(bytesToHex(waitingKey(Math.floor((i * deposits) / waiting))))
+    return state.indexOf(publicKey) ?? state.positionOf({ publicKey, withdrawalCredentials: `0x${'00'.repeat(32)}`, amount: 0n }) ?? -1
+  })
+  state.pendingDeposits(positions)
+  const queued = process.cpuUsage(start)
   const msOf = ({ user, system }: NodeJS.CpuUsage) => (user + system) / 1e3
   return {
     name: 'state',
     title: `Beacon state of ${validators.toLocaleString('en-US')} validators (${Math.round(bytes.length / 1e6)} MB), opened for a count of ${pools} pools`,
-    figures: [figure('CPU to open it', [msOf(opened)], 'ms'), figure('CPU to prove the balances', [msOf(proven) - msOf(opened)], 'ms')],
+    figures: [
+      figure('CPU to open it', [msOf(opened)], 'ms'),
+      figure('CPU to prove the balances', [msOf(proven) - msOf(opened)], 'ms'),
+      figure(`CPU to find and prove ${waiting} pending deposits`, [msOf(queued) - msOf(proven)], 'ms'),
+    ],
     notes: [`at most ${Math.round(process.resourceUsage().maxRSS / 1_024)} MB in use, the state itself and its making included`],
   }
 }

@@ -56,6 +56,7 @@ getContractFactory(name: 'NetworkViews', signerOrOptions?: ethers.Signer | Facto
 getContractFactory(name: 'BeaconRootsHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.BeaconRootsHarness__factory>
 getContractFactory(name: 'BeaconStatesHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.BeaconStatesHarness__factory>
 getContractFactory(name: 'Bls12381Harness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Bls12381Harness__factory>
+getContractFactory(name: 'BoundKeyHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.BoundKeyHarness__factory>
 getContractFactory(name: 'DepositDataHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.DepositDataHarness__factory>
 getContractFactory(name: 'MembersHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.MembersHarness__factory>
 getContractFactory(name: 'ChosenClusters', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.ChosenClusters__factory>
@@ -108,6 +109,7 @@ getContractAt(name: 'NetworkViews', address: string | ethers.Addressable, signer
 getContractAt(name: 'BeaconRootsHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.BeaconRootsHarness>
 getContractAt(name: 'BeaconStatesHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.BeaconStatesHarness>
 getContractAt(name: 'Bls12381Harness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Bls12381Harness>
+getContractAt(name: 'BoundKeyHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.BoundKeyHarness>
 getContractAt(name: 'DepositDataHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.DepositDataHarness>
 getContractAt(name: 'MembersHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.MembersHarness>
 getContractAt(name: 'ChosenClusters', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.ChosenClusters>
@@ -160,6 +162,7 @@ deployContract(name: 'NetworkViews', signerOrOptions?: ethers.Signer | DeployCon
 deployContract(name: 'BeaconRootsHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.BeaconRootsHarness>
 deployContract(name: 'BeaconStatesHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.BeaconStatesHarness>
 deployContract(name: 'Bls12381Harness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Bls12381Harness>
+deployContract(name: 'BoundKeyHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.BoundKeyHarness>
 deployContract(name: 'DepositDataHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.DepositDataHarness>
 deployContract(name: 'MembersHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.MembersHarness>
 deployContract(name: 'ChosenClusters', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ChosenClusters>
@@ -212,6 +215,7 @@ deployContract(name: 'NetworkViews', args: any[], signerOrOptions?: ethers.Signe
 deployContract(name: 'BeaconRootsHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.BeaconRootsHarness>
 deployContract(name: 'BeaconStatesHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.BeaconStatesHarness>
 deployContract(name: 'Bls12381Harness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Bls12381Harness>
+deployContract(name: 'BoundKeyHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.BoundKeyHarness>
 deployContract(name: 'DepositDataHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.DepositDataHarness>
 deployContract(name: 'MembersHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.MembersHarness>
 deployContract(name: 'ChosenClusters', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ChosenClusters>

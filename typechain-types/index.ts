@@ -98,6 +98,8 @@ export type { BeaconStatesHarness } from './test/contracts/harness/BeaconStatesH
 export { BeaconStatesHarness__factory } from './factories/test/contracts/harness/BeaconStatesHarness__factory.ts';
 export type { Bls12381Harness } from './test/contracts/harness/Bls12381Harness.ts';
 export { Bls12381Harness__factory } from './factories/test/contracts/harness/Bls12381Harness__factory.ts';
+export type { BoundKeyHarness } from './test/contracts/harness/BoundKeyHarness.ts';
+export { BoundKeyHarness__factory } from './factories/test/contracts/harness/BoundKeyHarness__factory.ts';
 export type { DepositDataHarness } from './test/contracts/harness/DepositDataHarness.ts';
 export { DepositDataHarness__factory } from './factories/test/contracts/harness/DepositDataHarness__factory.ts';
 export type { MembersHarness } from './test/contracts/harness/MembersHarness.ts';

@@ -6,10 +6,13 @@ import {
     BalancesProof,
     BeaconHeader,
     BlockHashProof,
+    FinalityProof,
     Layout,
+    PendingDepositsProof,
     PendingWithdrawal,
     PendingWithdrawalProof,
     ProvenState,
+    QueuedDeposit,
     RandaoProof,
     StateProof,
     Validator,
@@ -36,10 +39,14 @@ library BeaconStates {
     error BeyondRegistry(uint64 index, uint64 length);
     /// @notice A validator was given twice.
     error RepeatedValidator(uint64 index);
-    /// @notice The proof has more or fewer leaves than the balances and the list's length take.
+    /// @notice The proof has more or fewer leaves than what it is to prove.
     error WrongLeafCount(uint256 expected, uint256 actual);
     /// @notice The proof of balances leads to another state root.
     error BalancesNotProven(bytes32 expected, bytes32 actual);
+    /// @notice A position in the queue of deposits is not above the one before it.
+    error PositionsNotAscending(uint64 position);
+    /// @notice The proof of pending deposits leads to another state root.
+    error DepositsNotProven(bytes32 expected, bytes32 actual);
     /// @notice The state is of a fork before Gloas, which has no `latest_block_hash`.
     error NoBlockHash();
     /// @notice The state is not past the epoch yet, so the epoch's mix can still change.
@@ -55,11 +62,15 @@ library BeaconStates {
     uint256 private constant VALIDATORS = 11;
     uint256 private constant BALANCES = 12;
     uint256 private constant RANDAO_MIXES = 13;
+    uint256 private constant FINALIZED_CHECKPOINT = 20;
     uint256 private constant LATEST_BLOCK_HASH = 24;
+    uint256 private constant PENDING_DEPOSITS = 34;
     uint256 private constant PENDING_PARTIAL_WITHDRAWALS = 35;
 
     /// @dev VALIDATOR_REGISTRY_LIMIT of each preset.
     uint256 private constant REGISTRY_LIMIT = 2 ** 40;
+    /// @dev PENDING_DEPOSITS_LIMIT of each preset.
+    uint256 private constant PENDING_DEPOSITS_LIMIT = 2 ** 27;
     /// @dev sha256 of two zero words: the root of an empty pair of leaves.
     bytes32 private constant EMPTY_PAIR = 0xf5a5fd42d16a20302798ef6ed309979b43003d2320d9f0e8ea9831a92759fb4b;
 
@@ -105,7 +116,8 @@ library BeaconStates {
     }
 
     /// @notice Returns the balances of many validators in gwei, in the order of `indices`.
-    /// @dev The list's length is proven as well: the zeros behind the last balance are nobody's.
+    /// @dev The list's length is proven as well, also without indices (see `registryLength`).
+    ///      The zeros behind the last balance are nobody's.
     /// @param indices Each given once. The nearer they are to ascending order, the less gas it
     ///        takes.
     function balances(ProvenState memory state, uint64[] memory indices, BalancesProof calldata proof)
@@ -113,18 +125,66 @@ library BeaconStates {
         view
         returns (uint64[] memory)
     {
-        if (indices.length == 0) return indices;
         uint256[] memory sorted = _sorted(indices);
         uint256[] memory gindices = _balanceGindices(state.kind, sorted);
         uint256 count = gindices.length;
         if (proof.leaves.length != count) revert WrongLeafCount(count, proof.leaves.length);
-        uint64 last = uint64(sorted[sorted.length - 1] >> 64);
-        uint64 length = Ssz.uint64At(proof.leaves[count - 1], 0);
-        if (last >= REGISTRY_LIMIT) revert BeyondCapacity(last, REGISTRY_LIMIT);
-        if (last >= length) revert BeyondRegistry(last, length);
+        if (sorted.length > 0) {
+            uint64 last = uint64(sorted[sorted.length - 1] >> 64);
+            uint64 length = registryLength(proof);
+            if (last >= REGISTRY_LIMIT) revert BeyondCapacity(last, REGISTRY_LIMIT);
+            if (last >= length) revert BeyondRegistry(last, length);
+        }
         bytes32 actual = Multiproof.root(gindices, proof.leaves, proof.siblings);
         if (actual != state.stateRoot) revert BalancesNotProven(state.stateRoot, actual);
         return _readBalances(sorted, proof.leaves);
+    }
+
+    /// @notice Returns the number of validators that a proof claims. Only `balances` proves it.
+    function registryLength(BalancesProof calldata proof) internal pure returns (uint64) {
+        if (proof.leaves.length == 0) revert WrongLeafCount(1, 0);
+        return Ssz.uint64At(proof.leaves[proof.leaves.length - 1], 0);
+    }
+
+    /// @notice Proves the epoch of the state's finalized checkpoint.
+    function verifyFinalizedEpoch(ProvenState memory state, FinalityProof calldata proof) internal view {
+        uint256 gindex = _fieldGindex(state.kind, FINALIZED_CHECKPOINT) * 2;
+        _verifyLeaf(state, Ssz.littleEndian(proof.epoch), gindex, proof.branch);
+    }
+
+    /// @notice Proves that `pending_deposits` has each leaf at its position.
+    /// @dev A leaf alone means nothing: behind the list's end it can be zero. The caller compares
+    ///      it with `pendingDepositRoot`, which also proves the slot and the signature's root.
+    function verifyPendingDeposits(ProvenState memory state, PendingDepositsProof calldata proof) internal view {
+        uint256 count = proof.deposits.length;
+        if (proof.leaves.length != count) revert WrongLeafCount(count, proof.leaves.length);
+        if (count == 0) {
+            if (proof.siblings.length != 0) revert Multiproof.WrongSiblingCount(0, proof.siblings.length);
+            return;
+        }
+        uint256[] memory gindices = new uint256[](count);
+        uint256 least = 0;
+        for (uint256 i = 0; i < count; ++i) {
+            uint64 position = proof.deposits[i].position;
+            if (position < least) revert PositionsNotAscending(position);
+            least = uint256(position) + 1;
+            gindices[i] = _elementGindex(state.kind, PENDING_DEPOSITS, position, PENDING_DEPOSITS_LIMIT);
+        }
+        bytes32 actual = Multiproof.root(gindices, proof.leaves, proof.siblings);
+        if (actual != state.stateRoot) revert DepositsNotProven(state.stateRoot, actual);
+    }
+
+    /// @notice Returns hash_tree_root of the consensus spec's PendingDeposit.
+    /// @param keyRoot See `DepositData.pubkeyRoot`.
+    function pendingDepositRoot(bytes32 keyRoot, bytes32 credentials, uint64 amountGwei, QueuedDeposit calldata queued)
+        internal
+        view
+        returns (bytes32)
+    {
+        bytes32 first = Ssz.hash(keyRoot, credentials);
+        bytes32 second = Ssz.hash(Ssz.littleEndian(amountGwei), queued.signatureRoot);
+        bytes32 third = Ssz.hash(Ssz.littleEndian(queued.slot), bytes32(0));
+        return Ssz.hash(Ssz.hash(first, second), Ssz.hash(third, EMPTY_PAIR));
     }
 
     /// @notice Proves the final RANDAO mix of `epoch`.

@@ -139,6 +139,21 @@ library Bls12381 {
         _call(G1_ADD, input, 256, output, 128);
     }
 
+    /// @notice Returns scalar · G, for the standard generator G.
+    function timesGenerator(uint256 scalar) internal view returns (G1Point memory product) {
+        product = generator();
+        uint256 input;
+        uint256 output;
+        assembly ("memory-safe") {
+            input := mload(0x40)
+            mstore(0x40, add(input, 160))
+            mcopy(input, product, 128)
+            mstore(add(input, 128), scalar)
+            output := product
+        }
+        _call(G1_MSM, input, 160, output, 128);
+    }
+
     /// @notice Returns -point, for a point with canonical coordinates.
     function negate(G1Point memory point) internal pure returns (G1Point memory) {
         if (isInfinity(point)) return point;

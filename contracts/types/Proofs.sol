@@ -88,3 +88,27 @@ struct PendingWithdrawalProof {
     PendingWithdrawal withdrawal;
     bytes32[] branch;
 }
+
+/// @notice `finalized_checkpoint.epoch` and its branch.
+struct FinalityProof {
+    uint64 epoch;
+    bytes32[] branch;
+}
+
+/// @notice What a contract cannot know of its own entry in `pending_deposits`. The signature is
+///         given as hash_tree_root (see `DepositData.signatureRoot`).
+struct QueuedDeposit {
+    uint64 position;
+    uint64 slot;
+    bytes32 signatureRoot;
+}
+
+/// @notice One proof of many entries of `pending_deposits`. Three empty lists prove nothing.
+struct PendingDepositsProof {
+    /// In strictly ascending order of their positions.
+    QueuedDeposit[] deposits;
+    /// `leaves[i]` is the root of `pending_deposits[deposits[i].position]`.
+    bytes32[] leaves;
+    /// The other nodes that the state root follows from, in the order of use (see `Multiproof`).
+    bytes32[] siblings;
+}

@@ -18,6 +18,13 @@ export type ValidatorArgs = {
 }
 export type ValidatorProofArgs = { readonly index: number; readonly validator: ValidatorArgs; readonly branch: readonly Hex[] }
 export type BalancesProofArgs = { readonly leaves: readonly Hex[]; readonly siblings: readonly Hex[] }
+export type FinalityProofArgs = { readonly epoch: number; readonly branch: readonly Hex[] }
+export type QueuedDepositArgs = { readonly position: number; readonly slot: number; readonly signatureRoot: Hex }
+export type PendingDepositsProofArgs = {
+  readonly deposits: readonly QueuedDepositArgs[]
+  readonly leaves: readonly Hex[]
+  readonly siblings: readonly Hex[]
+}
 
 /** The balance of one validator: `Balance` in contracts/interfaces/IPaySheets.sol. */
 export type BalanceProof = {

@@ -1,12 +1,20 @@
 import type { CompositeTypeAny, Type } from '@chainsafe/ssz'
 import { OpenPoolsError } from '../../client/errors.ts'
 import type { Epoch, Hex, PublicKey, Root, ValidatorIndex } from '../../client/ids.ts'
-import { bytesToHex, toRoot, toValidatorIndex } from '../core/parse.ts'
-import type { BalancesProofArgs, RandaoProofArgs, ValidatorProofArgs } from '../core/proof-arguments.ts'
+import { bytesToHex, hexToBytes, toRoot, toValidatorIndex } from '../core/parse.ts'
+import type {
+  BalancesProofArgs,
+  FinalityProofArgs,
+  PendingDepositsProofArgs,
+  RandaoProofArgs,
+  ValidatorProofArgs,
+} from '../core/proof-arguments.ts'
 import { ssz } from '../ssz.ts'
 import { BYTES_PER_CHUNK, branchNode, flatTree, leafNode, progressiveOf, progressiveTree, type TreeNode, treeOf } from './flat-tree.ts'
 import { proveNodes } from './multiproof.ts'
-import { placeOf, RECORD_BYTES, recordAt, recordRoots } from './registry.ts'
+import { DEPOSIT_BYTES, DEPOSIT_FIELDS, entryStart, queuedAt, type SentDeposit } from './pending-deposits.ts'
+import { recordFinder, recordRoots } from './records.ts'
+import { RECORD_BYTES, RECORD_FIELDS, recordAt } from './registry.ts'
 
 /**
  * Says why a beacon state cannot prove something.
@@ -45,6 +53,15 @@ export type ProvableState = {
   balances(indices: readonly ValidatorIndex[]): BalancesProofArgs
   /** Balance in gwei. */
   balanceOf(index: ValidatorIndex): bigint
+  /** Proves the epoch of the finalized checkpoint. */
+  finalizedEpoch(): FinalityProofArgs
+  /**
+   * Returns the first position in `pending_deposits` with this key, credentials and amount.
+   * Undefined when no such deposit waits.
+   */
+  positionOf(deposit: SentDeposit): number | undefined
+  /** Proves entries of `pending_deposits` together. The proof has each once, in ascending order. */
+  pendingDeposits(positions: readonly number[]): PendingDepositsProofArgs
   /** Undefined before Gloas. */
   latestBlockHash(): { readonly blockHash: Hex; readonly branch: readonly Hex[] } | undefined
   readonly pendingWithdrawals: readonly PendingWithdrawal[]
@@ -86,11 +103,12 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
     }
     const listOf = (chunks: Uint8Array, length: number) =>
       branchNode(isProgressive ? progressiveTree(chunks) : flatTree(chunks, field.chunkDepth), leafNode(lengthChunk(length)))
-    if (name === 'validators') return listOf(recordRoots(slice), slice.length / RECORD_BYTES)
+    if (name === 'validators') return listOf(recordRoots(slice, RECORD_FIELDS), slice.length / RECORD_BYTES)
+    if (name === 'pendingDeposits') return listOf(recordRoots(slice, DEPOSIT_FIELDS), slice.length / DEPOSIT_BYTES)
     if (name === 'balances' || name === 'inactivityScores') return listOf(padded(slice), slice.length / 8)
     if (name.endsWith('EpochParticipation')) return listOf(padded(slice), slice.length)
     if (name === 'randaoMixes') return flatTree(slice, field.chunkDepth)
-    if (name === 'pendingPartialWithdrawals')
+    if (name === 'pendingPartialWithdrawals' || name === 'finalizedCheckpoint')
       return ((field as unknown as CompositeTypeAny).deserializeToViewDU(slice) as { readonly node: TreeNode }).node
     return leafNode(field.hashTreeRoot(field.deserialize(slice)))
   }
@@ -108,11 +126,10 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
   const balanceBytes = sliceOf('balances')
   const balanceView = new DataView(balanceBytes.buffer, balanceBytes.byteOffset, balanceBytes.byteLength)
   const validatorCount = registry.length / RECORD_BYTES
-  const checkIndex = (index: number): void => {
-    if (!Number.isInteger(index) || index < 0 || index >= validatorCount) {
-      throw new ProofError('INDEX_OUT_OF_RANGE', `expected a validator index below ${validatorCount}, got ${index}`, { index })
-    }
-  }
+  const checkIndex = (index: number): void => checkBelow(validatorCount, index, 'a validator index')
+  const findValidator = recordFinder(registry, RECORD_BYTES)
+  const queue = sliceOf('pendingDeposits')
+  const findDeposit = recordFinder(queue, DEPOSIT_BYTES)
   const mixes = sliceOf('randaoMixes').length / BYTES_PER_CHUNK
   const pendingWithdrawals = pendingOf(sliceOf('pendingPartialWithdrawals'))
 
@@ -127,7 +144,7 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
       return balanceView.getBigUint64(index * 8, true)
     },
     indexOf(publicKey) {
-      const place = placeOf(registry, publicKey)
+      const place = findValidator(hexToBytes(publicKey))
       return place === undefined ? undefined : toValidatorIndex(place)
     },
     validator(index) {
@@ -140,6 +157,20 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
       const length = gindexOf('balances') * 2n + 1n
       const { leaves, siblings } = proveNodes(tree, [...gindices, length])
       return { leaves: leaves.map(bytesToHex), siblings: siblings.map(bytesToHex) }
+    },
+    finalizedEpoch() {
+      const { epoch } = ssz.phase0.Checkpoint.deserialize(sliceOf('finalizedCheckpoint'))
+      return { epoch, branch: branchOf('finalizedCheckpoint', 'epoch').branch }
+    },
+    positionOf: (deposit) => findDeposit(entryStart(deposit)),
+    pendingDeposits(positions) {
+      if (positions.length === 0) return { deposits: [], leaves: [], siblings: [] }
+      const sorted = [...new Set(positions)].sort((a, b) => a - b)
+      for (const position of sorted) checkBelow(queue.length / DEPOSIT_BYTES, position, 'a position of a pending deposit')
+      const gindices = sorted.map((position) => gindexOf('pendingDeposits', position))
+      const { leaves, siblings } = proveNodes(tree, gindices)
+      const deposits = sorted.map((position) => queuedAt(queue, position))
+      return { deposits, leaves: leaves.map(bytesToHex), siblings: siblings.map(bytesToHex) }
     },
     randaoMix(epoch) {
       const now = Math.floor(slot / slotsPerEpoch)
@@ -164,6 +195,12 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
       }
       return { position, withdrawal, branch: branchOf('pendingPartialWithdrawals', position).branch }
     },
+  }
+}
+
+function checkBelow(length: number, index: number, what: string): void {
+  if (!Number.isInteger(index) || index < 0 || index >= length) {
+    throw new ProofError('INDEX_OUT_OF_RANGE', `expected ${what} below ${length}, got ${index}`, { index })
   }
 }
 

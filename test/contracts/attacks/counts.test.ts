@@ -32,7 +32,7 @@ describe('Attacks on counts', function () {
     await world.stateOf(1)
     for (const age of [0, 2]) {
       const { state } = await world.stateOf(age)
-      const proof = { state: state.state, balances: { leaves: [], siblings: [] }, records: [], payload: [] }
+      const proof = { state: state.state, balances: state.balances([]), records: [], payload: [] }
       await expect(world.send(() => world.counts.count(snapshotId, 1, 10, proof))).to.be.revertedWithCustomError(
         world.counts,
         'HeaderMismatch',

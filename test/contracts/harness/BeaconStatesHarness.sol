@@ -5,8 +5,11 @@ import {BeaconStates} from "../../../contracts/libraries/BeaconStates.sol";
 import {
     BalancesProof,
     BlockHashProof,
+    FinalityProof,
+    PendingDepositsProof,
     PendingWithdrawalProof,
     ProvenState,
+    QueuedDeposit,
     RandaoProof,
     StateProof,
     ValidatorProof
@@ -58,6 +61,29 @@ contract BeaconStatesHarness {
         used = gasleft();
         open(chain, state).balances(indices, proof);
         used -= gasleft();
+    }
+
+    function registryLength(BalancesProof calldata proof) external pure returns (uint64) {
+        return BeaconStates.registryLength(proof);
+    }
+
+    function verifyFinalizedEpoch(Chain calldata chain, StateProof calldata state, FinalityProof calldata proof) external view {
+        open(chain, state).verifyFinalizedEpoch(proof);
+    }
+
+    function verifyPendingDeposits(Chain calldata chain, StateProof calldata state, PendingDepositsProof calldata proof)
+        external
+        view
+    {
+        open(chain, state).verifyPendingDeposits(proof);
+    }
+
+    function pendingDepositRoot(bytes32 keyRoot, bytes32 credentials, uint64 amountGwei, QueuedDeposit calldata queued)
+        external
+        view
+        returns (bytes32)
+    {
+        return BeaconStates.pendingDepositRoot(keyRoot, credentials, amountGwei, queued);
     }
 
     function verifyRandaoMix(Chain calldata chain, StateProof calldata state, uint64 epoch, RandaoProof calldata proof)

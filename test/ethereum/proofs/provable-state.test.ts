@@ -3,12 +3,23 @@ import { describe, it } from 'node:test'
 import { Tree } from '@chainsafe/persistent-merkle-tree'
 import { toEpoch, toPublicKey, toValidatorIndex } from '../../../ethereum/core/parse.ts'
 import { openState, ProofError } from '../../../ethereum/proofs/provable-state.ts'
-import { placeOf, RECORD_BYTES } from '../../../ethereum/proofs/registry.ts'
+import { recordFinder } from '../../../ethereum/proofs/records.ts'
+import { RECORD_BYTES } from '../../../ethereum/proofs/registry.ts'
 import { ssz } from '../../../ethereum/ssz.ts'
 
 const toHex = (bytes: Uint8Array) => `0x${Buffer.from(bytes).toString('hex')}`
 const VALIDATORS = 1_003
+const DEPOSITS = 4_101
 const NEVER = Number.POSITIVE_INFINITY
+
+/** Each key and amount comes again after 256 deposits, and with the same credentials after 768. */
+const depositOf = (i: number) => ({
+  pubkey: new Uint8Array(48).fill(i & 255),
+  withdrawalCredentials: new Uint8Array(32).fill(i % 3),
+  amount: 32e9 + (i & 255),
+  signature: Uint8Array.from({ length: 96 }, (_, at) => i + at),
+  slot: 10_000 + i,
+})
 
 /** A state whose long lists end within a chunk, a subtree and a batch. */
 function makeState(fork: 'fulu' | 'gloas') {
@@ -39,6 +50,8 @@ function makeState(fork: 'fulu' | 'gloas') {
       ssz.electra.PendingPartialWithdrawal.toViewDU({ validatorIndex: i * 3, amount: BigInt(i) * 10n ** 9n, withdrawableEpoch: 400 + i }),
     )
   }
+  for (let i = 0; i < DEPOSITS; i++) view.pendingDeposits.push(ssz.electra.PendingDeposit.toViewDU(depositOf(i)))
+  view.finalizedCheckpoint = ssz.phase0.Checkpoint.toViewDU({ epoch: 383, root: new Uint8Array(32).fill(0xf1) })
   view.randaoMixes.set(77, new Uint8Array(32).fill(0x77))
   view.commit()
   return { type, view, bytes: type.serialize(view.toValue()) }
@@ -87,10 +100,37 @@ for (const fork of ['fulu', 'gloas'] as const) {
       assert.ok(siblings.length > gindices.length)
     })
 
+    it('proves the finalized epoch', () => {
+      assert.deepEqual(state.finalizedEpoch(), { epoch: 383, branch: branchOf('finalizedCheckpoint', 'epoch') })
+    })
+
+    it('finds the first pending deposit with a key, credentials and an amount', () => {
+      const sent = {
+        publicKey: toPublicKey(`0x${'07'.repeat(48)}`),
+        withdrawalCredentials: `0x${'02'.repeat(32)}`,
+        amount: 32_000_000_007n,
+      } as const
+      assert.equal(state.positionOf(sent), 263)
+      assert.equal(state.positionOf({ ...sent, amount: sent.amount + 1n }), undefined)
+      assert.equal(state.positionOf({ ...sent, withdrawalCredentials: `0x${'03'.repeat(32)}` }), undefined)
+    })
+
+    it('proves pending deposits, each once and in their order', () => {
+      const last = DEPOSITS - 1
+      assert.deepEqual(state.pendingDeposits([last]).siblings, branchOf('pendingDeposits', last))
+      const { deposits, leaves } = state.pendingDeposits([last, 10, 9, 10])
+      const rootOf = (i: number) => toHex(ssz.electra.PendingDeposit.hashTreeRoot(depositOf(i)))
+      assert.deepEqual(leaves, [9, 10, last].map(rootOf))
+      const signatureRoot = toHex(ssz.BLSSignature.hashTreeRoot(depositOf(last).signature))
+      assert.deepEqual(deposits[2], { position: last, slot: 10_000 + last, signatureRoot })
+      assert.deepEqual(state.pendingDeposits([]), { deposits: [], leaves: [], siblings: [] })
+    })
+
     it('names what is not in it', () => {
       assert.throws(() => state.validator(toValidatorIndex(VALIDATORS)), { code: 'INDEX_OUT_OF_RANGE' })
       assert.throws(() => state.balances([toValidatorIndex(VALIDATORS)]), ProofError)
       assert.throws(() => state.randaoMix(toEpoch(385)), { code: 'EPOCH_OUT_OF_VECTOR' })
+      assert.throws(() => state.pendingDeposits([0, DEPOSITS]), { code: 'INDEX_OUT_OF_RANGE' })
       assert.throws(() => state.pendingWithdrawal(5), { code: 'INDEX_OUT_OF_RANGE' })
     })
   })
@@ -101,8 +141,9 @@ describe('The place of a public key', () => {
     const registry = new Uint8Array(3 * RECORD_BYTES)
     registry.fill(7, 30, 130)
     registry.fill(7, 2 * RECORD_BYTES, 2 * RECORD_BYTES + 48)
-    assert.equal(placeOf(registry, toPublicKey(`0x${'07'.repeat(48)}`)), 2)
-    assert.equal(placeOf(registry, toPublicKey(`0x${'08'.repeat(48)}`)), undefined)
+    const find = recordFinder(registry, RECORD_BYTES)
+    assert.equal(find(new Uint8Array(48).fill(7)), 2)
+    assert.equal(find(new Uint8Array(48).fill(8)), undefined)
   })
 })
 

@@ -27,6 +27,15 @@ export type ValidatorContent = {
   readonly withdrawableEpoch?: number
 }
 
+/** An entry of `pending_deposits`. The amount is in gwei. Signature and slot are zero unless given. */
+export type DepositContent = {
+  readonly publicKey: string
+  readonly withdrawalCredentials: string
+  readonly amount: number | bigint
+  readonly signature?: string
+  readonly slot?: number
+}
+
 /** What a state should hold. All that is left out is zero or empty. */
 export type StateContent = {
   readonly layout: StateLayout
@@ -38,6 +47,9 @@ export type StateContent = {
   readonly balances?: readonly number[]
   readonly mixes?: readonly { readonly epoch: number; readonly mix: string }[]
   readonly latestBlockHash?: string
+  readonly finalizedEpoch?: number
+  /** May have holes, so that a queue can be long. */
+  readonly pendingDeposits?: readonly DepositContent[]
   readonly pendingWithdrawals?: readonly {
     readonly validatorIndex: number
     readonly amount: number | bigint
@@ -77,6 +89,13 @@ export type ProvableState = {
   }
   /** Proves the balances of these validators together. */
   balances(indices: readonly number[]): NodesProof
+  finalizedEpoch(): { readonly epoch: bigint; readonly branch: string[] }
+  /** Returns the first position in `pending_deposits` with this key, credentials and amount. */
+  positionOf(deposit: DepositContent): number | undefined
+  /** Proves entries of `pending_deposits` together, each once and in ascending order. */
+  pendingDeposits(positions: readonly number[]): NodesProof & {
+    readonly deposits: { readonly position: bigint; readonly slot: bigint; readonly signatureRoot: string }[]
+  }
   randaoMix(epoch: number): { readonly mix: string; readonly branch: string[] }
   latestBlockHash(): { readonly blockHash: string; readonly branch: string[] }
   pendingWithdrawal(position: number): {
@@ -89,6 +108,7 @@ export type ProvableState = {
 const bytes = (text: string) => Uint8Array.from(Buffer.from(text.slice(2), 'hex'))
 const toEpoch = (epoch: number) => (Number.isFinite(epoch) ? BigInt(epoch) : 2n ** 64n - 1n)
 const { Validator } = ssz.phase0
+const { PendingDeposit } = ssz.electra
 
 function fixedFields({ epochsPerHistoricalVector, pendingPartialWithdrawalsLimit }: Preset) {
   return {
@@ -144,6 +164,7 @@ export function beaconState(content: StateContent): ProvableState {
   const view = type.getViewDU(node)
   view.slot = slot
   view.genesisValidatorsRoot = bytes(content.genesisValidatorsRoot)
+  view.finalizedCheckpoint.epoch = content.finalizedEpoch ?? 0
   view.balances = type.fields.balances.toViewDU([...(content.balances ?? [])])
   for (const { epoch, mix } of content.mixes ?? []) view.randaoMixes.set(epoch % preset.epochsPerHistoricalVector, bytes(mix))
   const withdrawals = (content.pendingWithdrawals ?? []).map((withdrawal) => ({ ...withdrawal, amount: BigInt(withdrawal.amount) }))
@@ -164,6 +185,16 @@ export function beaconState(content: StateContent): ProvableState {
     const record = recordOf(validator)
     records.set(index, record)
     tree.setNode(gindexOf('validators', index), Validator.toViewDU(record).node)
+  })
+
+  const queue = content.pendingDeposits ?? []
+  if (layout === 'progressive') tree.setNode(gindexOf('pendingDeposits') * 2n, emptyProgressive(queue.length))
+  tree.setNode(lengthOf('pendingDeposits'), LeafNode.fromUint32(queue.length))
+  const entries = new Map<number, ReturnType<typeof entryOf>>()
+  queue.forEach((deposit, position) => {
+    const entry = entryOf(deposit)
+    entries.set(position, entry)
+    tree.setNode(gindexOf('pendingDeposits', position), PendingDeposit.toViewDU(entry).node)
   })
 
   const header = {
@@ -209,6 +240,28 @@ export function beaconState(content: StateContent): ProvableState {
     balances(indices) {
       return proveNodes(tree.rootNode, [...new Set(indices.map((index) => gindexOf('balances', index))), lengthOf('balances')])
     },
+    finalizedEpoch() {
+      return { epoch: BigInt(content.finalizedEpoch ?? 0), branch: branchOf('finalizedCheckpoint', 'epoch') }
+    },
+    positionOf(deposit) {
+      const sent = entryOf(deposit)
+      return [...entries].find(([, entry]) => PendingDeposit.equals(entry, { ...sent, signature: entry.signature, slot: entry.slot }))?.[0]
+    },
+    pendingDeposits(positions) {
+      if (positions.length === 0) return { deposits: [], leaves: [], siblings: [] }
+      const sorted = [...new Set(positions)].sort((a, b) => a - b)
+      const deposits = sorted.map((position) => {
+        const entry = entries.get(position)
+        if (entry === undefined) throw new Error(`expected a deposit that the state was made with, got position ${position}`)
+        return {
+          position: BigInt(position),
+          slot: BigInt(entry.slot),
+          signatureRoot: toHex(ssz.BLSSignature.hashTreeRoot(entry.signature)),
+        }
+      })
+      const gindices = sorted.map((position) => gindexOf('pendingDeposits', position))
+      return { deposits, ...proveNodes(tree.rootNode, gindices) }
+    },
     randaoMix(epoch) {
       const path = ['randaoMixes', epoch % preset.epochsPerHistoricalVector]
       return { mix: toHex(tree.getRoot(gindexOf(...path))), branch: branchOf(...path) }
@@ -229,6 +282,16 @@ export function beaconState(content: StateContent): ProvableState {
         branch: branchOf('pendingPartialWithdrawals', position),
       }
     },
+  }
+}
+
+function entryOf(deposit: DepositContent) {
+  return {
+    pubkey: bytes(deposit.publicKey),
+    withdrawalCredentials: bytes(deposit.withdrawalCredentials),
+    amount: Number(deposit.amount),
+    signature: deposit.signature === undefined ? new Uint8Array(96) : bytes(deposit.signature),
+    slot: deposit.slot ?? 0,
   }
 }
 

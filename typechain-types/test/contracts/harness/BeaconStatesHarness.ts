@@ -24,9 +24,24 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ProvenStateStructOutput = [stateRoot: string, slot: bigint, kind: bigint] & {stateRoot: string, slot: bigint, kind: bigint }
   
 
+    export type QueuedDepositStruct = {position: BigNumberish, slot: BigNumberish, signatureRoot: BytesLike}
+
+    export type QueuedDepositStructOutput = [position: bigint, slot: bigint, signatureRoot: string] & {position: bigint, slot: bigint, signatureRoot: string }
+  
+
+    export type FinalityProofStruct = {epoch: BigNumberish, branch: BytesLike[]}
+
+    export type FinalityProofStructOutput = [epoch: bigint, branch: string[]] & {epoch: bigint, branch: string[] }
+  
+
     export type BlockHashProofStruct = {blockHash: BytesLike, branch: BytesLike[]}
 
     export type BlockHashProofStructOutput = [blockHash: string, branch: string[]] & {blockHash: string, branch: string[] }
+  
+
+    export type PendingDepositsProofStruct = {deposits: QueuedDepositStruct[], leaves: BytesLike[], siblings: BytesLike[]}
+
+    export type PendingDepositsProofStructOutput = [deposits: QueuedDepositStructOutput[], leaves: string[], siblings: string[]] & {deposits: QueuedDepositStructOutput[], leaves: string[], siblings: string[] }
   
 
     export type PendingWithdrawalStruct = {validatorIndex: BigNumberish, amount: BigNumberish, withdrawableEpoch: BigNumberish}
@@ -63,7 +78,7 @@ export declare namespace BeaconStatesHarness {
     }
 
   export interface BeaconStatesHarnessInterface extends Interface {
-    getFunction(nameOrSignature: "balance" | "balances" | "gasOfBalances" | "open" | "verifyLatestBlockHash" | "verifyPendingWithdrawal" | "verifyRandaoMix" | "verifyValidator"): FunctionFragment;
+    getFunction(nameOrSignature: "balance" | "balances" | "gasOfBalances" | "open" | "pendingDepositRoot" | "registryLength" | "verifyFinalizedEpoch" | "verifyLatestBlockHash" | "verifyPendingDeposits" | "verifyPendingWithdrawal" | "verifyRandaoMix" | "verifyValidator"): FunctionFragment;
 
     
 
@@ -71,7 +86,11 @@ export declare namespace BeaconStatesHarness {
 encodeFunctionData(functionFragment: 'balances', values: [BeaconStatesHarness.ChainStruct, StateProofStruct, BigNumberish[], BalancesProofStruct]): string;
 encodeFunctionData(functionFragment: 'gasOfBalances', values: [BeaconStatesHarness.ChainStruct, StateProofStruct, BigNumberish[], BalancesProofStruct]): string;
 encodeFunctionData(functionFragment: 'open', values: [BeaconStatesHarness.ChainStruct, StateProofStruct]): string;
+encodeFunctionData(functionFragment: 'pendingDepositRoot', values: [BytesLike, BytesLike, BigNumberish, QueuedDepositStruct]): string;
+encodeFunctionData(functionFragment: 'registryLength', values: [BalancesProofStruct]): string;
+encodeFunctionData(functionFragment: 'verifyFinalizedEpoch', values: [BeaconStatesHarness.ChainStruct, StateProofStruct, FinalityProofStruct]): string;
 encodeFunctionData(functionFragment: 'verifyLatestBlockHash', values: [BeaconStatesHarness.ChainStruct, StateProofStruct, BlockHashProofStruct]): string;
+encodeFunctionData(functionFragment: 'verifyPendingDeposits', values: [BeaconStatesHarness.ChainStruct, StateProofStruct, PendingDepositsProofStruct]): string;
 encodeFunctionData(functionFragment: 'verifyPendingWithdrawal', values: [BeaconStatesHarness.ChainStruct, StateProofStruct, PendingWithdrawalProofStruct]): string;
 encodeFunctionData(functionFragment: 'verifyRandaoMix', values: [BeaconStatesHarness.ChainStruct, StateProofStruct, BigNumberish, RandaoProofStruct]): string;
 encodeFunctionData(functionFragment: 'verifyValidator', values: [BeaconStatesHarness.ChainStruct, StateProofStruct, ValidatorProofStruct]): string;
@@ -80,7 +99,11 @@ encodeFunctionData(functionFragment: 'verifyValidator', values: [BeaconStatesHar
 decodeFunctionResult(functionFragment: 'balances', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'gasOfBalances', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'open', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'pendingDepositRoot', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'registryLength', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'verifyFinalizedEpoch', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'verifyLatestBlockHash', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'verifyPendingDeposits', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'verifyPendingWithdrawal', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'verifyRandaoMix', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'verifyValidator', data: BytesLike): Result;
@@ -154,8 +177,40 @@ decodeFunctionResult(functionFragment: 'verifyValidator', data: BytesLike): Resu
     
 
     
+    pendingDepositRoot: TypedContractMethod<
+      [keyRoot: BytesLike, credentials: BytesLike, amountGwei: BigNumberish, queued: QueuedDepositStruct, ],
+      [string],
+      'view'
+    >
+    
+
+    
+    registryLength: TypedContractMethod<
+      [proof: BalancesProofStruct, ],
+      [bigint],
+      'view'
+    >
+    
+
+    
+    verifyFinalizedEpoch: TypedContractMethod<
+      [chain: BeaconStatesHarness.ChainStruct, state: StateProofStruct, proof: FinalityProofStruct, ],
+      [void],
+      'view'
+    >
+    
+
+    
     verifyLatestBlockHash: TypedContractMethod<
       [chain: BeaconStatesHarness.ChainStruct, state: StateProofStruct, proof: BlockHashProofStruct, ],
+      [void],
+      'view'
+    >
+    
+
+    
+    verifyPendingDeposits: TypedContractMethod<
+      [chain: BeaconStatesHarness.ChainStruct, state: StateProofStruct, proof: PendingDepositsProofStruct, ],
       [void],
       'view'
     >
@@ -208,8 +263,28 @@ getFunction(nameOrSignature: 'open'): TypedContractMethod<
       [ProvenStateStructOutput],
       'view'
     >;
+getFunction(nameOrSignature: 'pendingDepositRoot'): TypedContractMethod<
+      [keyRoot: BytesLike, credentials: BytesLike, amountGwei: BigNumberish, queued: QueuedDepositStruct, ],
+      [string],
+      'view'
+    >;
+getFunction(nameOrSignature: 'registryLength'): TypedContractMethod<
+      [proof: BalancesProofStruct, ],
+      [bigint],
+      'view'
+    >;
+getFunction(nameOrSignature: 'verifyFinalizedEpoch'): TypedContractMethod<
+      [chain: BeaconStatesHarness.ChainStruct, state: StateProofStruct, proof: FinalityProofStruct, ],
+      [void],
+      'view'
+    >;
 getFunction(nameOrSignature: 'verifyLatestBlockHash'): TypedContractMethod<
       [chain: BeaconStatesHarness.ChainStruct, state: StateProofStruct, proof: BlockHashProofStruct, ],
+      [void],
+      'view'
+    >;
+getFunction(nameOrSignature: 'verifyPendingDeposits'): TypedContractMethod<
+      [chain: BeaconStatesHarness.ChainStruct, state: StateProofStruct, proof: PendingDepositsProofStruct, ],
       [void],
       'view'
     >;

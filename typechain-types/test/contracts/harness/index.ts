@@ -6,6 +6,7 @@ export type { portsSol };
 export type { BeaconRootsHarness } from './BeaconRootsHarness.ts';
 export type { BeaconStatesHarness } from './BeaconStatesHarness.ts';
 export type { Bls12381Harness } from './Bls12381Harness.ts';
+export type { BoundKeyHarness } from './BoundKeyHarness.ts';
 export type { DepositDataHarness } from './DepositDataHarness.ts';
 export type { MembersHarness } from './MembersHarness.ts';
 export type { Reenterer } from './Reenterer.ts';

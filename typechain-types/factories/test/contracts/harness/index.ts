@@ -5,6 +5,7 @@ export * as portsSol from './Ports.sol/index.ts';
 export { BeaconRootsHarness__factory } from './BeaconRootsHarness__factory.ts';
 export { BeaconStatesHarness__factory } from './BeaconStatesHarness__factory.ts';
 export { Bls12381Harness__factory } from './Bls12381Harness__factory.ts';
+export { BoundKeyHarness__factory } from './BoundKeyHarness__factory.ts';
 export { DepositDataHarness__factory } from './DepositDataHarness__factory.ts';
 export { MembersHarness__factory } from './MembersHarness__factory.ts';
 export { Reenterer__factory } from './Reenterer__factory.ts';

@@ -1,0 +1,76 @@
+import { hasher } from '@chainsafe/persistent-merkle-tree'
+import { BYTES_PER_CHUNK } from './flat-tree.ts'
+
+// Long lists of a state stay bytes. These functions serve lists whose records have one size.
+
+/** Records that are hashed at a time. */
+const BATCH = 4_096
+const KEY_BYTES = 48
+
+/** Returns the size of the smallest full tree of chunks that has room for these bytes. */
+const treeBytes = (bytes: number): number => BYTES_PER_CHUNK * 2 ** Math.ceil(Math.log2(Math.ceil(bytes / BYTES_PER_CHUNK)))
+
+/** Hashes `count` trees of one size, whose leaves follow each other, and returns their roots. */
+function rootsOf(leaves: Uint8Array, count: number): Uint8Array {
+  let level = leaves
+  while (level.length > count * BYTES_PER_CHUNK) {
+    const above = new Uint8Array(level.length / 2)
+    hasher.hashInto(level, above)
+    level = above
+  }
+  return level
+}
+
+/** Copies a few bytes. A loop is faster for that than making a view. */
+function copy(source: Uint8Array, from: number, target: Uint8Array, to: number, length: number): void {
+  for (let i = 0; i < length; i++) target[to + i] = source[from + i] ?? 0
+}
+
+/**
+ * Returns the hash tree roots of a list's records, one after the other.
+ * @param fields The size of each field of a record, in bytes.
+ */
+export function recordRoots(records: Uint8Array, fields: readonly number[]): Uint8Array {
+  const recordBytes = fields.reduce((sum, bytes) => sum + bytes, 0)
+  const width = treeBytes(fields.length * BYTES_PER_CHUNK)
+  const count = records.length / recordBytes
+  const roots = new Uint8Array(count * BYTES_PER_CHUNK)
+  for (let first = 0; first < count; first += BATCH) {
+    const size = Math.min(BATCH, count - first)
+    const chunks = new Uint8Array(size * width)
+    let start = first * recordBytes
+    for (const [field, bytes] of fields.entries()) {
+      const to = field * BYTES_PER_CHUNK
+      if (bytes <= BYTES_PER_CHUNK) {
+        for (let i = 0; i < size; i++) copy(records, start + i * recordBytes, chunks, to + i * width, bytes)
+      } else {
+        const padded = treeBytes(bytes)
+        const leaves = new Uint8Array(size * padded)
+        for (let i = 0; i < size; i++) copy(records, start + i * recordBytes, leaves, i * padded, bytes)
+        const hashed = rootsOf(leaves, size)
+        for (let i = 0; i < size; i++) copy(hashed, i * BYTES_PER_CHUNK, chunks, to + i * width, BYTES_PER_CHUNK)
+      }
+      start += bytes
+    }
+    roots.set(rootsOf(chunks, size), first * BYTES_PER_CHUNK)
+  }
+  return roots
+}
+
+/**
+ * Returns a search in records that begin with a public key. The search takes the first bytes of a
+ * record, at least the key, and returns the first such record's place. It reads 4 bytes a record.
+ */
+export function recordFinder(records: Uint8Array, recordBytes: number): (start: Uint8Array) => number | undefined {
+  const bytes = Buffer.from(records.buffer, records.byteOffset, records.byteLength)
+  const keyEnds = new Int32Array(records.length / recordBytes)
+  for (let place = 0; place < keyEnds.length; place++) keyEnds[place] = bytes.readInt32LE(place * recordBytes + KEY_BYTES - 4)
+  return (start) => {
+    const keyEnd = Buffer.from(start).readInt32LE(KEY_BYTES - 4)
+    for (let place = keyEnds.indexOf(keyEnd); place >= 0; place = keyEnds.indexOf(keyEnd, place + 1)) {
+      const at = place * recordBytes
+      if (bytes.subarray(at, at + start.length).equals(start)) return place
+    }
+    return undefined
+  }
+}

@@ -1,0 +1,52 @@
+import { AbiCoder } from 'ethers/abi'
+import type { Address, Hex, PoolId } from '../../../client/ids.ts'
+import { keccak256 } from '../../../ethereum/core/keccak.ts'
+import type { G1, Scalar } from './backend.ts'
+import { BlsError } from './errors.ts'
+import { G } from './generators.ts'
+import { g1ToEip2537, multiply, sumPoints } from './points.ts'
+import { modOrder, scalarFromBigInt, sumScalars } from './scalars.ts'
+import { wordsOf } from './words.ts'
+
+// A pool's key is P + k·G (contracts/libraries/BoundKey.sol). Lagrange coefficients add up to 1.
+// So if each member adds k to its share of P, any t of them sign for the pool's key.
+
+const DOMAIN = keccak256(new TextEncoder().encode('Open Pools bound key'))
+const FIELDS = ['bytes32', 'uint256', 'address', 'uint32', 'bytes32[4]', 'bytes32', 'bytes32']
+
+/** What a pool's key is bound to. */
+export type Binding = {
+  readonly chainId: bigint | number
+  /** The contract that computes the key and deposits. */
+  readonly contract: Address
+  readonly poolId: PoolId
+  /** P, the key that the cluster has generated. */
+  readonly groupKey: G1
+  /** The hash of the block before the deposit's. */
+  readonly parentHash: Hex
+  /** `get_deposit_root()` just before the deposit. */
+  readonly depositRoot: Hex
+}
+
+/** Returns k, as `BoundKey.tweak` does. It is public. */
+export function tweakOf({ chainId, contract, poolId, groupKey, parentHash, depositRoot }: Binding): bigint {
+  const values = [DOMAIN, chainId, contract, poolId, wordsOf(g1ToEip2537(groupKey)), parentHash, depositRoot]
+  return modOrder(BigInt(keccak256(AbiCoder.defaultAbiCoder().encode(FIELDS, values))))
+}
+
+/** Returns the pool's key, P + k·G. Throws `BlsError` if P or the sum is infinity. */
+export function boundKey(groupKey: G1, k: bigint): G1 {
+  const key = boundPublicShare(groupKey, k)
+  if (groupKey.isZero() || key.isZero()) throw new BlsError('BAD_POINT', 'expected a group key and a bound key that are not infinity')
+  return key
+}
+
+/** Returns the secret with which a member signs for the pool's key: its share of P, plus k. */
+export function boundShare(share: Scalar, k: bigint): Scalar {
+  return sumScalars([share, scalarFromBigInt(k)])
+}
+
+/** Returns the key that verifies a member's partial signatures: its public share, plus k·G. */
+export function boundPublicShare(publicShare: G1, k: bigint): G1 {
+  return sumPoints([publicShare, multiply(G, scalarFromBigInt(k))])
+}

@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict'
+import { expect } from 'chai'
+import { network } from 'hardhat'
+import type { Address, BlsSignature, PoolId, Root } from '../../../client/ids.ts'
+import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
+import { blst, FIELD_ORDER, type G1, GROUP_ORDER, type Scalar } from '../../../operator/protocol/bls/backend.ts'
+import { type Binding, boundKey, boundPublicShare, boundShare, tweakOf } from '../../../operator/protocol/bls/bound-key.ts'
+import { g1ToCompressed, sumPoints } from '../../../operator/protocol/bls/points.ts'
+import { evaluate, scalarFromBigInt, scalarToBytes } from '../../../operator/protocol/bls/scalars.ts'
+import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
+import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
+import { g1FromAffine, g1FromBlst, g2FromBlst } from '../../support/contracts/eip2537.ts'
+import { randomBytes, randomInt } from '../../support/randomness.ts'
+
+const { ethers } = await network.create()
+const library = await ethers.deployContract('BoundKeyHarness')
+const { chainId } = await ethers.provider.getNetwork()
+
+const randomHex = () => bytesToHex(randomBytes(32))
+const keyOf = (secret: bigint) => scalarFromBigInt(secret).getPublicKey()
+const words = (point: G1) => g1FromBlst(point.serializeUncompressed())
+const bindingOf = (groupKey: G1): Binding => ({
+  chainId,
+  contract: library.target as Address,
+  poolId: randomInt(1, 2 ** 32) as PoolId,
+  groupKey,
+  parentHash: randomHex(),
+  depositRoot: randomHex(),
+})
+const sign = (secret: Scalar, message: Root) =>
+  bytesToHex(blst.SecretKey.fromBytes(scalarToBytes(secret)).sign(hexToBytes(message)).toBytes()) as BlsSignature
+const signatureWords = (signature: BlsSignature) => g2FromBlst(blst.Signature.fromBytes(hexToBytes(signature)).toBytes(false))
+const refused = (call: Promise<unknown>, error: string) => expect(call).to.be.revertedWithCustomError(library, error)
+
+describe('BoundKey', () => {
+  it('agrees with the operator on k and on the key', async () => {
+    for (let run = 0; run < 8; run++) {
+      const secret = BigInt(randomHex())
+      const binding = bindingOf(keyOf(secret))
+      const { poolId, groupKey, parentHash, depositRoot } = binding
+      const k = await library.tweak(poolId, words(groupKey), parentHash, depositRoot)
+      assert.equal(tweakOf(binding), k)
+      assert.deepEqual([...(await library.key(words(groupKey), k))], Object.values(words(keyOf(secret + k))))
+      assert.ok(boundKey(groupKey, k).isEqual(keyOf(secret + k)))
+    }
+  })
+
+  it('binds k to the chain, the contract, the pool, the group key, the parent block and the deposits', () => {
+    const binding = bindingOf(keyOf(5n))
+    const changes = { ...bindingOf(keyOf(6n)), chainId: 1, contract: `0x${'11'.repeat(20)}` }
+    for (const [name, value] of Object.entries(changes)) assert.notEqual(tweakOf({ ...binding, [name]: value }), tweakOf(binding), name)
+  })
+
+  it('lets 11 of 16 members sign for the bound key, but not 10, and none with a plain share', async () => {
+    const polynomial = Array.from({ length: 11 }, () => scalarFromBigInt(BigInt(randomHex())))
+    const groupKey = evaluate(polynomial, 0).getPublicKey()
+    const k = tweakOf(bindingOf(groupKey))
+    const message = randomHex() as Root
+    const partials = Array.from({ length: 16 }, (_, i) => {
+      const share = evaluate(polynomial, i + 1)
+      const signature = sign(boundShare(share, k), message)
+      assert.ok(verifySignature(g1ToCompressed(boundPublicShare(share.getPublicKey(), k)), message, signature))
+      return { index: i + 1, signature }
+    })
+    const holds = (signature: BlsSignature) => library.verify(words(groupKey), k, message, signatureWords(signature))
+    for (const signers of [partials, partials.slice(5), partials.filter(({ index }) => index % 3 !== 0)]) {
+      assert.equal(await holds(combinePartials(signers, 11)), true)
+    }
+    assert.equal(await holds(combinePartials(partials, 10)), false)
+    assert.equal(await holds(combinePartials(partials.with(0, { index: 1, signature: sign(evaluate(polynomial, 1), message) }), 11)), false)
+  })
+
+  it('refuses infinity, as the group key and as the sum', async () => {
+    await refused(library.key(g1FromAffine({ x: 0n, y: 0n }), 7n), 'PointAtInfinity')
+    await refused(library.key(words(keyOf(7n)), GROUP_ORDER - 7n), 'PointAtInfinity')
+    assert.throws(() => boundKey(sumPoints([]), 7n), { code: 'BAD_POINT' })
+    assert.throws(() => boundKey(keyOf(7n), GROUP_ORDER - 7n), { code: 'BAD_POINT' })
+  })
+
+  it('refuses a group key off the curve, and verifies nothing for one outside the subgroup', async () => {
+    await refused(library.key(g1FromAffine({ x: 1n, y: 1n }), 7n), 'PrecompileFailed')
+    // This point has order 3. A pairing alone would not see it beside 7·G.
+    const small = g1FromAffine({ x: 0n, y: FIELD_ORDER - 2n })
+    const message = randomHex() as Root
+    await refused(library.verify(small, 7n, message, signatureWords(sign(scalarFromBigInt(7n), message))), 'PrecompileFailed')
+  })
+
+  it('costs little more than one multiplication and one addition', async () => {
+    expect(await library.gasOfKey(words(keyOf(5n)), GROUP_ORDER - 1n)).to.be.lessThan(15_000)
+  })
+})
