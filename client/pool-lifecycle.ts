@@ -1,5 +1,6 @@
 import type { Result } from 'ethers'
-import { countOf, type Moment, type Network } from './network.ts'
+import { dateOfEpoch } from './epochs.ts'
+import { countOf, type Moment } from './network.ts'
 import { type Overview, valueOfShares } from './queries.ts'
 
 /** The life of a pool, from its request to its end. */
@@ -87,7 +88,6 @@ function poolOf(view: PoolView): Pool {
 
 /** Returns all pools and producers, in the order of their ids. */
 export async function life(
-  network: Network,
   moment: Moment,
   seen: Overview,
 ): Promise<{ readonly pools: readonly Pool[]; readonly producers: readonly Producer[] }> {
@@ -98,7 +98,7 @@ export async function life(
     producers: producers.map((record, place) => {
       const { owner, operator, leaving, seats, tailEnd, isGone, shares, peerAddress } = record.toObject()
       const standing = isGone ? 'gone' : leaving === STAYS ? 'active' : 'leaving'
-      const answersUntil = network.genesisTime + Number(tailEnd) * network.secondsPerEpoch
+      const answersUntil = dateOfEpoch(seen.anchor, tailEnd)
       return {
         id: place + 1,
         owner,

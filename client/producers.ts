@@ -1,6 +1,7 @@
 import type { Log, Result } from 'ethers'
 import type { Call } from './actions.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
+import { dateOfEpoch } from './epochs.ts'
 import { type Moment, type Network, timeOfBlock } from './network.ts'
 import { type Overview, valueOfShares } from './queries.ts'
 import { logsOf } from './rpc/logs.ts'
@@ -90,7 +91,7 @@ export async function paySheets(
     const part = Number(attendance[place])
     const sheet = {
       poolId: Number(poolId),
-      until: network.genesisTime + Number(until) * network.secondsPerEpoch,
+      until: dateOfEpoch(seen.anchor, until),
       attendance: part / FULL,
       ether: valueOfShares(seen, (shares * BigInt(part)) / BigInt(FULL * members.length)),
     }

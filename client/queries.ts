@@ -1,4 +1,5 @@
 import type { Result } from 'ethers'
+import { anchorAt, dateOfEpoch, type EpochAnchor } from './epochs.ts'
 import { ClientError } from './errors.ts'
 import { countOf, type Moment, type Network } from './network.ts'
 
@@ -6,6 +7,8 @@ import { countOf, type Moment, type Network } from './network.ts'
 export type Overview = {
   readonly blockNumber: number
   readonly time: number
+  /** Turns epochs into dates, with `dateOfEpoch`. */
+  readonly anchor: EpochAnchor
   /** One share is worth `pooled / shares`. */
   readonly pooled: bigint
   readonly shares: bigint
@@ -46,18 +49,18 @@ export async function overview(network: Network, { block, ask }: Moment): Promis
   countOf(moment.toObject().lastRequestId, MOST_REQUESTS)
   // Some shares belong to nobody, for ever.
   if (shares === 0n) throw new ClientError('NO_ANSWER', { shares })
-  const countedAt = network.genesisTime + Number(countedEpoch) * network.secondsPerEpoch
-  const epoch = Math.floor((block.timestamp - network.genesisTime) / network.secondsPerEpoch)
+  const anchor = anchorAt(network, block.timestamp)
   return {
     blockNumber: block.number,
     time: block.timestamp,
+    anchor,
     pooled,
     shares,
     room,
     freeEther,
-    countedAt,
+    countedAt: dateOfEpoch(anchor, countedEpoch),
     lastCount: lastCounted,
-    isStale: (epoch - Number(countedEpoch)) * network.secondsPerEpoch > network.staleAfter,
+    isStale: (anchor.epoch - Number(countedEpoch)) * network.secondsPerEpoch > network.staleAfter,
     isEnded,
     lastRequestId: moment.toObject().lastRequestId,
     lastCountedRequestId,

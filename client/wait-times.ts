@@ -1,4 +1,5 @@
 import type { Result } from 'ethers'
+import { dateOfEpoch } from './epochs.ts'
 import type { Moment, Network } from './network.ts'
 import { life } from './pool-lifecycle.ts'
 import type { Overview, WithdrawalRequest } from './queries.ts'
@@ -25,7 +26,7 @@ const HASTE = 8
  * comes, as soon as somebody has shown it.
  */
 export async function waits(network: Network, at: Moment, seen: Overview): Promise<Waits> {
-  const { countInterval, secondsPerEpoch, genesisTime, exitDelay } = network
+  const { countInterval, exitDelay } = network
   const { countedAt, time, freeEther } = seen
   const isThere = freeEther >= 0n
   const count = {
@@ -34,14 +35,14 @@ export async function waits(network: Network, at: Moment, seen: Overview): Promi
     to: Math.max(time + countInterval / HASTE, countedAt + 2 * countInterval),
   }
   if (isThere) return { count, ether: undefined }
-  const { pools } = await life(network, at, seen)
+  const { pools } = await life(at, seen)
   const asked = await Promise.all(
     pools
       .filter(({ stage }) => stage === 'active' || stage === 'ending')
       .map(async ({ id }) => (await at.ask<Result>('poolWithdrawals', 'asked', id)).toObject()),
   )
   const coming = asked
-    .map(({ until, amount, isExit }) => ({ time: genesisTime + Number(until) * secondsPerEpoch, amount: amount * 10n ** 9n, isExit }))
+    .map(({ until, amount, isExit }) => ({ time: dateOfEpoch(seen.anchor, until), amount: amount * 10n ** 9n, isExit }))
     .filter((each) => each.time > time)
     .sort((one, other) => one.time - other.time)
   const sum = coming.reduce((total, { amount }) => total + amount, 0n)

@@ -8,7 +8,8 @@ import type { JsonRpc } from '../../client/rpc/json-rpc.ts'
 import { readText } from '../../client/rpc/read-text.ts'
 import { isHead, readEvents } from '../../ethereum/beacon/api/event-stream.ts'
 import { endpoint, getData, refusal, unreachable } from '../../ethereum/beacon/api/rest.ts'
-import { BeaconError, type ChainSpec } from '../../ethereum/core/ports/beacon.ts'
+import { BeaconError } from '../../ethereum/core/ports/beacon.ts'
+import { type SlotSchedule, slotAt, slotMsAt } from '../../ethereum/core/slots.ts'
 
 /** What is wrong with a node, and what to do about it. */
 export type Fault = { readonly found: string; readonly advice: string }
@@ -20,9 +21,12 @@ export type Check<Node> = {
   readonly run: (node: Node, signal: AbortSignal) => Promise<Fault | undefined>
 }
 
+/** The other reason for which a node's slot can differ from this clock's. */
+export const OTHER_SLOTS = 'If the time is right, slots may have a new length: update the beacon node and this operator'
+
 export type CheckedBeaconNode = {
   readonly url: string
-  readonly spec: Pick<ChainSpec, 'genesisTimeMs' | 'slotDurationMs' | 'slotsPerEpoch'>
+  readonly spec: SlotSchedule
 }
 export type CheckedClient = { readonly rpc: Pick<JsonRpc, 'request'>; readonly directory: Address }
 
@@ -54,7 +58,7 @@ async function syncOf(url: string, signal: AbortSignal) {
 }
 
 async function checkSync({ url, spec }: CheckedBeaconNode, signal: AbortSignal): Promise<Fault | undefined> {
-  const slotNow = (): number => Math.max(0, Math.floor((Date.now() - spec.genesisTimeMs) / spec.slotDurationMs))
+  const slotNow = (): number => Math.max(0, slotAt(spec, Date.now()))
   const asked = slotNow()
   const { told, head, behind } = await syncOf(url, signal)
   if (told.el_offline === true) return { found: 'has no execution client', advice: 'start the execution client that it uses' }
@@ -65,21 +69,22 @@ async function checkSync({ url, spec }: CheckedBeaconNode, signal: AbortSignal):
   const isOff = ahead > (behind === 0 ? spec.slotsPerEpoch : 1) || late > 1
   if (!isOff) return undefined
   const found = `has another time: this clock is ${ahead > 1 ? `${ahead} slots ahead` : `${late} slots behind`}`
-  const clock = 'set the clock of both machines, and keep them right with NTP'
+  const clock = `set the clock of both machines, and keep them right with NTP. ${OTHER_SLOTS}`
   // Such a node does not tell its own time. Its head may just be old.
   return { found, advice: ahead > 1 && behind === 0 ? `look whether the node is overloaded or has no peers. Otherwise ${clock}` : clock }
 }
 
 /** Does an event tell of a new head in time? A proxy that buffers answers holds it back. */
-async function checkEvents({ url, spec: { slotDurationMs } }: CheckedBeaconNode, signal: AbortSignal): Promise<Fault | undefined> {
+async function checkEvents({ url, spec }: CheckedBeaconNode, signal: AbortSignal): Promise<Fault | undefined> {
+  const slotMs = slotMsAt(spec, Date.now())
   const done = new AbortController()
   const until = AbortSignal.any([signal, done.signal])
-  const graceMs = Math.max(EVENT_MS, slotDurationMs / 3)
+  const graceMs = Math.max(EVENT_MS, slotMs / 3)
   const advice = 'let a proxy pass /eth/v1/events at once (nginx: proxy_buffering off), or give the URL of the node itself'
   const hear = (topic: string) =>
     new Promise<undefined>((resolve, reject) => {
       const handlers = { onOpen() {}, onEvent: ({ type }: { readonly type: string }) => isHead(type) && resolve(undefined) }
-      const idleMs = 2 * (HEAD_SLOTS * slotDurationMs + graceMs)
+      const idleMs = 2 * (HEAD_SLOTS * slotMs + graceMs)
       readEvents({ url, topics: [topic], idleMs }, handlers, until).then(() => reject(new Error('the stream has ended')), reject)
     })
   // A node need not have both topics.
@@ -93,7 +98,7 @@ async function checkEvents({ url, spec: { slotDurationMs } }: CheckedBeaconNode,
     await pause(graceMs / 2)
     const { head } = await syncOf(url, until)
     for (let looks = 0; looks < 4 * HEAD_SLOTS; looks++) {
-      await pause(slotDurationMs / 4)
+      await pause(slotMs / 4)
       const now = await syncOf(url, until)
       // A node that syncs tells of no heads.
       if (now.head === head || now.told.is_syncing === true) continue

@@ -1,6 +1,7 @@
 import { reasonOf } from '../../client/errors.ts'
 import type { BlsSignature, Epoch, MemberIndex, ProducerId, Root } from '../../client/ids.ts'
 import { logged } from '../../ethereum/core/background.ts'
+import { slotsInMs, timeOfEpoch } from '../../ethereum/core/slots.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import type { Producer } from '../../upkeep/core/network.ts'
 import type { Call } from '../../upkeep/core/ports/chain.ts'
@@ -90,8 +91,7 @@ export class RollCall {
   /** Waits for the deadline, then calls until the signal aborts. Never resolves. */
   async run(signal: AbortSignal): Promise<never> {
     const { clock, beacon } = this.#ports
-    const { genesisTimeMs, slotDurationMs: slotMs, slotsPerEpoch } = beacon.spec
-    const begins = genesisTimeMs + (this.#roll.deadline + 1) * slotsPerEpoch * slotMs
+    const begins = timeOfEpoch(beacon.spec, this.#roll.deadline + 1)
     if (begins > clock.now()) await sleep(clock, begins - clock.now(), signal)
     this.#isCalled = true
     this.#take(this.#sign(0n))
@@ -101,7 +101,7 @@ export class RollCall {
         this.#tell()
         this.#publish(signal).catch(logged(this.#ports.log, 'naming absent members', signal))
       }
-      await sleep(clock, slotMs, signal)
+      await sleep(clock, slotsInMs(this.#ports, 1), signal)
     }
   }
 

@@ -1,5 +1,6 @@
 import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
 import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import type { ChainFollower } from '../../upkeep/core/ports/chain.ts'
 
@@ -12,5 +13,5 @@ type Chains = { readonly clock: Clock; readonly chain: ChainFollower; readonly b
  */
 export async function waitForBlocks({ clock, chain, beacon }: Chains, count: number, signal: AbortSignal): Promise<void> {
   const last = chain.view().headBlock + count
-  while (chain.view().headBlock < last) await sleep(clock, beacon.spec.slotDurationMs, signal)
+  while (chain.view().headBlock < last) await sleep(clock, slotsInMs({ clock, beacon }, 1), signal)
 }

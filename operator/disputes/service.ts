@@ -1,7 +1,9 @@
 import { reasonOf } from '../../client/errors.ts'
 import type { ProducerId } from '../../client/ids.ts'
 import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import type { Clock } from '../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
 import type { Call, ChainFollower, Contracts } from '../../upkeep/core/ports/chain.ts'
 import { HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import { rankOf, TURN_BLOCKS, untilTurn } from '../../upkeep/core/turns.ts'
@@ -16,6 +18,7 @@ export type DisputePorts = {
   readonly contracts: Contracts
   readonly beacon: BeaconNode
   readonly queue: JobQueue
+  readonly clock: Clock
   readonly log: Log
 }
 
@@ -39,15 +42,14 @@ type Charge = { readonly guilty: ProducerId; readonly others: readonly ProducerI
  * Has the contract judge members that dealt badly or complained falsely. The evidence is a job
  * before `raise` resolves. The other members take turns at sending it.
  */
-export function startDisputes({ self, chain, contracts, beacon, queue, log }: DisputePorts): Disputes {
-  const slotMs = beacon.spec.slotDurationMs
+export function startDisputes({ self, clock, chain, contracts, beacon, queue, log }: DisputePorts): Disputes {
   queue.process(QUEUE, CONCURRENCY, async ({ id, data, attempt }, signal) => {
     // Written by `raise` below, into this node's own store.
     const { guilty, others, call }: Charge = JSON.parse(String(data.charge))
     if (guilty === self) return { done: true }
     const rank = rankOf({ taskId: id, self, producers: others })
     const blocks = untilTurn({ rank, count: others.length }, chain.view().headBlock - Number(data.raisedIn))
-    if (blocks > 0) return { done: false, retryInMs: blocks * slotMs, reason: "another member's turn" }
+    if (blocks > 0) return { done: false, retryInMs: slotsInMs({ clock, beacon }, blocks), reason: "another member's turn" }
     const outcome = await contracts.send({ ...call, urgency: HAS_DEADLINE }, signal)
     if (outcome.status === 'included') {
       log.info('dispute sent', { dispute: id, gasUsed: outcome.gasUsed.toString(), hash: outcome.hash })
@@ -58,7 +60,7 @@ export function startDisputes({ self, chain, contracts, beacon, queue, log }: Di
       log.warn('dispute given up', { dispute: id, error: outcome.error })
       return { done: true }
     }
-    return { done: false, retryInMs: TURN_BLOCKS * slotMs, reason: outcome.error }
+    return { done: false, retryInMs: slotsInMs({ clock, beacon }, TURN_BLOCKS), reason: outcome.error }
   })
   return {
     async raise(dispute) {

@@ -156,7 +156,7 @@ export class DutyService {
     const { clock } = this.#ports
     const next = Math.max(0, now + 1) as Slot
     // Late in the slot nothing waits for the disk.
-    const late = (this.#time.startOf(next) - this.#time.slotMs / 4) as Milliseconds
+    const late = this.#time.startOf(next - 1 / 4)
     const cancelAnnounce = clock.at(late, () => this.#announce(next))
     const cancelTick = clock.at(this.#time.startOf(next), () => {
       signal.removeEventListener('abort', cancel)
@@ -220,7 +220,7 @@ export class DutyService {
     if (!this.#time.isLastOfEpoch(slot)) return
     // This slot's block settles the proposers of the next epoch. Then their RANDAO reveals can be
     // signed ahead.
-    const late = (this.#time.startOf(slot) + (this.#time.slotMs * 2) / 3) as Milliseconds
+    const late = this.#time.startOf(slot + 2 / 3)
     this.#ports.clock.at(late, () => {
       if (signal.aborted) return
       const known = this.#table.ensure('proposer', next, signal).then(() => this.#begin(signal))

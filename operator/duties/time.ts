@@ -1,30 +1,33 @@
 import type { Epoch, Milliseconds, Slot } from '../../client/ids.ts'
-import type { ChainSpec } from '../../ethereum/core/ports/beacon.ts'
 import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import { type SlotSchedule, slotAt, slotMsAt, timeOfSlot } from '../../ethereum/core/slots.ts'
 import { orAbort } from '../../ethereum/core/time.ts'
 
 /** Tells slots and epochs by this node's clock. */
 export class SlotClock {
-  readonly slotMs: number
   readonly slotsPerEpoch: number
   readonly clock: Clock
-  readonly #genesisMs: number
+  readonly #schedule: SlotSchedule
 
-  constructor(clock: Clock, spec: Pick<ChainSpec, 'genesisTimeMs' | 'slotDurationMs' | 'slotsPerEpoch'>) {
+  constructor(clock: Clock, schedule: SlotSchedule) {
     this.clock = clock
-    this.#genesisMs = spec.genesisTimeMs
-    this.slotMs = spec.slotDurationMs
-    this.slotsPerEpoch = spec.slotsPerEpoch
+    this.#schedule = schedule
+    this.slotsPerEpoch = schedule.slotsPerEpoch
+  }
+
+  /** The length of the present slot. */
+  get slotMs(): number {
+    return slotMsAt(this.#schedule, this.clock.now())
   }
 
   /** Returns the present slot. Below 0 before genesis. */
   now(): number {
-    return Math.floor((this.clock.now() - this.#genesisMs) / this.slotMs)
+    return slotAt(this.#schedule, this.clock.now())
   }
 
   /** Returns the time at which a slot starts. Takes fractions too. */
   startOf(slot: number): Milliseconds {
-    return (this.#genesisMs + slot * this.slotMs) as Milliseconds
+    return timeOfSlot(this.#schedule, slot)
   }
 
   epochOf(slot: Slot): Epoch {

@@ -1,4 +1,5 @@
 import type { MemberIndex } from '../../client/ids.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
 import { EarlyMessages } from '../ceremonies/early-messages.ts'
 import { levelOf } from '../ceremonies/faults.ts'
 import { agreedBytes, type Subject } from '../protocol/messages/ceremony-codec.ts'
@@ -7,7 +8,7 @@ import { leaderOf, type QbftIdentity, qbftIdentity } from '../protocol/qbft/iden
 import { justifyDecision } from '../protocol/qbft/justify.ts'
 import { QbftSession, valueRoot } from '../protocol/qbft/session.ts'
 import { type DecidedMessage, INSTANCE_CODES, type QbftMessage } from '../protocol/qbft/types.ts'
-import { type KeygenRun, slotsInMs } from './run.ts'
+import type { KeygenRun } from './run.ts'
 
 /** Messages that are kept of each member before this node takes part. */
 const EARLY_MESSAGES = 8
@@ -63,7 +64,7 @@ export class Agreement {
       self,
       leaderOf: leaderOf(instance, size),
       // All members have all messages by then, so the first round is short.
-      firstRoundMs: slotsInMs(run, 1),
+      firstRoundMs: slotsInMs(run.ports, 1),
       isValid: (value, vouched) => this.#within(() => options.isValid(value, vouched)),
       identity: this.#identity,
       clock: ports.clock,

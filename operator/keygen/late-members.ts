@@ -1,4 +1,5 @@
 import type { MemberIndex, Milliseconds, ProducerId } from '../../client/ids.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
 import type { Board } from '../ceremonies/board.ts'
 import type { Ceremony, CeremonyPorts } from '../ceremonies/types.ts'
 import type { Subject } from '../protocol/messages/ceremony-codec.ts'
@@ -42,7 +43,7 @@ export class LateMembers {
     const { clock, beacon } = this.#ports
     if (context.size - this.#board.missing('participation').length !== context.threshold) return
     this.#cancel()
-    this.#cancel = clock.at((clock.now() + beacon.spec.slotDurationMs / 2) as Milliseconds, () => this.help())
+    this.#cancel = clock.at((clock.now() + slotsInMs({ clock, beacon }, 1 / 2)) as Milliseconds, () => this.help())
   }
 
   /** Sends each member what it seems to lack. Members that send nothing get it more rarely. */

@@ -1,5 +1,6 @@
 import type { MemberIndex, Root } from '../../client/ids.ts'
 import { toRoot } from '../../ethereum/core/parse.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
 import { FIRST_DEPOSIT } from '../../upkeep/core/network.ts'
 import type { Dealing } from '../core/ports/ceremony.ts'
 import { receiversOf, type Transcript } from '../protocol/dkg/transcript.ts'
@@ -14,7 +15,7 @@ import { Dealings } from './dealings.ts'
 import { publish } from './publish.ts'
 import { Reveals } from './reveals.ts'
 import { Roster } from './roster.ts'
-import { type KeygenRun, pause, slotsInMs, waitForSlots } from './run.ts'
+import { type KeygenRun, pause, waitForSlots } from './run.ts'
 import { Transcripts } from './transcripts.ts'
 
 /** Slots in which all that take part can deal. */
@@ -84,7 +85,7 @@ async function join(run: KeygenRun, { roster, transcripts }: Stages): Promise<vo
 async function deal(run: KeygenRun, { roster, dealings, transcripts }: Stages): Promise<void> {
   const { ports, ceremony, progress, session } = run
   const { context } = ceremony
-  progress.enter('deal', slotsInMs(run, DEAL_SLOTS))
+  progress.enter('deal', slotsInMs(run.ports, DEAL_SLOTS))
   const decided = transcripts.decided()
   // After a restart, this node knows its own dealing only from its disk. So it deals again, also
   // after the decision.
@@ -106,7 +107,7 @@ async function deal(run: KeygenRun, { roster, dealings, transcripts }: Stages): 
 async function verify(run: KeygenRun, { roster, dealings, transcripts }: Stages): Promise<void> {
   const { ports, ceremony, progress, session } = run
   const { context } = ceremony
-  progress.enter('verify', slotsInMs(run, CHECK_SLOTS))
+  progress.enter('verify', slotsInMs(run.ports, CHECK_SLOTS))
   if (transcripts.decided() === undefined && roster.includes(context.self)) {
     const good = session.board.authors().map((dealer): Root | null => {
       const dealing = dealings.accepted(dealer)

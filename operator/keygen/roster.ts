@@ -1,9 +1,10 @@
 import type { Hex, MemberIndex } from '../../client/ids.ts'
 import { logged } from '../../ethereum/core/background.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
 import { CodecError } from '../protocol/messages/bytes.ts'
 import { decodeRoster, encodeRoster, type SignedJoin } from '../protocol/messages/ceremony-codec.ts'
 import { Agreement } from './agreement.ts'
-import { type KeygenRun, pause, slotsInMs, waitForSlots } from './run.ts'
+import { type KeygenRun, pause, waitForSlots } from './run.ts'
 
 /**
  * Slots in which members can join. If all join in time, no agreement on the participants is needed.
@@ -61,7 +62,7 @@ export class Roster {
   async settle(isNeedless: () => boolean): Promise<void> {
     const { session, progress } = this.#run
     const { board } = session
-    progress.enter('join', slotsInMs(this.#run, JOIN_SLOTS))
+    progress.enter('join', slotsInMs(this.#run.ports, JOIN_SLOTS))
     const isKnown = (): true | undefined => (this.#joins !== undefined || isNeedless() ? true : undefined)
     await waitForSlots(
       this.#run,

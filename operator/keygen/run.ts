@@ -1,4 +1,5 @@
 import type { Milliseconds } from '../../client/ids.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import type { Ceremony, CeremonyPorts } from '../ceremonies/types.ts'
 import type { Progress } from './progress.ts'
@@ -18,11 +19,9 @@ export type KeygenRun = {
   readonly signal: AbortSignal
 }
 
-export const slotsInMs = ({ ports }: Pick<KeygenRun, 'ports'>, slots: number): number => slots * ports.beacon.spec.slotDurationMs
-
 /** Waits for some slots. */
 export function pause(run: KeygenRun, slots: number): Promise<void> {
-  return sleep(run.ports.clock, slotsInMs(run, slots), run.signal)
+  return sleep(run.ports.clock, slotsInMs(run.ports, slots), run.signal)
 }
 
 /**
@@ -33,7 +32,7 @@ export async function waitForSlots<T>(run: KeygenRun, probe: () => T | undefined
   const { clock } = run.ports
   const { board } = run.session
   let isOver = false
-  const cancel = clock.at((clock.now() + slotsInMs(run, slots)) as Milliseconds, () => {
+  const cancel = clock.at((clock.now() + slotsInMs(run.ports, slots)) as Milliseconds, () => {
     isOver = true
     board.wake()
   })

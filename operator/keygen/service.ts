@@ -3,6 +3,7 @@ import { reasonOf } from '../../client/errors.ts'
 import type { Epoch, PoolId, ProducerId } from '../../client/ids.ts'
 import { logged } from '../../ethereum/core/background.ts'
 import { toEpoch, toPoolId, toProducerId } from '../../ethereum/core/parse.ts'
+import { epochAt, slotsInMs, timeOfEpoch } from '../../ethereum/core/slots.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import type { NetworkState } from '../../upkeep/core/network.ts'
 import { beganBeforeRestore, FORGOTTEN } from '../ceremonies/after-restore.ts'
@@ -53,16 +54,15 @@ const readEntry = ({ poolId, round, since, members }: Job['data']): Entry => ({
 export function startKeygen(given: CeremonyPorts, signal: AbortSignal): void {
   const ports: CeremonyPorts = { ...given, network: sendAfterSync(given) }
   const { self, chain, clock, contracts, queue, network, secrets, log, observer, disputes } = ports
-  const { genesisTimeMs, slotDurationMs: slotMs, slotsPerEpoch } = ports.beacon.spec
-  const epochMs = slotsPerEpoch * slotMs
+  const { spec } = ports.beacon
   const { ceremonyDeadline } = contracts.parameters
   const sessions = new Map<string, KeygenSession>()
   const queued = new Set<string>()
   /** Key generations whose result every member has signed. Nobody needs their messages any more. */
   const signedByAll = new Set<string>()
 
-  const later = (reason: string): JobOutcome => ({ done: false, retryInMs: epochMs, reason })
-  const epochNow = (): number => Math.floor((clock.now() - genesisTimeMs) / epochMs)
+  const later = (reason: string): JobOutcome => ({ done: false, retryInMs: slotsInMs(ports, spec.slotsPerEpoch), reason })
+  const epochNow = (): number => epochAt(spec, clock.now())
   const finalPhase = (entry: Pick<Entry, 'poolId' | 'round'>): Phase => phaseOf(chain.view().finalized, entry)
 
   function contextOf({ poolId, round, members }: Entry): CeremonyContext {
@@ -153,7 +153,7 @@ export function startKeygen(given: CeremonyPorts, signal: AbortSignal): void {
     look()
     try {
       if (!isOnlyNaming) return await runCeremony({ ports, ceremony, session, progress, isRegistered: isMade, signal })
-      await sleep(clock, genesisTimeMs + (deadline + ceremonyDeadline + 1) * epochMs - clock.now(), signal)
+      await sleep(clock, timeOfEpoch(spec, deadline + ceremonyDeadline + 1) - clock.now(), signal)
       return later('the chain takes no names any more')
     } catch (error) {
       if (!over.signal.aborted) throw error

@@ -1,5 +1,6 @@
 import { reasonOf } from '../../client/errors.ts'
 import type { Hex, MemberIndex, ProducerId, Root } from '../../client/ids.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
 import { Board, type Posting } from '../ceremonies/board.ts'
 import { type CeremonyFault, FaultLog, type JudgedComplaint } from '../ceremonies/faults.ts'
 import type { Ceremony, CeremonyPorts } from '../ceremonies/types.ts'
@@ -72,7 +73,7 @@ export class KeygenSession {
       network: ports.network,
       clock: ports.clock,
       verifyEcdsa: ports.verifyEcdsa,
-      repeatMs: ports.beacon.spec.slotDurationMs,
+      repeatMs: slotsInMs(ports, 1),
       onRepeat: () => this.#lateMembers.help(),
     })
     this.#lateMembers = new LateMembers(ports, ceremony, this.board)

@@ -4,6 +4,7 @@ import { isRevert } from '../../client/rpc/revert.ts'
 import { logged } from '../../ethereum/core/background.ts'
 import type { Clock } from '../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
+import { epochAt, type SlotSchedule } from '../../ethereum/core/slots.ts'
 import type { Pool } from '../../upkeep/core/network.ts'
 import type { ChainFollower, Contracts, TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
 import type { Proofs } from '../../upkeep/core/ports/proofs.ts'
@@ -19,6 +20,7 @@ import { type Envelope, type PaySigner, SheetTalk, type SignedSheet } from './sh
 export type PayPorts = {
   readonly self: ProducerId
   readonly clock: Clock
+  readonly beacon: { readonly spec: SlotSchedule }
   readonly chain: ChainFollower
   readonly contracts: Contracts
   readonly network: Network
@@ -36,10 +38,7 @@ type PayCall = { readonly method: 'payBySheet' | 'payHalf'; readonly args: reado
 type SheetCluster = { readonly members: readonly ProducerId[]; readonly self: MemberIndex; readonly validator: ValidatorIndex }
 
 /** Returns the epoch of this node's clock. */
-export const epochNow = ({ clock, contracts }: Pick<PayPorts, 'clock' | 'contracts'>): Epoch => {
-  const { genesisTime, secondsPerSlot, slotsPerEpoch } = contracts.chain
-  return Math.floor((clock.now() / 1000 - genesisTime) / (secondsPerSlot * slotsPerEpoch)) as Epoch
-}
+export const epochNow = ({ clock, beacon }: Pick<PayPorts, 'clock' | 'beacon'>): Epoch => epochAt(beacon.spec, clock.now())
 
 /** Returns the period of the sheet that is due for a pool. Undefined if none is due. */
 export async function duePeriod(contracts: Contracts, { id, validatorIndex }: Pool, epoch: Epoch): Promise<PayPeriod | undefined> {

@@ -1,5 +1,6 @@
 import { faultsOf } from '../../client/cluster.ts'
 import type { MemberIndex } from '../../client/ids.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
 import { levelOf } from '../ceremonies/faults.ts'
 import type { RotationContext } from '../core/ports/rotation.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
@@ -64,7 +65,7 @@ export function agreeOnDealings(
 ): { readonly decided: Promise<ChosenDealings>; readonly close: () => void } {
   const { context, members, session, receiver, usable, isUndisputed, early, prompt } = agreeing
   const { poolId, round, size, threshold, presentThreshold } = context
-  const slotMs = ports.beacon.spec.slotDurationMs
+  const slotMs = slotsInMs(ports, 1)
   const instance = choiceInstance(context)
   const { promise, resolve, reject } = Promise.withResolvers<ChosenDealings>()
 

@@ -1,5 +1,6 @@
 import type { MemberIndex } from '../../client/ids.ts'
 import type { CeremonyStage } from '../../client/operator/ceremony-stages.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import type { RotationContext } from '../core/ports/rotation.ts'
 import { ceremonyDigest, complaintDigest, complaintOnceKey } from '../protocol/messages/ceremony.ts'
@@ -89,7 +90,7 @@ async function deal(ports: RotationPorts, { session, enter }: RotationRun, conte
   if (dealer === undefined) return
   if (context.receiver === undefined) enter('join', board.missing('join', membersTo(size)))
   const haveJoined = (count: number) => (): true | undefined => (session.joined().length >= count ? true : undefined)
-  await Promise.race([board.until(haveJoined(size), signal), sleep(ports.clock, JOIN_SLOTS * ports.beacon.spec.slotDurationMs, signal)])
+  await Promise.race([board.until(haveJoined(size), signal), sleep(ports.clock, slotsInMs(ports, JOIN_SLOTS), signal)])
   await board.until(haveJoined(threshold), signal)
   const own = board.said('join', dealer)[0]?.joinKey ?? null
   const others = membersTo(presentSize, size + 1).map((member) => (member === dealer ? own : null))
@@ -121,7 +122,7 @@ function joinedWithin(
   const note = (): void => {
     then = now()
   }
-  sleep(ports.clock, slots * ports.beacon.spec.slotDurationMs, signal).then(note, () => undefined)
+  sleep(ports.clock, slotsInMs(ports, slots), signal).then(note, () => undefined)
   return (): ReadonlySet<MemberIndex> => then ?? now()
 }
 
@@ -148,7 +149,7 @@ async function takeShare(ports: RotationPorts, taking: Taking, signal: AbortSign
     presentMembers.every(
       (dealer) => session.blame.faultOf(dealer) !== undefined || usable().some(({ dealing }) => dealing.dealer === dealer),
     )
-  await Promise.race([waitForDealings(settled), sleep(ports.clock, DEAL_SLOTS * ports.beacon.spec.slotDurationMs, signal)])
+  await Promise.race([waitForDealings(settled), sleep(ports.clock, slotsInMs(ports, DEAL_SLOTS), signal)])
 
   enter('agree')
   const agreement = agreeOnDealings(
@@ -220,7 +221,7 @@ function openAll(ports: RotationPorts, { context, setup, session, receiver }: Re
       session.board.passOn(to, 'join', [dealer])
       session.board.passOn(to, 'dealing', [dealer])
     }
-    const window = sleep(ports.clock, COMPLAINT_WINDOW_SLOTS * ports.beacon.spec.slotDurationMs, signal)
+    const window = sleep(ports.clock, slotsInMs(ports, COMPLAINT_WINDOW_SLOTS), signal)
     window.then(
       () => {
         undisputed.add(hash)

@@ -1,7 +1,8 @@
 import { bitsOf } from '../../client/cluster.ts'
 import { reasonOf } from '../../client/errors.ts'
-import type { Epoch, MemberIndex, ProducerId } from '../../client/ids.ts'
+import type { MemberIndex, ProducerId } from '../../client/ids.ts'
 import { isRevert } from '../../client/rpc/revert.ts'
+import { epochAt, slotsInMs, timeOfEpoch } from '../../ethereum/core/slots.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import { type Call, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import { TURN_BLOCKS } from '../../upkeep/core/turns.ts'
@@ -38,7 +39,7 @@ export async function publishRotation(ports: RotationPorts, run: RotationRun, si
   const { setup, session, enter } = run
   const { board } = session
   const { view, members } = setup
-  const slots = (count: number): Promise<void> => sleep(ports.clock, count * ports.beacon.spec.slotDurationMs, signal)
+  const slots = (count: number): Promise<void> => sleep(ports.clock, slotsInMs(ports, count), signal)
   const results = provenResults(ports, run)
   // A next member signs once it has its share. A present member without a new share signs for its
   // present seat.
@@ -89,12 +90,11 @@ export async function publishRotation(ports: RotationPorts, run: RotationRun, si
 
 /** Returns whether the present cluster has earned what is not on a pay sheet yet. */
 async function isSheetDue({ contracts, clock, beacon }: RotationPorts, { poolId }: Pick<RotationView, 'poolId'>): Promise<boolean> {
-  const { genesisTimeMs, slotDurationMs, slotsPerEpoch } = beacon.spec
   try {
     const { dueEpoch } = (await contracts.read({ contract: 'payroll', method: 'sheetDue', args: [poolId] })) as {
       readonly dueEpoch: bigint
     }
-    return genesisTimeMs + Number(dueEpoch) * slotsPerEpoch * slotDurationMs <= clock.now()
+    return timeOfEpoch(beacon.spec, Number(dueEpoch)) <= clock.now()
   } catch (error) {
     // A pool that has earned nothing yet has no sheet.
     return !isRevert(error)
@@ -106,17 +106,14 @@ async function isSheetDue({ contracts, clock, beacon }: RotationPorts, { poolId 
  * while finality is close. So a signature without finality would silence the pool.
  */
 async function untilFinal({ clock, chain, beacon }: RotationPorts, signal: AbortSignal): Promise<void> {
-  const { genesisTimeMs, slotDurationMs, slotsPerEpoch } = beacon.spec
-  const epochAt = (time: number) => Math.floor((time - genesisTimeMs) / (slotDurationMs * slotsPerEpoch)) as Epoch
-  while (epochAt(clock.now()) >= lastCertainEpoch(epochAt(chain.view().finalizedTimestamp * 1000))) {
-    await sleep(clock, slotDurationMs, signal)
+  while (epochAt(beacon.spec, clock.now()) >= lastCertainEpoch(epochAt(beacon.spec, chain.view().finalizedTimestamp * 1000))) {
+    await sleep(clock, slotsInMs({ clock, beacon }, 1), signal)
   }
 }
 
 /** Waits for an epoch. */
 function after({ clock, beacon }: RotationPorts, epoch: number, signal: AbortSignal) {
-  const { genesisTimeMs, slotDurationMs, slotsPerEpoch } = beacon.spec
-  const begin = genesisTimeMs + epoch * slotsPerEpoch * slotDurationMs
+  const begin = timeOfEpoch(beacon.spec, epoch)
   const begins = sleep(clock, Math.max(0, begin - clock.now()), signal)
   return { begins, hasBegun: (): boolean => clock.now() >= begin }
 }

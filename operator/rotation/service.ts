@@ -3,6 +3,7 @@ import { OpenPoolsError, reasonOf } from '../../client/errors.ts'
 import type { Epoch, MemberIndex, ProducerId } from '../../client/ids.ts'
 import { logged } from '../../ethereum/core/background.ts'
 import { toPoolId } from '../../ethereum/core/parse.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
 import type { NetworkState, Pool } from '../../upkeep/core/network.ts'
 import type { ChainView } from '../../upkeep/core/ports/chain.ts'
 import { beganBeforeRestore, FORGOTTEN } from '../ceremonies/after-restore.ts'
@@ -67,10 +68,10 @@ function viewOf(pool: Pool, { self, contracts }: Pick<RotationPorts, 'self' | 'c
 export function startRotations(given: RotationPorts, signal: AbortSignal): void {
   const ports: RotationPorts = { ...given, network: sendAfterSync(given) }
   const { chain, contracts, queue, network, secrets, log, observer } = ports
-  const { slotDurationMs: slotMs, slotsPerEpoch } = ports.beacon.spec
+  const { slotsPerEpoch } = ports.beacon.spec
   const sessions = new Map<string, { readonly session: RotationSession; readonly producers: ReadonlySet<ProducerId> }>()
   const queued = new Set<string>()
-  const later = (reason: string): JobOutcome => ({ done: false, retryInMs: slotsPerEpoch * slotMs, reason })
+  const later = (reason: string): JobOutcome => ({ done: false, retryInMs: slotsInMs(ports, slotsPerEpoch), reason })
 
   async function enqueueOpen(): Promise<void> {
     for (const pool of chain.view().finalized.pools.values()) {
@@ -128,7 +129,7 @@ export function startRotations(given: RotationPorts, signal: AbortSignal): void 
       if (phaseIn(finalized, view) === 'over' || (phaseIn(head, view) !== 'open' && !isTold)) over.abort()
     }
     const stopWatching = chain.onChange(look)
-    const session = new RotationSession(ports, setup, slotMs)
+    const session = new RotationSession(ports, setup, slotsInMs(ports, 1))
     sessions.set(keyOf(view), { session, producers: new Set(members.map(({ id }) => id)) })
     const observed = { ...view, self: (view.receiver ?? view.dealer) as MemberIndex }
     const signal = AbortSignal.any([jobSignal, over.signal])

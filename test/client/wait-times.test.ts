@@ -7,9 +7,10 @@ import { readyPeriod, waits } from '../../client/wait-times.ts'
 
 const [HOUR, DAY, EPOCH] = [3_600, 86_400, 384]
 const NOW = 1_000 * EPOCH
-const network = { genesisTime: 0, secondsPerEpoch: EPOCH, countInterval: DAY, exitDelay: 256 * EPOCH } as unknown as Network
+const network = { countInterval: DAY, exitDelay: 256 * EPOCH } as unknown as Network
+const anchor = { epoch: 1_000, time: NOW, secondsPerEpoch: EPOCH }
 const seenWith = (free: string): Overview =>
-  ({ time: NOW, countedAt: NOW - 6 * HOUR, freeEther: parseEther(free), pooled: 1n, shares: 1n }) as unknown as Overview
+  ({ time: NOW, anchor, countedAt: NOW - 6 * HOUR, freeEther: parseEther(free), pooled: 1n, shares: 1n }) as unknown as Overview
 
 type Asked = { readonly until: number; readonly eth: number; readonly isExit?: true }
 

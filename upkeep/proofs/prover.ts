@@ -2,6 +2,7 @@ import { reasonOf } from '../../client/errors.ts'
 import type { Root, ValidatorIndex } from '../../client/ids.ts'
 import type { BeaconHeaderInfo, BeaconNode, ChainSpec } from '../../ethereum/core/ports/beacon.ts'
 import type { BalanceProof } from '../../ethereum/core/proof-arguments.ts'
+import { slotAt } from '../../ethereum/core/slots.ts'
 import type { Anchor } from '../../ethereum/proofs/anchored-state.ts'
 import { openThread } from '../../ethereum/worker-thread.ts'
 import type { Call } from '../core/ports/chain.ts'
@@ -69,7 +70,7 @@ export function createProofs({ beacon, ask }: { readonly beacon: BeaconNode; rea
 
   /** Returns the state before the block whose payload has this timestamp. */
   async function before(timestamp: number, signal?: AbortSignal): Promise<Provable | undefined> {
-    const slot = Math.round((timestamp * 1_000 - spec.genesisTimeMs) / spec.slotDurationMs)
+    const slot = slotAt(spec, timestamp * 1_000)
     const next = await beacon.header(String(slot), signal)
     const block = next && (await beacon.header(next.parentRoot, signal))
     return block && { block, next, timestamp }

@@ -3,6 +3,7 @@ import { type Call, unwrap } from '../../client/actions.ts'
 import { ethText, exactEth } from '../../client/amounts.ts'
 import type { Network } from '../../client/network.ts'
 import { ReceiptError } from '../../client/rpc/receipt.ts'
+import { slotMsAt } from '../../ethereum/core/slots.ts'
 import { WalletError } from '../../ethereum/execution/provider.ts'
 import { explain } from '../contracts/revert.ts'
 import { ProofsError } from '../core/ports/proofs.ts'
@@ -75,7 +76,7 @@ async function begin(account: Account, { amount, nodes, progress, signal }: Resc
       throw error
     })
   }
-  return { round, slotMs: first.beacon.spec.slotDurationMs }
+  return { round, slotMs: slotMsAt(first.beacon.spec, Date.now()) }
 }
 
 type Wanted = { readonly amount: Amount; readonly held: bigint; readonly open: number }

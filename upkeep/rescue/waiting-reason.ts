@@ -1,5 +1,6 @@
 import { ethText } from '../../client/amounts.ts'
 import { span } from '../../client/text.ts'
+import { timeOfEpoch } from '../../ethereum/core/slots.ts'
 import { refusalSentence } from '../contracts/refusals.ts'
 import { FIRST_DEPOSIT } from '../core/network.ts'
 import type { TransactionOutcome } from '../core/ports/chain.ts'
@@ -67,8 +68,7 @@ async function unaskedText(work: Work, refusal: Known['refusal']): Promise<strin
   return 'no pool has ETH left to give: the rest waits for new deposits, or for the end of the network'
 }
 
-function until({ epoch, contracts }: Work, last: number): string {
-  const { secondsPerSlot, slotsPerEpoch } = contracts.chain
+function until({ epoch, beacon: { spec } }: Work, last: number): string {
   if (last <= epoch) return 'it may come with any block now; the beacon chain pays its validators in turn, which can take days'
-  return `about ${span((last - epoch) * secondsPerSlot * slotsPerEpoch)}`
+  return `about ${span((timeOfEpoch(spec, last) - timeOfEpoch(spec, epoch)) / 1_000)}`
 }

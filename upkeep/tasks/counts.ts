@@ -1,5 +1,6 @@
 import { countGas, GAS_A_PART } from '../../client/gas.ts'
 import { toPoolId, toValidatorIndex } from '../../ethereum/core/parse.ts'
+import { slotAt } from '../../ethereum/core/slots.ts'
 import { type Call, HAS_DEADLINE, MOST_URGENT } from '../core/ports/chain.ts'
 import { type CountedPool, ProofsError } from '../core/ports/proofs.ts'
 import { cut, isEnded, type Measurer, type Reader, read, type Task, type Work } from '../task.ts'
@@ -147,8 +148,7 @@ async function payableRequest(work: Work): Promise<bigint | undefined> {
   return (await work.contracts.balance(work.contracts.addresses.stakingPool)) >= value ? next : undefined
 }
 
-const slotOf = ({ beacon: { spec } }: Prover, { timestamp }: Snapshot): number =>
-  (Number(timestamp) * 1_000 - spec.genesisTimeMs) / spec.slotDurationMs
+const slotOf = ({ beacon: { spec } }: Prover, { timestamp }: Snapshot): number => slotAt(spec, Number(timestamp) * 1_000)
 
 /** Returns the newest snapshot that somebody took and whose count is not complete. */
 async function openSnapshot(work: Prover, { since, request, counted }: Need & { readonly counted: bigint }): Promise<bigint | undefined> {

@@ -274,7 +274,7 @@ export function ProducerScreen() {
   const mine = useReading(async (known, at, seen): Promise<readonly Mine[] | undefined> => {
     const owner = connection.value?.account
     if (owner === undefined) return undefined
-    const { pools, producers } = await life(known, at, seen)
+    const { pools, producers } = await life(at, seen)
     const own = producers.filter((producer) => producer.owner === owner && producer.standing !== 'gone')
     return Promise.all(
       own.map(async (producer) => {

@@ -5,6 +5,7 @@ import { logged } from '../../core/background.ts'
 import { toEpoch, toRoot, toSlot } from '../../core/parse.ts'
 import type { BeaconNode, ChainSpec, FinalizedEvent, HeadEvent } from '../../core/ports/beacon.ts'
 import type { Log } from '../../core/ports/log.ts'
+import { slotMsAt, timeOfEpoch } from '../../core/slots.ts'
 import { createHeadStream, isHead, type ServerEvent } from './event-stream.ts'
 
 const LEAST_RETRY_MS = 250
@@ -31,11 +32,11 @@ type Source = {
  */
 export async function follow(source: Source, handlers: FollowHandlers, signal: AbortSignal): Promise<void> {
   const deliver = createDelivery(handlers, source, () => poll())
-  const { slotDurationMs, slotsPerEpoch } = source.spec
+  const { spec } = source
   const poll = (): void => {
     catchUp(source, deliver, signal).catch(logged(source.log, 'reading head and finality', signal))
   }
-  const polling = setInterval(poll, slotDurationMs * slotsPerEpoch)
+  const polling = setInterval(poll, slotMsAt(spec, Date.now()) * spec.slotsPerEpoch)
   signal.addEventListener('abort', () => clearInterval(polling), { once: true })
   let pause = LEAST_RETRY_MS
   const readHeads = createHeadStream(source.url)
@@ -43,7 +44,7 @@ export async function follow(source: Source, handlers: FollowHandlers, signal: A
     try {
       await source.checkChain(signal)
       // Two slots without a block are usual. A whole epoch is not.
-      const idleMs = Math.max(5_000, slotDurationMs * 4)
+      const idleMs = Math.max(5_000, slotMsAt(spec, Date.now()) * 4)
       const onOpen = (): void => {
         pause = LEAST_RETRY_MS
         poll()
@@ -85,8 +86,7 @@ type Delivery = {
  * would look old. A handler's error does not end the stream.
  */
 function createDelivery(handlers: FollowHandlers, { spec, log }: Pick<Source, 'spec' | 'log'>, poll: () => void): Delivery {
-  const { genesisTimeMs, slotDurationMs, slotsPerEpoch } = spec
-  const isOver = (epoch: number): boolean => genesisTimeMs + (epoch + 1) * slotsPerEpoch * slotDurationMs <= Date.now()
+  const isOver = (epoch: number): boolean => timeOfEpoch(spec, epoch + 1) <= Date.now()
   let head: Root | undefined
   let finalized = -1
   let polledAt = 0
@@ -107,7 +107,7 @@ function createDelivery(handlers: FollowHandlers, { spec, log }: Pick<Source, 's
         if (isHead(type)) {
           const event = parseHead(JSON.parse(data))
           if (event !== undefined) delivery.head(event)
-          else if (Date.now() - polledAt >= slotDurationMs * LEAST_POLL_PAUSE) {
+          else if (Date.now() - polledAt >= slotMsAt(spec, Date.now()) * LEAST_POLL_PAUSE) {
             polledAt = Date.now()
             poll()
           }

@@ -5,11 +5,12 @@ import { reasonOf } from '../../../client/errors.ts'
 import { shownUrl } from '../../../client/rpc/url.ts'
 import { BeaconError, type ChainSpec } from '../../core/ports/beacon.ts'
 import type { Log } from '../../core/ports/log.ts'
+import { slotMsAt } from '../../core/slots.ts'
 import { HealthMonitor } from '../../endpoints/health.ts'
 import { beaconConfigOf } from './chain-config.ts'
 import { createClient, NO_CONTENT } from './client.ts'
 import { refusal, unreachable } from './rest.ts'
-import { loadForks, loadGenesis } from './spec.ts'
+import { loadGenesis, loadSchedule } from './spec.ts'
 
 /** The part of Lodestar's ApiResponse that is needed here. */
 type Answer = Pick<Response, 'ok' | 'status' | 'headers'> & { error(): Error | null; rawBody(): Promise<{ readonly value?: unknown }> }
@@ -61,7 +62,7 @@ export class BeaconSession {
     this.#config = beaconConfigOf(spec)
     // A duty cannot use an answer that takes longer than a slot. With very short slots a busy
     // machine still needs some time.
-    this.#timeoutMs = Math.min(12_000, Math.max(4_000, spec.slotDurationMs))
+    this.#timeoutMs = Math.min(12_000, Math.max(4_000, slotMsAt(spec, Date.now())))
     this.#client = createClient(url, this.#config)
   }
 
@@ -126,10 +127,12 @@ export class BeaconSession {
     const { genesisTimeMs, genesisValidatorsRoot, genesisForkVersion } = this.#spec
     const source = { url: this.url, timeoutMs: this.#timeoutMs }
     // A node that does not tell its forks now has told them before.
-    const [served, forks] = await Promise.all([loadGenesis(source), loadForks(source).catch(() => ({}))]).catch((error: unknown) => {
-      this.health.set('down', reasonOf(error))
-      throw error
-    })
+    const [served, schedule] = await Promise.all([loadGenesis(source), loadSchedule(source).catch(() => undefined)]).catch(
+      (error: unknown) => {
+        this.health.set('down', reasonOf(error))
+        throw error
+      },
+    )
     const same =
       served.validatorsRoot === genesisValidatorsRoot &&
       served.forkVersion === genesisForkVersion &&
@@ -139,7 +142,7 @@ export class BeaconSession {
       this.health.set('otherChain', reason)
       throw new BeaconError('OTHER_CHAIN', reason, { served })
     }
-    this.#takeOver(forks)
+    this.#takeOver(schedule?.forks ?? {})
     if (this.#bad.size < BAD_KINDS) this.health.set('up', 'it answers for our chain')
   }
 

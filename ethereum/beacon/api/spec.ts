@@ -1,8 +1,9 @@
 import type { Hex } from '../../../client/ids.ts'
 import { toRoot } from '../../core/parse.ts'
-import { BeaconError, type ChainSpec } from '../../core/ports/beacon.ts'
+import { BeaconError, type ChainSpec, type SlotChange } from '../../core/ports/beacon.ts'
 import { notABeaconNode, servesJsonRpc } from '../../endpoints/kinds.ts'
 import { getData } from './rest.ts'
+import { slotLengthsIn } from './slot-schedule.ts'
 
 const TIMEOUT_MS = 10_000
 /** Codes of errors after which the server has answered. */
@@ -25,14 +26,15 @@ export async function loadBeaconSpec(url: string, signal?: AbortSignal): Promise
     throw error
   })
   const values = plainValues(served)
-  const slotMs = values.SLOT_DURATION_MS
+  const lengths = slotLengthsIn(served as Record<string, unknown>)
   return {
     // A chain with a name of its own may use any preset. Mainnet's is the default.
     presetBase: values.PRESET_BASE ?? 'mainnet',
     genesisTimeMs: numberOf('genesis_time', genesis.time) * 1000,
     genesisValidatorsRoot: toRoot(genesis.validatorsRoot),
     genesisForkVersion: genesis.forkVersion as Hex,
-    slotDurationMs: slotMs === undefined ? required(values, 'SECONDS_PER_SLOT') * 1000 : numberOf('SLOT_DURATION_MS', slotMs),
+    slotDurationMs: lengths.findLast(({ epoch }) => epoch === 0)?.slotMs ?? plainSlotMs(values),
+    slotChanges: afterGenesis(lengths),
     slotsPerEpoch: required(values, 'SLOTS_PER_EPOCH'),
     epochsPerHistoricalVector: required(values, 'EPOCHS_PER_HISTORICAL_VECTOR'),
     depositChainId: BigInt(required(values, 'DEPOSIT_CHAIN_ID')),
@@ -40,14 +42,21 @@ export async function loadBeaconSpec(url: string, signal?: AbortSignal): Promise
   }
 }
 
+const plainSlotMs = (values: Readonly<Record<string, string>>): number =>
+  values.SLOT_DURATION_MS === undefined ? required(values, 'SECONDS_PER_SLOT') * 1000 : required(values, 'SLOT_DURATION_MS')
+
+const afterGenesis = (lengths: readonly SlotChange[]): readonly SlotChange[] => lengths.filter(({ epoch }) => epoch > 0)
+
 const FORK = /_FORK_(EPOCH|VERSION)$/
 
-/**
- * Reads the fork schedule, which a newer release of the node may know better. Throws `BeaconError`.
- */
-export async function loadForks(source: { readonly url: string; readonly timeoutMs: number }): Promise<Readonly<Record<string, string>>> {
-  const values = plainValues(await getData({ ...source, path: '/eth/v1/config/spec' }))
-  return Object.fromEntries(Object.entries(values).filter(([key]) => FORK.test(key)))
+/** What a newer release of a node may know better: the dates of forks, and of other slot lengths. */
+export type Schedule = { readonly forks: Readonly<Record<string, string>>; readonly slotChanges: readonly SlotChange[] }
+
+/** Reads a node's schedule. Throws `BeaconError`. */
+export async function loadSchedule(source: { readonly url: string; readonly timeoutMs: number }): Promise<Schedule> {
+  const served = await getData({ ...source, path: '/eth/v1/config/spec' })
+  const forks = Object.fromEntries(Object.entries(plainValues(served)).filter(([key]) => FORK.test(key)))
+  return { forks, slotChanges: afterGenesis(slotLengthsIn(served as Record<string, unknown>)) }
 }
 
 export async function loadGenesis(

@@ -1,5 +1,6 @@
 import type { Slot } from '../../../client/ids.ts'
 import { type AttestationDataValue, BeaconError, type ChainSpec } from '../../core/ports/beacon.ts'
+import { slotMsAt } from '../../core/slots.ts'
 import { isSilent, mostTelling } from '../../endpoints/failover.ts'
 import type { BeaconNodeClient } from '../node.ts'
 import { type Answer, byCheckpoints, type Dispute, majorityOf } from './majority.ts'
@@ -25,7 +26,7 @@ export function createBestAttestation(
 ): (slot: Slot, request: Request) => Promise<AttestationDataValue> {
   /** Nodes whose last request has failed. Nobody waits for them. */
   const failing = new Set<BeaconNodeClient>()
-  const patienceMs = Math.ceil(spec.slotDurationMs * PATIENCE)
+  const partMs = (part: number): number => Math.ceil(slotMsAt(spec, Date.now()) * part)
 
   /** Returns −1 if no node has shown the block, or if it is too young for the attestation. */
   const headSlotOf = ({ slot, beaconBlockRoot }: AttestationDataValue): number => {
@@ -43,7 +44,7 @@ export function createBestAttestation(
   async function judge(answers: readonly Answer[], areOthersGone: boolean): Promise<AttestationDataValue | undefined> {
     const isDoubted = ({ node }: Answer): boolean => disputes.get(node) === 'outvoted' || (disputes.has(node) && !areOthersGone)
     if (answers.length < ranking.order().length && answers.every(isDoubted)) return undefined
-    const { winners, losers } = await majorityOf(answers, patienceMs)
+    const { winners, losers } = await majorityOf(answers, partMs(PATIENCE))
     for (const { node } of answers) {
       if (!losers.includes(node)) disputes.delete(node)
       else if (winners.length > 0 || !disputes.has(node)) disputes.set(node, winners.length > 0 ? 'outvoted' : 'tied')
@@ -76,7 +77,7 @@ export function createBestAttestation(
       try {
         const attestation = await request(node)
         assertPossible(attestation, slot, Math.floor(slot / spec.slotsPerEpoch))
-        if (attestations.size === 0) timers.push(setTimeout(endGrace, spec.slotDurationMs * GRACE), setTimeout(enough.resolve, patienceMs))
+        if (attestations.size === 0) timers.push(setTimeout(endGrace, partMs(GRACE)), setTimeout(enough.resolve, partMs(PATIENCE)))
         attestations.set(node, attestation)
         failing.delete(node)
       } catch (error) {

@@ -2,6 +2,7 @@ import type { Slot } from '../../../client/ids.ts'
 import type { Aggregation, AttestationDataValue, BeaconNode, ChainSpec } from '../../core/ports/beacon.ts'
 import type { EndpointHealth } from '../../core/ports/health.ts'
 import type { Log } from '../../core/ports/log.ts'
+import { slotMsAt } from '../../core/slots.ts'
 import { toAll, withFailover } from '../../endpoints/failover.ts'
 import type { BeaconNodeClient } from '../node.ts'
 import { createBestAttestation } from './best-attestation.ts'
@@ -79,7 +80,7 @@ export function joinBeaconNodes({ nodes, spec, log }: MultiNodeOptions): BeaconN
   const ranking = new NodeRanking({ nodes, spec, log })
   const bestAttestation = createBestAttestation(ranking, spec, ranking.disputes)
   const byMajority: NonNullable<BeaconNode['byMajority']> = (slot, ask) => bestAttestation(slot, ask).finally(() => ranking.compare())
-  const patienceMs = Math.max(LEAST_PATIENCE_MS, spec.slotDurationMs * PATIENCE)
+  const patienceMs = (): number => Math.max(LEAST_PATIENCE_MS, slotMsAt(spec, Date.now()) * PATIENCE)
 
   const request = (name: Asking, args: readonly unknown[]): Promise<unknown> => {
     const ask = (node: BeaconNodeClient): Promise<unknown> => (node[name] as (...args: readonly unknown[]) => Promise<unknown>)(...args)
@@ -92,7 +93,7 @@ export function joinBeaconNodes({ nodes, spec, log }: MultiNodeOptions): BeaconN
     return withFailover({
       servers: ranking.believed(),
       ask,
-      patienceMs: name === 'stateSsz' ? STATE_PATIENCE_MS : patienceMs,
+      patienceMs: name === 'stateSsz' ? STATE_PATIENCE_MS : patienceMs(),
       isEnough: (answer) => !isByRoot || !isNothing(answer),
       onLate: (node) => ranking.late(node),
     })
@@ -102,7 +103,7 @@ export function joinBeaconNodes({ nodes, spec, log }: MultiNodeOptions): BeaconN
     ...of(first),
     collect: (...args) => {
       const ask = (node: BeaconNodeClient) => of(node).collect(...args)
-      return withFailover({ servers: ranking.believed(), ask, patienceMs, onLate: (node) => ranking.late(node) })
+      return withFailover({ servers: ranking.believed(), ask, patienceMs: patienceMs(), onLate: (node) => ranking.late(node) })
     },
     publish: (...args) => toAll(ranking.order(), (node) => of(node).publish(...args)),
   })

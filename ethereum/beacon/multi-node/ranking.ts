@@ -3,6 +3,7 @@ import { BoundedMap } from '../../core/bounded-map.ts'
 import type { BeaconNode, ChainSpec, FinalizedEvent, HeadEvent } from '../../core/ports/beacon.ts'
 import type { EndpointHealth } from '../../core/ports/health.ts'
 import type { Log } from '../../core/ports/log.ts'
+import { slotAt, slotMsAt } from '../../core/slots.ts'
 import { type Behind, behindFor, createHealthReport, withBehind } from '../../endpoints/health.ts'
 import type { BeaconNodeClient } from '../node.ts'
 import type { Dispute } from './majority.ts'
@@ -74,7 +75,7 @@ export class NodeRanking {
 
   /** Has a node asked last for some slots. */
   late(node: BeaconNodeClient): void {
-    for (const one of this.#all) if (one.node === node) one.lateUntil = Date.now() + LATE_SLOTS * this.#spec.slotDurationMs
+    for (const one of this.#all) if (one.node === node) one.lateUntil = Date.now() + LATE_SLOTS * slotMsAt(this.#spec, Date.now())
   }
 
   /** Returns the slot of a recent block. Undefined if no node has told of it. */
@@ -121,7 +122,7 @@ export class NodeRanking {
 
   /** The last slot that a block can have now. */
   #lastSlot(): number {
-    return 1 + Math.floor((Date.now() - this.#spec.genesisTimeMs) / this.#spec.slotDurationMs)
+    return 1 + slotAt(this.#spec, Date.now())
   }
 
   /**

@@ -157,12 +157,18 @@ export type BeaconHeaderInfo = {
   readonly bodyRoot: Root
 }
 
+/** From this epoch on, a slot lasts so many milliseconds (EIP-8198). */
+export type SlotChange = { readonly epoch: number; readonly slotMs: number }
+
 export type ChainSpec = {
   readonly presetBase: string
   readonly genesisTimeMs: number
   readonly genesisValidatorsRoot: Root
   readonly genesisForkVersion: Hex
+  /** The length of a slot at genesis. Ask `ethereum/core/slots.ts` for any time or length. */
   readonly slotDurationMs: number
+  /** Later lengths, by rising epoch. A running operator replaces them, so keep no copy. */
+  slotChanges?: readonly SlotChange[]
   readonly slotsPerEpoch: number
   readonly epochsPerHistoricalVector: number
   readonly depositChainId: bigint

@@ -3,6 +3,7 @@ import { ChainError } from '../../../client/rpc/errors.ts'
 import { isRevert } from '../../../client/rpc/revert.ts'
 import { toEpoch, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { epochAt, type SlotSchedule } from '../../../ethereum/core/slots.ts'
 import type { BlockRef } from '../../../ethereum/execution/blocks.ts'
 import { type FinalPayload, finalBlock } from '../../../ethereum/execution/finality.ts'
 import { filterOf, LogRanges, logsOfBlock } from '../../../ethereum/execution/logs.ts'
@@ -28,6 +29,8 @@ export type FeedOptions = {
   readonly rpc: Rpc
   readonly reader: Pick<Contracts, 'read'>
   readonly deployment: Deployment
+  /** Without it, slots keep the length that they had at genesis. */
+  readonly spec?: SlotSchedule
   readonly finalPayload: FinalPayload
   readonly store: NetworkStore
   /**
@@ -113,7 +116,8 @@ export class NetworkFeed {
    */
   async #beginAtHead({ number, hash, timestamp }: FinalBlock, earlier: NetworkState, signal?: AbortSignal): Promise<void> {
     const { genesisTime, secondsPerSlot, slotsPerEpoch } = this.#options.deployment.chain
-    const epoch = toEpoch(Math.max(0, Math.floor((timestamp - genesisTime) / (secondsPerSlot * slotsPerEpoch))))
+    const { spec = { genesisTimeMs: genesisTime * 1_000, slotDurationMs: secondsPerSlot * 1_000, slotsPerEpoch } } = this.#options
+    const epoch = toEpoch(Math.max(0, epochAt(spec, timestamp * 1_000)))
     const { state } = await this.#readAll(await this.#required('latest', signal))
     this.#final = { block: { number, hash, timestamp }, state: finalizedStateOf(state, epoch, earlier) }
     // The head and the next final block are read as a whole.

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isError } from 'ethers'
 import { ethText } from '../../../client/amounts.ts'
+import { anchorAt, dateOfEpoch } from '../../../client/epochs.ts'
 import type { Address, Milliseconds, ProducerId, Root } from '../../../client/ids.ts'
 import { isRevert } from '../../../client/rpc/revert.ts'
 import { toAddress } from '../../../ethereum/core/parse.ts'
@@ -119,7 +120,8 @@ async function readLeaving({ provider, deployment }: Chain, producerId: Producer
   const bond = await IStakingPool__factory.connect(addresses.stakingPool, provider).getPooledEthByShares(shares)
   const hasLeft = Number(leaving) !== STAYS
   const until = Math.max(Number(tailEnd), Number(leaving) + parameters.seatTail)
-  const untilMs = (chain.genesisTime + until * chain.slotsPerEpoch * chain.secondsPerSlot) * 1_000
+  const epochs = { genesisTime: chain.genesisTime, secondsPerEpoch: chain.slotsPerEpoch * chain.secondsPerSlot }
+  const untilMs = dateOfEpoch(anchorAt(epochs, Date.now() / 1_000), until) * 1_000
   return {
     producerId,
     owner: toAddress(owner),

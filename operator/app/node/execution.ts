@@ -94,12 +94,13 @@ export function assertSameChain({ spec, chainId }: Chains): void {
   throw new AppError('OTHER_CHAIN', message, { beacon: spec.depositChainId, execution: chainId })
 }
 
-/** Throws `AppError` OTHER_CHAIN if the deployment was made for another chain's clock. */
+/**
+ * Throws `AppError` OTHER_CHAIN if the deployment was made for another chain. The length of a slot
+ * is not compared: it changes (EIP-8198).
+ */
 export function assertSameClock(spec: ChainSpec, chain: ChainFacts): void {
-  const { genesisTime, secondsPerSlot, slotsPerEpoch } = chain
-  const same =
-    genesisTime * 1000 === spec.genesisTimeMs && secondsPerSlot * 1000 === spec.slotDurationMs && slotsPerEpoch === spec.slotsPerEpoch
-  if (same) return
+  const { genesisTime, slotsPerEpoch } = chain
+  if (genesisTime * 1000 === spec.genesisTimeMs && slotsPerEpoch === spec.slotsPerEpoch) return
   const message = `the deployment is for a chain with genesis at ${genesisTime}, the beacon node's is at ${spec.genesisTimeMs / 1000}: check --directory and --beacon-url`
-  throw new AppError('OTHER_CHAIN', message, { genesisTime, secondsPerSlot, slotsPerEpoch })
+  throw new AppError('OTHER_CHAIN', message, { genesisTime, slotsPerEpoch })
 }

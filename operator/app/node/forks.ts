@@ -1,7 +1,8 @@
-import { loadForks } from '../../../ethereum/beacon/api/spec.ts'
-import { type UnknownFork, unknownFork } from '../../../ethereum/core/forks.ts'
+import { loadSchedule, type Schedule } from '../../../ethereum/beacon/api/spec.ts'
+import { agreedSlotChanges, type UnknownFork, unknownFork } from '../../../ethereum/core/forks.ts'
 import type { ChainSpec } from '../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { timeOfEpoch } from '../../../ethereum/core/slots.ts'
 import { pollEachMinute } from '../account/earnings.ts'
 
 const TIMEOUT_MS = 10_000
@@ -9,16 +10,22 @@ const TIMEOUT_MS = 10_000
 type Source = { readonly urls: readonly string[]; readonly spec: ChainSpec; readonly log: Log }
 
 /**
- * Follows the fork schedule of all nodes. Returns a function that gives the next fork that this
- * release does not know. Warns of each such fork once.
+ * Follows the schedules of all nodes, and keeps `spec.slotChanges` up to date. Returns a function
+ * that gives the next fork that this release does not know. Warns of each such fork once.
  */
 export function watchForks({ urls, spec, log }: Source, signal: AbortSignal): () => UnknownFork | undefined {
   let told = ''
+  // A node that is down keeps its last answer. So it hides nothing, and moves no majority.
+  const latest: (Schedule | undefined)[] = urls.map(() => undefined)
   const read = async (): Promise<UnknownFork | undefined> => {
-    const asked = urls.map(async (url) => unknownFork({ ...spec, values: await loadForks({ url, timeoutMs: TIMEOUT_MS }) }))
-    // A node that is down, or not updated, must not hide what another one knows.
-    const answers = (await Promise.allSettled(asked)).filter((answer) => answer.status === 'fulfilled')
-    const fork = answers.length === 0 ? await asked[0] : answers.find(({ value }) => value !== undefined)?.value
+    const asked = urls.map(async (url, place) => {
+      latest[place] = await loadSchedule({ url, timeoutMs: TIMEOUT_MS })
+    })
+    if ((await Promise.allSettled(asked)).every(({ status }) => status === 'rejected')) await asked[0]
+    const schedules = latest.filter((schedule) => schedule !== undefined)
+    takeSlotChanges({ spec, log }, schedules)
+    // A node that is not updated must not hide what another one knows.
+    const fork = schedules.map(({ forks }) => unknownFork({ ...spec, values: forks })).find((one) => one !== undefined)
     if (fork !== undefined && fork.name !== told) {
       told = fork.name
       log.warn('install a newer release before this fork', { fork: fork.name, at: new Date(fork.at).toISOString() })
@@ -26,4 +33,12 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal): ()
     return fork
   }
   return pollEachMinute({ what: 'the fork schedule', read, log }, signal)
+}
+
+function takeSlotChanges({ spec, log }: Omit<Source, 'urls'>, schedules: readonly Schedule[]): void {
+  const agreed = agreedSlotChanges(schedules.map(({ slotChanges }) => slotChanges))
+  if (JSON.stringify(agreed) === JSON.stringify(spec.slotChanges ?? [])) return
+  spec.slotChanges = agreed
+  const changes = agreed.map(({ epoch, slotMs }) => `${slotMs} ms from epoch ${epoch}, ${new Date(timeOfEpoch(spec, epoch)).toJSON()}`)
+  log.info('the beacon nodes have another slot schedule than before', { changes })
 }

@@ -1,12 +1,10 @@
 import { reasonOf } from '../../../client/errors.ts'
-import type { Epoch, PoolId, ProducerId } from '../../../client/ids.ts'
-import type { ChainSpec } from '../../../ethereum/core/ports/beacon.ts'
+import type { PoolId, ProducerId } from '../../../client/ids.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { epochAt, type SlotSchedule, slotAt } from '../../../ethereum/core/slots.ts'
 import { type NetworkState, poolsOf } from '../../../upkeep/core/network.ts'
 import type { ChainFollower, ChainView } from '../../../upkeep/core/ports/chain.ts'
 import type { KnownTerms, ShareKeeper, ShareSigner } from '../../core/ports/signer.ts'
-
-type Spec = Pick<ChainSpec, 'genesisTimeMs' | 'slotDurationMs' | 'slotsPerEpoch'>
 
 /**
  * Returns what a view of the chain says about the terms of a producer's pools. `held` are the pools
@@ -14,19 +12,18 @@ type Spec = Pick<ChainSpec, 'genesisTimeMs' | 'slotDurationMs' | 'slotsPerEpoch'
  */
 export function termsIn(
   view: ChainView,
-  spec: Spec,
+  spec: SlotSchedule,
   { self, held }: { readonly self: ProducerId; readonly held: readonly PoolId[] },
 ): KnownTerms {
   const own = (state: NetworkState) => {
     const formerly = held.flatMap((id) => state.pools.get(id) ?? [])
     return new Map([...formerly, ...poolsOf(state, self)].map((pool) => [pool.id, pool]))
   }
-  const slotAt = (timestamp: number): number => Math.floor((timestamp * 1000 - spec.genesisTimeMs) / spec.slotDurationMs)
   return {
     head: own(view.head),
-    ...(view.headTimestamp !== undefined && { headSlot: slotAt(view.headTimestamp) }),
+    ...(view.headTimestamp !== undefined && { headSlot: slotAt(spec, view.headTimestamp * 1000) }),
     finalized: own(view.finalized),
-    finalizedEpoch: Math.floor(slotAt(view.finalizedTimestamp) / spec.slotsPerEpoch) as Epoch,
+    finalizedEpoch: epochAt(spec, view.finalizedTimestamp * 1000),
     slotsPerEpoch: spec.slotsPerEpoch,
   }
 }
@@ -43,7 +40,7 @@ export function enforceShareTerms(
     readonly self: ProducerId
     readonly shares: ShareKeeper & Pick<ShareSigner, 'pools'>
     readonly chain: ChainFollower
-    readonly spec: Spec
+    readonly spec: SlotSchedule
     readonly log: Log
   },
   signal: AbortSignal,

@@ -4,8 +4,10 @@ import type { Epoch, Slot } from '../../../client/ids.ts'
 import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
 import type { Clock } from '../../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { slotAt, slotMsAt, slotsInMs, timeOfSlot } from '../../../ethereum/core/slots.ts'
 import { sleep } from '../../../ethereum/core/time.ts'
 import type { Signer } from '../../signer/open.ts'
+import { OTHER_SLOTS } from '../checks.ts'
 import { AppError } from '../errors.ts'
 
 /** The present slot, and the epochs that an attestation can have now. */
@@ -40,12 +42,13 @@ type Chain = Pick<BeaconNode, 'spec' | 'header' | 'finality'>
  * takes some slots to tell that.
  */
 export async function readChainTime(beacon: Chain, now: number, signal?: AbortSignal): Promise<ChainTime> {
-  const { genesisTimeMs, slotDurationMs, slotsPerEpoch } = beacon.spec
+  const { spec } = beacon
+  const { slotsPerEpoch } = spec
   const head = (await beacon.header('head', signal))?.slot ?? 0
-  const byClock = Math.floor((now - genesisTimeMs) / slotDurationMs)
+  const byClock = slotAt(spec, now)
   const hasHalted = async (): Promise<boolean> => {
-    if ((byClock - head) * slotDurationMs > LONGEST_HALT_MS) return false
-    await delay(STILL_SLOTS * slotDurationMs, undefined, signal && { signal })
+    if (timeOfSlot(spec, byClock) - timeOfSlot(spec, head) > LONGEST_HALT_MS) return false
+    await delay(STILL_SLOTS * slotMsAt(spec, now), undefined, signal && { signal })
     return ((await beacon.header('head', signal))?.slot ?? 0) === head
   }
   if (byClock > head + EPOCHS_AHEAD * slotsPerEpoch && !(await hasHalted())) {
@@ -53,7 +56,7 @@ export async function readChainTime(beacon: Chain, now: number, signal?: AbortSi
     throw new AppError('SYNCING', message, { head, byClock })
   }
   if (head > Math.max(0, byClock) + EPOCHS_BEHIND * slotsPerEpoch) {
-    const message = `the beacon node's head is ${head - byClock} slots ahead of this clock: set the clock, or check the node`
+    const message = `the beacon node's head is ${head - byClock} slots ahead of this clock: set the clock, or check the node. ${OTHER_SLOTS}`
     throw new AppError('SYNCING', message, { head, byClock })
   }
   const slot = Math.max(0, byClock, head) as Slot
@@ -79,7 +82,7 @@ export async function resume({ signers, beacon, clock, log }: Records, signal: A
     const message = `peers have heard this operator in slot ${heard}, but its clock and beacon node are at slot ${slot}: set the clock`
     throw new AppError('SYNCING', message, { heard, slot })
   }
-  const recent = slot - Math.ceil(FEW_MS / beacon.spec.slotDurationMs)
+  const recent = slot - Math.ceil(FEW_MS / slotsInMs({ clock, beacon }, 1))
   // Each of them has to be told.
   const old = signers.filter((signer) => signer.resume({ slot, vote }, { announced: recent, heartbeat: heard }))
   if (old.length === 0) return

@@ -4,6 +4,7 @@ import { toAmount } from '../../../client/rpc/quantity.ts'
 import { createRelay } from '../../../ethereum/beacon/blocks/relay.ts'
 import { loadFirstSpec, openBeaconNodes } from '../../../ethereum/beacon/connect.ts'
 import { logged } from '../../../ethereum/core/background.ts'
+import { slotsInMs } from '../../../ethereum/core/slots.ts'
 import type { NetworkState } from '../../../upkeep/core/network.ts'
 import { startFollower } from '../../adapters/chain/follower.ts'
 import { systemClock as clock } from '../../adapters/clock.ts'
@@ -96,13 +97,13 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   const { rpc, deployment } = await waitFor({ what: 'the execution client', board, log }, connect, signal)
   const readBalance = async () => toAmount('eth_getBalance', await rpc.request('eth_getBalance', [operator, 'latest'], signal))
   const balance = pollEachMinute({ what: 'the balance that pays for gas', read: readBalance, log }, signal)
-  rpc.watch(spec.slotDurationMs, signal)
+  rpc.watch(slotsInMs({ clock, beacon }, 1), signal)
   board.add({ execution: rpc, balance })
   const onNews = (look: () => void): void => beacon.follow({ onHead: look, onFinalized: look }, signal)
   const finalPayload = createFinalPayload(beacon)
   const held = () => [...new Set(keys.flatMap(({ signer }) => signer.shares.pools().map(({ poolId }) => poolId)))]
   const isEnough = (stored: NetworkState) => findRegistered(keys, stored).length === keys.length
-  const following = { rpc, store, deployment, finalPayload, held, isEnough, pollMs: spec.slotDurationMs * 0.6, onNews, log }
+  const following = { rpc, store, deployment, spec, finalPayload, held, isEnough, pollMs: slotsInMs({ clock, beacon }, 0.6), onNews, log }
   const chain = await waitFor({ what: 'the producers and pools', board, log }, () => startFollower(following, signal), signal)
   board.add({ chain })
   const recognise = () => unlessSyncing(rpc, () => registeredOf(keys, chain.view().head), signal)
@@ -156,7 +157,7 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   watchDoppelgangers(watched, heard, signal).catch(logged(log, 'looking for doppelgangers', signal))
 
   // Starts the work.
-  const payer = createPayer({ rpc, deployment, store, log, slotMs: spec.slotDurationMs, limits: config, keys: first }, signal)
+  const payer = createPayer({ rpc, deployment, store, log, slotMs: slotsInMs({ clock, beacon }, 1), limits: config, keys: first }, signal)
   const resources = { clock, beacon, chain, network, queue, log, config, payer, statistics, metrics, lifecycle }
   board.add({ gas: () => payer.budget.status(), producers: startWork(resources, producers) })
   const time = new SlotClock(clock, spec)

@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import type { Clock } from '../../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { slotsInMs } from '../../../ethereum/core/slots.ts'
 import type { ChainFollower } from '../../../upkeep/core/ports/chain.ts'
 import type { Proofs } from '../../../upkeep/core/ports/proofs.ts'
 import { createProofs, proveInThread } from '../../../upkeep/proofs/prover.ts'
@@ -41,8 +42,8 @@ const bls = {
   aggregate: aggregateSignatures,
 }
 
-/** Milliseconds of QBFT's first round: 2,000, or an eighth of a short slot. */
-const firstRoundMs = (slotMs: number): number => (slotMs < 12_000 ? slotMs / 8 : 2_000)
+/** Milliseconds of QBFT's first round: a sixth of a slot, or an eighth of a local chain's. */
+const firstRoundMs = (slotMs: number): number => (slotMs < 8_000 ? slotMs / 8 : Math.min(2_000, Math.round(slotMs / 6)))
 
 /** Everything that a node has before it starts to work. All its producers share it. */
 export type NodeResources = {
@@ -102,7 +103,10 @@ function startProducer(
     metrics: allOf([metrics.dutiesOf(self), statistics.observe]),
     settings: {
       domainSeparator: domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.keyGeneration }),
-      firstRoundMs: firstRoundMs(spec.slotDurationMs),
+      // Members must have rounds of one length, whenever each of them was started.
+      get firstRoundMs() {
+        return firstRoundMs(slotsInMs(resources, 1))
+      },
       relays: relaysOf(contracts.chainId, resources.config.relayUrl),
     },
   })

@@ -1,6 +1,6 @@
-import type { Address, Epoch, Milliseconds, ProducerId } from '../../../client/ids.ts'
+import type { Address, ProducerId } from '../../../client/ids.ts'
 import type { UnknownFork } from '../../../ethereum/core/forks.ts'
-import type { ChainSpec } from '../../../ethereum/core/ports/beacon.ts'
+import { timeOfEpoch } from '../../../ethereum/core/slots.ts'
 import { type Pool, poolsOf } from '../../../upkeep/core/network.ts'
 import type { ChainView, GasStatus } from '../../../upkeep/core/ports/chain.ts'
 import type { ShareSigner } from '../../core/ports/signer.ts'
@@ -100,14 +100,11 @@ function statusOf(sources: StatusSources, readiness: Readiness): OperatorStatus 
     duties: { ...counts, missedBecause, lastMissed: missed.sort((a, b) => a.slot - b.slot).slice(-MISSED_SHOWN) },
     dkgMs: producers.flatMap(({ ceremonies }) => ceremonies.durations()),
     ...durations,
-    countedAt: counted === undefined || beacon === undefined ? null : startOf(counted, beacon.spec),
+    countedAt: counted === undefined || beacon === undefined ? null : timeOfEpoch(beacon.spec, counted),
     backedUpAt: lastBackupAt(dataDir),
     sharesWithoutBackup: sharesWithoutBackup(dataDir),
   }
 }
-
-const startOf = (epoch: Epoch, { genesisTimeMs, slotsPerEpoch, slotDurationMs }: ChainSpec): Milliseconds =>
-  (genesisTimeMs + epoch * slotsPerEpoch * slotDurationMs) as Milliseconds
 
 function producerStatus({ self, operator, earnings, bond, dutyRecords }: ProducerSources, view: ChainView | undefined): ProducerStatus {
   const earned = earnings()

@@ -1,5 +1,6 @@
-import type { Milliseconds, ProducerId } from '../../../client/ids.ts'
+import type { ProducerId } from '../../../client/ids.ts'
 import type { ChainSpec } from '../../../ethereum/core/ports/beacon.ts'
+import { timeOfEpoch } from '../../../ethereum/core/slots.ts'
 import type { NetworkState } from '../../../upkeep/core/network.ts'
 import type { CeremonyRecord, CeremonyStatus } from '../status.ts'
 
@@ -16,8 +17,7 @@ export function ceremonyStatus(record: CeremonyRecord, { state, spec }: Known): 
   const { ceremony } = pool ?? {}
   const over = { ...record, members: NOBODY, oldMembers: NOBODY, isRegistered: false, deadlineAt: null }
   if (ceremony?.round === record.round && ceremony.attempt === record.attempt) {
-    const end = spec && spec.genesisTimeMs + (record.deadline + 1) * spec.slotsPerEpoch * spec.slotDurationMs
-    const deadlineAt = (end as Milliseconds | undefined) ?? null
+    const deadlineAt = spec === undefined ? null : timeOfEpoch(spec, record.deadline + 1)
     return { ...over, members: ceremony.members, oldMembers: pool?.members ?? NOBODY, deadlineAt }
   }
   const isRegistered = pool?.terms.at(-1)?.round === record.round

@@ -4,9 +4,11 @@ import type { HeadEvent } from '../../../ethereum/core/ports/beacon.ts'
 import type { Clock } from '../../../ethereum/core/ports/clock.ts'
 import type { EndpointHealth } from '../../../ethereum/core/ports/health.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { slotAt, slotMsAt, timeOfSlot } from '../../../ethereum/core/slots.ts'
 import type { ChainFollower } from '../../../upkeep/core/ports/chain.ts'
 import { placeOf } from '../../adapters/p2p/identity.ts'
 import type { P2pNetwork } from '../../adapters/p2p/network.ts'
+import { OTHER_SLOTS } from '../checks.ts'
 import type { BeaconHub } from '../node/beacon-hub.ts'
 import { watchDiskSpace } from './disk-space.ts'
 import type { NodeFaults } from './node-checks.ts'
@@ -149,24 +151,23 @@ export class Readiness {
   }
 
   #timeObstacles({ spec, latest }: BeaconHub): readonly Obstacle[] {
-    const { genesisTimeMs, slotDurationMs, slotsPerEpoch } = spec
     const now = this.#sources.clock.now()
-    const mostBehind = Math.max(SLOTS_BEHIND, slotsPerEpoch)
-    const slotAt = (time: number): number => Math.floor((time - genesisTimeMs) / slotDurationMs)
+    const mostBehind = Math.max(SLOTS_BEHIND, spec.slotsPerEpoch)
+    const slotMs = slotMsAt(spec, now)
     const head = latest().head?.slot ?? 0
-    const [behind, ahead] = [slotAt(now) - head, head - slotAt(now + CLOCK_DISPARITY_MS)]
+    const [behind, ahead] = [slotAt(spec, now) - head, head - slotAt(spec, now + CLOCK_DISPARITY_MS)]
     const delay = this.#headDelays.length < HEADS_TIMED ? 0 : Math.min(...this.#headDelays)
     const obstacles: Obstacle[] = []
     if (behind > mostBehind) {
       const reason = `the beacon node's head is ${behind} slots old: the node is not synced, or this clock is ahead`
       obstacles.push({ code: 'HEAD_OLD', reason: latest().head === undefined ? 'the beacon node has not told its head yet' : reason })
     } else if (ahead > 0)
-      obstacles.push({ code: 'CLOCK', reason: `the head is ${slotsText(ahead)} ahead of this clock: set the clock (NTP)` })
-    else if (delay > Math.max(slotDurationMs, LATE_MS)) {
+      obstacles.push({ code: 'CLOCK', reason: `the head is ${slotsText(ahead)} ahead of this clock: set the clock (NTP). ${OTHER_SLOTS}` })
+    else if (delay > Math.max(slotMs, LATE_MS)) {
       const reason = `each head comes ${Math.round(delay / 1_000)} s late: this clock is ahead (set it, NTP), or the beacon node is slow`
       obstacles.push({ code: 'CLOCK', reason })
     }
-    if (now - this.#movedAt > mostBehind * slotDurationMs) {
+    if (now - this.#movedAt > mostBehind * slotMs) {
       obstacles.push({ code: 'NO_NEW_BLOCK', reason: 'the execution client shows no new block' })
     }
     return obstacles
@@ -175,7 +176,7 @@ export class Readiness {
   #time(slot: HeadEvent['slot']): void {
     const { beacon, clock } = this.#sources
     if (beacon === undefined) return
-    this.#headDelays.push(clock.now() - beacon.spec.genesisTimeMs - slot * beacon.spec.slotDurationMs)
+    this.#headDelays.push(clock.now() - timeOfSlot(beacon.spec, slot))
     if (this.#headDelays.length > HEADS_TIMED) this.#headDelays.shift()
   }
 }

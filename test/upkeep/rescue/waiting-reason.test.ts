@@ -30,10 +30,13 @@ function workWith({ answers = {}, activationEpoch = 0, exit }: Seen): Work {
     epoch: EPOCH,
     network: { ...NO_NETWORK, pools: new Map([[pool.id, pool]]) },
     contracts: {
-      chain: { secondsPerSlot: 12, slotsPerEpoch: 32, shardCommitteePeriod: 256 },
+      chain: { shardCommitteePeriod: 256 },
       read: async ({ method }: { readonly method: string }) => all[method],
     },
-    beacon: { validators: async () => [{ activationEpoch, exitEpoch: Number.POSITIVE_INFINITY, ...exit }] },
+    beacon: {
+      spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 },
+      validators: async () => [{ activationEpoch, exitEpoch: Number.POSITIVE_INFINITY, ...exit }],
+    },
   } as unknown as Work
 }
 

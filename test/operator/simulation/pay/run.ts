@@ -119,6 +119,7 @@ export async function runPay({
       {
         self,
         clock,
+        beacon: { spec: { genesisTimeMs: facts.genesisTime * 1_000, slotDurationMs: slotMs, slotsPerEpoch: facts.slotsPerEpoch } },
         chain,
         contracts,
         network: lying(

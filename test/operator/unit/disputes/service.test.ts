@@ -8,7 +8,7 @@ import { disputeCall, startDisputes } from '../../../../operator/disputes/servic
 import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
 import type { Call, ChainFollower, Contracts, TransactionOutcome } from '../../../../upkeep/core/ports/chain.ts'
 import { HAS_DEADLINE } from '../../../../upkeep/core/ports/chain.ts'
-import { Scheduler } from '../../simulation/scheduler.ts'
+import { ProcessClock, Scheduler } from '../../simulation/scheduler.ts'
 import { type JobDisk, jobQueue } from '../keygen/support/queue.ts'
 
 const SLOT_MS = 1_000
@@ -60,6 +60,7 @@ function keepers(send: Send) {
     disks.set(self, disk)
     return startDisputes({
       self,
+      clock: new ProcessClock(scheduler),
       chain: {
         view: () => ({ headBlock: Math.floor(scheduler.now / SLOT_MS) }),
       } as Partial<ChainFollower> as ChainFollower,

@@ -27,7 +27,6 @@ export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array)
   const contracts = {
     chainId: 7n,
     addresses: { payroll: PAYROLL },
-    chain: { genesisTime: 0, secondsPerSlot: 12, slotsPerEpoch: 32 },
     parameters: { payPeriod: UNTIL - SINCE, retryWait: 1_000 },
     read: async () => ({ since: BigInt(SINCE), dueEpoch: BigInt(UNTIL), shares: 0n, cdt: 0n }),
   } as unknown as Contracts
@@ -39,6 +38,7 @@ export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array)
         view: () => ({ head: state, finalized: state, headBlock: 1, finalizedBlock: 1, finalizedTimestamp: 0 }),
         onChange: () => () => {},
       },
+      beacon: { spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 } },
       contracts,
       network: {
         self: SELF as ProducerId,

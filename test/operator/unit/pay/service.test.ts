@@ -40,7 +40,6 @@ function setUp() {
   const contracts = {
     chainId: 1n,
     addresses: { payroll: `0x${'99'.repeat(20)}` },
-    chain: { genesisTime: 0, secondsPerSlot: 12, slotsPerEpoch: SLOTS },
     parameters: { payPeriod: PAY_PERIOD, retryWait: RETRY_WAIT },
     read: async ({ method, args }: Call) => {
       world.reads.push(`${method} ${args}`)
@@ -63,6 +62,7 @@ function setUp() {
     startPay(
       {
         self: SELF,
+        beacon: { spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: SLOTS } },
         clock: { now: () => (world.epoch * SLOTS * 12_000) as Milliseconds, at: () => () => {} },
         chain: {
           view,

@@ -49,7 +49,8 @@ describe('endpoints', () => {
 
   it('must be of the chain that the deployment was made for', () => {
     assertSameClock(spec, chain)
-    for (const change of [{ genesisTime: 1_606_824_024 }, { secondsPerSlot: 6 }, { slotsPerEpoch: 8 }]) {
+    assertSameClock({ ...spec, slotDurationMs: 10_000 }, chain)
+    for (const change of [{ genesisTime: 1_606_824_024 }, { slotsPerEpoch: 8 }]) {
       assert.throws(() => assertSameClock(spec, { ...chain, ...change }), { code: 'OTHER_CHAIN', message: /--directory/ })
     }
   })

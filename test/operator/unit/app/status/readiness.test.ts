@@ -8,6 +8,7 @@ import type { HeadEvent } from '../../../../../ethereum/core/ports/beacon.ts'
 import type { Clock } from '../../../../../ethereum/core/ports/clock.ts'
 import type { EndpointHealth } from '../../../../../ethereum/core/ports/health.ts'
 import { addressToRegister, placeOf } from '../../../../../operator/adapters/p2p/identity.ts'
+import { OTHER_SLOTS } from '../../../../../operator/app/checks.ts'
 import type { BeaconHub } from '../../../../../operator/app/node/beacon-hub.ts'
 import { watchDiskSpace } from '../../../../../operator/app/status/disk-space.ts'
 import { Readiness, type ReadinessSources, RUNNING, STANDING_BY } from '../../../../../operator/app/status/readiness.ts'
@@ -109,7 +110,7 @@ describe('readiness', () => {
   it('ends with a clock that is 24 s behind, or ahead', async () => {
     const behind = await running({ aheadMs: -24_000 })
     assert.deepEqual(behind.readiness.obstacles(), [
-      { code: 'CLOCK', reason: 'the head is 2 slots ahead of this clock: set the clock (NTP)' },
+      { code: 'CLOCK', reason: `the head is 2 slots ahead of this clock: set the clock (NTP). ${OTHER_SLOTS}` },
     ])
     const ahead = await running({ aheadMs: 24_000 })
     assert.match(ahead.readiness.obstacles()[0]?.reason ?? '', /^each head comes 26 s late: this clock is ahead/)

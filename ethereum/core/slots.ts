@@ -1,0 +1,51 @@
+import type { Epoch, Milliseconds } from '../../client/ids.ts'
+import type { ChainSpec } from './ports/beacon.ts'
+import type { Clock } from './ports/clock.ts'
+
+/** All that decides when a slot begins (EIP-8198). */
+export type SlotSchedule = Pick<ChainSpec, 'genesisTimeMs' | 'slotsPerEpoch' | 'slotDurationMs' | 'slotChanges'>
+
+/** A run of slots of one length: its first slot, and the time at which that slot starts. */
+type Era = { readonly slot: number; readonly time: number; readonly slotMs: number }
+
+/** Returns the last era that has begun, or the one of genesis. */
+function lastEra(schedule: SlotSchedule, hasBegun: (era: Era) => boolean): Era {
+  let era: Era = { slot: 0, time: schedule.genesisTimeMs, slotMs: schedule.slotDurationMs }
+  for (const { epoch, slotMs } of schedule.slotChanges ?? []) {
+    const slot = epoch * schedule.slotsPerEpoch
+    const next = { slot, time: era.time + (slot - era.slot) * era.slotMs, slotMs }
+    if (!hasBegun(next)) break
+    era = next
+  }
+  return era
+}
+
+/** Returns the time at which a slot starts. Takes fractions too: 7.5 is the middle of slot 7. */
+export function timeOfSlot(schedule: SlotSchedule, slot: number): Milliseconds {
+  const era = lastEra(schedule, (one) => one.slot <= slot)
+  return (era.time + (slot - era.slot) * era.slotMs) as Milliseconds
+}
+
+/** Returns the time at which an epoch starts. */
+export const timeOfEpoch = (schedule: SlotSchedule, epoch: number): Milliseconds => timeOfSlot(schedule, epoch * schedule.slotsPerEpoch)
+
+/** Returns the slot of a time in milliseconds. Below 0 before genesis. */
+export function slotAt(schedule: SlotSchedule, timeMs: number): number {
+  const era = lastEra(schedule, (one) => one.time <= timeMs)
+  return era.slot + Math.floor((timeMs - era.time) / era.slotMs)
+}
+
+/** Returns the epoch of a time in milliseconds. Below 0 before genesis. */
+export const epochAt = (schedule: SlotSchedule, timeMs: number): Epoch =>
+  Math.floor(slotAt(schedule, timeMs) / schedule.slotsPerEpoch) as Epoch
+
+/** Returns how many milliseconds the slot of a time lasts. */
+export const slotMsAt = (schedule: SlotSchedule, timeMs: number): number => lastEra(schedule, (one) => one.time <= timeMs).slotMs
+
+type Present = { readonly clock: Pick<Clock, 'now'>; readonly beacon: { readonly spec: SlotSchedule } }
+
+/**
+ * Returns how many milliseconds some slots of the present length last. That suits a pause or a time
+ * limit. For a date use `timeOfSlot`.
+ */
+export const slotsInMs = ({ clock, beacon }: Present, slots: number): number => slots * slotMsAt(beacon.spec, clock.now())
