@@ -108,7 +108,7 @@ export class DueSheet {
     if (call === undefined) return
     // A proof is made of a whole beacon state. After a refusal it is worth another try an epoch
     // later.
-    this.#notBefore = block + this.#ports.contracts.chain.slotsPerEpoch
+    this.#notBefore = block + this.#ports.beacon.spec.slotsPerEpoch
     this.#pay(call).catch(logged(this.#ports.log, `sending ${call.method}`, this.#signal))
   }
 
@@ -137,7 +137,7 @@ export class DueSheet {
 
   async #pay({ method, args }: PayCall): Promise<void> {
     const balance = await this.#ports.proofs.balanceProof(this.#cluster.validator, this.#signal)
-    const { slotsPerEpoch } = this.#ports.contracts.chain
+    const { slotsPerEpoch } = this.#ports.beacon.spec
     if (balance === undefined || balance.state.header.slot < this.period.until * slotsPerEpoch) {
       // The state is not there yet. The next turn may have it.
       this.#notBefore = 0

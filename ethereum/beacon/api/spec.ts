@@ -49,7 +49,7 @@ const afterGenesis = (lengths: readonly SlotChange[]): readonly SlotChange[] => 
 
 const FORK = /_FORK_(EPOCH|VERSION)$/
 
-/** What a newer release of a node may know better: the dates of forks, and of other slot lengths. */
+/** What a newer release of a node may know better: when forks and other slot lengths come. */
 export type Schedule = { readonly forks: Readonly<Record<string, string>>; readonly slotChanges: readonly SlotChange[] }
 
 /** Reads a node's schedule. Throws `BeaconError`. */
