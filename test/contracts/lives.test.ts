@@ -115,7 +115,7 @@ describe('The money in random lives', function () {
         depositWait: pick([0, 0, 3]),
         depositChurn: pick([32e9, 64e9, 500e9]),
         exitDelay: pick([1, 2, 6]),
-        sweep: pick([1, 1, 2, 8]),
+        sweepTime: pick([4, 3, 2, 1]),
         others: pick([0, 500e9, 1e14]),
         reward: pick([0, 0, 100]),
       }

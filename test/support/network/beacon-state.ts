@@ -44,6 +44,7 @@ export type StateContent = {
   readonly genesisValidatorsRoot: string
   /** May have holes, so that a registry can be long. */
   readonly validators?: readonly ValidatorContent[]
+  /** May have holes too. */
   readonly balances?: readonly number[]
   readonly mixes?: readonly { readonly epoch: number; readonly mix: string }[]
   readonly latestBlockHash?: string
@@ -107,6 +108,10 @@ export type ProvableState = {
 
 const bytes = (text: string) => Uint8Array.from(Buffer.from(text.slice(2), 'hex'))
 const toEpoch = (epoch: number) => (Number.isFinite(epoch) ? BigInt(epoch) : 2n ** 64n - 1n)
+/** Returns a list's entries without its holes, and takes no time for those. */
+const entriesOf = <T>(list: readonly T[]) => Object.entries(list).map(([index, entry]) => [Number(index), entry] as const)
+/** What a hole holds that shares a leaf with a balance, in gwei. */
+const STRANGERS_BALANCE = 32_012_345_678
 const { Validator } = ssz.phase0
 const { PendingDeposit } = ssz.electra
 
@@ -165,7 +170,9 @@ export function beaconState(content: StateContent): ProvableState {
   view.slot = slot
   view.genesisValidatorsRoot = bytes(content.genesisValidatorsRoot)
   view.finalizedCheckpoint.epoch = content.finalizedEpoch ?? 0
-  view.balances = type.fields.balances.toViewDU([...(content.balances ?? [])])
+  const balances: readonly (number | undefined)[] = content.balances ?? []
+  const hasHoles = balances.includes(undefined)
+  if (!hasHoles) view.balances = type.fields.balances.toViewDU([...(content.balances ?? [])])
   for (const { epoch, mix } of content.mixes ?? []) view.randaoMixes.set(epoch % preset.epochsPerHistoricalVector, bytes(mix))
   const withdrawals = (content.pendingWithdrawals ?? []).map((withdrawal) => ({ ...withdrawal, amount: BigInt(withdrawal.amount) }))
   view.pendingPartialWithdrawals = type.fields.pendingPartialWithdrawals.toViewDU(withdrawals)
@@ -177,25 +184,38 @@ export function beaconState(content: StateContent): ProvableState {
   const lengthOf = (list: string) => concatGindices([gindexOf(list), 3n])
   if (content.latestBlockHash !== undefined) tree.setNode(gindexOf('latestBlockHash'), LeafNode.fromRoot(bytes(content.latestBlockHash)))
 
+  /** Makes a list of zeros. */
+  const resize = (list: string, length: number, leaves = length) => {
+    if (layout === 'progressive') tree.setNode(gindexOf(list) * 2n, emptyProgressive(leaves))
+    tree.setNode(lengthOf(list), LeafNode.fromUint32(length))
+  }
+  if (hasHoles) {
+    resize('balances', balances.length, Math.ceil(balances.length / 4))
+    for (const first of new Set(entriesOf(balances).map(([index]) => index - (index % 4)))) {
+      const leaf = Buffer.alloc(32)
+      for (let i = 0; i < 4 && first + i < balances.length; i++)
+        leaf.writeBigUInt64LE(BigInt(balances[first + i] ?? STRANGERS_BALANCE), i * 8)
+      tree.setNode(gindexOf('balances', first), LeafNode.fromRoot(leaf))
+    }
+  }
+
   const validators = content.validators ?? []
-  if (layout === 'progressive') tree.setNode(gindexOf('validators') * 2n, emptyProgressive(validators.length))
-  tree.setNode(lengthOf('validators'), LeafNode.fromUint32(validators.length))
+  resize('validators', validators.length)
   const records = new Map<number, ReturnType<typeof recordOf>>()
-  validators.forEach((validator, index) => {
+  for (const [index, validator] of entriesOf(validators)) {
     const record = recordOf(validator)
     records.set(index, record)
     tree.setNode(gindexOf('validators', index), Validator.toViewDU(record).node)
-  })
+  }
 
   const queue = content.pendingDeposits ?? []
-  if (layout === 'progressive') tree.setNode(gindexOf('pendingDeposits') * 2n, emptyProgressive(queue.length))
-  tree.setNode(lengthOf('pendingDeposits'), LeafNode.fromUint32(queue.length))
+  resize('pendingDeposits', queue.length)
   const entries = new Map<number, ReturnType<typeof entryOf>>()
-  queue.forEach((deposit, position) => {
+  for (const [position, deposit] of entriesOf(queue)) {
     const entry = entryOf(deposit)
     entries.set(position, entry)
     tree.setNode(gindexOf('pendingDeposits', position), PendingDeposit.toViewDU(entry).node)
-  })
+  }
 
   const header = {
     slot,

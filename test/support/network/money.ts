@@ -5,11 +5,10 @@ import { type ProtocolParameters, readParameters } from '../../../deploy/paramet
 import systemContracts from '../../../devnet/chain/execution/system-contracts.json' with { type: 'json' }
 import { at } from '../at.ts'
 import { beaconState, MINIMAL, type Preset, type StateContent } from './beacon-state.ts'
+import { KEY_VALUE_CODE } from './lives/ethereum.ts'
 
 export const SECONDS_PER_EPOCH = 480
 export const GENESIS_VALIDATORS_ROOT = `0x${'67'.repeat(32)}`
-/** Returns the word that its storage has under the given key. EDR writes its own roots into the real ring, at each block. */
-const KEY_VALUE_CODE = '0x5f35545f5260205ff3'
 
 const HARNESS = 'test/contracts/harness/Ports.sol'
 const CONTRACTS = {

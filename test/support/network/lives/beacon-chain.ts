@@ -1,205 +1,321 @@
-/** An epoch that never comes. */
-const NEVER = Number.POSITIVE_INFINITY
-const ETH = 1e9
+import { id, ZeroHash } from 'ethers'
+import { beaconState, type DepositContent, type ProvableState, type ValidatorContent } from '../beacon-state.ts'
+import {
+  type ChainState,
+  type Deposit,
+  enqueue,
+  epochOf,
+  exitEpochFor,
+  fillQueues,
+  initiateExit,
+  isActive,
+  isCompounding,
+  lose,
+  MIN_ACTIVATION_BALANCE,
+  maxEffectiveBalance,
+  type PendingDeposit,
+  type PendingPartial,
+  processEpoch,
+  type Validator,
+} from './beacon-epoch.ts'
+import { type BeaconRules, DAY, NEVER, secondsAt } from './beacon-rules.ts'
 
-/** Balances are in gwei, times in epochs. */
-export type BeaconRules = {
-  /** Epochs that others' deposits in the queue take. */
-  readonly depositWait: number
-  /** A larger deposit waits until as much has piled up, epoch by epoch. */
-  readonly depositChurn: number
-  /** SHARD_COMMITTEE_PERIOD. */
-  readonly leastAge: number
-  /** From an exit to the epoch in which the ETH may leave. */
-  readonly exitDelay: number
-  /** EPOCHS_PER_SLASHINGS_VECTOR. */
-  readonly slashingTime: number
-  /** Validators that the sweep looks at in a block. */
-  readonly sweep: number
-  /** Everybody else's stake, for correlated penalties. */
-  readonly others: number
-  /** Parts per million of a balance that a validator earns in an epoch. */
-  readonly reward: number
+const MAX_PENDING_PARTIALS_PER_BLOCK = 8
+/** Epochs whose RANDAO mixes a state has. Older ones are zero, which keeps states cheap. */
+const MIXES = 63
+
+/** A request of EIP-7002. An amount of 0 asks for an exit. */
+export type WithdrawalRequest = { readonly source: string; readonly publicKey: string; readonly amount: number }
+/** What an execution block tells the beacon chain. */
+export type Payload = { readonly hash?: string; readonly deposits?: readonly Deposit[]; readonly requests?: readonly WithdrawalRequest[] }
+
+type State = ChainState & {
+  /** The place of the sweep in the registry, and the slot up to which it has moved. */
+  sweep: { readonly index: number; readonly slot: number }
+  /** Gwei by address: taken from validators, while the payload that pays them has not come. */
+  readonly unpaid: Map<string, number>
+  /** The payload of the last block. Undefined while it has not come. */
+  payload: Payload | undefined
+  latestBlockHash: string
 }
 
-export type LifeValidator = {
-  isOurs: boolean
-  balance: number
-  eligible: number
-  active: number
-  exit: number
-  withdrawable: number
-  isSlashed: boolean
-  penaltyAt: number
-}
-export type Partial = { readonly pool: number; readonly amount: number; readonly withdrawable: number }
-type Deposit = { readonly pool: number; readonly amount: number; readonly isGift: boolean; readonly isOurs: boolean; readonly turn: number }
+const addressOf = ({ withdrawalCredentials }: Validator) =>
+  /^0x0[12]/.test(withdrawalCredentials) ? `0x${withdrawalCredentials.slice(26)}` : undefined
 
 /**
- * The beacon chain as far as the network's validators meet it, with one block in each epoch: deposits, gifts, activations, exits,
- * slashings with correlated penalties, requests of EIP-7002, and payloads that never come. It knows validators by their pool.
+ * A beacon chain after the consensus specs (Electra, Gloas). It knows validators by their keys, and nothing of our contracts.
+ * Strangers are only numbers, so a year takes a moment. Amounts are in gwei; keys and addresses are hex in lower case.
  */
-export class SmallBeaconChain {
-  readonly rules: BeaconRules
-  epoch = 0
-  validators = new Map<number, LifeValidator>()
-  partials: Partial[] = []
-  /** Requests of EIP-7002 in the payload under way. An amount of 0 asks for an exit. */
-  requests: { readonly pool: number; readonly amount: number }[] = []
-  losses = 0
-  rewards = 0
-  isParentMissing = false
-  #deposits: Deposit[] = []
-  #churn = 0
-  #cursor = 0
-  /** Taken from validators, while the payload that pays it has not come. */
-  #unpaid = 0
+export class BeaconChain {
+  #state: State
 
   constructor(rules: BeaconRules) {
-    this.rules = rules
+    this.#state = {
+      rules,
+      slot: 0,
+      finalizedEpoch: 0,
+      isFinalityStalled: false,
+      registryLength: rules.strangers,
+      validators: new Map(),
+      deposits: [],
+      queued: 0,
+      depositBalanceToConsume: 0,
+      earliestExitEpoch: 0,
+      exitBalanceToConsume: 0,
+      partials: [],
+      slashings: [],
+      sweep: { index: 0, slot: 0 },
+      unpaid: new Map(),
+      payload: {},
+      latestBlockHash: ZeroHash,
+    }
+    fillQueues(this.#state)
   }
 
-  deposit(pool: number, amount: number, { isGift = false, isOurs = true } = {}): void {
-    this.#deposits.push({ pool, amount, isGift, isOurs, turn: this.epoch + this.rules.depositWait })
+  get rules(): BeaconRules {
+    return this.#state.rules
+  }
+  get slot(): number {
+    return this.#state.slot
+  }
+  get epoch(): number {
+    return epochOf(this.#state)
+  }
+  get finalizedEpoch(): number {
+    return this.#state.finalizedEpoch
+  }
+  /** By key. A test may change them: set `isOffline`, or add to `balance` as a consolidation does. */
+  get validators(): ReadonlyMap<string, Validator> {
+    return this.#state.validators
+  }
+  /** `pending_deposits`, without the strangers of the backlog. */
+  get pendingDeposits(): readonly PendingDeposit[] {
+    return this.#state.deposits.filter((entry) => 'publicKey' in entry)
+  }
+  get pendingPartials(): readonly PendingPartial[] {
+    return this.#state.partials
   }
 
-  /** Returns all that is the network's on the beacon chain, with its own deposits under way. */
-  total(): number {
-    const credited = [...this.validators.values()].filter(({ isOurs }) => isOurs).reduce((sum, { balance }) => sum + balance, 0)
-    const isGood = (pool: number) => this.validators.get(pool)?.isOurs ?? this.#deposits.find((deposit) => deposit.pool === pool)?.isOurs
-    const coming = this.#deposits.filter(({ isGift, pool }) => !isGift && isGood(pool)).reduce((sum, { amount }) => sum + amount, 0)
-    return this.#unpaid + credited + coming
+  /** Returns all that will come to an address: balances, deposits under way (gifts too), and withdrawals not yet paid. */
+  totalOf(address: string): number {
+    const { validators, unpaid, payload, rules } = this.#state
+    const owner = address.toLowerCase()
+    const owners = new Map([...validators].map(([key, { withdrawalCredentials }]) => [key, withdrawalCredentials]))
+    const late = rules.layout === 'progressive' ? (payload?.deposits ?? []) : []
+    const coming = [...this.pendingDeposits, ...late]
+    for (const { publicKey, withdrawalCredentials } of coming) if (!owners.has(publicKey)) owners.set(publicKey, withdrawalCredentials)
+    const all = [...coming, ...[...validators.values()].map(({ publicKey, balance }) => ({ publicKey, amount: balance }))]
+    const owned = all.filter(({ publicKey }) => owners.get(publicKey)?.slice(26) === owner.slice(2))
+    return owned.reduce((sum, { amount }) => sum + amount, unpaid.get(owner) ?? 0)
   }
 
-  /** Starts an exit that members of the cluster signed, or that the contract asked for. */
-  exit(pool: number): boolean {
-    const validator = this.validators.get(pool)
-    if (validator === undefined || validator.exit !== NEVER || validator.active + this.rules.leastAge > this.epoch) return false
-    if (this.partials.some((partial) => partial.pool === pool)) return false
-    validator.exit = this.epoch + 1
-    validator.withdrawable = validator.exit + this.rules.exitDelay
+  // What happens to the chain
+
+  /** Changes rules from now on, such as the length of a queue. A queue that is too long drains by its churn. */
+  change(rules: Partial<BeaconRules>): void {
+    this.#state.rules = { ...this.rules, ...rules }
+    fillQueues(this.#state)
+  }
+
+  /** While finality stalls, no new deposit is credited and nobody is activated. Soon nobody earns, and who is offline leaks. */
+  stallFinality(isStalled = true): void {
+    this.#state.isFinalityStalled = isStalled
+  }
+
+  /** Puts a deposit into the queue at once, without the deposit contract. */
+  deposit(deposit: Deposit): PendingDeposit {
+    const pending = { ...deposit, slot: this.slot }
+    enqueue(this.#state, pending)
+    return pending
+  }
+
+  /** Takes a voluntary exit. Returns whether the chain accepts it. */
+  exit(publicKey: string): boolean {
+    const validator = this.#mayLeave(publicKey)
+    if (validator === undefined || this.#pendingOf(publicKey) > 0) return false
+    initiateExit(this.#state, validator)
     return true
   }
 
-  slash(pool: number): boolean {
-    const validator = this.validators.get(pool)
-    if (validator === undefined || validator.isSlashed || validator.active > this.epoch || validator.withdrawable <= this.epoch)
-      return false
-    const { slashingTime } = this.rules
+  /** Slashes a validator, if it can be slashed. The correlated penalty follows by itself. */
+  slash(publicKey: string): boolean {
+    const { epoch } = this
+    const validator = this.validators.get(publicKey)
+    if (validator === undefined || validator.isSlashed || validator.active > epoch || validator.withdrawable <= epoch) return false
+    initiateExit(this.#state, validator)
     validator.isSlashed = true
-    validator.exit = Math.min(validator.exit, this.epoch + 1)
-    validator.withdrawable = Math.max(validator.withdrawable === NEVER ? 0 : validator.withdrawable, this.epoch + slashingTime)
-    validator.penaltyAt = validator.withdrawable - slashingTime / 2 + 1
-    this.lose(validator, Math.floor(validator.balance / 4096))
+    validator.withdrawable = Math.max(validator.withdrawable, epoch + this.rules.epochsPerSlashingsVector)
+    this.#state.slashings.push({ epoch, amount: validator.effectiveBalance })
+    lose(validator, validator.effectiveBalance / 4_096)
     return true
   }
 
-  lose(validator: LifeValidator, amount: number): void {
-    const lost = Math.min(amount, validator.balance)
-    validator.balance -= lost
-    if (validator.isOurs) this.losses += lost
+  /** Slashes a part (0 to 1) of the strangers' stake. It raises correlated penalties, and fills the exit queue. */
+  slashStrangers(part: number): void {
+    const amount = Math.floor(this.rules.strangersStake * part)
+    this.#state.slashings.push({ epoch: this.epoch, amount })
+    exitEpochFor(this.#state, amount)
   }
 
-  /** Makes the next block. Returns the gwei that its payload brings to the network. */
-  advance(isMissing = false): number {
-    this.epoch++
-    this.#punish()
-    for (const validator of this.validators.values()) this.#serve(validator)
-    this.#credit()
-    if (!this.isParentMissing) this.#withdraw()
-    this.isParentMissing = isMissing
-    if (isMissing) return 0
-    for (const { pool, amount } of this.requests) this.#take(pool, amount)
-    this.requests = []
-    const paid = this.#unpaid
-    this.#unpaid = 0
+  // Blocks
+
+  /** Makes the block of a later slot. Slots in between have blocks and payloads without requests. */
+  block(slot = this.slot + 1): void {
+    if (slot <= this.slot) throw new Error(`expected a slot after ${this.slot}, got ${slot}`)
+    this.#block(this.slot + 1)
+    while (this.slot < slot) {
+      this.#state.payload = {}
+      this.#block(Math.min(slot, (this.epoch + 1) * this.rules.preset.slotsPerEpoch))
+    }
+  }
+
+  /** Gives the last block its payload, which is otherwise missing. Returns the withdrawals that it pays: gwei by address. */
+  payload(payload: Payload = {}): ReadonlyMap<string, number> {
+    const state = this.#state
+    if (state.payload !== undefined) throw new Error(`expected a block without a payload, but that of slot ${this.slot} has one`)
+    state.payload = payload
+    if (this.rules.layout !== 'progressive') this.#apply(payload)
+    const paid = new Map(state.unpaid)
+    state.unpaid.clear()
     return paid
   }
 
-  /** Correlated penalties: the more was slashed at about the same time, the more each slashed validator loses. */
-  #punish(): void {
-    const all = [...this.validators.values()]
-    const due = all.filter(({ penaltyAt }) => penaltyAt === this.epoch)
-    if (due.length === 0) return
-    const isNear = ({ isSlashed, penaltyAt }: LifeValidator) => isSlashed && Math.abs(penaltyAt - this.epoch) <= this.rules.slashingTime / 2
-    const slashed = all.filter(isNear).reduce((sum, { balance }) => sum + balance, 0)
-    const everybody = this.rules.others + all.reduce((sum, { balance }) => sum + balance, 0)
-    for (const validator of due) this.lose(validator, Math.floor((validator.balance * Math.min(3 * slashed, everybody)) / everybody))
-  }
-
-  #serve(validator: LifeValidator): void {
-    if (validator.active === NEVER) {
-      if (validator.eligible !== NEVER) {
-        if (validator.eligible < this.epoch) validator.active = this.epoch
-      } else if (validator.balance >= 32 * ETH) validator.eligible = this.epoch
-      return
+  /** Remembers the state of the last block. Its tree is made when it is first asked for. */
+  capture(): () => ProvableState {
+    const { rules, slot, finalizedEpoch, registryLength, latestBlockHash } = this.#state
+    const { epoch } = this
+    const all = [...this.validators.values()].map((validator) => ({ ...validator }))
+    const queue = new Map<number, DepositContent>()
+    let queueLength = 0
+    for (const entry of this.#state.deposits) {
+      if ('strangers' in entry) queueLength += entry.strangers
+      else queue.set(queueLength++, entry)
     }
-    if (validator.active > this.epoch || this.epoch >= validator.exit) return
-    const gain = Math.floor((validator.balance * this.rules.reward) / 1e6)
-    validator.balance += gain
-    if (validator.isOurs) this.rewards += gain
-  }
-
-  /** Credits deposits in their order. A deposit to an exiting validator waits until the validator is withdrawable. */
-  #credit(): void {
-    this.#churn += this.rules.depositChurn
-    const postponed: Deposit[] = []
-    for (let first = this.#deposits[0]; first !== undefined && first.turn <= this.epoch; first = this.#deposits[0]) {
-      const { pool, amount, isGift, isOurs } = first
-      let validator = this.validators.get(pool)
-      if (validator !== undefined && validator.exit !== NEVER && validator.withdrawable >= this.epoch) {
-        postponed.push({ ...first, turn: this.epoch + this.rules.depositWait })
-      } else {
-        if (validator === undefined || validator.withdrawable >= this.epoch) {
-          if (amount > this.#churn) break
-          this.#churn -= amount
-        }
-        if (validator === undefined) {
-          const epochs = { eligible: NEVER, active: NEVER, exit: NEVER, withdrawable: NEVER, penaltyAt: NEVER }
-          validator = { isOurs, balance: 0, isSlashed: false, ...epochs }
-          this.validators.set(pool, validator)
-        }
-        if (!validator.isOurs && !isGift) this.losses += amount
-        validator.balance += amount
-      }
-      this.#deposits.shift()
-    }
-    if (this.#deposits.length === 0) this.#churn = 0
-    this.#deposits.push(...postponed)
-  }
-
-  #withdraw(): void {
-    while (this.partials[0] !== undefined && this.partials[0].withdrawable <= this.epoch) {
-      const { pool, amount } = this.partials[0]
-      this.partials.shift()
-      const validator = this.validators.get(pool)
-      if (validator?.exit === NEVER) this.#pay(validator, Math.min(amount, Math.max(0, validator.balance - 32 * ETH)))
-    }
-    const all = [...this.validators.values()]
-    for (let i = 0; i < Math.min(this.rules.sweep, all.length); i++) {
-      this.#cursor = (this.#cursor + 1) % all.length
-      const validator = all[this.#cursor]
-      if (validator === undefined) continue
-      if (validator.withdrawable <= this.epoch) this.#pay(validator, validator.balance)
-      else this.#pay(validator, Math.max(0, validator.balance - 2_048 * ETH))
+    const pendingWithdrawals = this.pendingPartials.map(({ publicKey, amount, withdrawable }) => ({
+      validatorIndex: this.validators.get(publicKey)?.index ?? 0,
+      amount,
+      withdrawableEpoch: withdrawable,
+    }))
+    let made: ProvableState | undefined
+    return () => {
+      made ??= beaconState({
+        layout: rules.layout,
+        preset: rules.preset,
+        genesisValidatorsRoot: rules.genesisValidatorsRoot,
+        slot,
+        finalizedEpoch,
+        validators: withHoles(registryLength, new Map(all.map((validator) => [validator.index, recordOf(validator)]))),
+        balances: withHoles(registryLength, new Map(all.map(({ index, balance }) => [index, balance]))),
+        mixes: Array.from({ length: Math.min(MIXES, epoch) }, (_, i) => ({ epoch: epoch - 1 - i, mix: id(`mix ${epoch - 1 - i}`) })),
+        pendingDeposits: withHoles(queueLength, queue),
+        pendingWithdrawals,
+        ...(rules.layout === 'progressive' ? { latestBlockHash } : {}),
+      })
+      return made
     }
   }
 
-  #pay(validator: LifeValidator, amount: number): void {
-    validator.balance -= amount
-    if (validator.isOurs) this.#unpaid += amount
+  /** Returns a function that takes the chain back to this moment, as often as wanted. */
+  save(): () => void {
+    const saved = structuredClone(this.#state)
+    return () => {
+      this.#state = structuredClone(saved)
+    }
+  }
+
+  #block(slot: number): void {
+    const state = this.#state
+    const isNewEpoch = slot % this.rules.preset.slotsPerEpoch === 0
+    if (isNewEpoch) processEpoch(state)
+    state.slot = slot
+    if (isNewEpoch) fillQueues(state)
+    const parent = state.payload
+    state.payload = undefined
+    // After a missing payload the same withdrawals are still to be paid, and no others are taken.
+    if (parent === undefined) state.sweep = { ...state.sweep, slot }
+    else {
+      if (this.rules.layout === 'progressive') this.#apply(parent)
+      this.#withdraw()
+    }
+  }
+
+  #apply({ hash, deposits = [], requests = [] }: Payload): void {
+    for (const deposit of deposits) this.deposit(deposit)
+    for (const request of requests) this.#take(request)
+    if (hash !== undefined) this.#state.latestBlockHash = hash
   }
 
   /** The spec's process_withdrawal_request: what does not fit is dropped in silence. */
-  #take(pool: number, amount: number): void {
-    if (amount === 0) {
-      this.exit(pool)
-      return
-    }
-    const validator = this.validators.get(pool)
-    const pending = this.partials.filter((partial) => partial.pool === pool).reduce((sum, partial) => sum + partial.amount, 0)
-    if (validator === undefined || validator.exit !== NEVER || validator.active + this.rules.leastAge > this.epoch) return
-    const most = validator.balance - 32 * ETH - pending
-    if (most > 0) this.partials.push({ pool, amount: Math.min(most, amount), withdrawable: this.epoch + 1 + this.rules.exitDelay })
+  #take({ source, publicKey, amount }: WithdrawalRequest): void {
+    const state = this.#state
+    const validator = this.#mayLeave(publicKey)
+    if (validator === undefined || addressOf(validator) !== source) return
+    if (amount === 0) this.exit(publicKey)
+    const taken = Math.min(amount, validator.balance - MIN_ACTIVATION_BALANCE - this.#pendingOf(publicKey))
+    if (taken <= 0 || !isCompounding(validator) || validator.effectiveBalance < MIN_ACTIVATION_BALANCE) return
+    if (state.partials.length === this.rules.preset.pendingPartialWithdrawalsLimit) return
+    state.partials.push({ publicKey, amount: taken, withdrawable: exitEpochFor(state, taken) + this.rules.withdrawabilityDelay })
   }
+
+  /** Takes the withdrawals of all blocks since the last that was made: partial ones first, then the sweep's. */
+  #withdraw(): void {
+    const state = this.#state
+    const { partials, sweep, registryLength, rules, slot } = state
+    const { epoch } = this
+    for (let left = MAX_PENDING_PARTIALS_PER_BLOCK * (slot - sweep.slot); left > 0; left--) {
+      const [first] = partials
+      if (first === undefined || first.withdrawable > epoch) break
+      partials.shift()
+      const validator = this.validators.get(first.publicKey)
+      if (validator?.exit !== NEVER || validator.effectiveBalance < MIN_ACTIVATION_BALANCE) continue
+      this.#pay(validator, Math.min(first.amount, validator.balance - MIN_ACTIVATION_BALANCE))
+    }
+    const passed = (registryLength * (secondsAt(rules, slot) - secondsAt(rules, sweep.slot))) / (rules.sweepDays * DAY)
+    for (const validator of this.validators.values()) {
+      if ((validator.index - sweep.index + registryLength) % registryLength >= passed) continue
+      const most = maxEffectiveBalance(validator)
+      if (validator.withdrawable <= epoch) this.#pay(validator, validator.balance)
+      else if (validator.effectiveBalance === most) this.#pay(validator, validator.balance - most)
+    }
+    state.sweep = { index: (sweep.index + passed) % Math.max(1, registryLength), slot }
+  }
+
+  #pay(validator: Validator, amount: number): void {
+    const address = addressOf(validator)
+    if (address === undefined || amount <= 0) return
+    validator.balance -= amount
+    this.#state.unpaid.set(address, (this.#state.unpaid.get(address) ?? 0) + amount)
+  }
+
+  #mayLeave(publicKey: string): Validator | undefined {
+    const validator = this.validators.get(publicKey)
+    if (validator?.exit !== NEVER || !isActive(validator, this.epoch)) return undefined
+    return this.epoch >= validator.active + this.rules.shardCommitteePeriod ? validator : undefined
+  }
+
+  #pendingOf(publicKey: string): number {
+    return this.pendingPartials.reduce((sum, partial) => (partial.publicKey === publicKey ? sum + partial.amount : sum), 0)
+  }
+}
+
+/** Returns a validator as a state has it. */
+export function recordOf(validator: Validator): ValidatorContent {
+  return {
+    publicKey: validator.publicKey,
+    withdrawalCredentials: validator.withdrawalCredentials,
+    effectiveBalance: validator.effectiveBalance,
+    slashed: validator.isSlashed,
+    activationEligibilityEpoch: validator.eligible,
+    activationEpoch: validator.active,
+    exitEpoch: validator.exit,
+    withdrawableEpoch: validator.withdrawable,
+  }
+}
+
+function withHoles<T>(length: number, entries: ReadonlyMap<number, T>): T[] {
+  // An array that begins this long keeps only its entries, and no room for the holes.
+  const list = new Array<T>(2 ** 32 - 1)
+  for (const [index, entry] of entries) list[index] = entry
+  list.length = length
+  return list
 }

@@ -11,20 +11,23 @@ import { WithdrawalQueue__factory } from '../../../../typechain-types/factories/
 import { at } from '../../at.ts'
 import { beaconState, MINIMAL, type ProvableState, type StateLayout, type ValidatorContent } from '../beacon-state.ts'
 import { deployMoney, GENESIS_VALIDATORS_ROOT, type Money } from '../money.ts'
-import { type BeaconRules, type LifeValidator, type Partial as PendingPartial, SmallBeaconChain } from './beacon-chain.ts'
+import { recordOf } from './beacon-chain.ts'
+import { requestOf } from './ethereum.ts'
+import { keyOf, PoolChain, type PoolPartial, type PoolValidator, type QuickRules, STRANGER } from './pool-chain.ts'
+
+export { keyOf }
 
 export const GWEI = 10n ** 9n
 export const ETH = parseEther('1')
 export const WITHDRAWAL_REQUESTS = '0x00000961Ef480Eb55e80D19ad83579A64c007002'
-const STRANGER = `0x01${'00'.repeat(11)}${'99'.repeat(20)}`
 
-export const RULES: BeaconRules = {
+export const RULES: QuickRules = {
   depositWait: 0,
   depositChurn: 500e9,
   leastAge: 2,
   exitDelay: 2,
   slashingTime: 8,
-  sweep: 8,
+  sweepTime: 1,
   others: 500e9,
   reward: 0,
 }
@@ -44,18 +47,17 @@ const CHOICES: Partial<ProtocolParameters> = {
 /** A state of the beacon chain, as contracts meet it in the blocks of an epoch. */
 type Moment = {
   readonly epoch: number
-  readonly validators: ReadonlyMap<number, LifeValidator>
-  readonly partials: readonly PendingPartial[]
+  readonly validators: ReadonlyMap<number, PoolValidator>
+  readonly partials: readonly PoolPartial[]
   readonly isPayloadMissing: boolean
   proven?: ProvableState
 }
 export type WorldChoices = {
   readonly parameters?: Partial<ProtocolParameters>
-  readonly rules?: Partial<BeaconRules>
+  readonly rules?: Partial<QuickRules>
   readonly layout?: StateLayout
 }
 
-export const keyOf = (pool: number): string => `0x${keccak256(toUtf8Bytes(`pool ${pool}`)).slice(2)}${'ab'.repeat(16)}`
 /** Validators stand in the registry in another order than pools in the contracts. */
 const indexOf = (pool: number) => (pool * 27) % 64
 const hashOf = (text: string) => keccak256(toUtf8Bytes(text))
@@ -66,9 +68,8 @@ const hashOf = (text: string) => keccak256(toUtf8Bytes(text))
  */
 export class World {
   readonly money: Money
-  readonly beacon: SmallBeaconChain
+  readonly beacon: PoolChain
   readonly #layout: StateLayout
-  readonly #credentials: string
   readonly #moments: Moment[] = []
   readonly stakingPool
   readonly queue
@@ -77,11 +78,10 @@ export class World {
   readonly withdrawals
   readonly windDown
 
-  private constructor(money: Money, beacon: SmallBeaconChain, layout: StateLayout, credentials: string) {
+  private constructor(money: Money, beacon: PoolChain, layout: StateLayout) {
     this.money = money
     this.beacon = beacon
     this.#layout = layout
-    this.#credentials = credentials
     const addressOf = (name: string) => String(money.addresses[name])
     this.stakingPool = StakingPool__factory.connect(addressOf('stakingPool'), this.keeper)
     this.queue = WithdrawalQueue__factory.connect(addressOf('withdrawalQueue'), this.keeper)
@@ -97,7 +97,7 @@ export class World {
     const facts = { shardCommitteePeriod: all.leastAge, epochsPerSlashingsVector: all.slashingTime }
     const money = await deployMoney(connection, { ...CHOICES, ...parameters }, facts)
     const credentials: string = await money.contractOf('stakingPool').getFunction('withdrawalCredentials')()
-    return new World(money, new SmallBeaconChain(all), layout, credentials)
+    return new World(money, new PoolChain(all, credentials), layout)
   }
 
   /** Deploys once. Each call of what it returns takes the contracts back to their first block, beside a new beacon chain. */
@@ -111,7 +111,7 @@ export class World {
     return async ({ rules = {}, layout = 'fixed' } = {}) => {
       await snapshot.restore()
       money.toEpoch(0)
-      return new World(money, new SmallBeaconChain({ ...RULES, ...rules }), layout, credentials)
+      return new World(money, new PoolChain({ ...RULES, ...rules }, credentials), layout)
     }
   }
 
@@ -132,9 +132,8 @@ export class World {
     if (receipt === null) throw new Error('expected a receipt')
     for (const log of receipt.logs) {
       if (log.address === WITHDRAWAL_REQUESTS) {
-        // EIP-7002 logs the source address, the key and the amount.
-        const pool = await this.#poolOf(`0x${log.data.slice(42, 138)}`)
-        this.beacon.requests.push({ pool, amount: Number(BigInt(`0x${log.data.slice(138)}`)) })
+        const { publicKey, amount } = requestOf(log.data)
+        this.beacon.requests.push({ pool: await this.#poolOf(publicKey), amount })
       }
       const event = log.address === this.stakingPool.target ? this.stakingPool.interface.parseLog(log) : null
       if (event?.name === 'BeaconDeposit') {
@@ -298,18 +297,8 @@ export class World {
     // A record that is not there yet is somebody else's.
     for (let index = 0; index < 64; index++) records.push({ publicKey: keyOf(-index), withdrawalCredentials: STRANGER })
     for (const [pool, validator] of validators) {
-      const { balance, isOurs, isSlashed, eligible, active, exit, withdrawable } = validator
-      balances[indexOf(pool)] = balance
-      records[indexOf(pool)] = {
-        publicKey: keyOf(pool),
-        withdrawalCredentials: isOurs ? this.#credentials : STRANGER,
-        effectiveBalance: Math.floor(balance / 1e9) * 1e9,
-        slashed: isSlashed,
-        activationEligibilityEpoch: eligible,
-        activationEpoch: active,
-        exitEpoch: exit,
-        withdrawableEpoch: withdrawable,
-      }
+      balances[indexOf(pool)] = validator.balance
+      records[indexOf(pool)] = recordOf(validator)
     }
     return beaconState({
       layout: this.#layout,
