@@ -36,6 +36,7 @@ const program = new Command('chain')
   .option('--slot-seconds <seconds>', 'seconds per slot', whole(1, 12), DEFAULT_OPTIONS.slotSeconds)
   .option('--genesis-delay <seconds>', 'seconds from ready to genesis', whole(1, 600), DEFAULT_OPTIONS.genesisDelay)
   .option('--validators <count>', 'validators of the chain’s own, 32 ETH each', whole(8, 512), DEFAULT_OPTIONS.validators)
+  .option('--entry-queue-epochs <epochs>', 'epochs that a deposit waits beyond finality', whole(0, 1_000), DEFAULT_OPTIONS.entryQueueEpochs)
   .option('--builder-url <url>', 'builder API to ask for blocks; the chain’s own builder is at the relayUrl that it prints')
   .option(
     '--gloas-epoch <epoch>',

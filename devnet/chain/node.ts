@@ -71,7 +71,14 @@ export async function startNode(options: ChainOptions): Promise<Node> {
     const keys = new LocalKeys(options.validators)
     const genesisTime = Math.ceil(Date.now() / 1000) + options.genesisDelay
     const block = await engine.genesisBlock()
-    const { config, state } = genesisState({ chainConfig: chainConfig(options), genesisTime, pubkeys: keys.pubkeys, block })
+    const { entryQueueEpochs } = options
+    const { config, state } = genesisState({
+      chainConfig: chainConfig(options),
+      genesisTime,
+      pubkeys: keys.pubkeys,
+      block,
+      entryQueueEpochs,
+    })
     const chain = new BeaconChain({ config, clock: new Clock({ genesisTime, slotSeconds }), engine, genesis: state })
     const attestations = new AttestationPool()
     const sync = new SyncPool()

@@ -17,6 +17,8 @@ export type ChainOptions = {
    * finalize without the others.
    */
   readonly validators: number
+  /** Epochs that a deposit waits in `pending_deposits`, beyond what finality needs. */
+  readonly entryQueueEpochs: number
   /** Where the beacon node asks for builders' blocks. Undefined: it builds all blocks itself. */
   readonly builderUrl?: string | undefined
   /** Epoch of the fork Gloas, from 2 on. Without it the chain stays in Electra. */
@@ -52,5 +54,6 @@ export const DEFAULT_OPTIONS: ChainOptions = {
   slotSeconds: 1,
   genesisDelay: 2,
   validators: 16,
+  entryQueueEpochs: 3,
   verbose: false,
 }

@@ -23,7 +23,7 @@ describe('beacon node adapter on a real chain', { timeout: 600_000 }, () => {
   const finalized: FinalizedEvent[] = []
 
   before(async () => {
-    chain = await startChain()
+    chain = await startChain({ entryQueueEpochs: 0 })
     node = await connectBeaconNode({ url: chain.beaconUrl, log: recordingLog() })
     node.follow({ onHead: (event) => heads.push(event), onFinalized: (event) => finalized.push(event) }, stop.signal)
   })

@@ -86,7 +86,7 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
   }
 
   before(async () => {
-    chain = await startChain({ logFile })
+    chain = await startChain({ logFile, entryQueueEpochs: 0 })
     provider = new JsonRpcProvider(chain.executionUrl, chain.chainId, { staticNetwork: true, pollingInterval: 200 })
     const bootstrap = getClient({ baseUrl: chain.beaconUrl }, { config: createBeaconConfig({}, new Uint8Array(32)) })
     const spec = (await bootstrap.config.getSpec()).value()

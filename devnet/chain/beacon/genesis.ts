@@ -1,6 +1,12 @@
 import { createHash } from 'node:crypto'
 import { type BeaconConfig, type ChainConfig, createBeaconConfig, createChainForkConfig } from '@lodestar/config'
-import { FAR_FUTURE_EPOCH, ForkSeq, MIN_ACTIVATION_BALANCE, UNSET_DEPOSIT_REQUESTS_START_INDEX } from '@lodestar/params'
+import {
+  FAR_FUTURE_EPOCH,
+  ForkSeq,
+  MAX_PENDING_DEPOSITS_PER_EPOCH,
+  MIN_ACTIVATION_BALANCE,
+  UNSET_DEPOSIT_REQUESTS_START_INDEX,
+} from '@lodestar/params'
 import {
   type CachedBeaconStateElectra,
   createCachedBeaconState,
@@ -14,6 +20,10 @@ import { fromHex } from '@lodestar/utils'
 import type { GenesisBlock } from '../execution/engine.ts'
 
 const ETHER_PER_ACTIVATION = MIN_ACTIVATION_BALANCE / 1_000_000_000
+/** Ends of epochs that a deposit lets pass anyway, until it is final. */
+const EPOCHS_TO_FINALITY = 2
+/** An epoch that no local chain reaches. */
+const DISTANT_EPOCH = 2 ** 32
 
 /**
  * Returns the beacon state at slot 0 in Electra. The given public keys are active with 32 ETH each,
@@ -25,6 +35,7 @@ export function genesisState(options: {
   readonly genesisTime: number
   readonly pubkeys: readonly Uint8Array[]
   readonly block: GenesisBlock
+  readonly entryQueueEpochs: number
 }): { readonly config: BeaconConfig; readonly state: CachedBeaconStateElectra } {
   const forkConfig = createChainForkConfig(options.chainConfig)
   const state = ssz.electra.BeaconState.defaultValue()
@@ -40,6 +51,7 @@ export function genesisState(options: {
   state.previousEpochParticipation = options.pubkeys.map(() => 0)
   state.currentEpochParticipation = options.pubkeys.map(() => 0)
   state.inactivityScores = options.pubkeys.map(() => 0)
+  addEntryQueue(state, options.entryQueueEpochs)
   state.genesisValidatorsRoot = ssz.phase0.Validators.hashTreeRoot(state.validators)
   state.latestExecutionPayloadHeader = payloadHeader(options.block)
   state.depositRequestsStartIndex = UNSET_DEPOSIT_REQUESTS_START_INDEX
@@ -53,6 +65,21 @@ export function genesisState(options: {
 
   const config = createBeaconConfig(options.chainConfig, state.genesisValidatorsRoot)
   return { config, state: createCachedBeaconState(view, { config, pubkeyCache: createPubkeyCache() }) }
+}
+
+/**
+ * Makes an entry queue that never drains, by the specification's own rules. The last validator gets
+ * an exit in the distant future, and top-ups. `process_pending_deposits` looks at 16 entries in an
+ * epoch, and puts those of an exiting validator at the back again.
+ */
+function addEntryQueue(state: electra.BeaconState, epochs: number): void {
+  const validator = state.validators.at(-1)
+  if (validator === undefined || epochs === 0) return
+  validator.exitEpoch = DISTANT_EPOCH
+  validator.withdrawableEpoch = DISTANT_EPOCH + 1
+  const { pubkey, withdrawalCredentials } = validator
+  const topUp = { ...ssz.electra.PendingDeposit.defaultValue(), pubkey, withdrawalCredentials, amount: MIN_ACTIVATION_BALANCE }
+  state.pendingDeposits = Array.from({ length: (EPOCHS_TO_FINALITY + epochs) * MAX_PENDING_DEPOSITS_PER_EPOCH }, () => topUp)
 }
 
 function activeValidator(pubkey: Uint8Array): electra.BeaconState['validators'][number] {

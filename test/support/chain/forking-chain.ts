@@ -113,7 +113,7 @@ export class ForkingChain {
       const feeRecipients = new FeeRecipients()
       const payloadAttestations = new PayloadAttestationPool()
       const open = (): Branch => {
-        const { config, state } = genesisState({ chainConfig: choices, genesisTime, pubkeys: keys.pubkeys, block })
+        const { config, state } = genesisState({ chainConfig: choices, genesisTime, pubkeys: keys.pubkeys, entryQueueEpochs: 0, block })
         const chain = new BeaconChain({ config, clock, engine, genesis: state })
         const attestations = new AttestationPool()
         const sync = new SyncPool()

@@ -78,7 +78,7 @@ export async function startChainCluster(
   const keys = crypto.poolKeys({ name: 'cluster', size: SIZE, threshold: thresholdOf(SIZE) })
   const end = new AbortController()
   const networks = new Map<ProducerId, P2pNetwork>()
-  const chain = await startChain(options)
+  const chain = await startChain({ entryQueueEpochs: 0, ...options })
   const stop = async (): Promise<void> => {
     end.abort()
     await Promise.all([...networks.values()].map((network) => network.close()))

@@ -126,6 +126,7 @@ export class RunningCluster {
     const { processes } = watchers
     const dataDir = join(folder, 'chain')
     const chain = await startChain({
+      entryQueueEpochs: 0,
       slotSeconds: slotSeconds ?? slotSecondsFor(measureVerification()),
       dataDir,
       logFile: join(dataDir, 'beacon.log'),
