@@ -23,6 +23,19 @@ import { type BeaconRules, DAY, NEVER, secondsAt } from './beacon-rules.ts'
 const MAX_PENDING_PARTIALS_PER_BLOCK = 8
 /** Epochs whose RANDAO mixes a state has. Older ones are zero, which keeps states cheap. */
 const MIXES = 63
+/** What tells two validators apart in a state. */
+const FIELDS = [
+  'index',
+  'publicKey',
+  'withdrawalCredentials',
+  'balance',
+  'effectiveBalance',
+  'isSlashed',
+  'eligible',
+  'active',
+  'exit',
+  'withdrawable',
+] as const
 
 /** A request of EIP-7002. An amount of 0 asks for an exit. */
 export type WithdrawalRequest = { readonly source: string; readonly publicKey: string; readonly amount: number }
@@ -48,6 +61,8 @@ const addressOf = ({ withdrawalCredentials }: Validator) =>
  */
 export class BeaconChain {
   #state: State
+  /** Copies of the validators at the last capture. Captures share those that have not changed. */
+  #captured: readonly Validator[] = []
 
   constructor(rules: BeaconRules) {
     this.#state = {
@@ -184,7 +199,11 @@ export class BeaconChain {
   capture(): () => ProvableState {
     const { rules, slot, finalizedEpoch, registryLength, latestBlockHash } = this.#state
     const { epoch } = this
-    const all = [...this.validators.values()].map((validator) => ({ ...validator }))
+    const all = [...this.validators.values()].map((validator, i) => {
+      const last = this.#captured[i]
+      return last !== undefined && FIELDS.every((field) => last[field] === validator[field]) ? last : { ...validator }
+    })
+    this.#captured = all
     const queue = new Map<number, DepositContent>()
     let queueLength = 0
     for (const entry of this.#state.deposits) {
