@@ -1,7 +1,8 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { getClient } from '@lodestar/api/builder'
+import { SLOTS_PER_EPOCH } from '@lodestar/params'
 import { assertFree, freePorts } from '../../ethereum/endpoints/free-ports.ts'
 import type { ApiContext } from './api/context.ts'
 import { startApi } from './api/server.ts'
@@ -20,11 +21,11 @@ import { SyncPool } from './beacon/pools/sync-pool.ts'
 import { BlockProducer } from './beacon/producer.ts'
 import { runSlots } from './beacon/slots.ts'
 import { startExecutionClient } from './execution/client.ts'
-import { ACCOUNTS, CHAIN_ID, MNEMONIC } from './execution/constants.ts'
+import { ACCOUNTS, CHAIN_ID, MNEMONIC, SLOTNUM_FILE } from './execution/constants.ts'
 import { Engine } from './execution/engine.ts'
 import { DEPOSIT_CONTRACT } from './execution/genesis.ts'
 import { createLog } from './log.ts'
-import type { ChainOptions, ChainReady } from './options.ts'
+import { type ChainOptions, type ChainReady, parseSlotSchedule } from './options.ts'
 
 export type Node = {
   readonly ready: ChainReady
@@ -38,7 +39,8 @@ export type Node = {
  */
 export async function startNode(options: ChainOptions): Promise<Node> {
   const log = createLog(options)
-  const { host, slotSeconds } = options
+  const { host, slotSeconds, slotnumEpoch } = options
+  const slotChanges = parseSlotSchedule(options.slotSchedule)
   for (const [name, port] of Object.entries({
     '--beacon-port': options.beaconPort,
     '--execution-port': options.executionPort,
@@ -79,7 +81,11 @@ export async function startNode(options: ChainOptions): Promise<Node> {
       block,
       entryQueueEpochs,
     })
-    const chain = new BeaconChain({ config, clock: new Clock({ genesisTime, slotSeconds }), engine, genesis: state })
+    const clock = new Clock({ genesisTime, slotSeconds, slotChanges })
+    if (slotnumEpoch !== undefined) {
+      await writeFile(join(dataDir, SLOTNUM_FILE), JSON.stringify({ from: slotnumEpoch * SLOTS_PER_EPOCH, times: clock.times }))
+    }
+    const chain = new BeaconChain({ config, clock, engine, genesis: state })
     const attestations = new AttestationPool()
     const sync = new SyncPool()
     const operations = new OperationPool()

@@ -10,6 +10,10 @@ export type ChainOptions = {
   readonly enginePort: number
   /** Seconds per slot, a whole number (execution blocks carry whole seconds). */
   readonly slotSeconds: number
+  /** Later slot lengths as `epoch:seconds`, with commas between: `8:10,16:8` (EIP-8198). */
+  readonly slotSchedule?: string | undefined
+  /** Epoch from which contracts have the opcode SLOTNUM (EIP-7843). Without it they never do. */
+  readonly slotnumEpoch?: number | undefined
   /** Seconds between the execution client being ready and genesis. */
   readonly genesisDelay: number
   /**
@@ -44,6 +48,22 @@ export type ChainReady = {
   /** Holder of the prefunded accounts, path m/44'/60'/0'/0/i. */
   readonly mnemonic: string
   readonly accounts: number
+}
+
+/** From this epoch on, slots last so many seconds. */
+export type SlotChange = { readonly epoch: number; readonly seconds: number }
+
+/** Reads `slotSchedule`. Throws an error that says which form is expected. */
+export function parseSlotSchedule(text: string | undefined): readonly SlotChange[] {
+  let before = 0
+  return (text?.split(',') ?? []).map((entry) => {
+    const [epoch = 0, seconds = 0] = /^(\d{1,7}):(\d{1,2})$/.exec(entry)?.slice(1).map(Number) ?? []
+    if (epoch <= before || seconds < 1 || seconds > 12) {
+      throw new Error(`--slot-schedule expects rising epochs from 1 on, each with 1 to 12 seconds, such as 8:10,16:8. Got ${text}`)
+    }
+    before = epoch
+    return { epoch, seconds }
+  })
 }
 
 export const DEFAULT_OPTIONS: ChainOptions = {

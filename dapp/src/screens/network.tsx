@@ -109,7 +109,7 @@ function Producers({ producers }: { readonly producers: readonly Producer[] }) {
 
 /** Shows the state of the whole network, which everybody can check. */
 export function NetworkScreen() {
-  const found = useReading(life)
+  const found = useReading((_, at, seen) => life(at, seen))
   const seen = now.value
   if (found === undefined || seen === undefined) {
     return (

@@ -2,6 +2,7 @@ import type { Endpoints } from '@lodestar/api'
 import type { ApplicationMethods } from '@lodestar/api/server'
 import { chainConfigToJson, specValuesToJson } from '@lodestar/config'
 import * as params from '@lodestar/params'
+import type { SlotTimes } from '../slot-times.ts'
 import type { ApiContext } from './context.ts'
 
 /** Constants that the answer of `config/spec` needs beside the preset and the configuration. */
@@ -18,11 +19,22 @@ const CONSTANTS = {
   SYNC_COMMITTEE_SUBNET_COUNT: params.SYNC_COMMITTEE_SUBNET_COUNT,
 }
 
+/** Returns the slot lengths as EIP-8198 lists them. Nothing if they never change. */
+function scheduleOf({ lengths }: SlotTimes): object {
+  const entries = lengths.map(({ slot, ms }) => ({ EPOCH: String(slot / params.SLOTS_PER_EPOCH), SLOT_DURATION_MS: String(ms) }))
+  return entries.length > 1 ? { SLOT_DURATION_SCHEDULE: entries } : {}
+}
+
 /** Serves the facts of the chain. */
 export function configMethods({ chain }: ApiContext): ApplicationMethods<Endpoints['config']> {
   const { config } = chain
   // The spec answer never changes, and every client asks for it at its start.
-  const spec = { ...params.presetToJson(params.activePreset), ...chainConfigToJson(config), ...specValuesToJson(CONSTANTS) }
+  const spec = {
+    ...params.presetToJson(params.activePreset),
+    ...chainConfigToJson(config),
+    ...specValuesToJson(CONSTANTS),
+    ...scheduleOf(chain.clock.times),
+  }
   return {
     async getDepositContract() {
       return { data: { chainId: config.DEPOSIT_CHAIN_ID, address: config.DEPOSIT_CONTRACT_ADDRESS } }

@@ -50,7 +50,7 @@ export function validatorMethods(context: ApiContext): Methods {
     const { head } = chain
     const state = chain.states.advanced(head, slot)
     const proposerPubkey = state.validators.getReadonly(state.epochCtx.getBeaconProposer(slot)).pubkey
-    const timeoutMs = Math.min(LONGEST_BID_MS, chain.config.SLOT_DURATION_MS / 3)
+    const timeoutMs = Math.min(LONGEST_BID_MS, chain.clock.slotMs / 3)
     const answer = await relay?.getHeader({ slot, parentHash: head.executionHash, proposerPubkey }, { timeoutMs }).catch(() => undefined)
     return answer?.ok && answer.status === 200 ? (answer.value() as electra.SignedBuilderBid).message : undefined
   }

@@ -206,7 +206,7 @@ export class BeaconChain {
     }
     if (this.payloads.of(head) !== undefined) return
     try {
-      verifyEnvelope(signed, { state, block: head, genesisTime: this.clock.genesisTime })
+      verifyEnvelope(signed, { state, block: head, timestamp: this.clock.timestampOf(state.slot) })
       const { blobKzgCommitments } = state.latestExecutionPayloadBid.toValue()
       const parentRoot = head.header.message.parentRoot
       await this.engine.newPayload({ executionPayload: payload, executionRequests, blobKzgCommitments, parentRoot })
@@ -240,14 +240,17 @@ export class BeaconChain {
 
   #execute(signedBlock: AnySignedBlock, options: { readonly verifyStateRoot: boolean }): CachedBeaconStateElectra {
     const { slot } = signedBlock.message
-    return stateTransition(this.states.advanced(this.head, slot), signedBlock as electra.SignedBeaconBlock, {
-      ...options,
-      // Signatures are verified in one batch at import, see signatures.ts.
-      verifyProposer: false,
-      verifySignatures: false,
-      executionPayloadStatus: ExecutionPayloadStatus.valid,
-      dataAvailabilityStatus: DataAvailabilityStatus.Available,
-    }) as CachedBeaconStateElectra
+    const before = this.states.advanced(this.head, slot)
+    const transition = () =>
+      stateTransition(before, signedBlock as electra.SignedBeaconBlock, {
+        ...options,
+        // Signatures are verified in one batch at import, see signatures.ts.
+        verifyProposer: false,
+        verifySignatures: false,
+        executionPayloadStatus: ExecutionPayloadStatus.valid,
+        dataAvailabilityStatus: DataAvailabilityStatus.Available,
+      })
+    return this.clock.withMeanLength(before.config, slot, transition) as CachedBeaconStateElectra
   }
 
   emit(event: BeaconEvent): void {

@@ -3,7 +3,6 @@ import {
   BeaconStateView,
   type CachedBeaconStateElectra,
   type CachedBeaconStateGloas,
-  computeTimeAtSlot,
   G2_POINT_AT_INFINITY,
   getExecutionPayloadEnvelopeSignatureSet,
   getExpectedWithdrawals,
@@ -107,7 +106,7 @@ export function envelopeOf(block: gloas.BeaconBlock, { payload, requests }: Buil
  */
 export function verifyEnvelope(
   signed: gloas.SignedExecutionPayloadEnvelope,
-  { state, block, genesisTime }: { readonly state: CachedBeaconStateGloas; readonly block: StoredBlock; readonly genesisTime: number },
+  { state, block, timestamp }: { readonly state: CachedBeaconStateGloas; readonly block: StoredBlock; readonly timestamp: number },
 ): void {
   const { payload, ...envelope } = signed.message
   const bid = state.latestExecutionPayloadBid
@@ -121,7 +120,7 @@ export function verifyEnvelope(
     requests: [toHex(ExecutionRequests.hashTreeRoot(envelope.executionRequests)), toHex(bid.executionRequestsRoot)],
     slot: [payload.slotNumber, state.slot],
     'parent hash': [toHex(payload.parentHash), toHex(state.latestBlockHash)],
-    time: [payload.timestamp, computeTimeAtSlot(state.config, state.slot, genesisTime)],
+    time: [payload.timestamp, timestamp],
     withdrawals: [toHex(Withdrawals.hashTreeRoot(payload.withdrawals)), toHex(state.payloadExpectedWithdrawals.hashTreeRoot())],
   }
   for (const [what, [got, expected]] of Object.entries(pairs)) {

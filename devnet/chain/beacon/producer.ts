@@ -1,4 +1,4 @@
-import { type CachedBeaconStateElectra, computeEpochAtSlot, computeTimeAtSlot, getRandaoMix } from '@lodestar/state-transition'
+import { type CachedBeaconStateElectra, computeEpochAtSlot, getRandaoMix } from '@lodestar/state-transition'
 import { type electra, type gloas, ssz } from '@lodestar/types'
 import { toHex } from '@lodestar/utils'
 import type { BuiltPayload, PayloadAttributes } from '../execution/engine.ts'
@@ -174,12 +174,12 @@ export class BlockProducer {
 
 /** Returns what the execution client has to know to build the payload of a slot. */
 export function payloadAttributes(
-  { config, clock, payloads }: BeaconChain,
+  { clock, payloads }: BeaconChain,
   state: CachedBeaconStateElectra,
   { slot, parent, feeRecipient }: PayloadRequest,
 ): PayloadAttributes {
   return {
-    timestamp: computeTimeAtSlot(config, slot, clock.genesisTime),
+    timestamp: clock.timestampOf(slot),
     prevRandao: getRandaoMix(state, computeEpochAtSlot(slot)),
     feeRecipient,
     withdrawals: payloads.withdrawals(payloads.base(state, parent), parent),

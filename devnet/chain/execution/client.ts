@@ -25,6 +25,7 @@ const PRELOADED = [
   './quick-parameters.mjs',
   './known-state.mjs',
   './paid-payloads.mjs',
+  './slot-number.mjs',
 ] as const
 /** It takes seconds, and minutes on a very busy machine. */
 const START_TIMEOUT_MS = 300_000

@@ -1,0 +1,19 @@
+// This chain computes its times by itself. So a fault in a client's slot clock shows.
+
+/** From this slot on, slots last so many milliseconds. */
+export type SlotLength = { readonly slot: number; readonly ms: number }
+
+/** When slots begin. `lengths` rise by slot, and the first one is of slot 0. */
+export type SlotTimes = { readonly genesisMs: number; readonly lengths: readonly SlotLength[] }
+
+/** Returns the start of a slot in unix milliseconds. Takes fractions too. */
+export function startOf({ genesisMs, lengths }: SlotTimes, slot: number): number {
+  const passed = lengths.map((one, place) => Math.max(0, Math.min(slot, lengths[place + 1]?.slot ?? slot) - one.slot) * one.ms)
+  return passed.reduce((sum, ms) => sum + ms, genesisMs)
+}
+
+/** Returns the slot of a time in unix milliseconds; 0 before genesis. */
+export function slotOf(times: SlotTimes, timeMs: number): number {
+  const length = times.lengths.findLast(({ slot }) => startOf(times, slot) <= timeMs)
+  return length === undefined ? 0 : length.slot + Math.floor((timeMs - startOf(times, length.slot)) / length.ms)
+}

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { agreedSlotChanges } from '../../../ethereum/core/forks.ts'
+import { epochAt, slotAt, slotMsAt, timeOfEpoch, timeOfSlot } from '../../../ethereum/core/slots.ts'
+
+const GENESIS = 1_606_824_023_000
+const TEN = { epoch: 2, slotMs: 10_000 }
+const EIGHT = { epoch: 5, slotMs: 8_000 }
+const schedule = { genesisTimeMs: GENESIS, slotsPerEpoch: 32, slotDurationMs: 12_000, slotChanges: [TEN, EIGHT] }
+
+describe('the slot clock', () => {
+  it('agrees with adding up slots of 12, 10 and 8 s, from the first millisecond of each to the last', () => {
+    let time = GENESIS
+    for (let slot = 0; slot < 8 * 32; slot++) {
+      const length = slot < 64 ? 12_000 : slot < 160 ? 10_000 : 8_000
+      assert.deepEqual([timeOfSlot(schedule, slot), timeOfSlot(schedule, slot + 3 / 4)], [time, time + (length * 3) / 4])
+      for (const at of [time, time + length - 1]) {
+        assert.deepEqual([slotAt(schedule, at), epochAt(schedule, at), slotMsAt(schedule, at)], [slot, slot >> 5, length])
+      }
+      time += length
+    }
+    assert.equal(timeOfEpoch(schedule, 8), time)
+  })
+
+  it('counts backwards before genesis', () => {
+    assert.deepEqual([slotAt(schedule, GENESIS - 1), epochAt(schedule, GENESIS - 1), timeOfSlot(schedule, -1)], [-1, -1, GENESIS - 12_000])
+  })
+
+  it('knows the time of the Merge on mainnet, whatever comes later', () => {
+    const mainnet = { ...schedule, slotChanges: [{ epoch: 600_000, slotMs: 10_000 }] }
+    assert.equal(new Date(timeOfSlot(mainnet, 4_700_013)).toISOString(), '2022-09-15T06:42:59.000Z')
+  })
+})
+
+describe('the slot changes of several nodes', () => {
+  it('are those of the majority, so one node cannot move the clock', () => {
+    assert.deepEqual(agreedSlotChanges([[TEN, EIGHT], [TEN], [TEN]]), [TEN])
+  })
+
+  it('are those of the updated node in a tie', () => {
+    assert.deepEqual(agreedSlotChanges([[], [TEN]]), [TEN])
+  })
+})
