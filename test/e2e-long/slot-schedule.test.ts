@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { JsonRpcProvider } from 'ethers'
+import { type EthersError, JsonRpcProvider } from 'ethers'
 import { toEpoch } from '../../ethereum/core/parse.ts'
 import { until } from '../support/adapters/wait.ts'
 import { type ChainCluster, patiently, startChainCluster } from '../support/processes/chain-cluster.ts'
@@ -33,7 +33,8 @@ describe('a cluster on a chain whose slots change their length twice', { timeout
   })
 
   it('has no SLOTNUM before its epoch', async () => {
-    await assert.rejects(provider.call({ data: ASK_SLOT, blockTag: 1 }), /invalid opcode/)
+    const isInvalid = ({ info }: EthersError): boolean => /invalid opcode/.test(info?.error?.message)
+    await assert.rejects(provider.call({ data: ASK_SLOT, blockTag: 1 }), isInvalid)
   })
 
   it('attests after both changes, and each payload has the time and the number of its slot', async () => {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { agreedSlotChanges } from '../../../ethereum/core/forks.ts'
 import { epochAt, slotAt, slotMsAt, timeOfEpoch, timeOfSlot } from '../../../ethereum/core/slots.ts'
@@ -20,6 +21,12 @@ describe('the slot clock', () => {
       time += length
     }
     assert.equal(timeOfEpoch(schedule, 8), time)
+  })
+
+  it('is the only code that computes with the length at genesis', () => {
+    const sources = globSync('{ethereum,upkeep,operator}/**/*.ts')
+    const readers = sources.filter((path) => /\bslotDurationMs\b(?!:)/.test(readFileSync(path, 'utf8')))
+    assert.deepEqual(readers, ['ethereum/core/slots.ts'], 'use timeOfSlot, slotAt or slotsInMs')
   })
 
   it('counts backwards before genesis', () => {
