@@ -19,7 +19,7 @@ function queueOf(deposits: number): Uint8Array {
   return queue
 }
 
-/** Returns the SSZ of a Fulu state with this many validators and deposits, made without a tree of objects. */
+/** Returns the SSZ of a Fulu state of this size, made without a tree of objects. */
 export function stateOf(validators: number, deposits = 0): Uint8Array {
   const type = ssz.fulu.BeaconState
   const small = type.serialize(type.defaultValue())

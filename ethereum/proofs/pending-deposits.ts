@@ -3,7 +3,7 @@ import { bytesToHex, hexToBytes } from '../core/parse.ts'
 import type { QueuedDepositArgs } from '../core/proof-arguments.ts'
 import { ssz } from '../ssz.ts'
 
-/** Size of an entry of `pending_deposits` in the SSZ of a state (consensus spec, PendingDeposit). */
+/** Size of an entry of `pending_deposits` in SSZ (consensus spec, PendingDeposit). */
 export const DEPOSIT_BYTES = 192
 /** Sizes of its fields in bytes: key, credentials, amount, signature and slot. */
 export const DEPOSIT_FIELDS = [48, 32, 8, 96, 8]

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import type { SecretKey } from '@chainsafe/blst'
-import { expect } from 'chai'
 import { Contract, concat, getBytes, id, toBeHex } from 'ethers'
 import { network } from 'hardhat'
 import systemContracts from '../../devnet/chain/execution/system-contracts.json' with { type: 'json' }
@@ -21,6 +20,8 @@ const depositOf = (name: number, ether: number, owner = OWNER) => ({
   amount: ether * ETH,
 })
 const EPOCHS_A_DAY = 225
+const assertNear = (actual: number, expected: number, most: number) =>
+  assert.ok(Math.abs(actual - expected) <= most, `expected about ${expected}, got ${actual}`)
 
 /** Lets epochs pass. Returns the gwei that the owner gets meanwhile. */
 function pass(chain: BeaconChain, epochs: number): number {
@@ -71,7 +72,7 @@ describe('The simulated beacon chain', () => {
     assert.deepEqual([chain.validators.size, validator.balance, chain.finalizedEpoch], [1, balance, 298])
     validator.isOffline = true
     pass(chain, 1_000)
-    expect(validator.lost / balance).to.be.closeTo(0.0296, 0.001)
+    assertNear(validator.lost / balance, 0.0296, 0.001)
     chain.stallFinality(false)
     pass(chain, 1)
     assert.equal(chain.validators.size, 2)
@@ -100,7 +101,7 @@ describe('The simulated beacon chain', () => {
     pass(chain, 4_096 - 100)
     assert.equal(validator.lost, (480 * ETH) / 4_096)
     pass(chain, 1)
-    expect(validator.lost / ETH).to.be.closeTo(144.14, 0.01)
+    assertNear(validator.lost / ETH, 144.14, 0.01)
   })
 
   it('takes no new withdrawals after a missing payload, and pays the old ones later', () => {
@@ -121,7 +122,7 @@ describe('The simulated beacon chain', () => {
     assert.deepEqual([secondsAt(chain.rules, 64_005), slotAt(chain.rules, elapsed + 7)], [elapsed, 64_005])
     chain.deposit(depositOf(1, 32))
     while (chain.validators.size === 0) pass(chain, 1)
-    expect(secondsAt(chain.rules, chain.slot) / 86_400).to.be.closeTo(20, 0.01)
+    assertNear(secondsAt(chain.rules, chain.slot) / 86_400, 20, 0.01)
   })
 })
 
