@@ -103,7 +103,8 @@ async function isSheetDue({ contracts, clock, beacon }: RotationPorts, { poolId 
 
 /**
  * Waits until the chain finalizes. A present member that has signed a result signs duties only
- * while finality is close. So a signature without finality would silence the pool.
+ * while finality is close. So a signature without finality would silence the pool. It would
+ * not be safe either: a reorganization could date the takeover back (test/proofs/takeover.pml).
  */
 async function untilFinal({ clock, chain, beacon }: RotationPorts, signal: AbortSignal): Promise<void> {
   while (epochAt(beacon.spec, clock.now()) >= lastCertainEpoch(epochAt(beacon.spec, chain.view().finalizedTimestamp * 1000))) {

@@ -42,7 +42,7 @@ export type SlashingRule =
  * - OTHER_TERM: another cluster signs for this epoch
  * - CLOCK_JUMPED: the clock of this machine jumped, and the records must be marked first
  * - FINALITY_BEHIND: the chain must finalize before it is certain which cluster signs
- * - SOURCE_AFTER_TARGET: the attestation goes backwards
+ * - SOURCE_AFTER_TARGET: the source of the attestation is not before its target
  * - DOUBLE_VOTE: the key has signed another attestation for this epoch
  * - SURROUNDING_VOTE: the attestation surrounds a signed attestation
  * - SURROUNDED_VOTE: a signed attestation surrounds this attestation

@@ -51,8 +51,18 @@ export function createShareSigner({
       reason: `source ${sourceEpoch} is below ${takeover - 2}, where the record of a cluster from epoch ${takeover} begins`,
     }
   }
+  /**
+   * Refuses a source that is its own target, as no attestation after epoch 0 has one. The next
+   * cluster's first attestation could surround it (test/proofs/slashing.pml).
+   */
+  const standsStill = ({ sourceEpoch, targetEpoch }: AttestationToSign): Refusal | undefined => {
+    if (sourceEpoch !== targetEpoch || targetEpoch === 0) return undefined
+    return { rule: 'SOURCE_AFTER_TARGET', reason: `expected a source before the target ${targetEpoch}, got the same epoch` }
+  }
+  const judgeEpochs = (share: Share, request: AttestationToSign): Refusal | undefined =>
+    terms.refusal(share, request.targetEpoch) ?? tooOld(share, request) ?? standsStill(request)
   const judgeAttestation = (share: Share, request: AttestationToSign): Refusal | undefined => {
-    const early = terms.refusal(share, request.targetEpoch) ?? tooOld(share, request)
+    const early = judgeEpochs(share, request)
     if (early !== undefined) return early
     const verdict = protection.judgeAttestation(attestation(share, request))
     return verdict.kind === 'refused' ? verdict : undefined
@@ -89,7 +99,7 @@ export function createShareSigner({
     checkAttestation: (request) => check(request, (share) => judgeAttestation(share, request)),
     checkBlock: (request) => check(request, (share) => judgeProposal(share, request)),
     signAttestation: (request) => {
-      const share = allowed(request, (one) => inTerm(request.targetEpoch)(one) ?? tooOld(one, request))
+      const share = allowed(request, (one) => judgeEpochs(one, request))
       protection.recordAttestation(attestation(share, request))
       return signDutyWith(share.secret, request.signingRoot)
     },

@@ -118,7 +118,7 @@ export function protectedSigner(options: {
   }
 
   function checkAttestation({ poolId, sourceEpoch, targetEpoch, signingRoot }: AttestationToSign): string | undefined {
-    if (sourceEpoch > targetEpoch) return 'source after target'
+    if (sourceEpoch >= targetEpoch && sourceEpoch > 0) return 'source not before target'
     const isKnown = disk.attestations.get(poolId)?.some(({ root }) => root === signingRoot)
     if (!isKnown && (targetEpoch <= disk.lost.targetEpoch || sourceEpoch < disk.lost.sourceEpoch)) return 'may have been attested'
     for (const { source, target, root } of disk.attestations.get(poolId) ?? []) {

@@ -268,6 +268,10 @@ describe('the terms of shares', () => {
       assert.match(refusalOf(node, attestationFor(1, 20, { source: 17 })) ?? '', /^SOURCE_TOO_OLD/)
       assert.equal(refusalOf(node, attestationFor(1, 20, { source: 18 })), undefined)
     }
+    // The next cluster may sign 18 → 20, which would surround this one.
+    const still = attestationFor(0, 19, { source: 19 })
+    assert.match(refusalOf(both, still) ?? '', /^SOURCE_AFTER_TARGET/)
+    assert.throws(() => both.signer.shares.signAttestation(still), /expected a source before the target 19/)
     // In both clusters: the old term's last duty may come after the new one's first, and no rule is broken by it.
     both.signer.shares.signAttestation(attestationFor(1, 20, { source: 19 }))
     both.signer.shares.signAttestation(attestationFor(0, 19, { source: 18 }))
