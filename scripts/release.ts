@@ -1,9 +1,12 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { hash } from 'node:crypto'
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { buildPage } from '../cli/page/build.ts'
-import { readFlags } from './support/flags.ts'
+import { findTar, pack } from './release/archive.ts'
+import { sbomOf } from './release/sbom.ts'
+import { readFlags, refuse } from './support/flags.ts'
 import { BUILD_ONLY, PARTS } from './support/release-parts.ts'
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
@@ -15,9 +18,14 @@ const { values } = readFlags({
   help: `npm run release: makes a release of the program "openpools", with all packages that it needs and no others.
 
 It runs on machines with this system and processor. It lies beside the release that runs, and shares nothing with it.
+No package runs a script. sbom.cdx.json lists the packages. Two builds of one commit have the same SHA-256.
   --to FOLDER   where to make the release and its archive (cache/release)`,
   options: { to: { type: 'string', default: 'cache/release' } },
 })
+
+const tar = findTar() ?? refuse('release', 'GNU tar is missing. Install it: "apt install tar", or "brew install gnu-tar"')
+// Vite would build another page for another NODE_ENV.
+process.env.NODE_ENV = 'production'
 
 const { scripts: _, devDependencies: __, bin: ___, ...facts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
 const to = resolve(values.to)
@@ -30,9 +38,14 @@ mkdirSync(unfinished, { recursive: true })
 // npm compares the two files, so the packages come before the shorter package.json.
 for (const part of [...PARTS, ...PAPERS, 'package.json', 'package-lock.json'])
   cpSync(join(ROOT, part), join(unfinished, part), { recursive: true })
-execFileSync('npm', ['ci', '--omit=dev', '--no-audit', '--no-fund', '--loglevel=error'], { cwd: unfinished, stdio: 'inherit' })
+// Native code comes built, in optional packages. So no package needs a script.
+const packages = ['--omit=dev', '--include=optional', '--ignore-scripts', '--no-bin-links']
+execFileSync('npm', ['ci', ...packages, '--no-audit', '--no-fund', '--loglevel=error'], { cwd: unfinished, stdio: 'inherit' })
 writeFileSync(join(unfinished, 'package.json'), `${JSON.stringify(facts, null, 2)}\n`)
-for (const file of ['package-lock.json', ...BUILD_ONLY]) rmSync(join(unfinished, file))
+writeFileSync(join(unfinished, 'sbom.cdx.json'), sbomOf(unfinished))
+// npm's own notes differ with its version and its registry.
+for (const file of ['package-lock.json', 'node_modules/.package-lock.json', ...BUILD_ONLY]) rmSync(join(unfinished, file))
+warnOfSlowSignatures(unfinished)
 
 writeFileSync(join(unfinished, 'cli/page/page.json'), JSON.stringify(await buildPage()))
 for (const file of ['openpools', 'openpools.service']) cpSync(join(ROOT, 'packaging', file), join(unfinished, file))
@@ -40,5 +53,12 @@ for (const file of ['openpools', 'openpools.service']) cpSync(join(ROOT, 'packag
 rmSync(made, { recursive: true, force: true })
 renameSync(unfinished, made)
 const archive = join(to, `${name}-${process.platform}-${process.arch}.tar.gz`)
-execFileSync('tar', ['--create', '--gzip', '--owner=0', '--group=0', `--file=${archive}`, `--directory=${to}`, name])
-console.log(archive)
+pack(tar, { folder: made, archive })
+console.log(`${hash('sha256', readFileSync(archive))}  ${archive}`)
+
+/** Warns if secp256k1 comes without native code for this machine. It then uses JavaScript. */
+function warnOfSlowSignatures(folder: string): void {
+  if (spawnSync(process.execPath, ['--eval', 'require("secp256k1/bindings")', '--input-type=commonjs'], { cwd: folder }).status === 0)
+    return
+  console.warn(`release: secp256k1 has no native code for ${process.platform}-${process.arch}, so messages of members take more time`)
+}

@@ -1,10 +1,24 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { copyFileSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { findTar, pack } from '../../scripts/release/archive.ts'
+import { sbomOf } from '../../scripts/release/sbom.ts'
 import { BUILD_ONLY, PARTS } from '../../scripts/support/release-parts.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
@@ -56,4 +70,36 @@ it('systemd takes the unit of the release', (test) => {
   const file = join(folder, 'openpools.service')
   writeFileSync(file, unit.replace('/opt/openpools/current/openpools', '/bin/true'))
   assert.equal(execFileSync('systemd-analyze', ['verify', file], { encoding: 'utf8', stdio: 'pipe' }), '')
+})
+
+it('two builds have the same archive and list of packages, whatever their folder, time, umask and order', (test) => {
+  const top = mkdtempSync(join(tmpdir(), 'open-pools-builds-'))
+  test.after(() => rmSync(top, { recursive: true }))
+  const digest = Buffer.alloc(64, 7)
+  const root = { name: 'app', version: '1.0.0', dependencies: { '@some/part': '2.0.0' } }
+  const locked = { version: '2.0.0', integrity: `sha512-${digest.toString('base64')}` }
+  const files = Object.entries({
+    'package.json': root,
+    'package-lock.json': { lockfileVersion: 3, packages: { '': root, 'node_modules/@some/part': locked } },
+    'node_modules/@some/part/package.json': { name: '@some/part', version: '2.0.0', license: 'MIT' },
+  })
+  const build = (name: string, { order, mode, time }: { order: typeof files; mode: number; time: number }) => {
+    const [folder, archive] = [join(top, name, 'app'), join(top, `${name}.tar.gz`)]
+    for (const [file, content] of order) {
+      const path = join(folder, file)
+      mkdirSync(dirname(path), { recursive: true })
+      writeFileSync(path, JSON.stringify(content))
+      chmodSync(path, mode)
+      utimesSync(path, time, time)
+    }
+    const sbom = sbomOf(folder)
+    writeFileSync(join(folder, 'sbom.cdx.json'), sbom)
+    pack(findTar() ?? assert.fail('install GNU tar'), { folder, archive })
+    return { sbom: JSON.parse(sbom), archive: readFileSync(archive) }
+  }
+  const first = build('first', { order: files, mode: 0o664, time: 1e9 })
+  assert.deepEqual(build('second', { order: files.toReversed(), mode: 0o600, time: 2e9 }), first)
+  const [{ purl, licenses, hashes }] = first.sbom.components
+  assert.deepEqual([purl, licenses], ['pkg:npm/%40some/part@2.0.0', [{ license: { id: 'MIT' } }]])
+  assert.deepEqual(hashes, [{ alg: 'SHA-512', content: digest.toString('hex') }])
 })
