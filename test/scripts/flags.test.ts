@@ -18,6 +18,7 @@ function run(script: string, args: readonly string[]): Promise<Ended> {
 const SCRIPTS: Readonly<Record<string, string>> = {
   build: 'scripts/build.ts',
   lint: 'scripts/lint.ts',
+  prove: 'scripts/prove/main.ts',
   test: 'scripts/test.ts',
   e2e: 'scripts/tool.ts e2e',
   gas: 'scripts/tool.ts gas',

@@ -1,0 +1,15 @@
+/** One run of a prover. */
+export type Check = {
+  readonly name: string
+  /** Returns what the run has shown. Throws an error that tells what to do next if it fails. */
+  run(): string
+}
+
+/** A promise, with the runs that prove it and the runs that must find its planted faults. */
+export type Proof = {
+  readonly name: string
+  readonly promise: string
+  /** Returns how to install the prover. Undefined if it is there. */
+  missing(): string | undefined
+  checks(): readonly Check[]
+}

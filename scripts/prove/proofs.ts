@@ -1,0 +1,32 @@
+import { fileURLToPath } from 'node:url'
+import { faultsOf, thresholdOf } from '../../client/cluster.ts'
+import { TAKEOVER_DELAY } from '../../upkeep/core/network.ts'
+import type { Proof } from './proof.ts'
+import { type Defines, type Model, spinProof } from './spin.ts'
+
+const pathOf = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url))
+const cluster = (size: number): Defines => ({ N: size, T: thresholdOf(size), F: faultsOf(size) })
+
+const MODELS: readonly Model[] = [
+  {
+    file: pathOf('test/proofs/qbft.pml'),
+    promise: 'QBFT never decides two values',
+    sizes: [
+      { ...cluster(4), ROUNDS: 3 },
+      { ...cluster(7), ROUNDS: 4, IN_ORDER: 1 },
+    ],
+  },
+  {
+    file: pathOf('test/proofs/takeover.pml'),
+    promise: 'only one cluster signs for an epoch, across rotations, reorganizations and restores',
+    sizes: [{ ...cluster(4), TAKEOVER_DELAY }],
+  },
+  {
+    file: pathOf('test/proofs/slashing.pml'),
+    promise: 'no slashable pair gets t signatures, even if agreement fails altogether',
+    sizes: [cluster(4), cluster(7)],
+  },
+]
+
+/** All proofs, in the order in which they run. Another prover adds its own here. */
+export const PROOFS: readonly Proof[] = MODELS.map((model) => spinProof(model, pathOf('cache/prove')))

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { copyFileSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { it, type TestContext } from 'node:test'
+import { PROOFS } from '../../scripts/prove/proofs.ts'
+import { spinProof } from '../../scripts/prove/spin.ts'
+
+it('each model is run, and names only code that exists', () => {
+  const models = globSync('test/proofs/*.pml').sort()
+  assert.deepEqual(models, PROOFS.map(({ name }) => `test/proofs/${name}.pml`).sort())
+  for (const model of models) {
+    const named = readFileSync(model, 'utf8').match(/\b[\w-]+\/[\w/-]+\.(?:ts|sol|md)\b/g) ?? []
+    assert.ok(named.length > 0, `${model} names no code`)
+    for (const path of named) assert.ok(existsSync(path), `${model} stands for ${path}, which is gone: compare the model with the new code`)
+  }
+})
+
+it('prove says how to install a prover that is missing', () => {
+  const { status, stderr } = spawnSync(process.execPath, ['scripts/prove/main.ts'], { env: { PATH: '/nowhere' }, encoding: 'utf8' })
+  assert.match(stderr, /prove: spin and gcc not found.*apt install spin/)
+  assert.equal(status, 1)
+})
+
+function proofOf(test: TestContext, body: string) {
+  const folder = mkdtempSync(join(tmpdir(), 'open-pools-prove-'))
+  test.after(() => rmSync(folder, { recursive: true }))
+  mkdirSync(join(folder, 'models'))
+  copyFileSync('test/proofs/goal.h', join(folder, 'models/goal.h'))
+  const file = join(folder, 'models/counter.pml')
+  writeFileSync(file, `#include "goal.h"\nint x; byte few[2];\nactive proctype counter() {\n${body}\n}\n`)
+  return spinProof({ file, promise: '', sizes: [{}] }, folder)
+}
+
+for (const [name, body, said] of [
+  ['a broken promise', 'x++; assert(x == 0)', /the promise is broken.*spin -t/],
+  ['a search that is cut off', 'do :: x < 50000 -> x++ od', /did not see all states/],
+  ['a goal that is never reached', 'do :: x < 3 -> x++ :: goal("three", x == 3) :: goal("four", x == 4) od', /goals: four$/],
+  ['a planted fault that only breaks the model', '#ifdef FAULT_INDEX\nx = 2; few[x] = 1;\n#endif\nskip', /planted fault was not found/],
+] as const) {
+  it(`a proof fails for ${name}`, (test) => {
+    const proof = proofOf(test, body)
+    if (proof.missing() !== undefined) return test.skip('there is no spin here')
+    assert.throws(() => proof.checks().at(-1)?.run(), said)
+  })
+}
