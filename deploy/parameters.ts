@@ -25,16 +25,13 @@ const epochs = (least = 1, most = LONGEST) => whole(least, most)
 /** One file's content: parameters by their unit. A deployment fixes them for ever. */
 const groups = {
   wei: z.strictObject({
-    /** The most that a pool is filled with. Ethereum credits a validator for up to 2,048 ETH. */
+    /** The most that a pool deposits. Ethereum credits a validator for up to 2,048 ETH. */
     poolMax: wei(32n * ETHER, 2_048n * ETHER),
     bond: wei(ETHER, 1_024n * ETHER),
-    /** The full price of a fault; smaller faults cost a part of it. */
+    /** The price of a bad dealing or a false complaint. */
     seatCharge: wei(GWEI, 1_024n * ETHER),
-    /**
-     * Idle ETH up to which deposits are taken, whatever the pot's size. A pool is filled from 31
-     * free ETH on.
-     */
-    maxIdle: wei(32n * ETHER, 2_048n * ETHER),
+    /** What each member pays for a slashing or an unasked exit, and at most for a fallen balance. */
+    charge: wei(GWEI, 1_024n * ETHER),
     minDeposit: wei(GWEI, ETHER),
     /** The smallest withdrawal request. */
     minRequest: wei(1n, ETHER),
@@ -43,27 +40,34 @@ const groups = {
     /** Smallest units of CDT, a year. */
     cdtEmission: wei(0n, 10n ** 9n * ETHER),
   }),
+  /** Periods that are compared with beacon states. They get shorter with the slots. */
   epochs: z.strictObject({
-    joinAge: epochs(),
-    fillWait: epochs(),
-    countInterval: epochs(),
-    releaseTime: epochs(),
-    payPeriod: epochs(),
-    rotationPeriod: epochs(),
-    seatTail: epochs(),
-    lostAfter: epochs(),
-    seedDelay: epochs(),
+    /** Longer than a takeover, so that three clusters never sign for one epoch. */
+    term: epochs(8),
+    /** For a pool's deposit, and for the end of a term. */
+    deadline: epochs(),
+    /** Half an attempt at a ceremony. */
     ceremonyDeadline: epochs(),
-    /** Members named within this time are replaced together. */
-    replaceWait: epochs(),
-    /** After a ceremony that failed and named nobody. */
-    retryWait: epochs(),
-    cdtMinLock: epochs(),
-    windDownAfter: epochs(),
-    staleAfter: epochs(),
+    seedDelay: epochs(),
     /** A partial withdrawal stays pending for 256 epochs on mainnet. */
     showTime: epochs(1, 255),
-    holdPause: epochs(),
+    /** The age of the balance that ends a term, at most. EIP-4788 knows 256 epochs on mainnet. */
+    proofAge: epochs(1, 255),
+    /** Until a withdrawable validator has had its turn to be paid. */
+    sweepTime: epochs(),
+  }),
+  /** Periods in epochs as they were at genesis. The contracts keep them as seconds. */
+  genesisEpochs: z.strictObject({
+    joinAge: epochs(),
+    checkInLife: epochs(),
+    bondWait: epochs(),
+    countInterval: epochs(),
+    releaseTime: epochs(),
+    requestAge: epochs(),
+    staleAfter: epochs(),
+    windDownAfter: epochs(),
+    unpaidAfter: epochs(),
+    cdtMinLock: epochs(),
   }),
   /** 10,000 are one. */
   basisPoints: z.strictObject({
@@ -73,26 +77,19 @@ const groups = {
     commission: whole(0, 10_000),
     /** The most of `fee` that pays for upkeep. It is taken out of `commission`. */
     maxUpkeep: whole(0, 10_000),
-    /** The part of the pot that may lie idle, if that is more than `maxIdle`. */
-    maxIdleShare: whole(0, 10_000),
-    /**
-     * No pool is requested if producers would have more seats than this on average. 10,000 are one
-     * seat.
-     */
-    meanSeats: whole(10_000, 1_000_000),
+    /** The part of a withdrawal that goes to the stakers who stay. */
+    exitFee: whole(0, 100),
   }),
   partsPerMillion: z.strictObject({
-    /** The most by which the pot grows in an epoch. */
+    /** The most that the reserve releases in an epoch, as a part of the proven balances. */
     maxGrowth: whole(1, 10_000),
   }),
   numbers: z.strictObject({
     clusterSize: whole(4, 28),
     minProducers: whole(4, 65_535),
-    /** Pools that are being created or wait to be filled, at most. */
-    sparePools: whole(1, 1_000),
-    /** One more spare pool is allowed for this many pools. */
-    poolsPerSpare: whole(1, 65_535),
-    /** Pools up to which CDT is shared out as if there were this many. */
+    /** Deposits may make the pot this many times the bonds of producers that have not left. */
+    maxLeverage: whole(1, 1_000),
+    /** CDT is shared out as if at least this many full pools earned. */
     nominalPools: whole(1, 65_535),
   }),
 }
@@ -106,7 +103,7 @@ export type Unit = keyof Units
  * wei, epochs, basis points, parts per million or a plain number.
  */
 export type ProtocolParameters = Readonly<
-  Units['wei'] & Units['epochs'] & Units['basisPoints'] & Units['partsPerMillion'] & Units['numbers']
+  Units['wei'] & Units['epochs'] & Units['genesisEpochs'] & Units['basisPoints'] & Units['partsPerMillion'] & Units['numbers']
 >
 
 /** Conditions between parameters, each with its reason. */
@@ -115,7 +112,12 @@ const RULES: readonly (readonly [(p: ProtocolParameters) => boolean, string])[] 
   [(p) => p.seatCharge <= p.bond, 'seatCharge must not exceed bond, which pays it'],
   [(p) => p.minProducers >= p.clusterSize, 'minProducers must be at least clusterSize: a cluster has to find its members'],
   [(p) => p.maxUpkeep <= p.commission, 'maxUpkeep must not exceed commission, which pays it'],
-  [(p) => p.payPeriod <= p.rotationPeriod, 'payPeriod must not exceed rotationPeriod: a cluster is paid before it changes'],
+  [(p) => p.charge <= p.bond, 'charge must not exceed bond, which pays it'],
+  [(p) => p.proofAge < p.term, 'proofAge must be below term: the balance that ends a term is newer than the one that began it'],
+  [(p) => 2n * p.ceremonyDeadline <= p.deadline, 'deadline must be at least twice ceremonyDeadline: a cluster needs one whole attempt'],
+  [(p) => p.term <= p.bondWait, 'term must not exceed bondWait: a bond answers for its last term'],
+  [(p) => p.checkInLife <= p.bondWait, 'checkInLife must not exceed bondWait: nobody is made to leave while it can be drawn'],
+  [(p) => p.requestAge < p.unpaidAfter, 'requestAge must be below unpaidAfter: a request has to be payable before it ends the network'],
   [(p) => p.countInterval < p.staleAfter, 'countInterval must be below staleAfter: otherwise deposits stop between counts'],
   [(p) => p.staleAfter < p.windDownAfter, 'staleAfter must be below windDownAfter: the end is the last resort'],
 ]
@@ -174,8 +176,8 @@ export function parseParameters(content: unknown, name: string): ProtocolParamet
       name,
       parsed.error.issues.map(({ path, message }) => `${path.join('.') || 'the file'}: ${message}`),
     )
-  const { wei, epochs, basisPoints, partsPerMillion, numbers } = parsed.data
-  const parameters = { ...wei, ...epochs, ...basisPoints, ...partsPerMillion, ...numbers }
+  const { wei, epochs, genesisEpochs, basisPoints, partsPerMillion, numbers } = parsed.data
+  const parameters = { ...wei, ...epochs, ...genesisEpochs, ...basisPoints, ...partsPerMillion, ...numbers }
   const broken = RULES.filter(([holds]) => !holds(parameters)).map(([, rule]) => rule)
   if (broken.length > 0) throw refusal(name, broken)
   return parameters

@@ -1,11 +1,11 @@
 import { getCreateAddress, type Interface } from 'ethers'
+import { Clock__factory } from '../typechain-types/factories/contracts/Clock__factory.ts'
 import { Directory__factory } from '../typechain-types/factories/contracts/Directory__factory.ts'
 import { Clusters__factory } from '../typechain-types/factories/contracts/pools/Clusters__factory.ts'
 import { DkgDisputes__factory } from '../typechain-types/factories/contracts/pools/DkgDisputes__factory.ts'
-import { KeyGeneration__factory } from '../typechain-types/factories/contracts/pools/KeyGeneration__factory.ts'
+import { Ceremonies__factory } from '../typechain-types/factories/contracts/pools/Ceremonies__factory.ts'
 import { Pools__factory } from '../typechain-types/factories/contracts/pools/Pools__factory.ts'
 import { PoolWithdrawals__factory } from '../typechain-types/factories/contracts/pools/PoolWithdrawals__factory.ts'
-import { Rotations__factory } from '../typechain-types/factories/contracts/pools/Rotations__factory.ts'
 import { Producers__factory } from '../typechain-types/factories/contracts/producers/Producers__factory.ts'
 import { Counts__factory } from '../typechain-types/factories/contracts/staking/Counts__factory.ts'
 import { Payroll__factory } from '../typechain-types/factories/contracts/staking/Payroll__factory.ts'
@@ -25,6 +25,7 @@ import type { ProtocolParameters } from './parameters.ts'
  */
 const BINDINGS = {
   directory: Directory__factory,
+  clock: Clock__factory,
   stakingPool: StakingPool__factory,
   withdrawalQueue: WithdrawalQueue__factory,
   pools: Pools__factory,
@@ -32,8 +33,7 @@ const BINDINGS = {
   poolWithdrawals: PoolWithdrawals__factory,
   producers: Producers__factory,
   clusters: Clusters__factory,
-  keyGeneration: KeyGeneration__factory,
-  rotations: Rotations__factory,
+  ceremonies: Ceremonies__factory,
   dkgDisputes: DkgDisputes__factory,
   payroll: Payroll__factory,
   cdt: Cdt__factory,

@@ -11,4 +11,8 @@ interface IDepositContract {
     function deposit(bytes calldata pubkey, bytes calldata withdrawalCredentials, bytes calldata signature, bytes32 depositDataRoot)
         external
         payable;
+    /// @notice Returns the root of all deposits so far, mixed with their number.
+    function get_deposit_root() external view returns (bytes32);
+    /// @notice Returns the number of deposits so far: 8 bytes, little-endian.
+    function get_deposit_count() external view returns (bytes memory);
 }

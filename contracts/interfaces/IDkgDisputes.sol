@@ -6,14 +6,13 @@ import {PoolId, ProducerId} from "../types/Ids.sol";
 
 /// @title Finds who is at fault when a member says that a dealing is bad
 /// @notice Judges by what both members have signed with their operator keys (EIP-712, domain of
-///         `KeyGeneration`).
+///         `Ceremonies`).
 /// @dev Members are numbered from 1, in the order of their places. In a rotation the next members
-///      come first. The present members follow, and only they deal. `kind` is 0 in a key
-///      generation, otherwise the number of the attempt. Points are in the encoding of EIP-2537,
-///      and lists are joined.
+///      come first. The present members follow, and only they deal. Points are in the encoding of
+///      EIP-2537, and lists are joined.
 /// @dev A share is hidden by SHA-256(compressed Diffie-Hellman point ‖ context ‖ uint32 dealer ‖
-///      uint32 member). The context is uint256 chain id ‖ address of `KeyGeneration` ‖ uint32 pool
-///      ‖ uint8 kind ‖ uint32 round.
+///      uint32 member). The context is uint256 chain id ‖ address of `Ceremonies` ‖ uint32 pool
+///      ‖ uint32 round ‖ uint32 attempt.
 interface IDkgDisputes {
     enum Flaw {
         None, // the complaint is false
@@ -25,9 +24,10 @@ interface IDkgDisputes {
         ConstantTerm // a dealing in a rotation of something else than the dealer's share of the key
     }
 
-    /// @notice Dealing(uint32 poolId,uint8 kind,uint32 round,uint32 dealer,bytes joinKeys,bytes
-    ///         commitments,bytes ciphertexts)
+    /// @notice Dealing(uint32 poolId,uint32 round,uint32 attempt,uint32 dealer,bytes joinKeys,
+    ///         bytes commitments,bytes ciphertexts)
     struct Dealing {
+        uint32 attempt; // of the pool's last ceremony
         uint32 dealer; // number of the member
         bytes joinKeys; // 128 bytes for each member, zeros for who did not join
         bytes commitments; // threshold × 128 bytes
@@ -36,8 +36,8 @@ interface IDkgDisputes {
         bytes joinSignature; // by the dealer, of its own join key
     }
 
-    /// @notice Complaint(uint32 poolId,uint8 kind,uint32 round,uint32 dealer,uint32 member,bytes32
-    ///         dealingHash,bytes sharedPoint,bytes proof)
+    /// @notice Complaint(uint32 poolId,uint32 round,uint32 attempt,uint32 dealer,uint32 member,
+    ///         bytes32 dealingHash,bytes sharedPoint,bytes proof)
     struct Complaint {
         uint32 member; // number of the member that complains
         G1Point sharedPoint; // Diffie-Hellman point of both members' join keys
@@ -50,8 +50,7 @@ interface IDkgDisputes {
     event DealerConvicted(PoolId indexed poolId, uint256 indexed round, ProducerId indexed dealer, Flaw flaw);
     event ComplaintRefuted(PoolId indexed poolId, uint256 indexed round, ProducerId indexed member, ProducerId dealer);
 
-    /// @notice No ceremony goes on that this judges, and the cluster has changed since the key
-    ///         generation.
+    /// @notice No cluster was drawn for the pool, or its last ceremony is of the other kind.
     error NoCeremony(PoolId poolId);
     error NoSuchMember(uint256 member);
     /// @notice The signature is not this member's, or of something else: another pool or round, for
@@ -67,8 +66,8 @@ interface IDkgDisputes {
     error ConstantTermFits();
 
     /// @notice Judges a complaint about a dealing. The member or dealer at fault pays
-    ///         `seatCharge`, a part of it to the caller. A dealer is replaced too. Anybody may call
-    ///         it until the cluster changes.
+    ///         `seatCharge`, a part of it to the caller. Anybody may call it until the pool's
+    ///         next draw, also for a pool that has lapsed.
     /// @param poolId The pool.
     /// @param dealing The dealing, signed by the dealer.
     /// @param complaint The complaint, signed by the member.

@@ -2,41 +2,43 @@
 pragma solidity 0.8.37;
 
 import {PoolId} from "../types/Ids.sol";
+import {ITermPay} from "./ITermPay.sol";
 
 /// @title Pays people for what they do for the network
 /// @notice Each completed count brings the fee on its gain, in bETH shares. A part goes to lockers
 ///         of CDT. The rest is the commission: upkeep is paid out of it, and what is left is shared
-///         equally among active pools.
+///         among the pools that earn, by their ETH at the start of their terms.
 /// @dev Upkeep is paid by parts: one for each pool whose balance was proven, and a fixed number for
 ///      other work. The price of a part is found like in an auction. It rises from 0, from
-///      `countInterval` after the last paid count on, until somebody finds it worth counting. So
+///      `countInterval` after the last count on, until somebody finds it worth counting. So
 ///      upkeep costs about its gas, and nothing here measures gas.
-interface IPayroll {
+interface IPayroll is ITermPay {
     /// @notice What anybody may do for the network, beside counting.
     enum Upkeep {
         Draw,
-        Fill,
+        Key,
+        Deposit,
+        Report,
+        Term,
         Withdrawal
     }
 
     /// @notice A completed count.
     struct Count {
         uint256 snapshotId;
-        uint256 epoch; // of its state
+        uint256 timestamp; // of its snapshot
         address prover; // has proven the last pools
         uint256 proven; // pools that the last call proved
         uint256 provenBefore; // pools that earlier calls proved
     }
 
     /// @notice A count brought `fee` bETH shares: `lockers` of them for lockers of CDT, and
-    ///         `eachPool` for each active pool.
-    event FeeShared(uint256 indexed snapshotId, uint256 fee, uint256 lockers, uint256 eachPool);
+    ///         `pools` for the pools that earn.
+    event FeeShared(uint256 indexed snapshotId, uint256 fee, uint256 lockers, uint256 pools);
     /// @notice A count is paid, at `price` bETH shares for a part. Until the next, other upkeep is
     ///         paid at the same price.
     event CountPaid(uint256 indexed snapshotId, uint256 price, uint256 parts);
     event UpkeepClaimed(address indexed helper, uint256 shares);
-
-    error NotAllowed(address caller);
 
     // Anybody
 
@@ -47,9 +49,9 @@ interface IPayroll {
     function claimUpkeep(uint256[] calldata snapshotIds) external returns (uint256 shares);
 
     /// @notice Burns the bETH that nobody will get after the end of the network. That is pay for
-    ///         upkeep that was not done, and what these pools earned since their last sheets. So
+    ///         upkeep that was not done, and what these pools earned and were not paid. So
     ///         its ETH goes to all holders of bETH. Anybody, as often as needed.
-    /// @param poolIds Pools that earned something since their last sheets.
+    /// @param poolIds Pools that earned something and were not paid.
     /// @return shares bETH shares that were burned.
     function burnUnpaid(PoolId[] calldata poolIds) external returns (uint256 shares);
 
@@ -59,17 +61,13 @@ interface IPayroll {
     /// @param helper Who did the work.
     /// @param atMost Paid counts to look at, from the last one back.
     function upkeepOf(address helper, uint256 atMost) external view returns (uint256 shares, uint256[] memory snapshotIds);
-    /// @notice Returns what a pool has earned and its members were not paid: bETH shares, and CDT.
-    /// @param poolId The pool.
-    function earned(PoolId poolId) external view returns (uint256 shares, uint256 cdt);
-    /// @notice Returns how many pools earn: what was sent to them has arrived, and they are not
-    ///         ending.
-    function activePools() external view returns (uint256);
-    /// @notice Returns the bETH shares (wei) that a count earns if its snapshot is taken in
-    ///         `epoch`, for each part.
-    /// @param epoch The epoch of the snapshot.
+    /// @notice Returns the ETH (wei) of all pools that earn, as it was at the start of their terms.
+    function earningEther() external view returns (uint256);
+    /// @notice Returns the bETH shares (wei) that a count earns for each part, if its snapshot is
+    ///         taken at `timestamp`. The count's own fee does not change that.
+    /// @param timestamp The time of the snapshot.
     /// @param provenPools Pools that the count has to prove.
-    function priceAt(uint256 epoch, uint256 provenPools) external view returns (uint256);
+    function priceAt(uint256 timestamp, uint256 provenPools) external view returns (uint256);
 
     // Contracts
 
@@ -83,14 +81,8 @@ interface IPayroll {
     /// @param prover Who proved them.
     /// @param pools How many pools.
     function proved(uint256 snapshotId, address prover, uint256 pools) external;
-    /// @notice Pays for upkeep. `Pools`, `PoolWithdrawals` and `Clusters` only.
+    /// @notice Pays for upkeep. `Pools`, `PoolWithdrawals`, `Clusters` and `Ceremonies` only.
     /// @param upkeep What was done.
     /// @param helper Who did the work.
     function did(Upkeep upkeep, address helper) external;
-    /// @notice Begins the pool's pay. `Pools` only.
-    /// @param poolId The pool.
-    function start(PoolId poolId) external;
-    /// @notice Ends the pool's pay. `Pools` only.
-    /// @param poolId The pool.
-    function stop(PoolId poolId) external;
 }

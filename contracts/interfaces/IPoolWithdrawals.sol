@@ -2,7 +2,7 @@
 pragma solidity 0.8.37;
 
 import {PoolId} from "../types/Ids.sol";
-import {BalancesProof, PendingWithdrawalProof, StateProof, ValidatorProof} from "../types/Proofs.sol";
+import {BalancesProof, PendingWithdrawalProof, PoolProof, StateProof, ValidatorProof} from "../types/Proofs.sol";
 
 /// @title Takes ETH out of pools when open withdrawal requests need it
 /// @notice The contract asks the beacon chain itself (EIP-7002). Operators are not asked and cannot
@@ -13,15 +13,8 @@ interface IPoolWithdrawals {
         uint48 amount; // gwei
         uint40 epoch; // in which it was asked
         uint40 until; // epoch in which the ETH comes, as somebody showed. 0: nobody has shown that the beacon chain took it on
-        bool isExit;
-    }
-
-    /// @notice A balance that somebody proved, to show that a pool earns nothing.
-    struct Seen {
-        uint40 epoch;
-        uint64 balance; // gwei
-        uint8 losses; // in a row, each from one proof to the next
-        bool isCharged; // its members have paid for it
+        uint40 givesUntil; // the last epoch in which a part that was asked for may leave it. 0: none was
+        bool isExit; // for good: a pool that was asked to exit is never asked for a part again
     }
 
     /// @notice The beacon chain was asked for ETH of a pool. It drops in silence what it cannot do.
@@ -41,15 +34,11 @@ interface IPoolWithdrawals {
     /// @notice The pool was not asked, or somebody showed it, or the proof is older than the
     ///         request.
     error NothingToShow(PoolId poolId);
-    /// @notice A proof of `epoch` is known. The next one counts from `nextEpoch` on.
-    event BalanceSeen(PoolId indexed poolId, uint256 epoch, uint256 balance, uint256 nextEpoch);
-
-    /// @notice The pool earns, or cannot be asked to exit now.
-    error NotIdle(PoolId poolId);
-    /// @notice The proof has to be from this epoch or later.
-    error TooEarly(uint256 fromEpoch, uint256 actual);
-    /// @notice The pool's key has rotated, or may still.
-    error NotStuck(PoolId poolId);
+    /// @notice The pool has missed no deadline, and has more draws to come.
+    error NotOverdue(PoolId poolId);
+    /// @notice The beacon chain would drop the request: the validator is too young, is exiting, or
+    ///         still owes what it was asked for.
+    error CannotExit(PoolId poolId);
     error NotWoundDown();
     error NotAllowed(address caller);
 
@@ -67,12 +56,6 @@ interface IPoolWithdrawals {
         BalancesProof calldata balances
     ) external payable;
 
-    /// @notice Shows that the validator exits, as it was asked to.
-    /// @param poolId The pool.
-    /// @param timestamp The time of a block. The proofs are from the state before it.
-    /// @param state The proof of the beacon state.
-    /// @param record The proof of the validator’s record.
-    function showExit(PoolId poolId, uint256 timestamp, StateProof calldata state, ValidatorProof calldata record) external;
     /// @notice Shows that the amount is in the list of pending partial withdrawals.
     /// @param poolId The pool.
     /// @param timestamp The time of a block. The proofs are from the state before it.
@@ -84,27 +67,13 @@ interface IPoolWithdrawals {
         StateProof calldata state,
         PendingWithdrawalProof calldata withdrawal
     ) external;
-    /// @notice Asks a pool to exit whose cluster does not serve it. Five proofs, at least
-    ///         `countInterval` apart, have to show that its balance falls each time. Each call
-    ///         keeps its proof. Send the fee; the rest comes back. Each member pays a tenth of
-    ///         `seatCharge`, once.
+    /// @notice Asks a pool to exit whose term has not ended `deadline` after its draw, or that has
+    ///         no more draws. Send the fee; the rest comes back.
+    /// @dev The overdue term pays nothing, and a fall of the balance is charged. Nobody is charged
+    ///      for the deadline itself. Call it again if the beacon chain drops the request.
     /// @param poolId The pool.
-    /// @param timestamp The time of a block. The proofs are from the state before it.
-    /// @param state The proof of the beacon state.
-    /// @param balance The proof of the validator’s balance.
-    function exitIdle(PoolId poolId, uint256 timestamp, StateProof calldata state, BalancesProof calldata balance)
-        external
-        payable;
-    /// @notice Asks a pool to exit whose key could not rotate to the next cluster for a whole
-    ///         `rotationPeriod`. Send the fee. Each member of both clusters pays a tenth of
-    ///         `seatCharge`, once.
-    /// @param poolId The pool.
-    /// @param timestamp The time of a block. The proofs are from the state before it.
-    /// @param state The proof of the beacon state.
-    /// @param balance The proof of the validator’s balance.
-    function exitStuck(PoolId poolId, uint256 timestamp, StateProof calldata state, BalancesProof calldata balance)
-        external
-        payable;
+    /// @param proof The validator's record and balance, at most `proofAge` old.
+    function exitPool(PoolId poolId, PoolProof calldata proof) external payable;
     /// @notice Asks pools to exit after the end of the network. Send the fee for each. Anybody, as
     ///         often as needed.
     /// @param poolIds The pools.
@@ -114,9 +83,12 @@ interface IPoolWithdrawals {
     ///         `withdrawFromPools` does it too. So more calls are needed only after thousands of
     ///         pools have ended.
     function skipEnded() external;
-    /// @notice Notes that a pool is closed: nothing comes from it any more. `Pools` only.
+    /// @notice Notes that a pool's validator has an exit epoch. `Pools` only.
     /// @param poolId The pool.
-    function forget(PoolId poolId) external;
+    /// @param withdrawableEpoch From the validator's record.
+    /// @param isClosed The validator is empty, so nothing comes from it any more.
+    /// @return wasAsked Whether this contract has asked the validator to exit.
+    function noteExit(PoolId poolId, uint64 withdrawableEpoch, bool isClosed) external returns (bool wasAsked);
 
     /// @notice Returns the pools that can be asked, in order. Their records have to be proven, as
     ///         many as are needed.
@@ -127,10 +99,8 @@ interface IPoolWithdrawals {
     /// @notice Returns what a pool was last asked for.
     /// @param poolId The pool.
     function asked(PoolId poolId) external view returns (Asked memory);
-    /// @notice Returns the last proof that `exitIdle` has kept.
+    /// @notice Returns whether a part that a pool was asked for may have left it since `epoch`.
     /// @param poolId The pool.
-    function seen(PoolId poolId) external view returns (Seen memory);
-    /// @notice Returns whether the contract has asked the validator to exit.
-    /// @param poolId The pool.
-    function askedForExit(PoolId poolId) external view returns (bool);
+    /// @param epoch The first epoch to look at.
+    function mayHaveGiven(PoolId poolId, uint256 epoch) external view returns (bool);
 }

@@ -1,70 +1,85 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
+import {G1Point, G2Point} from "../libraries/Bls12381.sol";
 import {PoolId} from "../types/Ids.sol";
-import {PackedPool, Pool} from "../types/Pool.sol";
-import {StateProof, ValidatorProof} from "../types/Proofs.sol";
+import {PackedPool, Pool, PoolStage} from "../types/Pool.sol";
+import {PoolProof} from "../types/Proofs.sol";
 
 /// @title The life of pools
+/// @notice A pool's key is bound to the chain's history, so nobody can have used it before. All
+///         ETH of a pool goes in with one deposit (docs/bound-key.md).
 interface IPools {
-    /// @notice The first ETH is on its way to the validator.
-    event PoolCreated(PoolId indexed poolId, bytes publicKey);
-    /// @notice The validator pays its withdrawals to us. The pool is a spare.
-    event PoolProven(PoolId indexed poolId, uint256 validatorIndex);
-    /// @notice Somebody else had deposited under the pool's key before, for another address. The
-    ///         first ETH is lost.
-    event PoolFrontRun(PoolId indexed poolId, bytes32 withdrawalCredentials);
-    /// @notice `amount` (wei) followed. 0 when a stranger's gift had made the validator eligible
-    ///         already.
-    event PoolFilled(PoolId indexed poolId, uint256 amount);
-    /// @notice The validator has exited, or will, or was slashed.
-    event PoolEnding(PoolId indexed poolId, bool isSlashed, uint256 exitEpoch);
-    /// @notice Nothing of the pool is left on the beacon chain.
-    event PoolClosed(PoolId indexed poolId);
+    /// @notice The keys of a pool. Keys are compressed, or empty while they do not exist.
+    struct Keys {
+        bytes groupKey; // P: the members hold shares of it
+        uint256 tweak; // k, from the deposit on
+        bytes publicKey; // P + k·G: the validator's key, from the deposit on
+    }
+
+    /// @notice `amount` (wei) is set aside for a new pool.
+    event PoolRequested(PoolId indexed poolId, uint256 amount);
+    /// @notice `amount` (wei) is on its way to the validator with this key.
+    event PoolDeposited(PoolId indexed poolId, bytes publicKey, uint256 tweak, uint256 amount);
+    /// @notice The pool has not deposited in time. Its ETH is free again.
+    event PoolLapsed(PoolId indexed poolId);
+    /// @notice A proof has shown something new about the pool's validator.
+    event PoolReported(PoolId indexed poolId, PoolStage stage, uint256 validatorIndex, bool isSlashed);
 
     error NotAllowed(address caller);
-    error UnknownPool(PoolId poolId);
-    /// @notice The public key belongs to a pool, now or earlier. Each key is taken once.
-    error KeyTaken(bytes publicKey, PoolId by);
-    error EnoughSparePools(uint256 atMost);
-    error AlreadyProven(PoolId poolId);
-    /// @notice Only a pool that is proven, not filled and not closed can be filled.
-    error NotASparePool(PoolId poolId);
-    /// @notice The record belongs to another validator.
-    error WrongValidator(bytes32 expectedKeyRoot, bytes32 actualKeyRoot);
-    /// @notice The record shows nothing that was not known, or no exit.
+    /// @notice The pool is unknown, or has not deposited.
+    error NotDeposited(PoolId poolId);
+    /// @notice The pool is unknown, or has deposited or lapsed.
+    error NotRequested(PoolId poolId);
+    /// @notice The signature was made for another block, or another deposit came first. The cluster
+    ///         has to sign again.
+    error StaleDeposit();
+    /// @notice The cluster has registered no key, or another one.
+    error WrongGroupKey(PoolId poolId);
+    /// @notice The bound key did not sign the deposit of the whole amount with our credentials.
+    error InvalidDepositSignature();
+    /// @notice The pool had to deposit by this epoch. Let it lapse.
+    error TooLate(uint256 lastEpoch, uint256 currentEpoch);
+    /// @notice The pool can still deposit. It lapses from this epoch on.
+    error TooEarly(uint256 fromEpoch, uint256 currentEpoch);
+    /// @notice The record has another key than the pool, or other credentials than ours.
+    error WrongValidator(PoolId poolId);
+    /// @notice The proof shows nothing that was not known.
     error NothingToReport(PoolId poolId);
 
-    // The key generation
+    // Anybody
 
-    /// @notice Registers a pool's key and deposits its first ETH. `KeyGeneration` only.
+    /// @notice Sets all free ETH aside for a new pool, at most `poolMax`, and requests its draw.
+    ///         It needs `StakingPool.leastPool`.
+    /// @return poolId The new pool.
+    function requestPool() external returns (PoolId poolId);
+    /// @notice Binds the pool's key to the parent block and to all deposits so far, and deposits
+    ///         all ETH of the pool. A signature is good for one block.
     /// @param poolId The pool.
-    /// @param publicKey Compressed, 48 bytes. A key is taken once, for ever.
-    /// @param signature Compressed, 96 bytes: the key's signature of the deposit of 1 ETH with our
-    ///        credentials.
-    function create(PoolId poolId, bytes calldata publicKey, bytes calldata signature) external;
+    /// @param groupKey P, as the cluster has registered it.
+    /// @param parentNumber The block whose hash the signers used. It serves only to fail early.
+    /// @param depositCount The deposit contract's count at that block. It serves only to fail early.
+    /// @param signature The signature of the deposit by P + k·G (`BoundKey`).
+    function deposit(PoolId poolId, G1Point calldata groupKey, uint256 parentNumber, uint64 depositCount, G2Point calldata signature)
+        external;
+    /// @notice Frees the ETH of a pool that has not deposited `deadline` after its request. Nobody
+    ///         is charged. `Clusters` may call it sooner, for a draw that finds too few producers.
+    /// @param poolId The pool.
+    function lapse(PoolId poolId) external;
+    /// @notice Shows how far a pool's validator has come: it exists, is exiting, has exited, is
+    ///         slashed, or is empty. Members pay `charge` for a slashing or an unasked exit, once.
+    /// @param poolId The pool.
+    /// @param proof The validator's record and balance, from any state.
+    function report(PoolId poolId, PoolProof calldata proof) external;
 
-    // Anybody, with a proof from the state before the block at `timestamp`
+    // Other contracts
 
-    /// @notice Proves to whom the validator pays its withdrawals. If it is not us, the pool closes
-    ///         and its members pay.
+    /// @notice Registers the key that a pool's cluster has generated. `Ceremonies` only.
     /// @param poolId The pool.
-    /// @param timestamp The time of a block. The proofs are from the state before it.
-    /// @param state The proof of the beacon state.
-    /// @param record The proof of the validator’s record.
-    function prove(PoolId poolId, uint256 timestamp, StateProof calldata state, ValidatorProof calldata record) external;
-    /// @notice Deposits all free ETH into a spare pool, up to `poolMax` in it.
-    /// @param poolId The pool.
-    /// @param timestamp The time of a block. The proofs are from the state before it.
-    /// @param state The proof of the beacon state.
-    /// @param record The proof of the validator’s record.
-    function fill(PoolId poolId, uint256 timestamp, StateProof calldata state, ValidatorProof calldata record) external;
-    /// @notice Reports a validator that is slashed or exiting.
-    /// @param poolId The pool.
-    /// @param timestamp The time of a block. The proofs are from the state before it.
-    /// @param state The proof of the beacon state.
-    /// @param record The proof of the validator’s record.
-    function report(PoolId poolId, uint256 timestamp, StateProof calldata state, ValidatorProof calldata record) external;
+    /// @param groupKey Compressed, 48 bytes.
+    function setGroupKey(PoolId poolId, bytes calldata groupKey) external;
+    /// @notice Returns the next serial number. `Counts` only.
+    function nextSerial() external returns (uint256);
 
     // Questions
 
@@ -75,37 +90,14 @@ interface IPools {
     /// @param first The first id.
     /// @param count How many.
     function pools(uint256 first, uint256 count) external view returns (PackedPool[] memory);
-    /// @notice Returns pools in the order in which they were filled, from place `first` (0 is the
-    ///         oldest) on.
-    /// @param first The first place. 0 is the oldest.
-    /// @param count How many.
-    function filledPools(uint256 first, uint256 count) external view returns (PoolId[] memory poolIds, PackedPool[] memory filled);
+    /// @notice Returns the keys of a pool.
+    /// @param poolId The pool.
+    function keys(PoolId poolId) external view returns (Keys memory);
     /// @notice Returns the key of a pool’s validator, compressed: 48 bytes.
-    /// @param poolId The pool.
+    /// @param poolId A pool that has deposited.
     function publicKey(PoolId poolId) external view returns (bytes memory);
-    /// @notice Returns the highest id of a pool with a key.
+    /// @notice Returns the highest id. Ids start at 1 and have no gaps.
     function lastPoolId() external view returns (uint256);
-    /// @notice Returns how many pools have a key and wait to be filled.
-    function waitingPools() external view returns (uint256);
-    /// @notice Returns how many pools may be created or wait to be filled at a time.
-    function maxWaitingPools() external view returns (uint256);
-    /// @notice Returns the epoch of the correlated penalty of a slashed validator. 0 if it is not
-    ///         slashed.
-    /// @param poolId The pool.
-    function penaltyEpoch(PoolId poolId) external view returns (uint256);
-    /// @notice Returns the epoch in which the first pool was filled. 0 before that.
-    function firstFilledEpoch() external view returns (uint256);
-
-    // Counts
-
-    /// @notice Returns the next serial number. `Counts` only.
-    function nextSerial() external returns (uint256);
-    /// @notice Notes that a snapshot proved the arrival of what was sent to pools. `Counts` only.
-    /// @param poolIds The pools.
-    /// @param serial The snapshot’s serial number.
-    function setArrived(PoolId[] calldata poolIds, uint256 serial) external;
-    /// @notice Closes a pool. `Counts` only, which proves that it is empty.
-    /// @param poolId The pool.
-    /// @return serial The serial number of the closing.
-    function close(PoolId poolId) external returns (uint256 serial);
+    /// @notice Returns the timestamp of the first deposit of a pool. 0 before that.
+    function firstDepositAt() external view returns (uint256);
 }

@@ -9,7 +9,7 @@ import {IERC20Permit} from "@openzeppelin/contracts/token/ERC20/extensions/IERC2
 ///         block.
 /// @dev This address is also the withdrawal credentials and the fee recipient of every pool. So
 ///      whatever validators earn or give back arrives here, and the ETH that is free is simply this
-///      contract's balance less the open requests.
+///      contract's balance less the open requests, and less what is set aside for new pools.
 interface IStakingPool is IERC20, IERC20Permit {
     /// @notice Somebody bought shares with ETH.
     event Deposited(address indexed sender, address indexed receiver, uint256 amount, uint256 shares);
@@ -18,16 +18,16 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @notice A count was booked. `profit` (wei) is what was gained, or lost if negative, since
     ///         the count before.
     event ProfitBooked(int256 profit, uint256 fee, uint256 pot, uint256 reserve, uint256 totalShares);
-    /// @notice ETH went into a pool's validator.
-    event BeaconDeposit(bytes publicKey, uint256 amount);
 
     error NotAllowed(address caller);
     error DepositTooSmall(uint256 expectedAtLeast, uint256 actual);
-    /// @notice More ETH would lie idle than the network may hold. `room` (wei) still fits.
-    error TooMuchIdle(uint256 room, uint256 actual);
+    /// @notice The pot would be more than `maxLeverage` times the bonds. `room` (wei) still fits.
+    error NoRoom(uint256 room, uint256 actual);
     /// @notice The last count's snapshot is too old: nobody knows what a share is worth. Anybody
     ///         may make a count.
-    error PriceOutOfDate(uint256 countedEpoch, uint256 currentEpoch);
+    error PriceOutOfDate(uint256 countedAt, uint256 currentTime);
+    /// @notice Many pools are slashed, and their correlated penalties are still to come.
+    error PriceInDoubt();
     /// @notice A share is worth less than a millionth of its first price. No more are sold.
     error SharesWorthless(uint256 pot, uint256 totalShares);
     error NotEnoughFreeEther(uint256 expectedAtLeast, int256 actual);
@@ -36,9 +36,6 @@ interface IStakingPool is IERC20, IERC20Permit {
     error NotWoundDown();
     /// @notice Everything is lost, or the caller has nothing: there is nothing to withdraw.
     error RequestTooSmall(uint256 expectedAtLeast, uint256 actual);
-    /// @notice Enough ETH for a validator has to be free for some time before it fills a pool that
-    ///         is not full.
-    error NotFreeForLong(uint256 since, uint256 expectedSince);
 
     // Stakers
 
@@ -80,6 +77,16 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @notice Returns the ETH (wei) that may go into pools. Below 0 it is what pools have to give
     ///         back.
     function freeEther() external view returns (int256);
+    /// @notice Returns the ETH (wei) that waits for pools that were requested.
+    function setAsideEther() external view returns (uint256);
+    /// @notice Returns the free ETH (wei) that a new pool needs: an eighth of the pot without open
+    ///         requests, but at least 32 ETH and at most `poolMax`.
+    function leastPool() external view returns (uint256);
+    /// @notice Returns whether the last count found a mass slashing whose penalties are still to
+    ///         come. Meanwhile no request is paid, and no ETH or bond comes or goes.
+    function isInDoubt() external view returns (bool);
+    /// @notice Returns the id of the last withdrawal request. 0 before the first.
+    function lastRequestId() external view returns (uint256);
     /// @notice Returns the largest deposit (wei) that is taken now.
     function room() external view returns (uint256);
     /// @notice Returns the withdrawal credentials of every pool: type 0x02 with this address.
@@ -103,7 +110,7 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @notice What a withdrawal request still asks for.
     struct Ask {
         uint256 shares;
-        uint256 value; // wei, when requested
+        uint256 value; // wei, when requested, less the exit fee
     }
 
     /// @notice Takes the shares of a new request: worth `amount` (wei), or all that the owner has
@@ -115,8 +122,8 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @return ask What the queue has to keep.
     function openRequest(address owner, uint256 amount) external returns (uint256 requestId, Ask memory ask);
     /// @notice Pays requests in order, as far as the ETH goes, and sends the sum to the queue. Each
-    ///         gets the lower of its value when requested and its value now. `WithdrawalQueue`
-    ///         only.
+    ///         gets the lower of its value when requested and its value now, less the exit fee.
+    ///         `WithdrawalQueue` only.
     /// @param asks What each request still asks for, the oldest first.
     /// @return payments Wei for each request; shorter than `asks` when the ETH ran out.
     /// @return rest What the last paid request still asks for. 0 shares if it was paid whole.
@@ -132,7 +139,6 @@ interface IStakingPool is IERC20, IERC20Permit {
     struct Moment {
         uint128 balance; // wei in this contract
         int128 paidIn; // wei, all deposits and bonds less all payments so far
-        uint48 lastRequestId;
     }
 
     /// @notice Returns what a snapshot stores of this contract.
@@ -140,23 +146,21 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @notice Books a completed count, and the fee on its gain. `Counts` only.
     /// @param profit Wei: all that the network had at the snapshot, less all that was paid in until
     ///        then.
-    /// @param doubt Wei that the count may have found twice. Only what exceeds it is a gain.
-    /// @param epoch The snapshot's.
-    /// @return beyond Wei that the count found beyond the profit that is now booked. Never above
-    ///         `doubt`.
-    function book(int256 profit, uint256 doubt, uint256 epoch) external returns (uint256 beyond);
-    /// @notice Deposits the first ETH of a pool. `Pools` only.
+    /// @param proven Wei that the count proved in validators.
+    /// @param timestamp The snapshot's.
+    /// @param isDoubted The price is in doubt until the next count.
+    function book(int256 profit, uint256 proven, uint256 timestamp, bool isDoubted) external;
+    /// @notice Sets all free ETH aside for a new pool, at most `poolMax`. `Pools` only.
+    /// @return amount Wei, whole gwei.
+    function setAside() external returns (uint256 amount);
+    /// @notice Makes ETH that was set aside free again. `Pools` only.
+    /// @param amount Wei.
+    function release(uint256 amount) external;
+    /// @notice Deposits ETH that was set aside, with our credentials. `Pools` only.
     /// @param publicKey The validator’s key, compressed: 48 bytes.
     /// @param signature The key’s signature of the deposit, compressed: 96 bytes.
-    function depositFirst(bytes calldata publicKey, bytes calldata signature) external;
-    /// @notice Deposits all free ETH into a pool, up to `poolMax` in it. `Pools` only.
-    /// @param publicKey The validator’s key, compressed: 48 bytes.
-    /// @param least Wei that have to be free, at least.
-    /// @return amount Wei, whole gwei.
-    function fill(bytes calldata publicKey, uint256 least) external returns (uint256 amount);
-    /// @notice Changes the number of pools that are proven and can be filled. `Pools` only.
-    /// @param count The new number.
-    function setSparePools(uint256 count) external;
+    /// @param amount Wei, whole gwei.
+    function depositToBeacon(bytes calldata publicKey, bytes calldata signature, uint256 amount) external;
     /// @notice Asks the beacon chain for ETH of a pool (EIP-7002), from this address. The caller
     ///         sends the fee. `PoolWithdrawals` only.
     /// @param publicKey The validator’s key, compressed: 48 bytes.
@@ -165,8 +169,8 @@ interface IStakingPool is IERC20, IERC20Permit {
 
     // The end
 
-    /// @notice Returns the epoch of the last completed count's snapshot, or of the deployment.
-    function countedEpoch() external view returns (uint256);
+    /// @notice Returns the timestamp of the last completed count's snapshot, or of the deployment.
+    function countedAt() external view returns (uint256);
     /// @notice Returns whether the network has ended.
     function isEnded() external view returns (bool);
     /// @notice Ends deposits, requests and counts for ever. `WindDown` only.

@@ -8,7 +8,7 @@ interface IWithdrawalQueue is IERC721 {
     struct Request {
         address owner; // 0 once it is claimed
         uint256 shares; // bETH shares that still wait
-        uint256 value; // wei that they were worth when requested: it never gets more
+        uint256 value; // wei that they were worth when requested, less the exit fee: it never gets more
         uint256 requestedAt; // timestamp
         uint256 claimable; // wei
         bool isPaid; // whole
@@ -30,7 +30,7 @@ interface IWithdrawalQueue is IERC721 {
     error PaymentRefused(address receiver, uint256 amount);
 
     /// @notice Asks for `amount` (wei) of the caller's bETH in ETH. An amount above the balance
-    ///         asks for all of it. No approval is needed.
+    ///         asks for all of it. The request gets `exitFee` less. No approval is needed.
     /// @param amount Wei.
     /// @return requestId The new request.
     function requestWithdrawal(uint256 amount) external returns (uint256 requestId);
@@ -50,8 +50,8 @@ interface IWithdrawalQueue is IERC721 {
     /// @return amount Wei that were sent.
     function claimWithdrawals(uint256[] calldata requestIds, address receiver) external returns (uint256 amount);
 
-    /// @notice Sets ETH aside for up to 32 requests, the oldest first: those that are older than
-    ///         the last completed count's snapshot. Anybody may call it; a count does it too.
+    /// @notice Sets ETH aside for up to 32 requests, the oldest first: those that are `requestAge`
+    ///         older than the last count's snapshot. Anybody may call it; a count does it too.
     /// @return paid How many requests were paid whole.
     function finalize() external returns (uint256 paid);
     /// @notice Gives the shares of an open request back to its owner, after the end of the network.
@@ -65,6 +65,8 @@ interface IWithdrawalQueue is IERC721 {
     /// @notice Returns the oldest request that still waits. It is one above the last request when
     ///         none does.
     function nextRequestId() external view returns (uint256);
+    /// @notice Returns the timestamp of the oldest request that still waits. 0 when none does.
+    function waitingSince() external view returns (uint256);
     /// @notice Returns those of the ids from `first` on, `count` at most, that belong to `owner`.
     /// @param owner The account.
     /// @param first The first id.

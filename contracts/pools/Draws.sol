@@ -2,21 +2,19 @@
 pragma solidity 0.8.37;
 
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
-import {SwapOrNot} from "../libraries/SwapOrNot.sol";
-import {nonZero} from "../types/NonZero.sol";
 import {IDraws} from "../interfaces/IDraws.sol";
 import {IPayroll} from "../interfaces/IPayroll.sol";
-import {ISeats} from "../interfaces/ISeats.sol";
+import {IProducers} from "../interfaces/IProducers.sol";
 import {BeaconStates} from "../libraries/BeaconStates.sol";
 import {PoolId, ProducerId} from "../types/Ids.sol";
+import {nonZero} from "../types/NonZero.sol";
 import {Addresses, Chain, Parameters} from "../types/Parameters.sol";
-import {ProvenState, RandaoProof, StateProof} from "../types/Proofs.sol";
+import {ProvenState} from "../types/Proofs.sol";
 import {BeaconReader} from "./BeaconReader.sol";
 
 /// @title The queue of draws
-/// @dev A draw keeps all that its outcome follows from, but for its seed: its epoch, the length of
-///      the producers' list, and the places to fill. Producers that could be drawn keep their place
-///      in the list until the draw is done.
+/// @dev A draw keeps all that its outcome follows from, but for its seed: its time and the length
+///      of the producers' list. Eligible producers keep their places until the draw is done.
 abstract contract Draws is IDraws, BeaconReader {
     using BeaconStates for ProvenState;
 
@@ -30,11 +28,9 @@ abstract contract Draws is IDraws, BeaconReader {
 
     /// @dev Places that each draw adds to the ones it looks at, when `mostPlaces` is counted down.
     uint256 private constant PLACES_A_DRAW = 4;
-    /// @dev The shortest step, in places. A shorter step costs nearly as much gas.
-    uint256 private constant LEAST_STEP = 4;
 
-    ISeats internal immutable SEATS;
-    IPayroll internal immutable PAYROLL;
+    IProducers internal immutable PRODUCERS;
+    IPayroll private immutable PAYROLL;
     uint256 private immutable SEED_DELAY;
     uint64 private immutable VECTOR_LENGTH;
 
@@ -44,19 +40,19 @@ abstract contract Draws is IDraws, BeaconReader {
     ProducerId[] private _found;
     mapping(uint256 number => Draw) private _draws;
 
-    constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) BeaconReader(chain) {
-        SEATS = ISeats(nonZero(addresses.producers));
+    constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) BeaconReader(addresses, chain) {
+        PRODUCERS = IProducers(nonZero(addresses.producers));
         PAYROLL = IPayroll(nonZero(addresses.payroll));
         SEED_DELAY = parameters.seedDelay;
         VECTOR_LENGTH = chain.epochsPerHistoricalVector;
     }
 
     /// @inheritdoc IDraws
-    function draw(uint256 timestamp, StateProof calldata state, RandaoProof calldata randao, uint256 mostPlaces) external {
+    function draw(SeedProof calldata proof, uint256 mostPlaces) external {
         Queue memory queue = _queue;
         if (queue.done == queue.requested) revert NoOpenDraw();
         uint256 asked = _firstSeedEpoch(_draws[queue.done + 1]);
-        bytes32 mix = queue.seedEpoch == asked ? _mix : _proveMix(asked, timestamp, state, randao);
+        bytes32 mix = queue.seedEpoch == asked ? _mix : _proveMix(_seedEpoch(asked), proof);
         bool isMore = true;
         while (isMore && mostPlaces > 0) {
             uint256 walked = _carryOut(queue, mix, _draws[queue.done + 1], mostPlaces);
@@ -86,94 +82,81 @@ abstract contract Draws is IDraws, BeaconReader {
     /// @inheritdoc IDraws
     function oldestRequest() external view returns (uint256) {
         Queue memory queue = _queue;
-        return queue.done == queue.requested ? type(uint256).max : _draws[queue.done + 1].epoch;
+        return queue.done == queue.requested ? type(uint256).max : _draws[queue.done + 1].timestamp;
     }
 
-    /// @dev Requests a draw. `listed` is the number of places in the producers' list.
-    function _request(PoolId poolId, uint256 listed, uint256 places, From from) internal returns (uint32 number) {
-        number = ++_queue.requested;
-        Draw memory current = Draw(poolId, uint32(_epoch()), uint32(listed), uint32(places), from);
+    /// @dev Requests a draw that has to find `needed` eligible producers.
+    function _request(PoolId poolId, uint256 needed) internal {
+        uint256 number = ++_queue.requested;
+        Draw memory current = Draw(poolId, uint32(_epoch()), uint40(block.timestamp), uint32(PRODUCERS.listed()), uint32(needed));
         _draws[number] = current;
-        emit DrawRequested(number, poolId, _firstSeedEpoch(current), places);
+        emit DrawRequested(number, poolId, _firstSeedEpoch(current));
     }
 
-    function _isOpen(uint256 number) internal view returns (bool) {
-        return number > _queue.done;
-    }
+    /// @dev Returns whether the pool still waits for its draw.
+    function _isDrawing(PoolId poolId) internal view virtual returns (bool);
 
-    /// @dev Returns the cluster in which a draw fills places. None of its members can be drawn.
-    function _present(Draw memory current) internal view virtual returns (ProducerId[] memory);
+    /// @dev Takes the producers that a draw has found. Returns the first ones, which are the cluster.
+    function _fill(PoolId poolId, uint256 number, ProducerId[] memory found) internal virtual returns (ProducerId[] memory);
 
-    /// @dev Takes the producers that were drawn for the open places.
-    function _fill(Draw memory current, ProducerId[] memory drawn) internal virtual;
+    /// @dev Gives up a pool whose draw found too few producers.
+    function _cancel(PoolId poolId) internal virtual;
 
-    /// @dev Cancels a draw that found too few producers.
-    function _cancel(Draw memory current) internal virtual;
-
-    /// @dev Goes on with a draw until it is done, or has looked at `most` places.
+    /// @dev Goes on with a draw until it is done, or has looked at `most` places. Returns how many
+    ///      it has looked at.
     function _carryOut(Queue memory queue, bytes32 mix, Draw memory current, uint256 most) private returns (uint256) {
         uint256 number = queue.done + 1;
         uint256 start = queue.walked;
+        bool isWanted = _isDrawing(current.poolId);
+        uint256 end = isWanted ? start + Math.min(most, current.listed - start) : start;
         // Draws with the same mix are independent of each other.
-        bytes32 seed = sha256(abi.encodePacked(mix, number));
-        (ProducerId[] memory found, uint256 count) = _walk(queue, seed, current, start + most);
-        if (count < found.length && queue.walked < current.listed) {
-            for (uint256 i = _found.length; i < count; ++i) {
+        (ProducerId[] memory found, uint256 walked) = _walk(keccak256(abi.encode(mix, number)), current, start, end);
+        if (isWanted && found.length < current.needed && walked < current.listed) {
+            for (uint256 i = _found.length; i < found.length; ++i) {
                 _found.push(found[i]);
             }
-            emit DrawPaused(number, queue.walked);
+            queue.walked = uint32(walked);
+            emit DrawPaused(number, walked);
             return most;
         }
-        uint256 walked = queue.walked - start;
         if (start > 0) delete _found;
         (queue.done, queue.walked) = (uint32(number), 0);
-        if (count == found.length) {
-            emit DrawFilled(number, current.poolId, found);
-            _fill(current, found);
+        if (found.length == current.needed) {
+            emit DrawFilled(number, current.poolId, _fill(current.poolId, number, found));
+            PAYROLL.did(IPayroll.Upkeep.Draw, msg.sender);
         } else {
-            emit DrawCancelled(number, current.poolId, count);
-            _cancel(current);
+            // Anybody can request a cancelled draw again and again, so it earns nothing.
+            emit DrawCancelled(number, current.poolId, found.length);
+            if (isWanted) _cancel(current.poolId);
         }
-        PAYROLL.did(IPayroll.Upkeep.Draw, msg.sender);
-        return walked;
+        return walked - start;
     }
 
-    /// @dev Looks at the shuffled list up to place `end`. Each step has a high fixed cost. So a
-    ///      step reads more places than are missing, and later steps are longer.
-    function _walk(Queue memory queue, bytes32 seed, Draw memory current, uint256 end)
+    /// @dev Returns all that a draw has found when it has looked at the places before `end`, or at
+    ///      enough of them.
+    function _walk(bytes32 seed, Draw memory current, uint256 start, uint256 end)
         private
         view
-        returns (ProducerId[] memory found, uint256 count)
+        returns (ProducerId[] memory found, uint256 walked)
     {
-        found = new ProducerId[](_countBits(current.places));
-        for (; queue.walked > 0 && count < _found.length; ++count) {
-            found[count] = _found[count];
-        }
-        ProducerId[] memory barred = _present(current);
-        end = Math.min(end, current.listed);
-        while (count < found.length && queue.walked < end) {
-            uint256 missing = found.length - count;
-            uint256 step = Math.max(missing + (missing + queue.walked) / 4, LEAST_STEP);
-            uint256 to = Math.min(queue.walked + step, end);
-            uint256[] memory places = SwapOrNot.shuffledIndices(queue.walked, to, current.listed, seed);
-            ProducerId[] memory more = SEATS.firstEligible(places, current.epoch, barred, missing);
-            for (uint256 i = 0; i < more.length; ++i) {
-                found[count++] = more[i];
-            }
-            queue.walked = uint32(to);
+        uint256 before = start > 0 ? _found.length : 0;
+        ProducerId[] memory more;
+        (more, walked) = PRODUCERS.eligible(IProducers.Walk(seed, current.listed, current.timestamp, start, end, current.needed - before));
+        found = new ProducerId[](before + more.length);
+        for (uint256 i = 0; i < found.length; ++i) {
+            found[i] = i < before ? _found[i] : more[i - before];
         }
     }
 
-    /// @dev Proves the mix that draws ask for.
-    function _proveMix(uint256 asked, uint256 timestamp, StateProof calldata state, RandaoProof calldata randao)
-        private
-        returns (bytes32)
-    {
-        uint256 epoch = _seedEpoch(asked);
-        (ProvenState memory opened,) = _stateAt(timestamp, state);
-        opened.verifyRandaoMix(uint64(epoch), randao, uint64(SLOTS_PER_EPOCH), VECTOR_LENGTH);
-        emit SeedProven(epoch, randao.mix);
-        return randao.mix;
+    /// @dev Proves the mix of `epoch`, and that it is final. So no deadline begins while the chain
+    ///      does not finalize.
+    function _proveMix(uint256 epoch, SeedProof calldata proof) private returns (bytes32) {
+        (ProvenState memory opened,) = _stateAt(proof.timestamp, proof.state);
+        opened.verifyRandaoMix(uint64(epoch), proof.randao, uint64(SLOTS_PER_EPOCH), VECTOR_LENGTH);
+        if (proof.finality.epoch <= epoch) revert SeedNotFinal(epoch, proof.finality.epoch);
+        opened.verifyFinalizedEpoch(proof.finality);
+        emit SeedProven(epoch, proof.randao.mix);
+        return proof.randao.mix;
     }
 
     /// @dev Returns the first epoch that starts at least `SEED_DELAY` epochs after the request.
@@ -186,9 +169,5 @@ abstract contract Draws is IDraws, BeaconReader {
     ///      follows from the time alone, so nobody can choose between both.
     function _seedEpoch(uint256 asked) private view returns (uint256) {
         return asked + Math.saturatingSub(_epoch(), asked) / VECTOR_LENGTH * VECTOR_LENGTH;
-    }
-
-    function _countBits(uint256 bits) internal pure returns (uint256 count) {
-        for (; bits != 0; bits &= bits - 1) ++count;
     }
 }

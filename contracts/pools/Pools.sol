@@ -1,79 +1,85 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
-import {DepositData} from "../libraries/DepositData.sol";
-import {nonZero} from "../types/NonZero.sol";
+import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {IClusters} from "../interfaces/IClusters.sol";
+import {IDepositContract} from "../interfaces/IDepositContract.sol";
 import {IPayroll} from "../interfaces/IPayroll.sol";
 import {IPools} from "../interfaces/IPools.sol";
 import {IPoolWithdrawals} from "../interfaces/IPoolWithdrawals.sol";
 import {IProducers} from "../interfaces/IProducers.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
+import {ITermPay} from "../interfaces/ITermPay.sol";
 import {BeaconStates} from "../libraries/BeaconStates.sol";
-import {PoolId, ProducerId} from "../types/Ids.sol";
+import {Bls12381, G1Point, G2Point} from "../libraries/Bls12381.sol";
+import {BoundKey} from "../libraries/BoundKey.sol";
+import {DepositData} from "../libraries/DepositData.sol";
+import {Ssz} from "../libraries/Ssz.sol";
+import {PoolId} from "../types/Ids.sol";
+import {nonZero} from "../types/NonZero.sol";
 import {Addresses, Chain, Parameters} from "../types/Parameters.sol";
-import {PackedPool, Pool} from "../types/Pool.sol";
-import {ProvenState, StateProof, ValidatorProof} from "../types/Proofs.sol";
+import {PackedPool, Pool, PoolStage} from "../types/Pool.sol";
+import {PoolProof, Validator} from "../types/Proofs.sol";
 import {BeaconReader} from "./BeaconReader.sol";
 
-/// @title The life of pools, from the first ETH to the last
-/// @dev Sections 8 and 12 of the protocol. Every step rests on a proof of the validator's record,
-///      so anybody may take it.
+/// @title The life of pools, from the request to the last ETH
+/// @dev Every step rests on a signature of the pool's key, a proof or the time. So anybody may
+///      take it.
 contract Pools is BeaconReader, IPools {
-    /// @dev A compressed public key. One and a half storage slots; the rest holds what slashed
-    ///      validators alone need.
-    struct Key {
-        bytes32 head;
+    using SafeCast for uint256;
+
+    /// @dev Two compressed keys of 48 bytes, and the tweak. Four storage slots.
+    struct StoredKeys {
+        bytes32 groupHead;
+        bytes16 groupTail;
         bytes16 tail;
-        uint64 penaltyEpoch;
+        bytes32 head;
+        uint256 tweak;
     }
 
     /// @dev One storage slot.
     struct Numbers {
         uint32 serial;
         uint32 lastPoolId;
-        uint32 waiting; // have a key, and are neither filled nor closed
-        uint32 spare; // and are proven
-        uint32 open;
-        uint64 firstFilledEpoch;
+        uint40 firstDepositAt;
     }
 
-    uint48 private constant FIRST_DEPOSIT = 1e9; // gwei
+    /// @dev A validator with less (gwei) is empty. A sync committee may pay it for some time after
+    ///      its exit. That comes later, as a gain.
+    uint64 private constant EMPTY_BALANCE = 1e9;
     /// @dev At or below this effective balance (gwei) the beacon chain itself ends a validator:
     ///      EJECTION_BALANCE.
     uint64 private constant EJECTION_BALANCE = 16e9;
 
+    IDepositContract private immutable DEPOSIT_CONTRACT;
     IStakingPool private immutable STAKING_POOL;
     IPoolWithdrawals private immutable POOL_WITHDRAWALS;
     IProducers private immutable PRODUCERS;
     IClusters private immutable CLUSTERS;
     IPayroll private immutable PAYROLL;
     address private immutable COUNTS;
-    address private immutable KEY_GENERATION;
-    uint256 private immutable POOL_MAX;
-    uint256 private immutable SEAT_CHARGE;
-    uint256 private immutable SPARE_POOLS;
-    uint256 private immutable POOLS_PER_SPARE;
+    address private immutable CEREMONIES;
+    bytes4 private immutable GENESIS_FORK_VERSION;
+    uint256 private immutable DEADLINE;
+    uint256 private immutable CHARGE;
     uint256 private immutable EPOCHS_PER_SLASHINGS_VECTOR;
 
     Numbers private _numbers;
     mapping(PoolId poolId => Pool) private _pools;
-    mapping(PoolId poolId => Key) private _keys;
-    mapping(bytes32 keyHash => PoolId) private _byKey;
-    PoolId[] private _filled;
+    mapping(PoolId poolId => StoredKeys) private _keys;
 
-    constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) BeaconReader(chain) {
+    constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) BeaconReader(addresses, chain) {
+        DEPOSIT_CONTRACT = IDepositContract(nonZero(chain.depositContract));
         STAKING_POOL = IStakingPool(nonZero(addresses.stakingPool));
         POOL_WITHDRAWALS = IPoolWithdrawals(nonZero(addresses.poolWithdrawals));
         PRODUCERS = IProducers(nonZero(addresses.producers));
         CLUSTERS = IClusters(nonZero(addresses.clusters));
         PAYROLL = IPayroll(nonZero(addresses.payroll));
         COUNTS = nonZero(addresses.counts);
-        KEY_GENERATION = nonZero(addresses.keyGeneration);
-        POOL_MAX = parameters.poolMax;
-        SEAT_CHARGE = parameters.seatCharge;
-        SPARE_POOLS = parameters.sparePools;
-        POOLS_PER_SPARE = parameters.poolsPerSpare;
+        CEREMONIES = nonZero(addresses.ceremonies);
+        GENESIS_FORK_VERSION = chain.genesisForkVersion;
+        DEADLINE = parameters.deadline;
+        CHARGE = parameters.charge;
         EPOCHS_PER_SLASHINGS_VECTOR = chain.epochsPerSlashingsVector;
     }
 
@@ -85,113 +91,79 @@ contract Pools is BeaconReader, IPools {
     // The life of a pool
 
     /// @inheritdoc IPools
-    function create(PoolId poolId, bytes calldata key, bytes calldata signature) external only(KEY_GENERATION) {
-        uint256 most = maxWaitingPools();
-        if (_numbers.waiting >= most) revert EnoughSparePools(most);
-        PoolId taken = _byKey[keccak256(key)];
-        if (PoolId.unwrap(taken) != 0) revert KeyTaken(key, taken);
-        _byKey[keccak256(key)] = poolId;
-        // 48 bytes: the deposit contract takes no other length.
-        (_keys[poolId].head, _keys[poolId].tail) = (bytes32(key[:32]), bytes16(key[32:]));
-        Numbers memory numbers = _numbers;
-        if (PoolId.unwrap(poolId) > numbers.lastPoolId) numbers.lastPoolId = PoolId.unwrap(poolId);
-        (_pools[poolId].created, _pools[poolId].sent) = (++numbers.serial, FIRST_DEPOSIT);
-        ++numbers.waiting;
-        ++numbers.open;
-        _numbers = numbers;
-        emit PoolCreated(poolId, key);
-        STAKING_POOL.depositFirst(key, signature);
+    function requestPool() external returns (PoolId poolId) {
+        uint256 amount = STAKING_POOL.setAside();
+        poolId = PoolId.wrap(++_numbers.lastPoolId);
+        Pool storage known = _pools[poolId];
+        (known.sent, known.requested, known.stage) = (uint48(amount / 1 gwei), uint32(_epoch()), PoolStage.Requested);
+        emit PoolRequested(poolId, amount);
+        CLUSTERS.open(poolId);
     }
 
     /// @inheritdoc IPools
-    function prove(PoolId poolId, uint256 timestamp, StateProof calldata state, ValidatorProof calldata record) external {
-        Pool memory known = _pools[poolId];
-        _verify(poolId, known, timestamp, state, record);
-        if (known.isProven || known.closed != 0) revert AlreadyProven(poolId);
-        if (record.validator.withdrawalCredentials == STAKING_POOL.withdrawalCredentials()) {
-            (known.isProven, known.validator) = (true, uint32(record.index));
-            _pools[poolId] = known;
-            emit PoolProven(poolId, record.index);
-            STAKING_POOL.setSparePools(++_numbers.spare);
-            return;
-        }
-        emit PoolFrontRun(poolId, record.validator.withdrawalCredentials);
-        ProducerId[] memory members = CLUSTERS.clusterOf(poolId);
-        uint256 lost = uint256(known.sent) * 1 gwei;
-        _close(poolId, known);
-        PRODUCERS.charge(members, members.length == 0 ? 0 : lost * 3 / 2 / members.length, IProducers.Fault.FrontRun);
+    function setGroupKey(PoolId poolId, bytes calldata groupKey) external only(CEREMONIES) {
+        (_keys[poolId].groupHead, _keys[poolId].groupTail) = (bytes32(groupKey[:32]), bytes16(groupKey[32:]));
     }
 
     /// @inheritdoc IPools
-    function fill(PoolId poolId, uint256 timestamp, StateProof calldata state, ValidatorProof calldata record) external {
-        Pool memory known = _pools[poolId];
-        _verify(poolId, known, timestamp, state, record);
-        if (!known.isProven || known.filled != 0 || known.closed != 0) revert NotASparePool(poolId);
+    function deposit(PoolId poolId, G1Point calldata groupKey, uint256 parentNumber, uint64 depositCount, G2Point calldata signature)
+        external
+    {
+        if (parentNumber != block.number - 1) revert StaleDeposit();
+        if (bytes32(DEPOSIT_CONTRACT.get_deposit_count()) != Ssz.littleEndian(depositCount)) revert StaleDeposit();
+        Pool memory known = _requested(poolId);
+        uint256 epoch = _epoch();
+        if (epoch > known.requested + DEADLINE) revert TooLate(known.requested + DEADLINE, epoch);
+        bytes memory key = _bind(poolId, groupKey, known.sent, signature);
+
         Numbers memory numbers = _numbers;
-        known.filled = ++numbers.serial;
-        --numbers.waiting;
-        --numbers.spare;
-        if (numbers.firstFilledEpoch == 0) numbers.firstFilledEpoch = uint64(_epoch());
+        (known.stage, known.deposited, known.depositBlock) = (PoolStage.Deposited, ++numbers.serial, block.number.toUint32());
+        if (numbers.firstDepositAt == 0) numbers.firstDepositAt = uint40(block.timestamp);
         (_numbers, _pools[poolId]) = (numbers, known);
-        _filled.push(poolId);
-        STAKING_POOL.setSparePools(numbers.spare);
-        uint256 amount = 0;
-        // An eligible validator was filled by a stranger's gift. Its own record could not show the
-        // arrival of more.
-        if (record.validator.activationEligibilityEpoch == BeaconStates.FAR_FUTURE_EPOCH) {
-            amount = STAKING_POOL.fill(publicKey(poolId), POOL_MAX * CLUSTERS.seatsTaken() / 10_000);
-            _pools[poolId].sent = known.sent + uint48(amount / 1 gwei);
-        }
-        emit PoolFilled(poolId, amount);
-        PAYROLL.did(IPayroll.Upkeep.Fill, msg.sender);
+        emit PoolDeposited(poolId, key, _keys[poolId].tweak, uint256(known.sent) * 1 gwei);
+        // No stranger's code has run since the deposit root was read.
+        STAKING_POOL.depositToBeacon(key, Bls12381.compress(signature), uint256(known.sent) * 1 gwei);
+        PAYROLL.did(IPayroll.Upkeep.Deposit, msg.sender);
     }
 
     /// @inheritdoc IPools
-    function report(PoolId poolId, uint256 timestamp, StateProof calldata state, ValidatorProof calldata record) external {
-        Pool memory known = _pools[poolId];
-        _verify(poolId, known, timestamp, state, record);
-        bool isSlashed = record.validator.slashed;
-        if (!known.isProven || known.closed != 0 || record.validator.exitEpoch == BeaconStates.FAR_FUTURE_EPOCH) {
-            revert NothingToReport(poolId);
-        }
-        if (known.isEnding && (known.isSlashed || !isSlashed)) revert NothingToReport(poolId);
-        _end(poolId, known);
-        bool isFault = isSlashed
-            || (!POOL_WITHDRAWALS.askedForExit(poolId) && record.validator.effectiveBalance > EJECTION_BALANCE);
-        bool isCharged = known.isCharged || POOL_WITHDRAWALS.seen(poolId).isCharged;
-        (known.isSlashed, known.isCharged) = (isSlashed, isCharged || isFault);
-        _pools[poolId] = known;
-        if (isSlashed) {
-            _keys[poolId].penaltyEpoch =
-                uint64(record.validator.withdrawableEpoch - EPOCHS_PER_SLASHINGS_VECTOR / 2 + 1);
-        }
-        emit PoolEnding(poolId, isSlashed, record.validator.exitEpoch);
-        if (isCharged || !isFault) return;
-        IProducers.Fault fault = isSlashed ? IProducers.Fault.Slashed : IProducers.Fault.UnaskedExit;
-        PRODUCERS.charge(CLUSTERS.clusterOf(poolId), SEAT_CHARGE / 10, fault);
+    function lapse(PoolId poolId) external {
+        Pool memory known = _requested(poolId);
+        uint256 from = known.requested + DEADLINE + 1;
+        if (msg.sender != address(CLUSTERS) && _epoch() < from) revert TooEarly(from, _epoch());
+        _pools[poolId].stage = PoolStage.Lapsed;
+        emit PoolLapsed(poolId);
+        STAKING_POOL.release(uint256(known.sent) * 1 gwei);
+        CLUSTERS.retire(poolId);
     }
 
-    // Counts
+    /// @inheritdoc IPools
+    function report(PoolId poolId, PoolProof calldata proof) external {
+        Validator calldata record = proof.record.validator;
+        bool isOurs = record.pubkeyRoot == DepositData.pubkeyRoot(publicKey(poolId))
+            && record.withdrawalCredentials == STAKING_POOL.withdrawalCredentials();
+        if (!isOurs) revert WrongValidator(poolId);
+        (uint64 balance, uint256 epoch) = _verify(proof);
+        Pool memory known = _pools[poolId];
+        PoolStage before = known.stage;
+        PoolStage shown = _stageOf(record, balance, epoch);
+        bool isNewlySlashed = record.slashed && known.penaltyEpoch == 0 && before != PoolStage.Closed;
+        if (shown <= before && !isNewlySlashed) revert NothingToReport(poolId);
+
+        known.validator = uint256(proof.record.index).toUint32();
+        if (shown > before) known.stage = shown;
+        if (shown == PoolStage.Closed) known.closed = ++_numbers.serial;
+        if (isNewlySlashed) known.penaltyEpoch = (record.withdrawableEpoch - EPOCHS_PER_SLASHINGS_VECTOR / 2 + 1).toUint32();
+        if (before == PoolStage.Deposited) PAYROLL.start(poolId, known.sent);
+        if (shown >= PoolStage.Exiting) _noteEnd(poolId, known, before, record, balance, epoch);
+        _pools[poolId] = known;
+        emit PoolReported(poolId, known.stage, known.validator, known.penaltyEpoch != 0);
+        PAYROLL.did(IPayroll.Upkeep.Report, msg.sender);
+    }
 
     /// @inheritdoc IPools
     function nextSerial() external only(COUNTS) returns (uint256) {
         return ++_numbers.serial;
-    }
-
-    /// @inheritdoc IPools
-    function setArrived(PoolId[] calldata poolIds, uint256 serial) external only(COUNTS) {
-        for (uint256 i = 0; i < poolIds.length; ++i) {
-            Pool storage known = _pools[poolIds[i]];
-            if (known.arrived == 0 && !known.isEnding) PAYROLL.start(poolIds[i]);
-            known.arrived = uint32(serial);
-        }
-    }
-
-    /// @inheritdoc IPools
-    function close(PoolId poolId) external only(COUNTS) returns (uint256 serial) {
-        Pool memory known = _pools[poolId];
-        _end(poolId, known);
-        return _close(poolId, known);
     }
 
     // Questions
@@ -212,26 +184,18 @@ contract Pools is BeaconReader, IPools {
     }
 
     /// @inheritdoc IPools
-    function filledPools(uint256 first, uint256 count)
-        external
-        view
-        returns (PoolId[] memory poolIds, PackedPool[] memory filled)
-    {
-        uint256 length = _filled.length;
-        uint256 last = first + count < length ? first + count : length;
-        poolIds = new PoolId[](last > first ? last - first : 0);
-        filled = new PackedPool[](poolIds.length);
-        for (uint256 i = 0; i < poolIds.length; ++i) {
-            poolIds[i] = _filled[first + i];
-            filled[i] = _packed(poolIds[i]);
-        }
+    function keys(PoolId poolId) external view returns (Keys memory found) {
+        StoredKeys storage stored = _keys[poolId];
+        if (stored.groupHead != 0) found.groupKey = abi.encodePacked(stored.groupHead, stored.groupTail);
+        if (stored.head != 0) (found.tweak, found.publicKey) = (stored.tweak, publicKey(poolId));
     }
 
     /// @inheritdoc IPools
     function publicKey(PoolId poolId) public view returns (bytes memory) {
-        Key memory key = _keys[poolId];
-        if (key.head == 0) revert UnknownPool(poolId);
-        return abi.encodePacked(key.head, key.tail);
+        StoredKeys storage stored = _keys[poolId];
+        // A compressed key begins with a flag that is set.
+        if (stored.head == 0) revert NotDeposited(poolId);
+        return abi.encodePacked(stored.head, stored.tail);
     }
 
     /// @inheritdoc IPools
@@ -240,23 +204,8 @@ contract Pools is BeaconReader, IPools {
     }
 
     /// @inheritdoc IPools
-    function waitingPools() external view returns (uint256) {
-        return _numbers.waiting;
-    }
-
-    /// @inheritdoc IPools
-    function maxWaitingPools() public view returns (uint256) {
-        return SPARE_POOLS + _numbers.open / POOLS_PER_SPARE;
-    }
-
-    /// @inheritdoc IPools
-    function penaltyEpoch(PoolId poolId) external view returns (uint256) {
-        return _keys[poolId].penaltyEpoch;
-    }
-
-    /// @inheritdoc IPools
-    function firstFilledEpoch() external view returns (uint256) {
-        return _numbers.firstFilledEpoch;
+    function firstDepositAt() external view returns (uint256) {
+        return _numbers.firstDepositAt;
     }
 
     // Internals
@@ -269,37 +218,54 @@ contract Pools is BeaconReader, IPools {
         }
     }
 
-    /// @dev Checks that the record is that of the pool's validator.
-    function _verify(
-        PoolId poolId,
-        Pool memory known,
-        uint256 timestamp,
-        StateProof calldata state,
-        ValidatorProof calldata record
-    ) private view {
-        if (known.created == 0) revert UnknownPool(poolId);
-        bytes32 expected = DepositData.pubkeyRoot(publicKey(poolId));
-        if (record.validator.pubkeyRoot != expected) revert WrongValidator(expected, record.validator.pubkeyRoot);
-        (ProvenState memory opened,) = _stateAt(timestamp, state);
-        BeaconStates.verifyValidator(opened, record);
+    function _requested(PoolId poolId) private view returns (Pool memory known) {
+        known = _pools[poolId];
+        if (known.stage != PoolStage.Requested) revert NotRequested(poolId);
     }
 
-    /// @dev Ends the pool's pay.
-    function _end(PoolId poolId, Pool memory known) private {
-        if (known.isEnding) return;
-        known.isEnding = true;
-        if (known.arrived != 0) PAYROLL.stop(poolId);
+    /// @dev Computes the pool's key from what this block shows, checks that it has signed the
+    ///      deposit of `amount` (gwei), and stores it. Nothing of the tweak comes from the caller.
+    /// @return key Compressed.
+    function _bind(PoolId poolId, G1Point calldata groupKey, uint64 amount, G2Point calldata signature)
+        private
+        returns (bytes memory key)
+    {
+        StoredKeys storage stored = _keys[poolId];
+        if (keccak256(Bls12381.compress(groupKey)) != keccak256(abi.encodePacked(stored.groupHead, stored.groupTail))) {
+            revert WrongGroupKey(poolId);
+        }
+        stored.tweak = BoundKey.tweak(poolId, groupKey, blockhash(block.number - 1), DEPOSIT_CONTRACT.get_deposit_root());
+        G1Point memory bound = BoundKey.key(groupKey, stored.tweak);
+        key = Bls12381.compress(bound);
+        bytes32 message =
+            DepositData.signingRoot(DepositData.pubkeyRoot(key), STAKING_POOL.withdrawalCredentials(), amount, GENESIS_FORK_VERSION);
+        if (!Bls12381.verify(bound, message, signature)) revert InvalidDepositSignature();
+        (stored.head, stored.tail) = abi.decode(abi.encodePacked(key, bytes16(0)), (bytes32, bytes16));
     }
 
-    function _close(PoolId poolId, Pool memory known) private returns (uint256 serial) {
-        Numbers memory numbers = _numbers;
-        known.closed = ++numbers.serial;
-        --numbers.open;
-        if (known.filled == 0) --numbers.waiting;
-        (_numbers, _pools[poolId]) = (numbers, known);
-        emit PoolClosed(poolId);
-        POOL_WITHDRAWALS.forget(poolId);
-        CLUSTERS.close(poolId);
-        return known.closed;
+    /// @dev Tells the other contracts that a validator ends. Charges its members if it is their
+    ///      fault.
+    function _noteEnd(PoolId poolId, Pool memory known, PoolStage before, Validator calldata record, uint64 balance, uint256 epoch)
+        private
+    {
+        if (before < PoolStage.Exiting) CLUSTERS.retire(poolId);
+        bool wasAsked = POOL_WITHDRAWALS.noteExit(poolId, record.withdrawableEpoch, known.stage == PoolStage.Closed);
+        // An emptied validator has no effective balance any more. Then nothing tells an ejection
+        // from an exit, and the fall of its balance is charged.
+        bool isFault = record.slashed || (!wasAsked && record.effectiveBalance > EJECTION_BALANCE);
+        if (isFault && !known.isCharged) {
+            known.isCharged = true;
+            PRODUCERS.charge(CLUSTERS.clusterOf(poolId), CHARGE, record.slashed ? IProducers.Fault.Slashed : IProducers.Fault.UnaskedExit);
+        }
+        if (before >= PoolStage.Stopped || known.stage < PoolStage.Stopped) return;
+        bool mayHaveLeft = wasAsked && epoch >= record.withdrawableEpoch;
+        PAYROLL.stop(poolId, ITermPay.Reading(balance, epoch, mayHaveLeft, known.isCharged));
+    }
+
+    /// @dev Returns the stage that a record and a balance (gwei) of `epoch` show.
+    function _stageOf(Validator calldata record, uint64 balance, uint256 epoch) private pure returns (PoolStage) {
+        if (record.withdrawableEpoch <= epoch && balance < EMPTY_BALANCE) return PoolStage.Closed;
+        if (record.slashed || record.exitEpoch <= epoch) return PoolStage.Stopped;
+        return record.exitEpoch == BeaconStates.FAR_FUTURE_EPOCH ? PoolStage.Indexed : PoolStage.Exiting;
     }
 }

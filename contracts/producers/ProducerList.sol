@@ -4,27 +4,25 @@ pragma solidity 0.8.37;
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {nonZero} from "../types/NonZero.sol";
 import {IDraws} from "../interfaces/IDraws.sol";
-import {IProducerRegistry} from "../interfaces/IProducerRegistry.sol";
-import {ISeats} from "../interfaces/ISeats.sol";
-import {Members} from "../libraries/Members.sol";
-import {BeaconTime} from "../types/BeaconTime.sol";
+import {IProducers} from "../interfaces/IProducers.sol";
+import {Permutation} from "../libraries/Permutation.sol";
 import {ProducerId} from "../types/Ids.sol";
-import {Addresses, Chain, Parameters} from "../types/Parameters.sol";
+import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 
 /// @title The list of producers that draws walk
-/// @dev Section 7 of the protocol. No open draw notices a change of the list.
-abstract contract ProducerList is IProducerRegistry, ISeats, BeaconTime {
+/// @dev No open draw notices a change of the list, a check-in or a departure.
+abstract contract ProducerList is IProducers {
     using SafeCast for uint256;
 
     struct Record {
-        uint32 registered;
-        uint32 leaving;
-        uint32 seats;
-        uint32 tailEnd;
-        uint128 shares;
-        address owner;
+        // One slot, which is all that a draw reads. The names are those of `Producer`.
+        uint40 registered;
+        uint40 checkedIn;
+        uint40 eligibleFrom;
+        uint40 leftAt;
         uint32 place;
         bool isGone;
+        address owner;
         address operator;
         // The coordinates of the signing key have 48 bytes each. The first 16 of both share a slot.
         uint128 keyXHi;
@@ -34,23 +32,20 @@ abstract contract ProducerList is IProducerRegistry, ISeats, BeaconTime {
         string peerAddress;
     }
 
-    /// @dev `leaving` of a producer that has not left.
-    uint32 internal constant STAYS = type(uint32).max;
-
-    IDraws internal immutable CLUSTERS;
-    uint256 internal immutable JOIN_AGE;
+    IDraws private immutable CLUSTERS;
+    uint256 internal immutable CHECK_IN_LIFE; // seconds
 
     mapping(ProducerId producerId => Record) internal _records;
-    ProducerId[] internal _list;
+    ProducerId[] private _list;
     /// @dev Producers that are gone and still have a place in the list.
     ProducerId[] internal _vacant;
 
-    constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) BeaconTime(chain) {
+    constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) {
         CLUSTERS = IDraws(nonZero(addresses.clusters));
-        JOIN_AGE = parameters.joinAge;
+        CHECK_IN_LIFE = toSeconds(chain, parameters.checkInLife);
     }
 
-    /// @inheritdoc IProducerRegistry
+    /// @inheritdoc IProducers
     function dropPlaces(uint256 most) external {
         uint256 requested = CLUSTERS.oldestRequest();
         if (requested != type(uint256).max) revert DrawIsOpen(requested);
@@ -63,22 +58,20 @@ abstract contract ProducerList is IProducerRegistry, ISeats, BeaconTime {
         }
     }
 
-    /// @inheritdoc ISeats
-    function firstEligible(uint256[] calldata places, uint256 epoch, ProducerId[] calldata barred, uint256 most)
-        external
-        view
-        returns (ProducerId[] memory found)
-    {
-        found = new ProducerId[](most);
+    /// @inheritdoc IProducers
+    function listed() external view returns (uint256) {
+        return _list.length;
+    }
+
+    /// @inheritdoc IProducers
+    function eligible(Walk calldata walk) external view returns (ProducerId[] memory found, uint256 walked) {
+        found = new ProducerId[](walk.most);
         uint256 count = 0;
-        for (uint256 i = 0; i < places.length && count < most; ++i) {
-            ProducerId producerId = _list[places[i]];
+        uint256 side = Permutation.sideOf(walk.listed);
+        for (walked = walk.from; walked < walk.to && count < walk.most; ++walked) {
+            ProducerId producerId = _list[Permutation.numberAt(walk.seed, walked, walk.listed, side)];
             Record storage record = _records[producerId];
-            (uint256 registered, uint256 leaving) = (record.registered, record.leaving);
-            // A producer that left in the epoch of the request can be drawn: leaving after a
-            // request changes nothing.
-            if (registered + JOIN_AGE > epoch || leaving < epoch) continue;
-            if (!Members.has(barred, producerId)) found[count++] = producerId;
+            if (record.eligibleFrom <= walk.timestamp && walk.timestamp < _eligibleUntil(record)) found[count++] = producerId;
         }
         assembly ("memory-safe") {
             // Shorter than it was allocated.
@@ -86,18 +79,30 @@ abstract contract ProducerList is IProducerRegistry, ISeats, BeaconTime {
         }
     }
 
-    /// @inheritdoc ISeats
-    function haveLeft(ProducerId[] calldata producerIds) external view returns (uint256 bits) {
-        for (uint256 i = 0; i < producerIds.length; ++i) {
-            if (_records[producerIds[i]].leaving != STAYS) bits |= 1 << i;
-        }
+    /// @dev Returns the time from which no draw that is requested can take the producer. A producer
+    ///      that left in the block of a request can be drawn: leaving after a request changes nothing.
+    function _eligibleUntil(Record storage record) internal view returns (uint256 until) {
+        (uint256 checkedIn, uint256 leftAt) = (record.checkedIn, record.leftAt);
+        until = checkedIn == 0 ? 0 : checkedIn + CHECK_IN_LIFE;
+        if (leftAt != 0 && leftAt < until) until = leftAt + 1;
     }
 
-    /// @dev Returns a place for a newcomer. A place is vacant only after all draws in which its
-    ///      last producer could be drawn. The newcomer is too young for all draws that are open
-    ///      now. So no draw notices the change.
+    /// @dev Notes a check-in that is newer than the last.
+    function _noteCheckIn(Record storage record, uint256 timestamp) internal {
+        uint256 gapStart = _eligibleUntil(record);
+        if (gapStart <= block.timestamp) {
+            // The record has room for one stretch. An open draw may still need the one before.
+            uint256 requested = CLUSTERS.oldestRequest();
+            if (requested < gapStart) revert DrawIsOpen(requested);
+            if (record.eligibleFrom <= block.timestamp) record.eligibleFrom = uint40(block.timestamp + 1);
+        }
+        record.checkedIn = uint40(timestamp);
+    }
+
+    /// @dev Returns a place for a newcomer. It gets a vacant one only if no open draw can take the
+    ///      producer that had it. The newcomer is too young for all draws that are open now.
     function _takePlace(ProducerId producerId) internal returns (uint32 place) {
-        if (_vacant.length == 0) {
+        if (_vacant.length == 0 || CLUSTERS.oldestRequest() < _eligibleUntil(_records[_vacant[_vacant.length - 1]])) {
             _list.push(producerId);
             return (_list.length - 1).toUint32();
         }

@@ -8,14 +8,14 @@ import {ICdt} from "../interfaces/ICdt.sol";
 import {ICdtStaking} from "../interfaces/ICdtStaking.sol";
 import {IPayroll} from "../interfaces/IPayroll.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
+import {ITermPay} from "../interfaces/ITermPay.sol";
 import {PoolId} from "../types/Ids.sol";
-import {Addresses, Chain, Parameters} from "../types/Parameters.sol";
-import {PaySheets} from "./PaySheets.sol";
+import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
+import {TermPay} from "./TermPay.sol";
 
 /// @title The payroll
-/// @dev Sections 9 and 11 of the protocol. Amounts are bETH shares, so unclaimed pay earns like any
-///      stake.
-contract Payroll is IPayroll, PaySheets {
+/// @dev Amounts are bETH shares, so unclaimed pay earns like any stake.
+contract Payroll is IPayroll, TermPay {
     using SafeCast for uint256;
 
     /// @dev One storage slot.
@@ -26,50 +26,54 @@ contract Payroll is IPayroll, PaySheets {
 
     /// @dev One storage slot.
     struct Accrual {
-        uint112 rest; // shares that could not be shared out: no pool was active, or a few wei were left
-        uint32 lastPaid; // the last count that was paid
-        uint32 activePools;
+        uint104 rest; // shares that could not be shared out: no pool earned, or a few wei were left
+        uint40 weight; // of all pools that earn
         uint40 since; // timestamp up to which `Earnings.cdt` is right
+        uint40 countedAt; // timestamp of the last count's snapshot
+        uint32 lastPaid; // the last count that was paid
     }
 
-    /// @dev Sums of what a pool has earned that was active from the deployment on. One storage
-    ///      slot.
+    /// @dev Sums of what one unit of weight has earned from the deployment on. One storage slot.
     struct Earnings {
         uint128 shares;
         uint128 cdt;
     }
 
-    /// @dev One storage slot. While the pool earns, the sums are those of `Earnings` at its start.
-    ///      Afterwards they are its pay.
+    /// @dev One storage slot. While the pool earns, the sums are those of `Earnings` at the start
+    ///      of its term. Afterwards they are its pay.
     struct Account {
-        uint120 shares;
-        uint120 cdt;
-        bool isActive;
+        uint112 shares;
+        uint112 cdt;
+        uint32 weight; // 0: the pool does not earn
     }
 
     /// @dev One storage slot.
     struct PaidCount {
         uint128 price; // of a part
-        uint40 epoch;
         uint32 previous;
     }
 
     uint256 private constant BASIS_POINTS = 10_000;
+    /// @dev The ETH (wei) in one unit of weight.
+    uint256 private constant UNIT = 0.001 ether;
 
     // Upkeep is paid in parts. One part pays for the proof of one pool (docs/gas.md).
     uint256 private constant SNAPSHOT_AND_LAST_CALL = 40;
     uint256 private constant DRAW = 35;
-    uint256 private constant FILL = 15;
+    uint256 private constant KEY = 50;
+    uint256 private constant DEPOSIT = 50;
+    uint256 private constant REPORT = 25;
+    uint256 private constant TERM = 80;
     uint256 private constant WITHDRAWAL = 35;
 
-    IStakingPool private immutable STAKING_POOL;
+    address private immutable COUNTS;
     ICdt private immutable CDT;
     ICdtStaking private immutable CDT_STAKING;
     uint256 private immutable COMMISSION;
     uint256 private immutable MAX_UPKEEP;
-    uint256 private immutable COUNT_INTERVAL;
+    uint256 private immutable COUNT_INTERVAL; // seconds
     uint256 private immutable CDT_EMISSION;
-    uint256 private immutable NOMINAL_POOLS;
+    uint256 private immutable NOMINAL_WEIGHT;
 
     Funds private _funds;
     Accrual private _accrual;
@@ -81,23 +85,17 @@ contract Payroll is IPayroll, PaySheets {
     mapping(address helper => uint256 shares) private _unclaimed;
 
     constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters)
-        PaySheets(addresses, chain, parameters)
+        TermPay(addresses, chain, parameters)
     {
-        STAKING_POOL = IStakingPool(nonZero(addresses.stakingPool));
+        COUNTS = nonZero(addresses.counts);
         CDT = ICdt(nonZero(addresses.cdt));
         CDT_STAKING = ICdtStaking(nonZero(addresses.cdtStaking));
         COMMISSION = parameters.commission;
         MAX_UPKEEP = parameters.maxUpkeep;
-        COUNT_INTERVAL = parameters.countInterval;
+        COUNT_INTERVAL = toSeconds(chain, parameters.countInterval);
         CDT_EMISSION = parameters.cdtEmission;
-        NOMINAL_POOLS = parameters.nominalPools;
-        _counts[0].epoch = uint40(_epoch());
-        _accrual.since = uint40(block.timestamp);
-    }
-
-    modifier only(address caller) {
-        if (msg.sender != caller) revert NotAllowed(msg.sender);
-        _;
+        NOMINAL_WEIGHT = uint256(parameters.nominalPools) * parameters.poolMax / UNIT;
+        (_accrual.since, _accrual.countedAt) = (uint40(block.timestamp), uint40(block.timestamp));
     }
 
     // Upkeep
@@ -120,15 +118,15 @@ contract Payroll is IPayroll, PaySheets {
     }
 
     /// @inheritdoc IPayroll
-    function proved(uint256 snapshotId, address prover, uint256 pools) external only(address(COUNTS)) {
+    function proved(uint256 snapshotId, address prover, uint256 pools) external only(COUNTS) {
         _proven[snapshotId][prover] += pools;
     }
 
     /// @inheritdoc IPayroll
     function did(Upkeep upkeep, address helper) external {
         bool isPools = msg.sender == address(POOLS) || msg.sender == address(POOL_WITHDRAWALS);
-        if (!isPools && msg.sender != CLUSTERS) revert NotAllowed(msg.sender);
-        uint256 parts = upkeep == Upkeep.Draw ? DRAW : upkeep == Upkeep.Fill ? FILL : WITHDRAWAL;
+        if (!isPools && msg.sender != address(CLUSTERS) && msg.sender != CEREMONIES) revert NotAllowed(msg.sender);
+        uint256 parts = [DRAW, KEY, DEPOSIT, REPORT, TERM, WITHDRAWAL][uint256(upkeep)];
         uint256 available = _funds.upkeep;
         uint256 shares = Math.min(parts * _counts[_accrual.lastPaid].price, available);
         if (shares == 0) return;
@@ -139,43 +137,26 @@ contract Payroll is IPayroll, PaySheets {
     // The fee
 
     /// @inheritdoc IPayroll
-    function book(Count calldata count) external only(address(COUNTS)) {
+    function book(Count calldata count) external only(COUNTS) {
         (Funds memory funds, Accrual memory accrual) = (_funds, _accrual);
         uint256 fee = STAKING_POOL.sharesOf(address(this)) - funds.booked;
         // If nobody has locked CDT, pools get that part too. Otherwise it would grow, and wait for
         // the first who locks a little.
         uint256 lockers = CDT_STAKING.coinSeconds() == 0 ? 0 : fee - fee * COMMISSION / BASIS_POINTS;
         uint256 upkeep = fee * MAX_UPKEEP / BASIS_POINTS;
+        // The count is paid before its own fee is added. So its maker knows the price beforehand.
+        uint256 left = accrual.rest + fee - lockers - upkeep + _payCount(funds, accrual, count);
         funds.booked += uint128(fee - lockers);
         funds.upkeep += uint128(upkeep);
-        uint256 left = accrual.rest + fee - lockers - upkeep + _payCount(funds, accrual, count);
 
-        uint256 eachPool = accrual.activePools == 0 ? 0 : left / accrual.activePools;
-        accrual.rest = (left - eachPool * accrual.activePools).toUint112();
+        uint256 eachUnit = accrual.weight == 0 ? 0 : left / accrual.weight;
+        accrual.rest = (left - eachUnit * accrual.weight).toUint104();
         (_funds, _accrual) = (funds, accrual);
-        _earnings.shares += uint128(eachPool);
-        emit FeeShared(count.snapshotId, fee, lockers, eachPool);
+        _earnings.shares += uint128(eachUnit);
+        emit FeeShared(count.snapshotId, fee, lockers, eachUnit * accrual.weight);
         if (lockers == 0) return;
         STAKING_POOL.transferShares(address(CDT_STAKING), lockers);
         CDT_STAKING.receiveFee();
-    }
-
-    // Pools
-
-    /// @inheritdoc IPayroll
-    function start(PoolId poolId) external only(address(POOLS)) {
-        Earnings memory now_ = _accrue();
-        ++_accrual.activePools;
-        _accounts[poolId] = Account({shares: uint120(now_.shares), cdt: uint120(now_.cdt), isActive: true});
-    }
-
-    /// @inheritdoc IPayroll
-    function stop(PoolId poolId) external only(address(POOLS)) {
-        _accrue();
-        --_accrual.activePools;
-        (uint256 shares, uint256 cdt) = earned(poolId);
-        _accounts[poolId] = Account({shares: uint120(shares), cdt: uint120(cdt), isActive: false});
-        _noteEnd(poolId);
     }
 
     // The end
@@ -184,7 +165,7 @@ contract Payroll is IPayroll, PaySheets {
     function burnUnpaid(PoolId[] calldata poolIds) external returns (uint256 shares) {
         if (!STAKING_POOL.isEnded()) revert IStakingPool.NotWoundDown();
         for (uint256 i = 0; i < poolIds.length; ++i) {
-            (uint256 earned_,) = _release(poolIds[i]);
+            (uint256 earned_,) = _release(poolIds[i], 0);
             _giveBack(earned_);
         }
         _giveBack(_funds.upkeep + _accrual.rest);
@@ -195,12 +176,12 @@ contract Payroll is IPayroll, PaySheets {
 
     // Questions
 
-    /// @inheritdoc IPayroll
+    /// @inheritdoc ITermPay
     function earned(PoolId poolId) public view returns (uint256 shares, uint256 cdt) {
         Account memory account = _accounts[poolId];
-        if (!account.isActive) return (account.shares, account.cdt);
-        Earnings memory now_ = _earningsNow(_accrual);
-        return (now_.shares - account.shares, now_.cdt - account.cdt);
+        if (account.weight == 0) return (account.shares, account.cdt);
+        Earnings memory now_ = _earningsNow();
+        return (uint256(now_.shares - account.shares) * account.weight, uint256(now_.cdt - account.cdt) * account.weight);
     }
 
     /// @inheritdoc IPayroll
@@ -222,31 +203,40 @@ contract Payroll is IPayroll, PaySheets {
     }
 
     /// @inheritdoc IPayroll
-    function activePools() external view returns (uint256) {
-        return _accrual.activePools;
+    function earningEther() external view returns (uint256) {
+        return _accrual.weight * UNIT;
     }
 
     /// @inheritdoc IPayroll
-    function priceAt(uint256 epoch, uint256 provenPools) external view returns (uint256) {
-        return _price(_funds, _accrual, epoch, provenPools + SNAPSHOT_AND_LAST_CALL);
+    function priceAt(uint256 timestamp, uint256 provenPools) external view returns (uint256) {
+        return _price(_funds, _accrual, timestamp, provenPools + SNAPSHOT_AND_LAST_CALL);
     }
 
-    // Pay sheets
+    // Terms
 
-    /// @inheritdoc PaySheets
-    function _release(PoolId poolId) internal override returns (uint256 shares, uint256 cdt) {
+    /// @inheritdoc TermPay
+    function _release(PoolId poolId, uint256 weight) internal override returns (uint256 shares, uint256 cdt) {
         (shares, cdt) = earned(poolId);
-        Account storage account = _accounts[poolId];
-        if (!account.isActive) delete _accounts[poolId];
-        else (account.shares, account.cdt) = (uint120(account.shares + shares), uint120(account.cdt + cdt));
+        // The CDT so far is stored before the weight of all pools changes.
+        Earnings memory now_ = _earningsNow();
+        _earnings = now_;
+        uint32 units = (weight * 1 gwei / UNIT).toUint32();
+        (_accrual.since, _accrual.weight) = (uint40(block.timestamp), _accrual.weight - _accounts[poolId].weight + units);
+        if (units == 0) delete _accounts[poolId];
+        else _accounts[poolId] = Account({shares: uint256(now_.shares).toUint112(), cdt: uint256(now_.cdt).toUint112(), weight: units});
     }
 
-    /// @inheritdoc PaySheets
+    /// @inheritdoc TermPay
+    function _hold(PoolId poolId, uint256 shares, uint256 cdt) internal override {
+        _accounts[poolId] = Account({shares: shares.toUint112(), cdt: cdt.toUint112(), weight: 0});
+    }
+
+    /// @inheritdoc TermPay
     function _giveBack(uint256 shares) internal override {
         _funds.booked -= uint128(shares);
     }
 
-    /// @inheritdoc PaySheets
+    /// @inheritdoc TermPay
     function _payOut(address to, uint256 shares, uint256 cdt) internal override {
         _funds.booked -= uint128(shares);
         CDT.mint(to, cdt);
@@ -255,39 +245,33 @@ contract Payroll is IPayroll, PaySheets {
 
     // Internals
 
-    /// @dev Returns the price of one part. It is 0 until `COUNT_INTERVAL` after the last paid
-    ///      count. Then it rises for another `COUNT_INTERVAL`.
-    function _price(Funds memory funds, Accrual memory accrual, uint256 epoch, uint256 parts) private view returns (uint256) {
-        uint256 late = Math.saturatingSub(epoch, _counts[accrual.lastPaid].epoch + COUNT_INTERVAL);
+    /// @dev Returns the price of one part. It is 0 until `COUNT_INTERVAL` after the last count, paid
+    ///      or not. Then it rises for another `COUNT_INTERVAL`.
+    function _price(Funds memory funds, Accrual memory accrual, uint256 timestamp, uint256 parts) private view returns (uint256) {
+        uint256 late = Math.saturatingSub(timestamp, accrual.countedAt + COUNT_INTERVAL);
         return funds.upkeep * Math.min(late, COUNT_INTERVAL) / COUNT_INTERVAL / parts;
     }
 
-    /// @dev Returns the shares that upkeep does not need. They go to the pools little by little:
-    ///      some counts bring no fee, and have to be paid too.
+    /// @dev Returns the shares that upkeep does not need. They go to the pools by a quarter in each
+    ///      `COUNT_INTERVAL`: some counts bring no fee, and have to be paid too.
     function _payCount(Funds memory funds, Accrual memory accrual, Count calldata count) private returns (uint256 spare) {
         uint256 parts = count.proven + count.provenBefore + SNAPSHOT_AND_LAST_CALL;
-        uint256 price = _price(funds, accrual, count.epoch, parts);
-        if (price == 0) return 0;
-        _unclaimed[count.prover] += price * (count.proven + SNAPSHOT_AND_LAST_CALL);
-        _counts[count.snapshotId] = PaidCount({price: uint128(price), epoch: uint40(count.epoch), previous: accrual.lastPaid});
-        accrual.lastPaid = uint32(count.snapshotId);
-        funds.upkeep -= uint128(price * parts);
-        spare = funds.upkeep / 4;
+        uint256 price = _price(funds, accrual, count.timestamp, parts);
+        if (price > 0) {
+            _unclaimed[count.prover] += price * (count.proven + SNAPSHOT_AND_LAST_CALL);
+            _counts[count.snapshotId] = PaidCount({price: uint128(price), previous: accrual.lastPaid});
+            accrual.lastPaid = uint32(count.snapshotId);
+            funds.upkeep -= uint128(price * parts);
+            emit CountPaid(count.snapshotId, price, parts);
+        }
+        spare = funds.upkeep * Math.min(count.timestamp - accrual.countedAt, COUNT_INTERVAL) / COUNT_INTERVAL / 4;
         funds.upkeep -= uint128(spare);
-        emit CountPaid(count.snapshotId, price, parts);
+        accrual.countedAt = uint40(count.timestamp);
     }
 
-    /// @dev Stores the CDT that pools have earned until now. Call it before the number of active
-    ///      pools changes.
-    function _accrue() private returns (Earnings memory now_) {
-        now_ = _earningsNow(_accrual);
-        _earnings = now_;
-        _accrual.since = uint40(block.timestamp);
-    }
-
-    function _earningsNow(Accrual memory accrual) private view returns (Earnings memory now_) {
+    function _earningsNow() private view returns (Earnings memory now_) {
         now_ = _earnings;
-        uint256 sharers = Math.max(accrual.activePools, NOMINAL_POOLS);
-        now_.cdt += uint128(CDT_EMISSION * (block.timestamp - accrual.since) / 365 days / sharers);
+        uint256 sharers = Math.max(_accrual.weight, NOMINAL_WEIGHT);
+        now_.cdt += uint128(CDT_EMISSION * (block.timestamp - _accrual.since) / 365 days / sharers);
     }
 }

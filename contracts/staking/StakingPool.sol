@@ -6,14 +6,15 @@ import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {IDepositContract} from "../interfaces/IDepositContract.sol";
 import {DepositData} from "../libraries/DepositData.sol";
 import {nonZero} from "../types/NonZero.sol";
+import {IProducers} from "../interfaces/IProducers.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
 import {IWithdrawalQueue} from "../interfaces/IWithdrawalQueue.sol";
 import {WithdrawalRequests} from "../libraries/WithdrawalRequests.sol";
 import {BondEther} from "../tokens/BondEther.sol";
-import {Addresses, Chain, Parameters} from "../types/Parameters.sol";
+import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 
 /// @title Deposits, and the book of all ETH
-/// @dev Sections 4 and 5 of the protocol. At any moment `pot + reserve = paid in - paid out +
+/// @dev At any moment `pot + reserve = paid in - paid out +
 ///      booked profit`. So one stored number, the booked profit, is enough to tell what was paid
 ///      in. ETH leaves this contract to contracts alone that call nobody back: the deposit
 ///      contract, the queue, the system contract of EIP-7002, and at the end `WindDown`.
@@ -23,32 +24,33 @@ contract StakingPool is BondEther {
 
     /// @dev One storage slot.
     struct Status {
-        int128 booked; // wei, the profit at the last completed count
-        uint40 countedEpoch; // of its snapshot
-        uint24 sparePools; // proven, and not filled
+        int104 booked; // wei, the profit at the last completed count
+        uint96 setAside; // wei for pools that were requested and have not deposited
+        uint40 countedAt; // timestamp of the last completed count's snapshot
+        bool isInDoubt;
         bool isEnded;
     }
 
     uint256 private constant BASIS_POINTS = 10_000;
-    uint256 private constant FIRST_DEPOSIT = 1 ether;
-    /// @dev With the first ETH, what a validator needs to become active.
-    uint256 private constant LEAST_FILLING = 31 ether;
+    /// @dev What a validator needs to become active: MIN_ACTIVATION_BALANCE.
+    uint256 private constant LEAST_POOL = 32 ether;
+    /// @dev A new pool needs this part of the pot. So a growing network makes ever larger pools.
+    uint256 private constant POOL_DIVISOR = 8;
 
     IDepositContract private immutable DEPOSIT_CONTRACT;
+    IProducers private immutable PRODUCERS;
     address private immutable POOLS;
     address private immutable COUNTS;
     address private immutable POOL_WITHDRAWALS;
-    address private immutable PRODUCERS;
     address private immutable PAYROLL;
     address private immutable WIND_DOWN;
     uint256 private immutable MIN_DEPOSIT;
     uint256 private immutable MIN_REQUEST;
-    uint256 private immutable MAX_IDLE;
-    uint256 private immutable MAX_IDLE_SHARE;
+    uint256 private immutable MAX_LEVERAGE;
     uint256 private immutable POOL_MAX;
-    uint256 private immutable STALE_AFTER;
-    uint256 private immutable FILL_WAIT; // seconds
+    uint256 private immutable STALE_AFTER; // seconds
     uint256 private immutable FEE;
+    uint256 private immutable EXIT_FEE;
 
     Status private _status;
 
@@ -62,18 +64,17 @@ contract StakingPool is BondEther {
         POOLS = nonZero(addresses.pools);
         COUNTS = nonZero(addresses.counts);
         POOL_WITHDRAWALS = nonZero(addresses.poolWithdrawals);
-        PRODUCERS = nonZero(addresses.producers);
+        PRODUCERS = IProducers(nonZero(addresses.producers));
         PAYROLL = nonZero(addresses.payroll);
         WIND_DOWN = nonZero(addresses.windDown);
         MIN_DEPOSIT = parameters.minDeposit;
         MIN_REQUEST = parameters.minRequest;
-        MAX_IDLE = parameters.maxIdle;
-        MAX_IDLE_SHARE = parameters.maxIdleShare;
+        MAX_LEVERAGE = parameters.maxLeverage;
         POOL_MAX = parameters.poolMax;
-        STALE_AFTER = parameters.staleAfter;
-        FILL_WAIT = parameters.fillWait * SECONDS_PER_EPOCH;
+        STALE_AFTER = toSeconds(chain, parameters.staleAfter);
         FEE = parameters.fee;
-        _status.countedEpoch = uint40(_epoch());
+        EXIT_FEE = parameters.exitFee;
+        _status.countedAt = uint40(block.timestamp);
     }
 
     modifier only(address caller) {
@@ -94,12 +95,28 @@ contract StakingPool is BondEther {
 
     /// @inheritdoc IStakingPool
     function freeEther() public view returns (int256) {
-        return _free(_potNow(), address(this).balance);
+        Requests memory requests = _requests;
+        // Open requests cost the lower of two sums: their values when requested, and now.
+        uint256 owed = Math.min(requests.asked, _lessExitFee(_potNow(), requests.shares));
+        return int256(address(this).balance) - int256(owed + _status.setAside);
+    }
+
+    /// @inheritdoc IStakingPool
+    function setAsideEther() external view returns (uint256) {
+        return _status.setAside;
+    }
+
+    /// @inheritdoc IStakingPool
+    function leastPool() public view returns (uint256) {
+        Pot memory pot = _potNow();
+        uint256 staying = _valueOf(pot, pot.shares - _requests.shares);
+        return Math.min(Math.max(staying / POOL_DIVISOR, LEAST_POOL), POOL_MAX) / 1 gwei * 1 gwei;
     }
 
     /// @inheritdoc IStakingPool
     function room() external view returns (uint256) {
-        return _status.isEnded || !_isCurrent(_status) ? 0 : _room(_potNow(), _status, address(this).balance);
+        Status memory status = _status;
+        return status.isEnded || status.isInDoubt || _isStale(status) ? 0 : _room(_potNow());
     }
 
     /// @inheritdoc IStakingPool
@@ -108,8 +125,13 @@ contract StakingPool is BondEther {
     }
 
     /// @inheritdoc IStakingPool
-    function countedEpoch() external view returns (uint256) {
-        return _status.countedEpoch;
+    function countedAt() external view returns (uint256) {
+        return _status.countedAt;
+    }
+
+    /// @inheritdoc IStakingPool
+    function isInDoubt() external view returns (bool) {
+        return _status.isInDoubt;
     }
 
     /// @inheritdoc IStakingPool
@@ -121,9 +143,13 @@ contract StakingPool is BondEther {
     function moment() external view returns (Moment memory) {
         return Moment({
             balance: address(this).balance.toUint128(),
-            paidIn: (int256(uint256(_pot.pooled) + _reserve.amount) - _status.booked).toInt128(),
-            lastRequestId: _requests.lastId
+            paidIn: (int256(uint256(_pot.pooled) + _reserve.amount) - _status.booked).toInt128()
         });
+    }
+
+    /// @inheritdoc IStakingPool
+    function lastRequestId() external view returns (uint256) {
+        return _requests.lastId;
     }
 
     // Deposits
@@ -139,22 +165,18 @@ contract StakingPool is BondEther {
     }
 
     /// @inheritdoc IStakingPool
-    function bond() external payable only(PRODUCERS) returns (uint256 shares) {
-        Status memory status = _status;
-        _checkCurrent(status);
+    function bond() external payable only(address(PRODUCERS)) returns (uint256 shares) {
+        _checkCurrent();
         return _buy(_potNow(), msg.sender);
     }
 
     /// @inheritdoc IStakingPool
     function charge(uint256 amount, uint256 most) external returns (uint256 shares) {
-        if (msg.sender != PRODUCERS && msg.sender != PAYROLL) revert NotAllowed(msg.sender);
+        if (msg.sender != address(PRODUCERS) && msg.sender != PAYROLL) revert NotAllowed(msg.sender);
         (Pot memory pot, Reserve memory held) = _accrued();
         shares = Math.min(most, Math.mulDiv(amount, pot.shares, Math.max(pot.pooled, 1), Math.Rounding.Ceil));
         if (shares == 0) return 0;
-        _take(msg.sender, shares);
-        emit Transfer(msg.sender, address(0), _valueOf(pot, shares));
-        emit SharesTransferred(msg.sender, address(0), shares);
-        _burnShares(pot, held, shares, 0);
+        _burnFrom(pot, held, msg.sender, shares);
         (_pot, _reserve) = (pot, held);
     }
 
@@ -169,7 +191,7 @@ contract StakingPool is BondEther {
     {
         Pot memory pot = _potNow();
         ask.shares = Math.min(sharesOf(owner), _sharesFor(pot, amount, Math.Rounding.Ceil));
-        ask.value = _valueOf(pot, ask.shares);
+        ask.value = _lessExitFee(pot, ask.shares);
         if (ask.value < MIN_REQUEST) revert RequestTooSmall(MIN_REQUEST, ask.value);
         _take(owner, ask.shares);
         Requests memory requests = _requests;
@@ -177,9 +199,8 @@ contract StakingPool is BondEther {
         requests.shares = (requests.shares + ask.shares).toUint112();
         requests.asked = (requests.asked + ask.value).toUint96();
         _requests = requests;
-        emit Transfer(owner, WITHDRAWAL_QUEUE, ask.value);
+        emit Transfer(owner, WITHDRAWAL_QUEUE, _valueOf(pot, ask.shares));
         emit SharesTransferred(owner, WITHDRAWAL_QUEUE, ask.shares);
-        _touch(pot, address(this).balance);
     }
 
     /// @inheritdoc IStakingPool
@@ -192,7 +213,7 @@ contract StakingPool is BondEther {
         (Pot memory pot, Reserve memory held) = _accrued();
         Requests memory requests = _requests;
         payments = new uint256[](asks.length);
-        uint256 available = address(this).balance;
+        uint256 available = address(this).balance - _status.setAside;
         uint256 count = 0;
         while (count < asks.length && available > 0 && rest.shares == 0) {
             (uint256 payment, Ask memory left) = _payment(pot, asks[count], available);
@@ -211,15 +232,14 @@ contract StakingPool is BondEther {
         }
         _requests = requests;
         _setRate(pot, held);
-        uint256 sum = address(this).balance - available;
-        _touch(pot, available);
+        uint256 sum = address(this).balance - _status.setAside - available;
         IWithdrawalQueue(WITHDRAWAL_QUEUE).receivePayments{value: sum}();
     }
 
     // Counts
 
     /// @inheritdoc IStakingPool
-    function book(int256 profit, uint256 doubt, uint256 epoch) external only(COUNTS) whileOpen returns (uint256 beyond) {
+    function book(int256 profit, uint256 proven, uint256 timestamp, bool isDoubted) external only(COUNTS) whileOpen {
         (Pot memory pot, Reserve memory held) = _accrued();
         Status memory status = _status;
         int256 change = profit - status.booked;
@@ -228,56 +248,45 @@ contract StakingPool is BondEther {
             // Never more than there is: payments since the snapshot may have taken some, and a
             // count must not fail.
             uint256 loss = Math.min(uint256(-change), uint256(pot.pooled) + held.amount);
-            uint256 covered = Math.min(loss, held.amount);
-            held.amount -= uint88(covered);
-            pot.pooled -= uint128(loss - covered);
+            _bear(pot, held, loss);
             change = -int256(loss);
         } else {
-            uint256 gain = Math.saturatingSub(uint256(change), doubt);
-            change = int256(gain);
-            if (_isWorthSomething(pot)) fee = gain * FEE / BASIS_POINTS;
+            if (_isWorthSomething(pot)) fee = uint256(change) * FEE / BASIS_POINTS;
             if (fee > 0) _mintShares(pot, PAYROLL, fee);
-            held.amount = (held.amount + gain - fee).toUint88();
+            held.amount = (held.amount + uint256(change) - fee).toUint88();
         }
-        status.booked = (status.booked + change).toInt128();
-        status.countedEpoch = uint40(epoch);
+        status.booked = (status.booked + change).toInt104();
+        (status.countedAt, status.isInDoubt) = (uint40(timestamp), isDoubted);
         _status = status;
+        held.proven = uint40(proven / 1 ether);
         _setRate(pot, held);
-        _touch(pot, address(this).balance);
         emit ProfitBooked(change, fee, pot.pooled, held.amount, pot.shares);
-        return profit > status.booked ? uint256(profit - status.booked) : 0;
     }
 
     // Pools
 
     /// @inheritdoc IStakingPool
-    function depositFirst(bytes calldata publicKey, bytes calldata signature) external only(POOLS) whileOpen {
-        int256 free = freeEther();
-        if (free < int256(FIRST_DEPOSIT)) revert NotEnoughFreeEther(FIRST_DEPOSIT, free);
-        _depositToBeacon(publicKey, signature, FIRST_DEPOSIT);
-    }
-
-    /// @inheritdoc IStakingPool
-    function fill(bytes calldata publicKey, uint256 least) external only(POOLS) whileOpen returns (uint256 amount) {
-        Pot memory pot = _potNow();
-        _touch(pot, address(this).balance);
-        int256 free = _free(pot, address(this).balance);
-        if (free < int256(POOL_MAX)) {
-            least = Math.max(least, LEAST_FILLING);
-            if (free < int256(least)) revert NotEnoughFreeEther(least, free);
-            uint256 since = _reserve.idleSince;
-            if (since + FILL_WAIT > block.timestamp) revert NotFreeForLong(since, block.timestamp - FILL_WAIT);
-        }
-        amount = Math.min(uint256(free), POOL_MAX - FIRST_DEPOSIT);
+    function setAside() external only(POOLS) returns (uint256 amount) {
+        _checkCurrent();
+        (int256 free, uint256 least) = (freeEther(), leastPool());
+        if (free < int256(least)) revert NotEnoughFreeEther(least, free);
+        amount = Math.min(uint256(free), POOL_MAX);
         amount -= amount % 1 gwei;
-        // The beacon chain does not look at the signature of a top-up. The point at infinity is a
-        // well-formed one.
-        _depositToBeacon(publicKey, abi.encodePacked(bytes1(0xc0), new bytes(95)), amount);
+        _status.setAside += uint96(amount);
     }
 
     /// @inheritdoc IStakingPool
-    function setSparePools(uint256 count) external only(POOLS) {
-        _status.sparePools = uint24(count);
+    function release(uint256 amount) external only(POOLS) {
+        _status.setAside -= uint96(amount);
+    }
+
+    /// @inheritdoc IStakingPool
+    function depositToBeacon(bytes calldata publicKey, bytes calldata signature, uint256 amount) external only(POOLS) {
+        _checkCurrent();
+        _status.setAside -= uint96(amount);
+        bytes32 credentials = withdrawalCredentials();
+        bytes32 root = DepositData.dataRoot(DepositData.pubkeyRoot(publicKey), credentials, uint64(amount / 1 gwei), signature);
+        DEPOSIT_CONTRACT.deposit{value: amount}(publicKey, abi.encodePacked(credentials), signature, root);
     }
 
     /// @inheritdoc IStakingPool
@@ -292,7 +301,7 @@ contract StakingPool is BondEther {
         (Pot memory pot, Reserve memory held) = _accrued();
         held.rate = 0;
         (_pot, _reserve) = (pot, held);
-        _status.isEnded = true;
+        (_status.isEnded, _status.isInDoubt) = (true, false);
     }
 
     /// @inheritdoc IStakingPool
@@ -328,11 +337,10 @@ contract StakingPool is BondEther {
     function _deposit(address receiver) private returns (uint256 shares) {
         if (receiver == address(0) || receiver == WITHDRAWAL_QUEUE) revert ERC20InvalidReceiver(receiver);
         if (msg.value < MIN_DEPOSIT) revert DepositTooSmall(MIN_DEPOSIT, msg.value);
-        Status memory status = _status;
-        _checkCurrent(status);
+        _checkCurrent();
         Pot memory pot = _potNow();
-        uint256 most = _room(pot, status, address(this).balance - msg.value);
-        if (msg.value > most) revert TooMuchIdle(most, msg.value);
+        uint256 most = _room(pot);
+        if (msg.value > most) revert NoRoom(most, msg.value);
         return _buy(pot, receiver);
     }
 
@@ -340,55 +348,61 @@ contract StakingPool is BondEther {
         uint256 flowed = pot.pooled - _pot.pooled;
         shares = _mintShares(pot, receiver, msg.value);
         emit Deposited(msg.sender, receiver, msg.value, shares);
-        _touch(pot, address(this).balance);
         // What has flowed out of the reserve is written with the reserve.
         pot.pooled -= uint128(flowed);
         _pot = pot;
     }
 
-    function _checkCurrent(Status memory status) private view {
+    /// @dev Takes a loss (wei) from the reserve, then from all bonds alike, and only then from all
+    ///      holders. The shares of bonds burn at the price before the loss.
+    function _bear(Pot memory pot, Reserve memory held, uint256 loss) private {
+        if (loss > held.amount) {
+            uint256 needed = _sharesFor(pot, loss - held.amount, Math.Rounding.Ceil);
+            uint256 shares = PRODUCERS.bearLoss(needed);
+            if (shares > 0) _burnFrom(pot, held, address(PRODUCERS), shares);
+        }
+        uint256 covered = Math.min(loss, held.amount);
+        held.amount -= uint88(covered);
+        pot.pooled -= uint128(loss - covered);
+    }
+
+    /// @dev Burns shares of an account. Their value goes into the reserve.
+    function _burnFrom(Pot memory pot, Reserve memory held, address account, uint256 shares) private {
+        _take(account, shares);
+        emit Transfer(account, address(0), _valueOf(pot, shares));
+        emit SharesTransferred(account, address(0), shares);
+        _burnShares(pot, held, shares, 0);
+    }
+
+    /// @dev Reverts unless everybody can know what a share is worth.
+    function _checkCurrent() private view {
+        Status memory status = _status;
         if (status.isEnded) revert WoundDown();
-        if (!_isCurrent(status)) revert PriceOutOfDate(status.countedEpoch, _epoch());
+        if (status.isInDoubt) revert PriceInDoubt();
+        if (_isStale(status)) revert PriceOutOfDate(status.countedAt, block.timestamp);
     }
 
-    function _isCurrent(Status memory status) private view returns (bool) {
-        return _epoch() <= status.countedEpoch + STALE_AFTER;
+    function _isStale(Status memory status) private view returns (bool) {
+        return block.timestamp > status.countedAt + STALE_AFTER;
     }
 
-    /// @dev Returns the wei that may be deposited: what may lie idle and what spare pools can take,
-    ///      less what is free already.
-    function _room(Pot memory pot, Status memory status, uint256 balance) private view returns (uint256) {
-        uint256 idle = Math.max(MAX_IDLE, pot.pooled * MAX_IDLE_SHARE / BASIS_POINTS);
-        int256 left = int256(idle + status.sparePools * POOL_MAX) - _free(pot, balance);
-        return left > 0 ? uint256(left) : 0;
+    /// @dev Returns the wei by which the pot may grow.
+    function _room(Pot memory pot) private view returns (uint256) {
+        return Math.saturatingSub(_valueOf(pot, PRODUCERS.stayingBonds()) * MAX_LEVERAGE, pot.pooled);
     }
 
-    /// @dev Open requests cost the lower of two sums: their values when requested, and now.
-    function _free(Pot memory pot, uint256 balance) private view returns (int256) {
-        Requests memory requests = _requests;
-        return int256(balance) - int256(Math.min(requests.asked, _valueOf(pot, requests.shares)));
-    }
-
-    /// @dev Notes since when enough ETH for a validator is free.
-    function _touch(Pot memory pot, uint256 balance) private {
-        bool isIdle = _free(pot, balance) >= int256(LEAST_FILLING);
-        if (isIdle != (_reserve.idleSince != 0)) _reserve.idleSince = isIdle ? uint40(block.timestamp) : 0;
+    /// @dev Returns the wei that a withdrawal of shares brings now. The exit fee goes into the
+    ///      reserve when the shares burn.
+    function _lessExitFee(Pot memory pot, uint256 shares) private view returns (uint256) {
+        return _valueOf(pot, shares) * (BASIS_POINTS - EXIT_FEE) / BASIS_POINTS;
     }
 
     /// @dev Returns what a request gets out of `available` wei, and what it still asks for.
-    function _payment(Pot memory pot, Ask calldata ask, uint256 available) private pure returns (uint256, Ask memory left) {
-        uint256 due = Math.min(ask.value, _valueOf(pot, ask.shares));
+    function _payment(Pot memory pot, Ask calldata ask, uint256 available) private view returns (uint256, Ask memory left) {
+        uint256 due = Math.min(ask.value, _lessExitFee(pot, ask.shares));
         if (due <= available) return (due, left);
         left.shares = ask.shares - Math.mulDiv(ask.shares, available, due, Math.Rounding.Ceil);
         if (left.shares > 0) left.value = ask.value - Math.mulDiv(ask.value, available, due, Math.Rounding.Ceil);
         return (available, left);
-    }
-
-    function _depositToBeacon(bytes calldata publicKey, bytes memory signature, uint256 amount) private {
-        bytes32 credentials = withdrawalCredentials();
-        bytes32 root = DepositData.dataRoot(DepositData.pubkeyRoot(publicKey), credentials, uint64(amount / 1 gwei), signature);
-        emit BeaconDeposit(publicKey, amount);
-        DEPOSIT_CONTRACT.deposit{value: amount}(publicKey, abi.encodePacked(credentials), signature, root);
-        _touch(_potNow(), address(this).balance);
     }
 }

@@ -3,33 +3,39 @@ pragma solidity 0.8.37;
 
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {nonZero} from "../types/NonZero.sol";
+import {ICounts} from "../interfaces/ICounts.sol";
 import {IPools} from "../interfaces/IPools.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
 import {IWindDown} from "../interfaces/IWindDown.sol";
-import {BeaconTime} from "../types/BeaconTime.sol";
-import {Addresses, Chain, Parameters} from "../types/Parameters.sol";
+import {IWithdrawalQueue} from "../interfaces/IWithdrawalQueue.sol";
+import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 
 /// @title The end of the network
-/// @dev Section 14 of the protocol. The owner of a part of all shares gets that part of all ETH
-///      that ever arrives.
-contract WindDown is BeaconTime, IWindDown {
-    /// @dev Before the first pool is filled counts earn nobody anything, so months may lie between
+/// @dev The owner of a part of all shares gets that part of all ETH that ever arrives.
+contract WindDown is IWindDown {
+    /// @dev Before the first pool deposits, counts earn nobody anything, so months may lie between
     ///      them. Then the end takes this many times as long: a year on mainnet.
     uint256 private constant WITHOUT_POOLS = 13;
 
     IStakingPool private immutable STAKING_POOL;
     IPools private immutable POOLS;
-    uint256 private immutable WIND_DOWN_AFTER;
+    ICounts private immutable COUNTS;
+    IWithdrawalQueue private immutable WITHDRAWAL_QUEUE;
+    uint256 private immutable WIND_DOWN_AFTER; // seconds
+    uint256 private immutable UNPAID_AFTER; // seconds
 
     /// @dev Wei that have arrived here so far.
     uint256 private _arrivals;
     mapping(address owner => uint256 shares) private _surrendered;
     mapping(address owner => uint256 amount) private _paid;
 
-    constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) BeaconTime(chain) {
+    constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) {
         STAKING_POOL = IStakingPool(nonZero(addresses.stakingPool));
         POOLS = IPools(nonZero(addresses.pools));
-        WIND_DOWN_AFTER = parameters.windDownAfter;
+        COUNTS = ICounts(nonZero(addresses.counts));
+        WITHDRAWAL_QUEUE = IWithdrawalQueue(nonZero(addresses.withdrawalQueue));
+        WIND_DOWN_AFTER = toSeconds(chain, parameters.windDownAfter);
+        UNPAID_AFTER = toSeconds(chain, parameters.unpaidAfter);
     }
 
     /// @notice Takes the ETH of the staking pool.
@@ -39,11 +45,9 @@ contract WindDown is BeaconTime, IWindDown {
 
     /// @inheritdoc IWindDown
     function declare() external {
-        uint256 filled = POOLS.firstFilledEpoch();
-        uint256 wait = filled == 0 ? WITHOUT_POOLS * WIND_DOWN_AFTER : WIND_DOWN_AFTER;
-        uint256 from = Math.max(filled, STAKING_POOL.countedEpoch()) + wait;
-        if (_epoch() < from) revert TooEarly(from, _epoch());
-        emit Declared(_epoch());
+        uint256 from = declarableFrom();
+        if (block.timestamp < from) revert TooEarly(from, block.timestamp);
+        emit Declared();
         STAKING_POOL.end();
     }
 
@@ -56,6 +60,15 @@ contract WindDown is BeaconTime, IWindDown {
         emit Redeemed(msg.sender, amount);
         (bool isTaken,) = msg.sender.call{value: amount}("");
         if (!isTaken) revert PaymentRefused(msg.sender, amount);
+    }
+
+    /// @inheritdoc IWindDown
+    function declarableFrom() public view returns (uint256 timestamp) {
+        uint256 firstDeposit = POOLS.firstDepositAt();
+        uint256 wait = firstDeposit == 0 ? WITHOUT_POOLS * WIND_DOWN_AFTER : WIND_DOWN_AFTER;
+        timestamp = Math.max(firstDeposit, STAKING_POOL.countedAt()) + wait;
+        uint256 requested = WITHDRAWAL_QUEUE.waitingSince();
+        if (requested != 0) timestamp = Math.min(timestamp, Math.max(requested, COUNTS.doubtedAt()) + UNPAID_AFTER);
     }
 
     /// @inheritdoc IWindDown

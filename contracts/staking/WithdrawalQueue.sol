@@ -12,8 +12,7 @@ import {IWithdrawalQueue} from "../interfaces/IWithdrawalQueue.sol";
 import {Addresses} from "../types/Parameters.sol";
 
 /// @title The withdrawal queue
-/// @dev Section 5 of the protocol. The ETH of paid requests lies here, so a claim touches no other
-///      contract.
+/// @dev The ETH of paid requests lies here, so a claim touches no other contract.
 contract WithdrawalQueue is ERC721, IWithdrawalQueue {
     using SafeCast for uint256;
 
@@ -97,15 +96,8 @@ contract WithdrawalQueue is ERC721, IWithdrawalQueue {
     /// @inheritdoc IWithdrawalQueue
     function finalize() external returns (uint256 paid) {
         Cursor memory cursor = _cursor;
-        uint256 last = COUNTS.lastPayableRequest();
-        if (last < cursor.next) return 0;
-        uint256 count = last + 1 - cursor.next;
-        if (count > BATCH) count = BATCH;
-        IStakingPool.Ask[] memory asks = new IStakingPool.Ask[](count);
-        for (uint256 i = 0; i < count; ++i) {
-            Entry memory entry = _entries[cursor.next + i];
-            asks[i] = IStakingPool.Ask({shares: entry.shares, value: entry.value});
-        }
+        IStakingPool.Ask[] memory asks = _payable(cursor.next);
+        if (asks.length == 0) return 0;
         (uint256[] memory payments, IStakingPool.Ask memory rest) = STAKING_POOL.payRequests(asks);
         for (uint256 i = 0; i < payments.length; ++i) {
             bool isWhole = i + 1 < payments.length || rest.shares == 0;
@@ -144,6 +136,11 @@ contract WithdrawalQueue is ERC721, IWithdrawalQueue {
     /// @inheritdoc IWithdrawalQueue
     function nextRequestId() external view returns (uint256) {
         return _cursor.next;
+    }
+
+    /// @inheritdoc IWithdrawalQueue
+    function waitingSince() external view returns (uint256) {
+        return _entries[_cursor.next].requestedAt;
     }
 
     /// @inheritdoc IWithdrawalQueue
@@ -189,6 +186,22 @@ contract WithdrawalQueue is ERC721, IWithdrawalQueue {
             Entry({shares: ask.shares.toUint104(), value: ask.value.toUint104(), requestedAt: uint48(block.timestamp)});
         emit WithdrawalRequested(requestId, receiver, ask.shares, ask.value);
         _mint(receiver, requestId);
+    }
+
+    /// @dev Returns up to `BATCH` requests from `first` on that the last count has made payable.
+    function _payable(uint256 first) private view returns (IStakingPool.Ask[] memory asks) {
+        uint256 until = COUNTS.payableUntil();
+        asks = new IStakingPool.Ask[](BATCH);
+        uint256 count = 0;
+        for (; count < BATCH; ++count) {
+            Entry memory entry = _entries[first + count];
+            if (entry.requestedAt == 0 || entry.requestedAt > until) break;
+            asks[count] = IStakingPool.Ask({shares: entry.shares, value: entry.value});
+        }
+        assembly ("memory-safe") {
+            // Only those that were found.
+            mstore(asks, count)
+        }
     }
 
     /// @dev Takes what was set aside for a request out of the books.

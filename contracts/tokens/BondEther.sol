@@ -9,14 +9,13 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {nonZero} from "../types/NonZero.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
-import {BeaconTime} from "../types/BeaconTime.sol";
-import {Addresses, Chain, Parameters} from "../types/Parameters.sol";
+import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 
 /// @title The token: shares of one pot, which grows with every block
-/// @dev Section 4 of the protocol. Counted gains wait in the reserve and flow into the pot at a
+/// @dev Counted gains wait in the reserve and flow into the pot at a
 ///      constant rate. What has flowed since the last write is added when the pot is read, so a
 ///      deposit or transfer does not write the reserve.
-abstract contract BondEther is ERC20Permit, BeaconTime, IStakingPool {
+abstract contract BondEther is ERC20Permit, IStakingPool {
     using SafeCast for uint256;
 
     /// @dev One storage slot. `pooled` lacks what has flowed from the reserve since
@@ -29,15 +28,15 @@ abstract contract BondEther is ERC20Permit, BeaconTime, IStakingPool {
     /// @dev One storage slot.
     struct Reserve {
         uint88 amount; // wei, at `since`
-        uint88 rate; // wei an epoch
+        uint88 rate; // wei an epoch, as long as it was at genesis
         uint40 since; // timestamp
-        uint40 idleSince; // timestamp since when enough for a validator is free. 0: it is not
+        uint40 proven; // whole ETH that the last count proved in validators
     }
 
     /// @dev All open withdrawal requests together, in one storage slot.
     struct Requests {
         uint112 shares;
-        uint96 asked; // wei, their value when requested
+        uint96 asked; // wei, their value when requested, less the exit fee
         uint48 lastId;
     }
 
@@ -45,6 +44,7 @@ abstract contract BondEther is ERC20Permit, BeaconTime, IStakingPool {
     address private constant DEAD = 0x000000000000000000000000000000000000dEaD;
 
     address internal immutable WITHDRAWAL_QUEUE;
+    uint256 private immutable SECONDS_PER_EPOCH;
     uint256 private immutable RELEASE_TIME;
     uint256 private immutable MAX_GROWTH;
 
@@ -57,9 +57,9 @@ abstract contract BondEther is ERC20Permit, BeaconTime, IStakingPool {
     constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters)
         ERC20("Open Pools Ether", "bETH")
         ERC20Permit("Open Pools Ether")
-        BeaconTime(chain)
     {
         WITHDRAWAL_QUEUE = nonZero(addresses.withdrawalQueue);
+        SECONDS_PER_EPOCH = toSeconds(chain, 1);
         RELEASE_TIME = parameters.releaseTime;
         MAX_GROWTH = parameters.maxGrowth;
         // The deployer pays for shares that nobody can ever move. So neither sum is ever 0.
@@ -148,10 +148,12 @@ abstract contract BondEther is ERC20Permit, BeaconTime, IStakingPool {
         held.since = uint40(block.timestamp);
     }
 
-    /// @dev Writes both, and the rate at which the reserve flows from now on.
+    /// @dev Writes both, and the rate at which the reserve flows from now on. The proven
+    ///      balances limit that rate, so a latecomer's ETH does not enlarge the flow.
     function _setRate(Pot memory pot, Reserve memory held) internal {
         uint256 even = Math.ceilDiv(held.amount, RELEASE_TIME);
-        held.rate = Math.min(even, pot.pooled * MAX_GROWTH / PPM).toUint88();
+        uint256 working = Math.min(uint256(held.proven) * 1 ether, pot.pooled);
+        held.rate = Math.min(even, working * MAX_GROWTH / PPM).toUint88();
         (_pot, _reserve) = (pot, held);
     }
 

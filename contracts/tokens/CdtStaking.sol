@@ -9,15 +9,14 @@ import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {nonZero} from "../types/NonZero.sol";
 import {ICdtStaking} from "../interfaces/ICdtStaking.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
-import {BeaconTime} from "../types/BeaconTime.sol";
-import {Addresses, Chain, Parameters} from "../types/Parameters.sol";
+import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 
 /// @title Locked CDT earns a part of the fee
 /// @dev A payment at time t brings `r` = shares ÷ coin-seconds for each CDT and second. A position
 ///      gets amount × (t − start) × r. Over many payments that is amount × (Σ r·t − start × Σ r).
 ///      So two running sums serve all positions, without a loop. Both r and a position's pay are
 ///      rounded down, so there is always enough for everybody.
-contract CdtStaking is BeaconTime, ICdtStaking {
+contract CdtStaking is ICdtStaking {
     using SafeCast for uint256;
     using SafeERC20 for IERC20;
 
@@ -57,11 +56,11 @@ contract CdtStaking is BeaconTime, ICdtStaking {
     mapping(uint256 positionId => Stake) private _stakes;
     mapping(address owner => uint256[]) private _positionsOf;
 
-    constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) BeaconTime(chain) {
+    constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) {
         CDT = IERC20(nonZero(addresses.cdt));
         STAKING_POOL = IStakingPool(nonZero(addresses.stakingPool));
         PAYROLL = nonZero(addresses.payroll);
-        MIN_LOCK = parameters.cdtMinLock * SECONDS_PER_EPOCH;
+        MIN_LOCK = toSeconds(chain, parameters.cdtMinLock);
     }
 
     // Holders of CDT

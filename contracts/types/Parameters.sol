@@ -4,7 +4,7 @@ pragma solidity 0.8.37;
 /// @notice Facts of the beacon chain under a deployment. `deploy` reads them from a beacon node.
 struct Chain {
     uint64 genesisTime; // seconds since 1970
-    uint64 secondsPerSlot;
+    uint64 secondsPerSlot; // at genesis. Later slots may be shorter
     uint64 slotsPerEpoch;
     uint64 epochsPerHistoricalVector;
     uint64 epochsPerSlashingsVector;
@@ -15,49 +15,53 @@ struct Chain {
     address depositContract;
 }
 
+/// @dev Returns the seconds that this many epochs took at genesis.
+function toSeconds(Chain memory chain, uint256 epochs) pure returns (uint256) {
+    return epochs * chain.slotsPerEpoch * chain.secondsPerSlot;
+}
+
 /// @notice Everything that a deployment fixes for ever, beside the chain and the addresses.
-/// @dev The names are those of `deploy/parameters`. Durations are in epochs, amounts in wei.
+/// @dev The names are those of `deploy/parameters`.
 struct Parameters {
     // Wei
     uint128 poolMax;
     uint128 bond;
-    uint128 seatCharge;
-    uint128 maxIdle;
+    uint128 seatCharge; // for a bad dealing or a false complaint
+    uint128 charge; // for a slashing or an unasked exit, and at most for a fallen balance
     uint128 minDeposit;
     uint128 minRequest;
     uint128 deadShares;
     uint128 cdtEmission; // a year
-    // Epochs
+    // Epochs. They get shorter with the slots
+    uint32 term;
+    uint32 deadline; // for a pool's deposit, and for the end of a term
+    uint32 ceremonyDeadline; // half an attempt
+    uint32 seedDelay;
+    uint32 showTime;
+    uint32 proofAge; // of the balance that ends a term
+    uint32 sweepTime; // until a withdrawable validator has had its turn to be paid
+    // Epochs as they were at genesis. Contracts keep them as seconds (`toSeconds`)
     uint32 joinAge;
-    uint32 fillWait;
+    uint32 checkInLife;
+    uint32 bondWait;
     uint32 countInterval;
     uint32 releaseTime;
-    uint32 payPeriod;
-    uint32 rotationPeriod;
-    uint32 seatTail;
-    uint32 lostAfter;
-    uint32 seedDelay;
-    uint32 ceremonyDeadline;
-    uint32 replaceWait; // from naming a member until it is replaced, together with others
-    uint32 retryWait; // after a ceremony that failed and named nobody
-    uint32 cdtMinLock;
-    uint32 windDownAfter;
+    uint32 requestAge;
     uint32 staleAfter;
-    uint32 showTime;
-    uint32 holdPause;
+    uint32 windDownAfter;
+    uint32 unpaidAfter;
+    uint32 cdtMinLock;
     // Basis points
     uint32 fee; // of gains
     uint32 commission; // of the fee
     uint32 maxUpkeep; // of the fee
-    uint32 maxIdleShare; // of the pot
-    uint32 meanSeats; // 10,000 are one seat
+    uint32 exitFee; // of a withdrawal
     // Parts per million
-    uint32 maxGrowth; // of the pot, an epoch
+    uint32 maxGrowth; // of the proven balances, in an epoch as it was at genesis
     // Numbers
     uint32 clusterSize;
     uint32 minProducers;
-    uint32 sparePools;
-    uint32 poolsPerSpare;
+    uint32 maxLeverage;
     uint32 nominalPools;
 }
 
@@ -65,6 +69,7 @@ struct Parameters {
 ///         before the first stands.
 struct Addresses {
     address directory;
+    address clock;
     address stakingPool; // bETH, and all ETH that is not in a validator or claimable
     address withdrawalQueue;
     address pools;
@@ -72,8 +77,7 @@ struct Addresses {
     address poolWithdrawals;
     address producers;
     address clusters;
-    address keyGeneration;
-    address rotations;
+    address ceremonies;
     address dkgDisputes;
     address payroll;
     address cdt;

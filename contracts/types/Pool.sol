@@ -1,27 +1,45 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
+/// @notice How far a pool has come. It never goes back.
+enum PoolStage {
+    None,
+    /// Its ETH is set aside. A cluster is drawn, and makes its key.
+    Requested,
+    /// Its ETH is in the beacon chain's entry queue, or nobody has shown its validator yet.
+    Deposited,
+    /// A proof has shown its validator. It earns pay.
+    Indexed,
+    /// Its validator has an exit epoch, and works until then.
+    Exiting,
+    /// Its validator has exited or is slashed. It earns no pay any more.
+    Stopped,
+    /// Its validator is withdrawable and empty. No later count proves it.
+    Closed,
+    /// It never deposited, and its ETH is free again.
+    Lapsed
+}
+
 /// @notice What the chain knows of a pool, in one storage slot.
-/// @dev Each snapshot and each new, filled, arrived or closed pool has a serial number. A count
-///      reads only what has a lower one than its snapshot. 0 means: not yet.
+/// @dev Each snapshot, deposit and closing takes the next serial number. A count reads only what
+///      has a lower one than its snapshot. 0 means: not yet.
 struct Pool {
-    uint32 validator; // index in the beacon state; known once the pool is proven
-    uint48 sent; // gwei
-    uint32 created; // serial numbers
-    uint32 filled;
-    uint32 arrived; // of the oldest snapshot that proved that what was sent has arrived
+    uint32 validator; // index in the beacon state, from `Indexed` on
+    uint48 sent; // gwei: set aside, and then deposited
+    uint32 deposited; // serial numbers
     uint32 closed;
-    bool isProven; // the validator pays its withdrawals to us
-    bool isEnding; // slashed or exiting
-    bool isSlashed;
-    bool isCharged; // for its end, once
+    uint32 depositBlock;
+    uint32 penaltyEpoch; // from which a state has the correlated penalty. 0: not slashed
+    uint32 requested; // epoch
+    PoolStage stage;
+    bool isCharged; // its members have paid for its end
 }
 
 /// @dev A `Pool` as its storage slot holds it. Counts read hundreds of them: this saves thousands
 ///      of gas for each.
 type PackedPool is uint256;
 
-using {validator, sent, created, filled, arrived, closed, isEnding, isSlashed} for PackedPool global;
+using {validator, sent, deposited, closed, depositBlock, penaltyEpoch, stage} for PackedPool global;
 
 function validator(PackedPool pool) pure returns (uint256) {
     return uint32(PackedPool.unwrap(pool));
@@ -31,26 +49,22 @@ function sent(PackedPool pool) pure returns (uint256) {
     return uint48(PackedPool.unwrap(pool) >> 32);
 }
 
-function created(PackedPool pool) pure returns (uint256) {
+function deposited(PackedPool pool) pure returns (uint256) {
     return uint32(PackedPool.unwrap(pool) >> 80);
 }
 
-function filled(PackedPool pool) pure returns (uint256) {
+function closed(PackedPool pool) pure returns (uint256) {
     return uint32(PackedPool.unwrap(pool) >> 112);
 }
 
-function arrived(PackedPool pool) pure returns (uint256) {
+function depositBlock(PackedPool pool) pure returns (uint256) {
     return uint32(PackedPool.unwrap(pool) >> 144);
 }
 
-function closed(PackedPool pool) pure returns (uint256) {
+function penaltyEpoch(PackedPool pool) pure returns (uint256) {
     return uint32(PackedPool.unwrap(pool) >> 176);
 }
 
-function isEnding(PackedPool pool) pure returns (bool) {
-    return uint8(PackedPool.unwrap(pool) >> 216) != 0;
-}
-
-function isSlashed(PackedPool pool) pure returns (bool) {
-    return uint8(PackedPool.unwrap(pool) >> 224) != 0;
+function stage(PackedPool pool) pure returns (PoolStage) {
+    return PoolStage(uint8(PackedPool.unwrap(pool) >> 240));
 }

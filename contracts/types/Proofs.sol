@@ -63,6 +63,14 @@ struct BalancesProof {
     bytes32[] siblings;
 }
 
+/// @notice A validator's record and balance, in the state before the block at `timestamp`.
+struct PoolProof {
+    uint256 timestamp;
+    StateProof state;
+    ValidatorProof record;
+    BalancesProof balance;
+}
+
 /// @notice An entry of `randao_mixes` and its branch.
 struct RandaoProof {
     bytes32 mix;

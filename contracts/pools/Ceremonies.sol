@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: MIT
+pragma solidity 0.8.37;
+
+import {ICeremonies} from "../interfaces/ICeremonies.sol";
+import {IClusters} from "../interfaces/IClusters.sol";
+import {IPayroll} from "../interfaces/IPayroll.sol";
+import {IPools} from "../interfaces/IPools.sol";
+import {IProducers} from "../interfaces/IProducers.sol";
+import {ITermPay} from "../interfaces/ITermPay.sol";
+import {Bls12381, G1Point} from "../libraries/Bls12381.sol";
+import {ClusterSignatures} from "../libraries/ClusterSignatures.sol";
+import {TypedData} from "../libraries/TypedData.sol";
+import {PoolId} from "../types/Ids.sol";
+import {nonZero} from "../types/NonZero.sol";
+import {Addresses} from "../types/Parameters.sol";
+
+/// @title The end of each key generation and rotation
+/// @dev A rotation needs t members of both clusters. So neither cluster alone can give a pool away.
+contract Ceremonies is ICeremonies {
+    bytes32 private constant RESULT_TYPEHASH = keccak256(
+        "CeremonyResult(uint32 poolId,uint32 round,uint32 attempt,bytes groupKey,bytes32 publicSharesHash,bytes32 transcriptRoot)"
+    );
+
+    IPools private immutable POOLS;
+    IClusters private immutable CLUSTERS;
+    IProducers private immutable PRODUCERS;
+    IPayroll private immutable PAYROLL;
+
+    constructor(Addresses memory addresses) {
+        POOLS = IPools(nonZero(addresses.pools));
+        CLUSTERS = IClusters(nonZero(addresses.clusters));
+        PRODUCERS = IProducers(nonZero(addresses.producers));
+        PAYROLL = IPayroll(nonZero(addresses.payroll));
+    }
+
+    /// @inheritdoc ICeremonies
+    function completeDkg(PoolId poolId, G1Point calldata groupKey, Result calldata result) external {
+        bytes memory compressed = Bls12381.compress(groupKey);
+        _verify(poolId, false, compressed, result);
+        if (!Bls12381.isValidKey(groupKey)) revert InvalidGroupKey();
+        POOLS.setGroupKey(poolId, compressed);
+        CLUSTERS.beginTerm(poolId, keccak256(result.publicShares));
+        PAYROLL.did(IPayroll.Upkeep.Key, msg.sender);
+    }
+
+    /// @inheritdoc ICeremonies
+    function endTerm(PoolId poolId, Result calldata result, ITermPay.Attendance calldata attendance, ITermPay.Balance calldata balance)
+        external
+    {
+        _verify(poolId, true, POOLS.keys(poolId).groupKey, result);
+        PAYROLL.endTerm(poolId, attendance, balance);
+        CLUSTERS.beginTerm(poolId, keccak256(result.publicShares));
+        PAYROLL.did(IPayroll.Upkeep.Term, msg.sender);
+    }
+
+    /// @dev Checks that the result ends the attempt that goes on, and announces it.
+    function _verify(PoolId poolId, bool isRotation, bytes memory groupKey, Result calldata result) private {
+        IClusters.Ceremony memory ceremony = CLUSTERS.ceremonyOf(poolId);
+        if (ceremony.attempt == 0 || isRotation != (ceremony.dealers.length > 0)) revert NoCeremony(poolId);
+        if (result.attempt != ceremony.attempt) revert WrongAttempt(ceremony.attempt, result.attempt);
+        uint256 length = ceremony.members.length * 48;
+        if (result.publicShares.length != length) revert PublicSharesLength(length, result.publicShares.length);
+
+        G1Point memory signers = PRODUCERS.sumOfKeys(ClusterSignatures.quorum(ceremony.members, result.members));
+        if (isRotation) signers = Bls12381.add(signers, PRODUCERS.sumOfKeys(ClusterSignatures.quorum(ceremony.dealers, result.dealers)));
+        bytes32 structHash = keccak256(
+            abi.encode(
+                RESULT_TYPEHASH, poolId, ceremony.round, result.attempt, keccak256(groupKey), keccak256(result.publicShares), result.transcriptRoot
+            )
+        );
+        if (!Bls12381.verify(signers, TypedData.digest(address(this), structHash), result.signature)) {
+            revert ClusterSignatures.InvalidClusterSignature();
+        }
+        emit CeremonyCompleted(poolId, ceremony.round, result.attempt, result.publicShares, result.transcriptRoot);
+    }
+}
