@@ -10,38 +10,34 @@ import * as Contracts from "./index.ts";
 
 declare module "@nomicfoundation/hardhat-ethers/types" {
   interface HardhatEthersHelpers extends HardhatEthersHelpersBase {
-  getContractFactory(name: 'Directory', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Directory__factory>
+  getContractFactory(name: 'Clock', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Clock__factory>
+getContractFactory(name: 'Directory', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Directory__factory>
 getContractFactory(name: 'ICdt', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.ICdt__factory>
 getContractFactory(name: 'ICdtStaking', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.ICdtStaking__factory>
-getContractFactory(name: 'ICeremonyClusters', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.ICeremonyClusters__factory>
-getContractFactory(name: 'IClusterRegistry', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IClusterRegistry__factory>
+getContractFactory(name: 'ICeremonies', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.ICeremonies__factory>
+getContractFactory(name: 'IClock', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IClock__factory>
 getContractFactory(name: 'IClusters', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IClusters__factory>
 getContractFactory(name: 'ICounts', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.ICounts__factory>
 getContractFactory(name: 'IDepositContract', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IDepositContract__factory>
 getContractFactory(name: 'IDirectory', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IDirectory__factory>
 getContractFactory(name: 'IDkgDisputes', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IDkgDisputes__factory>
 getContractFactory(name: 'IDraws', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IDraws__factory>
-getContractFactory(name: 'IKeyGeneration', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IKeyGeneration__factory>
 getContractFactory(name: 'INetworkViews', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.INetworkViews__factory>
-getContractFactory(name: 'IPaySheets', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IPaySheets__factory>
 getContractFactory(name: 'IPayroll', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IPayroll__factory>
 getContractFactory(name: 'IPoolWithdrawals', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IPoolWithdrawals__factory>
 getContractFactory(name: 'IPools', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IPools__factory>
-getContractFactory(name: 'IProducerRegistry', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IProducerRegistry__factory>
 getContractFactory(name: 'IProducers', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IProducers__factory>
 getContractFactory(name: 'IRateAdapter', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IRateAdapter__factory>
-getContractFactory(name: 'IRotations', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IRotations__factory>
-getContractFactory(name: 'ISeats', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.ISeats__factory>
 getContractFactory(name: 'IStakingPool', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IStakingPool__factory>
+getContractFactory(name: 'ITermPay', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.ITermPay__factory>
 getContractFactory(name: 'IWindDown', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IWindDown__factory>
 getContractFactory(name: 'IWithdrawalQueue', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IWithdrawalQueue__factory>
 getContractFactory(name: 'IWrappedBondEther', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IWrappedBondEther__factory>
+getContractFactory(name: 'Ceremonies', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Ceremonies__factory>
 getContractFactory(name: 'Clusters', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Clusters__factory>
 getContractFactory(name: 'DkgDisputes', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.DkgDisputes__factory>
-getContractFactory(name: 'KeyGeneration', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.KeyGeneration__factory>
 getContractFactory(name: 'PoolWithdrawals', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.PoolWithdrawals__factory>
 getContractFactory(name: 'Pools', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Pools__factory>
-getContractFactory(name: 'Rotations', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Rotations__factory>
 getContractFactory(name: 'Producers', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Producers__factory>
 getContractFactory(name: 'Counts', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Counts__factory>
 getContractFactory(name: 'Payroll', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Payroll__factory>
@@ -58,43 +54,36 @@ getContractFactory(name: 'BeaconStatesHarness', signerOrOptions?: ethers.Signer 
 getContractFactory(name: 'Bls12381Harness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Bls12381Harness__factory>
 getContractFactory(name: 'BoundKeyHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.BoundKeyHarness__factory>
 getContractFactory(name: 'DepositDataHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.DepositDataHarness__factory>
-getContractFactory(name: 'MembersHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.MembersHarness__factory>
-getContractFactory(name: 'ChosenClusters', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.ChosenClusters__factory>
 getContractFactory(name: 'Reenterer', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Reenterer__factory>
-getContractFactory(name: 'SwapOrNotHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.SwapOrNotHarness__factory>
 
-  getContractAt(name: 'Directory', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Directory>
+  getContractAt(name: 'Clock', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Clock>
+getContractAt(name: 'Directory', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Directory>
 getContractAt(name: 'ICdt', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.ICdt>
 getContractAt(name: 'ICdtStaking', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.ICdtStaking>
-getContractAt(name: 'ICeremonyClusters', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.ICeremonyClusters>
-getContractAt(name: 'IClusterRegistry', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IClusterRegistry>
+getContractAt(name: 'ICeremonies', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.ICeremonies>
+getContractAt(name: 'IClock', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IClock>
 getContractAt(name: 'IClusters', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IClusters>
 getContractAt(name: 'ICounts', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.ICounts>
 getContractAt(name: 'IDepositContract', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IDepositContract>
 getContractAt(name: 'IDirectory', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IDirectory>
 getContractAt(name: 'IDkgDisputes', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IDkgDisputes>
 getContractAt(name: 'IDraws', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IDraws>
-getContractAt(name: 'IKeyGeneration', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IKeyGeneration>
 getContractAt(name: 'INetworkViews', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.INetworkViews>
-getContractAt(name: 'IPaySheets', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IPaySheets>
 getContractAt(name: 'IPayroll', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IPayroll>
 getContractAt(name: 'IPoolWithdrawals', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IPoolWithdrawals>
 getContractAt(name: 'IPools', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IPools>
-getContractAt(name: 'IProducerRegistry', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IProducerRegistry>
 getContractAt(name: 'IProducers', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IProducers>
 getContractAt(name: 'IRateAdapter', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IRateAdapter>
-getContractAt(name: 'IRotations', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IRotations>
-getContractAt(name: 'ISeats', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.ISeats>
 getContractAt(name: 'IStakingPool', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IStakingPool>
+getContractAt(name: 'ITermPay', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.ITermPay>
 getContractAt(name: 'IWindDown', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IWindDown>
 getContractAt(name: 'IWithdrawalQueue', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IWithdrawalQueue>
 getContractAt(name: 'IWrappedBondEther', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IWrappedBondEther>
+getContractAt(name: 'Ceremonies', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Ceremonies>
 getContractAt(name: 'Clusters', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Clusters>
 getContractAt(name: 'DkgDisputes', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.DkgDisputes>
-getContractAt(name: 'KeyGeneration', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.KeyGeneration>
 getContractAt(name: 'PoolWithdrawals', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.PoolWithdrawals>
 getContractAt(name: 'Pools', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Pools>
-getContractAt(name: 'Rotations', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Rotations>
 getContractAt(name: 'Producers', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Producers>
 getContractAt(name: 'Counts', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Counts>
 getContractAt(name: 'Payroll', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Payroll>
@@ -111,43 +100,36 @@ getContractAt(name: 'BeaconStatesHarness', address: string | ethers.Addressable,
 getContractAt(name: 'Bls12381Harness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Bls12381Harness>
 getContractAt(name: 'BoundKeyHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.BoundKeyHarness>
 getContractAt(name: 'DepositDataHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.DepositDataHarness>
-getContractAt(name: 'MembersHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.MembersHarness>
-getContractAt(name: 'ChosenClusters', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.ChosenClusters>
 getContractAt(name: 'Reenterer', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Reenterer>
-getContractAt(name: 'SwapOrNotHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.SwapOrNotHarness>
 
-  deployContract(name: 'Directory', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Directory>
+  deployContract(name: 'Clock', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Clock>
+deployContract(name: 'Directory', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Directory>
 deployContract(name: 'ICdt', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ICdt>
 deployContract(name: 'ICdtStaking', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ICdtStaking>
-deployContract(name: 'ICeremonyClusters', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ICeremonyClusters>
-deployContract(name: 'IClusterRegistry', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IClusterRegistry>
+deployContract(name: 'ICeremonies', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ICeremonies>
+deployContract(name: 'IClock', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IClock>
 deployContract(name: 'IClusters', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IClusters>
 deployContract(name: 'ICounts', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ICounts>
 deployContract(name: 'IDepositContract', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDepositContract>
 deployContract(name: 'IDirectory', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDirectory>
 deployContract(name: 'IDkgDisputes', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDkgDisputes>
 deployContract(name: 'IDraws', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDraws>
-deployContract(name: 'IKeyGeneration', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IKeyGeneration>
 deployContract(name: 'INetworkViews', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.INetworkViews>
-deployContract(name: 'IPaySheets', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPaySheets>
 deployContract(name: 'IPayroll', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPayroll>
 deployContract(name: 'IPoolWithdrawals', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPoolWithdrawals>
 deployContract(name: 'IPools', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPools>
-deployContract(name: 'IProducerRegistry', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IProducerRegistry>
 deployContract(name: 'IProducers', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IProducers>
 deployContract(name: 'IRateAdapter', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IRateAdapter>
-deployContract(name: 'IRotations', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IRotations>
-deployContract(name: 'ISeats', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ISeats>
 deployContract(name: 'IStakingPool', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IStakingPool>
+deployContract(name: 'ITermPay', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ITermPay>
 deployContract(name: 'IWindDown', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IWindDown>
 deployContract(name: 'IWithdrawalQueue', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IWithdrawalQueue>
 deployContract(name: 'IWrappedBondEther', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IWrappedBondEther>
+deployContract(name: 'Ceremonies', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Ceremonies>
 deployContract(name: 'Clusters', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Clusters>
 deployContract(name: 'DkgDisputes', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.DkgDisputes>
-deployContract(name: 'KeyGeneration', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.KeyGeneration>
 deployContract(name: 'PoolWithdrawals', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.PoolWithdrawals>
 deployContract(name: 'Pools', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Pools>
-deployContract(name: 'Rotations', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Rotations>
 deployContract(name: 'Producers', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Producers>
 deployContract(name: 'Counts', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Counts>
 deployContract(name: 'Payroll', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Payroll>
@@ -164,43 +146,36 @@ deployContract(name: 'BeaconStatesHarness', signerOrOptions?: ethers.Signer | De
 deployContract(name: 'Bls12381Harness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Bls12381Harness>
 deployContract(name: 'BoundKeyHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.BoundKeyHarness>
 deployContract(name: 'DepositDataHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.DepositDataHarness>
-deployContract(name: 'MembersHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.MembersHarness>
-deployContract(name: 'ChosenClusters', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ChosenClusters>
 deployContract(name: 'Reenterer', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Reenterer>
-deployContract(name: 'SwapOrNotHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.SwapOrNotHarness>
 
-  deployContract(name: 'Directory', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Directory>
+  deployContract(name: 'Clock', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Clock>
+deployContract(name: 'Directory', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Directory>
 deployContract(name: 'ICdt', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ICdt>
 deployContract(name: 'ICdtStaking', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ICdtStaking>
-deployContract(name: 'ICeremonyClusters', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ICeremonyClusters>
-deployContract(name: 'IClusterRegistry', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IClusterRegistry>
+deployContract(name: 'ICeremonies', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ICeremonies>
+deployContract(name: 'IClock', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IClock>
 deployContract(name: 'IClusters', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IClusters>
 deployContract(name: 'ICounts', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ICounts>
 deployContract(name: 'IDepositContract', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDepositContract>
 deployContract(name: 'IDirectory', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDirectory>
 deployContract(name: 'IDkgDisputes', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDkgDisputes>
 deployContract(name: 'IDraws', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDraws>
-deployContract(name: 'IKeyGeneration', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IKeyGeneration>
 deployContract(name: 'INetworkViews', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.INetworkViews>
-deployContract(name: 'IPaySheets', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPaySheets>
 deployContract(name: 'IPayroll', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPayroll>
 deployContract(name: 'IPoolWithdrawals', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPoolWithdrawals>
 deployContract(name: 'IPools', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPools>
-deployContract(name: 'IProducerRegistry', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IProducerRegistry>
 deployContract(name: 'IProducers', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IProducers>
 deployContract(name: 'IRateAdapter', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IRateAdapter>
-deployContract(name: 'IRotations', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IRotations>
-deployContract(name: 'ISeats', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ISeats>
 deployContract(name: 'IStakingPool', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IStakingPool>
+deployContract(name: 'ITermPay', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ITermPay>
 deployContract(name: 'IWindDown', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IWindDown>
 deployContract(name: 'IWithdrawalQueue', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IWithdrawalQueue>
 deployContract(name: 'IWrappedBondEther', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IWrappedBondEther>
+deployContract(name: 'Ceremonies', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Ceremonies>
 deployContract(name: 'Clusters', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Clusters>
 deployContract(name: 'DkgDisputes', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.DkgDisputes>
-deployContract(name: 'KeyGeneration', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.KeyGeneration>
 deployContract(name: 'PoolWithdrawals', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.PoolWithdrawals>
 deployContract(name: 'Pools', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Pools>
-deployContract(name: 'Rotations', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Rotations>
 deployContract(name: 'Producers', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Producers>
 deployContract(name: 'Counts', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Counts>
 deployContract(name: 'Payroll', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Payroll>
@@ -217,10 +192,7 @@ deployContract(name: 'BeaconStatesHarness', args: any[], signerOrOptions?: ether
 deployContract(name: 'Bls12381Harness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Bls12381Harness>
 deployContract(name: 'BoundKeyHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.BoundKeyHarness>
 deployContract(name: 'DepositDataHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.DepositDataHarness>
-deployContract(name: 'MembersHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.MembersHarness>
-deployContract(name: 'ChosenClusters', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.ChosenClusters>
 deployContract(name: 'Reenterer', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Reenterer>
-deployContract(name: 'SwapOrNotHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.SwapOrNotHarness>
 
     // default types
     getContractFactory(

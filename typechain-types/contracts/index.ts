@@ -13,4 +13,5 @@ import type * as tokens from './tokens/index.ts';
 export type { tokens };
 import type * as views from './views/index.ts';
 export type { views };
+export type { Clock } from './Clock.ts';
 export type { Directory } from './Directory.ts';

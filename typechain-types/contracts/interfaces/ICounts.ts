@@ -14,19 +14,19 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type StateProofStructOutput = [header: BeaconHeaderStructOutput, genesisBranch: string[]] & {header: BeaconHeaderStructOutput, genesisBranch: string[] }
   
 
-    export type ValidatorStruct = {pubkeyRoot: BytesLike, withdrawalCredentials: BytesLike, effectiveBalance: BigNumberish, slashed: boolean, activationEligibilityEpoch: BigNumberish, activationEpoch: BigNumberish, exitEpoch: BigNumberish, withdrawableEpoch: BigNumberish}
-
-    export type ValidatorStructOutput = [pubkeyRoot: string, withdrawalCredentials: string, effectiveBalance: bigint, slashed: boolean, activationEligibilityEpoch: bigint, activationEpoch: bigint, exitEpoch: bigint, withdrawableEpoch: bigint] & {pubkeyRoot: string, withdrawalCredentials: string, effectiveBalance: bigint, slashed: boolean, activationEligibilityEpoch: bigint, activationEpoch: bigint, exitEpoch: bigint, withdrawableEpoch: bigint }
-  
-
-    export type ValidatorProofStruct = {index: BigNumberish, validator: ValidatorStruct, branch: BytesLike[]}
-
-    export type ValidatorProofStructOutput = [index: bigint, validator: ValidatorStructOutput, branch: string[]] & {index: bigint, validator: ValidatorStructOutput, branch: string[] }
-  
-
     export type BalancesProofStruct = {leaves: BytesLike[], siblings: BytesLike[]}
 
     export type BalancesProofStructOutput = [leaves: string[], siblings: string[]] & {leaves: string[], siblings: string[] }
+  
+
+    export type QueuedDepositStruct = {position: BigNumberish, slot: BigNumberish, signatureRoot: BytesLike}
+
+    export type QueuedDepositStructOutput = [position: bigint, slot: bigint, signatureRoot: string] & {position: bigint, slot: bigint, signatureRoot: string }
+  
+
+    export type PendingDepositsProofStruct = {deposits: QueuedDepositStruct[], leaves: BytesLike[], siblings: BytesLike[]}
+
+    export type PendingDepositsProofStructOutput = [deposits: QueuedDepositStructOutput[], leaves: string[], siblings: string[]] & {deposits: QueuedDepositStructOutput[], leaves: string[], siblings: string[] }
   
 
     export type BlockHashProofStruct = {blockHash: BytesLike, branch: BytesLike[]}
@@ -36,9 +36,9 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
 
 export declare namespace ICounts {
       
-    export type ProofStruct = {state: StateProofStruct, balances: BalancesProofStruct, records: ValidatorProofStruct[], payload: BlockHashProofStruct[]}
+    export type ProofStruct = {state: StateProofStruct, balances: BalancesProofStruct, queued: BigNumberish[], deposits: PendingDepositsProofStruct, payload: BlockHashProofStruct[]}
 
-    export type ProofStructOutput = [state: StateProofStructOutput, balances: BalancesProofStructOutput, records: ValidatorProofStructOutput[], payload: BlockHashProofStructOutput[]] & {state: StateProofStructOutput, balances: BalancesProofStructOutput, records: ValidatorProofStructOutput[], payload: BlockHashProofStructOutput[] }
+    export type ProofStructOutput = [state: StateProofStructOutput, balances: BalancesProofStructOutput, queued: bigint[], deposits: PendingDepositsProofStructOutput, payload: BlockHashProofStructOutput[]] & {state: StateProofStructOutput, balances: BalancesProofStructOutput, queued: bigint[], deposits: PendingDepositsProofStructOutput, payload: BlockHashProofStructOutput[] }
   
 
     export type RecordStruct = {timestamp: BigNumberish, pooled: BigNumberish, shares: BigNumberish}
@@ -46,35 +46,33 @@ export declare namespace ICounts {
     export type RecordStructOutput = [timestamp: bigint, pooled: bigint, shares: bigint] & {timestamp: bigint, pooled: bigint, shares: bigint }
   
 
-    export type SnapshotStruct = {balance: BigNumberish, paidIn: BigNumberish, timestamp: BigNumberish, blockNumber: BigNumberish, lastRequestId: BigNumberish, lastPoolId: BigNumberish, nextPoolId: BigNumberish, epoch: BigNumberish}
+    export type SnapshotStruct = {balance: BigNumberish, paidIn: BigNumberish, timestamp: BigNumberish, blockNumber: BigNumberish, lastPoolId: BigNumberish, nextPoolId: BigNumberish}
 
-    export type SnapshotStructOutput = [balance: bigint, paidIn: bigint, timestamp: bigint, blockNumber: bigint, lastRequestId: bigint, lastPoolId: bigint, nextPoolId: bigint, epoch: bigint] & {balance: bigint, paidIn: bigint, timestamp: bigint, blockNumber: bigint, lastRequestId: bigint, lastPoolId: bigint, nextPoolId: bigint, epoch: bigint }
+    export type SnapshotStructOutput = [balance: bigint, paidIn: bigint, timestamp: bigint, blockNumber: bigint, lastPoolId: bigint, nextPoolId: bigint] & {balance: bigint, paidIn: bigint, timestamp: bigint, blockNumber: bigint, lastPoolId: bigint, nextPoolId: bigint }
   
     }
 
   export interface ICountsInterface extends Interface {
-    getFunction(nameOrSignature: "close" | "count" | "epochOf" | "history" | "historyLength" | "lastCounted" | "lastPayableRequest" | "provable" | "snapshot" | "snapshotOf"): FunctionFragment;
+    getFunction(nameOrSignature: "count" | "doubtedAt" | "history" | "historyLength" | "lastCounted" | "payableUntil" | "provable" | "snapshot" | "snapshotOf"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "CountCompleted" | "PoolsProven" | "SnapshotTaken" | "WithdrawalsHeld"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "CountCompleted" | "PoolsProven" | "SnapshotTaken"): EventFragment;
 
-    encodeFunctionData(functionFragment: 'close', values: [BigNumberish, BigNumberish, StateProofStruct, ValidatorProofStruct, BalancesProofStruct]): string;
-encodeFunctionData(functionFragment: 'count', values: [BigNumberish, BigNumberish, BigNumberish, ICounts.ProofStruct]): string;
-encodeFunctionData(functionFragment: 'epochOf', values: [BigNumberish]): string;
+    encodeFunctionData(functionFragment: 'count', values: [BigNumberish, BigNumberish, BigNumberish, ICounts.ProofStruct]): string;
+encodeFunctionData(functionFragment: 'doubtedAt', values?: undefined): string;
 encodeFunctionData(functionFragment: 'history', values: [BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'historyLength', values?: undefined): string;
 encodeFunctionData(functionFragment: 'lastCounted', values?: undefined): string;
-encodeFunctionData(functionFragment: 'lastPayableRequest', values?: undefined): string;
-encodeFunctionData(functionFragment: 'provable', values: [BigNumberish, BigNumberish, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'payableUntil', values?: undefined): string;
+encodeFunctionData(functionFragment: 'provable', values: [BigNumberish, BigNumberish, BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'snapshot', values?: undefined): string;
 encodeFunctionData(functionFragment: 'snapshotOf', values: [BigNumberish]): string;
 
-    decodeFunctionResult(functionFragment: 'close', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'count', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'epochOf', data: BytesLike): Result;
+    decodeFunctionResult(functionFragment: 'count', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'doubtedAt', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'history', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'historyLength', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'lastCounted', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'lastPayableRequest', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'payableUntil', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'provable', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'snapshot', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
@@ -82,9 +80,9 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
 
   
     export namespace CountCompletedEvent {
-      export type InputTuple = [snapshotId: BigNumberish, assets: BigNumberish, pooled: BigNumberish, totalShares: BigNumberish];
-      export type OutputTuple = [snapshotId: bigint, assets: bigint, pooled: bigint, totalShares: bigint];
-      export interface OutputObject {snapshotId: bigint, assets: bigint, pooled: bigint, totalShares: bigint };
+      export type InputTuple = [snapshotId: BigNumberish, assets: BigNumberish, pooled: BigNumberish, totalShares: BigNumberish, isInDoubt: boolean];
+      export type OutputTuple = [snapshotId: bigint, assets: bigint, pooled: bigint, totalShares: bigint, isInDoubt: boolean];
+      export interface OutputObject {snapshotId: bigint, assets: bigint, pooled: bigint, totalShares: bigint, isInDoubt: boolean };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -109,18 +107,6 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
       export type InputTuple = [snapshotId: BigNumberish, timestamp: BigNumberish, lastPoolId: BigNumberish];
       export type OutputTuple = [snapshotId: bigint, timestamp: bigint, lastPoolId: bigint];
       export interface OutputObject {snapshotId: bigint, timestamp: bigint, lastPoolId: bigint };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
-    export namespace WithdrawalsHeldEvent {
-      export type InputTuple = [untilEpoch: BigNumberish];
-      export type OutputTuple = [untilEpoch: bigint];
-      export interface OutputObject {untilEpoch: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -163,14 +149,6 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
 
     
     
-    close: TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, balance: BalancesProofStruct, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
     count: TypedContractMethod<
       [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, proof: ICounts.ProofStruct, ],
       [void],
@@ -179,8 +157,8 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
     
 
     
-    epochOf: TypedContractMethod<
-      [snapshotId: BigNumberish, ],
+    doubtedAt: TypedContractMethod<
+      [],
       [bigint],
       'view'
     >
@@ -211,7 +189,7 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
     
 
     
-    lastPayableRequest: TypedContractMethod<
+    payableUntil: TypedContractMethod<
       [],
       [bigint],
       'view'
@@ -220,8 +198,8 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
 
     
     provable: TypedContractMethod<
-      [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, ],
-      [[bigint[], bigint[]] & {poolIds: bigint[], validators: bigint[] }],
+      [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, registryLength: BigNumberish, ],
+      [[bigint[], bigint[], bigint[]] & {poolIds: bigint[], validators: bigint[], queued: bigint[] }],
       'view'
     >
     
@@ -245,18 +223,13 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
-    getFunction(nameOrSignature: 'close'): TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, balance: BalancesProofStruct, ],
-      [void],
-      'nonpayable'
-    >;
-getFunction(nameOrSignature: 'count'): TypedContractMethod<
+    getFunction(nameOrSignature: 'count'): TypedContractMethod<
       [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, proof: ICounts.ProofStruct, ],
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'epochOf'): TypedContractMethod<
-      [snapshotId: BigNumberish, ],
+getFunction(nameOrSignature: 'doubtedAt'): TypedContractMethod<
+      [],
       [bigint],
       'view'
     >;
@@ -275,14 +248,14 @@ getFunction(nameOrSignature: 'lastCounted'): TypedContractMethod<
       [bigint],
       'view'
     >;
-getFunction(nameOrSignature: 'lastPayableRequest'): TypedContractMethod<
+getFunction(nameOrSignature: 'payableUntil'): TypedContractMethod<
       [],
       [bigint],
       'view'
     >;
 getFunction(nameOrSignature: 'provable'): TypedContractMethod<
-      [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, ],
-      [[bigint[], bigint[]] & {poolIds: bigint[], validators: bigint[] }],
+      [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, registryLength: BigNumberish, ],
+      [[bigint[], bigint[], bigint[]] & {poolIds: bigint[], validators: bigint[], queued: bigint[] }],
       'view'
     >;
 getFunction(nameOrSignature: 'snapshot'): TypedContractMethod<
@@ -299,11 +272,10 @@ getFunction(nameOrSignature: 'snapshotOf'): TypedContractMethod<
     getEvent(key: 'CountCompleted'): TypedContractEvent<CountCompletedEvent.InputTuple, CountCompletedEvent.OutputTuple, CountCompletedEvent.OutputObject>;
 getEvent(key: 'PoolsProven'): TypedContractEvent<PoolsProvenEvent.InputTuple, PoolsProvenEvent.OutputTuple, PoolsProvenEvent.OutputObject>;
 getEvent(key: 'SnapshotTaken'): TypedContractEvent<SnapshotTakenEvent.InputTuple, SnapshotTakenEvent.OutputTuple, SnapshotTakenEvent.OutputObject>;
-getEvent(key: 'WithdrawalsHeld'): TypedContractEvent<WithdrawalsHeldEvent.InputTuple, WithdrawalsHeldEvent.OutputTuple, WithdrawalsHeldEvent.OutputObject>;
 
     filters: {
       
-      'CountCompleted(uint256,uint256,uint256,uint256)': TypedContractEvent<CountCompletedEvent.InputTuple, CountCompletedEvent.OutputTuple, CountCompletedEvent.OutputObject>;
+      'CountCompleted(uint256,uint256,uint256,uint256,bool)': TypedContractEvent<CountCompletedEvent.InputTuple, CountCompletedEvent.OutputTuple, CountCompletedEvent.OutputObject>;
       CountCompleted: TypedContractEvent<CountCompletedEvent.InputTuple, CountCompletedEvent.OutputTuple, CountCompletedEvent.OutputObject>;
     
 
@@ -313,10 +285,6 @@ getEvent(key: 'WithdrawalsHeld'): TypedContractEvent<WithdrawalsHeldEvent.InputT
 
       'SnapshotTaken(uint256,uint256,uint256)': TypedContractEvent<SnapshotTakenEvent.InputTuple, SnapshotTakenEvent.OutputTuple, SnapshotTakenEvent.OutputObject>;
       SnapshotTaken: TypedContractEvent<SnapshotTakenEvent.InputTuple, SnapshotTakenEvent.OutputTuple, SnapshotTakenEvent.OutputObject>;
-    
-
-      'WithdrawalsHeld(uint256)': TypedContractEvent<WithdrawalsHeldEvent.InputTuple, WithdrawalsHeldEvent.OutputTuple, WithdrawalsHeldEvent.OutputObject>;
-      WithdrawalsHeld: TypedContractEvent<WithdrawalsHeldEvent.InputTuple, WithdrawalsHeldEvent.OutputTuple, WithdrawalsHeldEvent.OutputObject>;
     
     };
   }

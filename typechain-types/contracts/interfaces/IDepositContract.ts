@@ -6,13 +6,17 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
   
 
   export interface IDepositContractInterface extends Interface {
-    getFunction(nameOrSignature: "deposit"): FunctionFragment;
+    getFunction(nameOrSignature: "deposit" | "get_deposit_count" | "get_deposit_root"): FunctionFragment;
 
     
 
     encodeFunctionData(functionFragment: 'deposit', values: [BytesLike, BytesLike, BytesLike, BytesLike]): string;
+encodeFunctionData(functionFragment: 'get_deposit_count', values?: undefined): string;
+encodeFunctionData(functionFragment: 'get_deposit_root', values?: undefined): string;
 
     decodeFunctionResult(functionFragment: 'deposit', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'get_deposit_count', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'get_deposit_root', data: BytesLike): Result;
   }
 
   
@@ -58,6 +62,22 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     >
     
 
+    
+    get_deposit_count: TypedContractMethod<
+      [],
+      [string],
+      'view'
+    >
+    
+
+    
+    get_deposit_root: TypedContractMethod<
+      [],
+      [string],
+      'view'
+    >
+    
+
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
@@ -65,6 +85,16 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
       [pubkey: BytesLike, withdrawalCredentials: BytesLike, signature: BytesLike, depositDataRoot: BytesLike, ],
       [void],
       'payable'
+    >;
+getFunction(nameOrSignature: 'get_deposit_count'): TypedContractMethod<
+      [],
+      [string],
+      'view'
+    >;
+getFunction(nameOrSignature: 'get_deposit_root'): TypedContractMethod<
+      [],
+      [string],
+      'view'
     >;
 
     

@@ -19,11 +19,21 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type RandaoProofStructOutput = [mix: string, branch: string[]] & {mix: string, branch: string[] }
   
 
+    export type FinalityProofStruct = {epoch: BigNumberish, branch: BytesLike[]}
+
+    export type FinalityProofStructOutput = [epoch: bigint, branch: string[]] & {epoch: bigint, branch: string[] }
+  
+
 export declare namespace IDraws {
       
-    export type DrawStruct = {poolId: BigNumberish, epoch: BigNumberish, listed: BigNumberish, places: BigNumberish, from: BigNumberish}
+    export type SeedProofStruct = {timestamp: BigNumberish, state: StateProofStruct, randao: RandaoProofStruct, finality: FinalityProofStruct}
 
-    export type DrawStructOutput = [poolId: bigint, epoch: bigint, listed: bigint, places: bigint, from: bigint] & {poolId: bigint, epoch: bigint, listed: bigint, places: bigint, from: bigint }
+    export type SeedProofStructOutput = [timestamp: bigint, state: StateProofStructOutput, randao: RandaoProofStructOutput, finality: FinalityProofStructOutput] & {timestamp: bigint, state: StateProofStructOutput, randao: RandaoProofStructOutput, finality: FinalityProofStructOutput }
+  
+
+    export type DrawStruct = {poolId: BigNumberish, epoch: BigNumberish, timestamp: BigNumberish, listed: BigNumberish, needed: BigNumberish}
+
+    export type DrawStructOutput = [poolId: bigint, epoch: bigint, timestamp: bigint, listed: bigint, needed: bigint] & {poolId: bigint, epoch: bigint, timestamp: bigint, listed: bigint, needed: bigint }
   
     }
 
@@ -32,7 +42,7 @@ export declare namespace IDraws {
 
     getEvent(nameOrSignatureOrTopic: "DrawCancelled" | "DrawFilled" | "DrawPaused" | "DrawRequested" | "SeedProven"): EventFragment;
 
-    encodeFunctionData(functionFragment: 'draw', values: [BigNumberish, StateProofStruct, RandaoProofStruct, BigNumberish]): string;
+    encodeFunctionData(functionFragment: 'draw', values: [IDraws.SeedProofStruct, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'drawOf', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'nextDraw', values?: undefined): string;
 encodeFunctionData(functionFragment: 'oldestRequest', values?: undefined): string;
@@ -83,9 +93,9 @@ decodeFunctionResult(functionFragment: 'seedEpochOf', data: BytesLike): Result;
   
 
     export namespace DrawRequestedEvent {
-      export type InputTuple = [number: BigNumberish, poolId: BigNumberish, seedEpoch: BigNumberish, places: BigNumberish];
-      export type OutputTuple = [number: bigint, poolId: bigint, seedEpoch: bigint, places: bigint];
-      export interface OutputObject {number: bigint, poolId: bigint, seedEpoch: bigint, places: bigint };
+      export type InputTuple = [number: BigNumberish, poolId: BigNumberish, seedEpoch: BigNumberish];
+      export type OutputTuple = [number: bigint, poolId: bigint, seedEpoch: bigint];
+      export interface OutputObject {number: bigint, poolId: bigint, seedEpoch: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -141,7 +151,7 @@ decodeFunctionResult(functionFragment: 'seedEpochOf', data: BytesLike): Result;
     
     
     draw: TypedContractMethod<
-      [timestamp: BigNumberish, state: StateProofStruct, randao: RandaoProofStruct, mostPlaces: BigNumberish, ],
+      [proof: IDraws.SeedProofStruct, mostPlaces: BigNumberish, ],
       [void],
       'nonpayable'
     >
@@ -183,7 +193,7 @@ decodeFunctionResult(functionFragment: 'seedEpochOf', data: BytesLike): Result;
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
     getFunction(nameOrSignature: 'draw'): TypedContractMethod<
-      [timestamp: BigNumberish, state: StateProofStruct, randao: RandaoProofStruct, mostPlaces: BigNumberish, ],
+      [proof: IDraws.SeedProofStruct, mostPlaces: BigNumberish, ],
       [void],
       'nonpayable'
     >;
@@ -228,7 +238,7 @@ getEvent(key: 'SeedProven'): TypedContractEvent<SeedProvenEvent.InputTuple, Seed
       DrawPaused: TypedContractEvent<DrawPausedEvent.InputTuple, DrawPausedEvent.OutputTuple, DrawPausedEvent.OutputObject>;
     
 
-      'DrawRequested(uint256,uint32,uint256,uint256)': TypedContractEvent<DrawRequestedEvent.InputTuple, DrawRequestedEvent.OutputTuple, DrawRequestedEvent.OutputObject>;
+      'DrawRequested(uint256,uint32,uint256)': TypedContractEvent<DrawRequestedEvent.InputTuple, DrawRequestedEvent.OutputTuple, DrawRequestedEvent.OutputObject>;
       DrawRequested: TypedContractEvent<DrawRequestedEvent.InputTuple, DrawRequestedEvent.OutputTuple, DrawRequestedEvent.OutputObject>;
     
 

@@ -4,39 +4,96 @@
 import type { BaseContract, BigNumberish, BytesLike, FunctionFragment, Result, Interface, EventFragment, AddressLike, ContractRunner, ContractMethod, Listener } from "ethers"
 import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, TypedLogDescription, TypedListener, TypedContractMethod } from "../../common.ts"
   
+    export type OperatorSignatureStruct = {r: BytesLike, vs: BytesLike}
+
+    export type OperatorSignatureStructOutput = [r: string, vs: string] & {r: string, vs: string }
+  
+
+    export type BeaconHeaderStruct = {slot: BigNumberish, proposerIndex: BigNumberish, parentRoot: BytesLike, stateRoot: BytesLike, bodyRoot: BytesLike}
+
+    export type BeaconHeaderStructOutput = [slot: bigint, proposerIndex: bigint, parentRoot: string, stateRoot: string, bodyRoot: string] & {slot: bigint, proposerIndex: bigint, parentRoot: string, stateRoot: string, bodyRoot: string }
+  
+
+    export type StateProofStruct = {header: BeaconHeaderStruct, genesisBranch: BytesLike[]}
+
+    export type StateProofStructOutput = [header: BeaconHeaderStructOutput, genesisBranch: string[]] & {header: BeaconHeaderStructOutput, genesisBranch: string[] }
+  
+
+    export type BalancesProofStruct = {leaves: BytesLike[], siblings: BytesLike[]}
+
+    export type BalancesProofStructOutput = [leaves: string[], siblings: string[]] & {leaves: string[], siblings: string[] }
+  
+
+export declare namespace ITermPay {
+      
+    export type BaselineStruct = {balance: BigNumberish, epoch: BigNumberish, stopped: BigNumberish}
+
+    export type BaselineStructOutput = [balance: bigint, epoch: bigint, stopped: bigint] & {balance: bigint, epoch: bigint, stopped: bigint }
+  
+
+    export type AttendanceStruct = {attendance: BigNumberish[], signers: BigNumberish, signatures: OperatorSignatureStruct[]}
+
+    export type AttendanceStructOutput = [attendance: bigint[], signers: bigint, signatures: OperatorSignatureStructOutput[]] & {attendance: bigint[], signers: bigint, signatures: OperatorSignatureStructOutput[] }
+  
+
+    export type BalanceStruct = {timestamp: BigNumberish, state: StateProofStruct, proof: BalancesProofStruct}
+
+    export type BalanceStructOutput = [timestamp: bigint, state: StateProofStructOutput, proof: BalancesProofStructOutput] & {timestamp: bigint, state: StateProofStructOutput, proof: BalancesProofStructOutput }
+  
+
+    export type ReadingStruct = {balance: BigNumberish, epoch: BigNumberish, mayHaveLeft: boolean, isCharged: boolean}
+
+    export type ReadingStructOutput = [balance: bigint, epoch: bigint, mayHaveLeft: boolean, isCharged: boolean] & {balance: bigint, epoch: bigint, mayHaveLeft: boolean, isCharged: boolean }
+  
+    }
+
 export declare namespace IPayroll {
       
-    export type CountStruct = {snapshotId: BigNumberish, epoch: BigNumberish, prover: AddressLike, proven: BigNumberish, provenBefore: BigNumberish}
+    export type CountStruct = {snapshotId: BigNumberish, timestamp: BigNumberish, prover: AddressLike, proven: BigNumberish, provenBefore: BigNumberish}
 
-    export type CountStructOutput = [snapshotId: bigint, epoch: bigint, prover: string, proven: bigint, provenBefore: bigint] & {snapshotId: bigint, epoch: bigint, prover: string, proven: bigint, provenBefore: bigint }
+    export type CountStructOutput = [snapshotId: bigint, timestamp: bigint, prover: string, proven: bigint, provenBefore: bigint] & {snapshotId: bigint, timestamp: bigint, prover: string, proven: bigint, provenBefore: bigint }
   
     }
 
   export interface IPayrollInterface extends Interface {
-    getFunction(nameOrSignature: "activePools" | "book" | "burnUnpaid" | "claimUpkeep" | "did" | "earned" | "priceAt" | "proved" | "start" | "stop" | "upkeepOf"): FunctionFragment;
+    getFunction(nameOrSignature: "baselineOf" | "book" | "burnUnpaid" | "claimPay" | "claimUpkeep" | "did" | "earned" | "earningEther" | "endLastTerm" | "endTerm" | "forfeit" | "payOf" | "priceAt" | "proved" | "returnPay" | "start" | "stop" | "upkeepOf"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "CountPaid" | "FeeShared" | "UpkeepClaimed"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "CountPaid" | "FeeShared" | "PayClaimed" | "PayReturned" | "TermMeasured" | "TermPaid" | "UpkeepClaimed"): EventFragment;
 
-    encodeFunctionData(functionFragment: 'activePools', values?: undefined): string;
+    encodeFunctionData(functionFragment: 'baselineOf', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'book', values: [IPayroll.CountStruct]): string;
 encodeFunctionData(functionFragment: 'burnUnpaid', values: [BigNumberish[]]): string;
+encodeFunctionData(functionFragment: 'claimPay', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'claimUpkeep', values: [BigNumberish[]]): string;
 encodeFunctionData(functionFragment: 'did', values: [BigNumberish, AddressLike]): string;
 encodeFunctionData(functionFragment: 'earned', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'earningEther', values?: undefined): string;
+encodeFunctionData(functionFragment: 'endLastTerm', values: [BigNumberish, ITermPay.AttendanceStruct]): string;
+encodeFunctionData(functionFragment: 'endTerm', values: [BigNumberish, ITermPay.AttendanceStruct, ITermPay.BalanceStruct]): string;
+encodeFunctionData(functionFragment: 'forfeit', values: [BigNumberish, BigNumberish, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'payOf', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'priceAt', values: [BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'proved', values: [BigNumberish, AddressLike, BigNumberish]): string;
-encodeFunctionData(functionFragment: 'start', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'stop', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'returnPay', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'start', values: [BigNumberish, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'stop', values: [BigNumberish, ITermPay.ReadingStruct]): string;
 encodeFunctionData(functionFragment: 'upkeepOf', values: [AddressLike, BigNumberish]): string;
 
-    decodeFunctionResult(functionFragment: 'activePools', data: BytesLike): Result;
+    decodeFunctionResult(functionFragment: 'baselineOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'book', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'burnUnpaid', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'claimPay', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'claimUpkeep', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'did', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'earned', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'earningEther', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'endLastTerm', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'endTerm', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'forfeit', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'payOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'priceAt', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'proved', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'returnPay', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'start', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'stop', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
@@ -56,9 +113,57 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
   
 
     export namespace FeeSharedEvent {
-      export type InputTuple = [snapshotId: BigNumberish, fee: BigNumberish, lockers: BigNumberish, eachPool: BigNumberish];
-      export type OutputTuple = [snapshotId: bigint, fee: bigint, lockers: bigint, eachPool: bigint];
-      export interface OutputObject {snapshotId: bigint, fee: bigint, lockers: bigint, eachPool: bigint };
+      export type InputTuple = [snapshotId: BigNumberish, fee: BigNumberish, lockers: BigNumberish, pools: BigNumberish];
+      export type OutputTuple = [snapshotId: bigint, fee: bigint, lockers: bigint, pools: bigint];
+      export interface OutputObject {snapshotId: bigint, fee: bigint, lockers: bigint, pools: bigint };
+      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
+      export type Filter = TypedDeferredTopicFilter<Event>
+      export type Log = TypedEventLog<Event>
+      export type LogDescription = TypedLogDescription<Event>
+    }
+
+  
+
+    export namespace PayClaimedEvent {
+      export type InputTuple = [producerId: BigNumberish, owner: AddressLike, shares: BigNumberish, cdt: BigNumberish];
+      export type OutputTuple = [producerId: bigint, owner: string, shares: bigint, cdt: bigint];
+      export interface OutputObject {producerId: bigint, owner: string, shares: bigint, cdt: bigint };
+      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
+      export type Filter = TypedDeferredTopicFilter<Event>
+      export type Log = TypedEventLog<Event>
+      export type LogDescription = TypedLogDescription<Event>
+    }
+
+  
+
+    export namespace PayReturnedEvent {
+      export type InputTuple = [poolId: BigNumberish, shares: BigNumberish];
+      export type OutputTuple = [poolId: bigint, shares: bigint];
+      export interface OutputObject {poolId: bigint, shares: bigint };
+      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
+      export type Filter = TypedDeferredTopicFilter<Event>
+      export type Log = TypedEventLog<Event>
+      export type LogDescription = TypedLogDescription<Event>
+    }
+
+  
+
+    export namespace TermMeasuredEvent {
+      export type InputTuple = [poolId: BigNumberish, before: BigNumberish, balance: BigNumberish, shares: BigNumberish, cdt: BigNumberish];
+      export type OutputTuple = [poolId: bigint, before: bigint, balance: bigint, shares: bigint, cdt: bigint];
+      export interface OutputObject {poolId: bigint, before: bigint, balance: bigint, shares: bigint, cdt: bigint };
+      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
+      export type Filter = TypedDeferredTopicFilter<Event>
+      export type Log = TypedEventLog<Event>
+      export type LogDescription = TypedLogDescription<Event>
+    }
+
+  
+
+    export namespace TermPaidEvent {
+      export type InputTuple = [poolId: BigNumberish, termStart: BigNumberish, attendance: BigNumberish[], shares: BigNumberish, cdt: BigNumberish, returned: BigNumberish];
+      export type OutputTuple = [poolId: bigint, termStart: bigint, attendance: bigint[], shares: bigint, cdt: bigint, returned: bigint];
+      export interface OutputObject {poolId: bigint, termStart: bigint, attendance: bigint[], shares: bigint, cdt: bigint, returned: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -113,9 +218,9 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
 
     
     
-    activePools: TypedContractMethod<
-      [],
-      [bigint],
+    baselineOf: TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [ITermPay.BaselineStructOutput],
       'view'
     >
     
@@ -132,6 +237,14 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
     burnUnpaid: TypedContractMethod<
       [poolIds: BigNumberish[], ],
       [bigint],
+      'nonpayable'
+    >
+    
+
+    
+    claimPay: TypedContractMethod<
+      [producerId: BigNumberish, ],
+      [[bigint, bigint] & {shares: bigint, cdt: bigint }],
       'nonpayable'
     >
     
@@ -161,8 +274,48 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
     
 
     
+    earningEther: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
+    
+    endLastTerm: TypedContractMethod<
+      [poolId: BigNumberish, attendance: ITermPay.AttendanceStruct, ],
+      [void],
+      'nonpayable'
+    >
+    
+
+    
+    endTerm: TypedContractMethod<
+      [poolId: BigNumberish, attendance: ITermPay.AttendanceStruct, balance: ITermPay.BalanceStruct, ],
+      [void],
+      'nonpayable'
+    >
+    
+
+    
+    forfeit: TypedContractMethod<
+      [poolId: BigNumberish, balance: BigNumberish, epoch: BigNumberish, ],
+      [void],
+      'nonpayable'
+    >
+    
+
+    
+    payOf: TypedContractMethod<
+      [producerId: BigNumberish, ],
+      [[bigint, bigint] & {shares: bigint, cdt: bigint }],
+      'view'
+    >
+    
+
+    
     priceAt: TypedContractMethod<
-      [epoch: BigNumberish, provenPools: BigNumberish, ],
+      [timestamp: BigNumberish, provenPools: BigNumberish, ],
       [bigint],
       'view'
     >
@@ -177,7 +330,7 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
     
 
     
-    start: TypedContractMethod<
+    returnPay: TypedContractMethod<
       [poolId: BigNumberish, ],
       [void],
       'nonpayable'
@@ -185,8 +338,16 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
     
 
     
+    start: TypedContractMethod<
+      [poolId: BigNumberish, sent: BigNumberish, ],
+      [void],
+      'nonpayable'
+    >
+    
+
+    
     stop: TypedContractMethod<
-      [poolId: BigNumberish, ],
+      [poolId: BigNumberish, reading: ITermPay.ReadingStruct, ],
       [void],
       'nonpayable'
     >
@@ -203,9 +364,9 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
-    getFunction(nameOrSignature: 'activePools'): TypedContractMethod<
-      [],
-      [bigint],
+    getFunction(nameOrSignature: 'baselineOf'): TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [ITermPay.BaselineStructOutput],
       'view'
     >;
 getFunction(nameOrSignature: 'book'): TypedContractMethod<
@@ -216,6 +377,11 @@ getFunction(nameOrSignature: 'book'): TypedContractMethod<
 getFunction(nameOrSignature: 'burnUnpaid'): TypedContractMethod<
       [poolIds: BigNumberish[], ],
       [bigint],
+      'nonpayable'
+    >;
+getFunction(nameOrSignature: 'claimPay'): TypedContractMethod<
+      [producerId: BigNumberish, ],
+      [[bigint, bigint] & {shares: bigint, cdt: bigint }],
       'nonpayable'
     >;
 getFunction(nameOrSignature: 'claimUpkeep'): TypedContractMethod<
@@ -233,8 +399,33 @@ getFunction(nameOrSignature: 'earned'): TypedContractMethod<
       [[bigint, bigint] & {shares: bigint, cdt: bigint }],
       'view'
     >;
+getFunction(nameOrSignature: 'earningEther'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >;
+getFunction(nameOrSignature: 'endLastTerm'): TypedContractMethod<
+      [poolId: BigNumberish, attendance: ITermPay.AttendanceStruct, ],
+      [void],
+      'nonpayable'
+    >;
+getFunction(nameOrSignature: 'endTerm'): TypedContractMethod<
+      [poolId: BigNumberish, attendance: ITermPay.AttendanceStruct, balance: ITermPay.BalanceStruct, ],
+      [void],
+      'nonpayable'
+    >;
+getFunction(nameOrSignature: 'forfeit'): TypedContractMethod<
+      [poolId: BigNumberish, balance: BigNumberish, epoch: BigNumberish, ],
+      [void],
+      'nonpayable'
+    >;
+getFunction(nameOrSignature: 'payOf'): TypedContractMethod<
+      [producerId: BigNumberish, ],
+      [[bigint, bigint] & {shares: bigint, cdt: bigint }],
+      'view'
+    >;
 getFunction(nameOrSignature: 'priceAt'): TypedContractMethod<
-      [epoch: BigNumberish, provenPools: BigNumberish, ],
+      [timestamp: BigNumberish, provenPools: BigNumberish, ],
       [bigint],
       'view'
     >;
@@ -243,13 +434,18 @@ getFunction(nameOrSignature: 'proved'): TypedContractMethod<
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'start'): TypedContractMethod<
+getFunction(nameOrSignature: 'returnPay'): TypedContractMethod<
       [poolId: BigNumberish, ],
       [void],
       'nonpayable'
     >;
+getFunction(nameOrSignature: 'start'): TypedContractMethod<
+      [poolId: BigNumberish, sent: BigNumberish, ],
+      [void],
+      'nonpayable'
+    >;
 getFunction(nameOrSignature: 'stop'): TypedContractMethod<
-      [poolId: BigNumberish, ],
+      [poolId: BigNumberish, reading: ITermPay.ReadingStruct, ],
       [void],
       'nonpayable'
     >;
@@ -261,6 +457,10 @@ getFunction(nameOrSignature: 'upkeepOf'): TypedContractMethod<
 
     getEvent(key: 'CountPaid'): TypedContractEvent<CountPaidEvent.InputTuple, CountPaidEvent.OutputTuple, CountPaidEvent.OutputObject>;
 getEvent(key: 'FeeShared'): TypedContractEvent<FeeSharedEvent.InputTuple, FeeSharedEvent.OutputTuple, FeeSharedEvent.OutputObject>;
+getEvent(key: 'PayClaimed'): TypedContractEvent<PayClaimedEvent.InputTuple, PayClaimedEvent.OutputTuple, PayClaimedEvent.OutputObject>;
+getEvent(key: 'PayReturned'): TypedContractEvent<PayReturnedEvent.InputTuple, PayReturnedEvent.OutputTuple, PayReturnedEvent.OutputObject>;
+getEvent(key: 'TermMeasured'): TypedContractEvent<TermMeasuredEvent.InputTuple, TermMeasuredEvent.OutputTuple, TermMeasuredEvent.OutputObject>;
+getEvent(key: 'TermPaid'): TypedContractEvent<TermPaidEvent.InputTuple, TermPaidEvent.OutputTuple, TermPaidEvent.OutputObject>;
 getEvent(key: 'UpkeepClaimed'): TypedContractEvent<UpkeepClaimedEvent.InputTuple, UpkeepClaimedEvent.OutputTuple, UpkeepClaimedEvent.OutputObject>;
 
     filters: {
@@ -271,6 +471,22 @@ getEvent(key: 'UpkeepClaimed'): TypedContractEvent<UpkeepClaimedEvent.InputTuple
 
       'FeeShared(uint256,uint256,uint256,uint256)': TypedContractEvent<FeeSharedEvent.InputTuple, FeeSharedEvent.OutputTuple, FeeSharedEvent.OutputObject>;
       FeeShared: TypedContractEvent<FeeSharedEvent.InputTuple, FeeSharedEvent.OutputTuple, FeeSharedEvent.OutputObject>;
+    
+
+      'PayClaimed(uint32,address,uint256,uint256)': TypedContractEvent<PayClaimedEvent.InputTuple, PayClaimedEvent.OutputTuple, PayClaimedEvent.OutputObject>;
+      PayClaimed: TypedContractEvent<PayClaimedEvent.InputTuple, PayClaimedEvent.OutputTuple, PayClaimedEvent.OutputObject>;
+    
+
+      'PayReturned(uint32,uint256)': TypedContractEvent<PayReturnedEvent.InputTuple, PayReturnedEvent.OutputTuple, PayReturnedEvent.OutputObject>;
+      PayReturned: TypedContractEvent<PayReturnedEvent.InputTuple, PayReturnedEvent.OutputTuple, PayReturnedEvent.OutputObject>;
+    
+
+      'TermMeasured(uint32,uint256,uint256,uint256,uint256)': TypedContractEvent<TermMeasuredEvent.InputTuple, TermMeasuredEvent.OutputTuple, TermMeasuredEvent.OutputObject>;
+      TermMeasured: TypedContractEvent<TermMeasuredEvent.InputTuple, TermMeasuredEvent.OutputTuple, TermMeasuredEvent.OutputObject>;
+    
+
+      'TermPaid(uint32,uint256,uint16[],uint256,uint256,uint256)': TypedContractEvent<TermPaidEvent.InputTuple, TermPaidEvent.OutputTuple, TermPaidEvent.OutputObject>;
+      TermPaid: TypedContractEvent<TermPaidEvent.InputTuple, TermPaidEvent.OutputTuple, TermPaidEvent.OutputObject>;
     
 
       'UpkeepClaimed(address,uint256)': TypedContractEvent<UpkeepClaimedEvent.InputTuple, UpkeepClaimedEvent.OutputTuple, UpkeepClaimedEvent.OutputObject>;

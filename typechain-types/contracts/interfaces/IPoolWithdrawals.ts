@@ -14,11 +14,6 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type StateProofStructOutput = [header: BeaconHeaderStructOutput, genesisBranch: string[]] & {header: BeaconHeaderStructOutput, genesisBranch: string[] }
   
 
-    export type BalancesProofStruct = {leaves: BytesLike[], siblings: BytesLike[]}
-
-    export type BalancesProofStructOutput = [leaves: string[], siblings: string[]] & {leaves: string[], siblings: string[] }
-  
-
     export type ValidatorStruct = {pubkeyRoot: BytesLike, withdrawalCredentials: BytesLike, effectiveBalance: BigNumberish, slashed: boolean, activationEligibilityEpoch: BigNumberish, activationEpoch: BigNumberish, exitEpoch: BigNumberish, withdrawableEpoch: BigNumberish}
 
     export type ValidatorStructOutput = [pubkeyRoot: string, withdrawalCredentials: string, effectiveBalance: bigint, slashed: boolean, activationEligibilityEpoch: bigint, activationEpoch: bigint, exitEpoch: bigint, withdrawableEpoch: bigint] & {pubkeyRoot: string, withdrawalCredentials: string, effectiveBalance: bigint, slashed: boolean, activationEligibilityEpoch: bigint, activationEpoch: bigint, exitEpoch: bigint, withdrawableEpoch: bigint }
@@ -27,6 +22,16 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ValidatorProofStruct = {index: BigNumberish, validator: ValidatorStruct, branch: BytesLike[]}
 
     export type ValidatorProofStructOutput = [index: bigint, validator: ValidatorStructOutput, branch: string[]] & {index: bigint, validator: ValidatorStructOutput, branch: string[] }
+  
+
+    export type BalancesProofStruct = {leaves: BytesLike[], siblings: BytesLike[]}
+
+    export type BalancesProofStructOutput = [leaves: string[], siblings: string[]] & {leaves: string[], siblings: string[] }
+  
+
+    export type PoolProofStruct = {timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, balance: BalancesProofStruct}
+
+    export type PoolProofStructOutput = [timestamp: bigint, state: StateProofStructOutput, record: ValidatorProofStructOutput, balance: BalancesProofStructOutput] & {timestamp: bigint, state: StateProofStructOutput, record: ValidatorProofStructOutput, balance: BalancesProofStructOutput }
   
 
     export type PendingWithdrawalStruct = {validatorIndex: BigNumberish, amount: BigNumberish, withdrawableEpoch: BigNumberish}
@@ -41,64 +46,41 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
 
 export declare namespace IPoolWithdrawals {
       
-    export type AskedStruct = {amount: BigNumberish, epoch: BigNumberish, until: BigNumberish, isExit: boolean}
+    export type AskedStruct = {amount: BigNumberish, epoch: BigNumberish, until: BigNumberish, givesUntil: BigNumberish, isExit: boolean}
 
-    export type AskedStructOutput = [amount: bigint, epoch: bigint, until: bigint, isExit: boolean] & {amount: bigint, epoch: bigint, until: bigint, isExit: boolean }
-  
-
-    export type SeenStruct = {epoch: BigNumberish, balance: BigNumberish, losses: BigNumberish, isCharged: boolean}
-
-    export type SeenStructOutput = [epoch: bigint, balance: bigint, losses: bigint, isCharged: boolean] & {epoch: bigint, balance: bigint, losses: bigint, isCharged: boolean }
+    export type AskedStructOutput = [amount: bigint, epoch: bigint, until: bigint, givesUntil: bigint, isExit: boolean] & {amount: bigint, epoch: bigint, until: bigint, givesUntil: bigint, isExit: boolean }
   
     }
 
   export interface IPoolWithdrawalsInterface extends Interface {
-    getFunction(nameOrSignature: "asked" | "askedForExit" | "candidates" | "coming" | "exitAll" | "exitIdle" | "exitStuck" | "forget" | "seen" | "showExit" | "showWithdrawal" | "skipEnded" | "withdrawFromPools"): FunctionFragment;
+    getFunction(nameOrSignature: "asked" | "candidates" | "coming" | "exitAll" | "exitPool" | "mayHaveGiven" | "noteExit" | "showWithdrawal" | "skipEnded" | "withdrawFromPools"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "BalanceSeen" | "WithdrawalAsked" | "WithdrawalShown"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "WithdrawalAsked" | "WithdrawalShown"): EventFragment;
 
     encodeFunctionData(functionFragment: 'asked', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'askedForExit', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'candidates', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'coming', values?: undefined): string;
 encodeFunctionData(functionFragment: 'exitAll', values: [BigNumberish[]]): string;
-encodeFunctionData(functionFragment: 'exitIdle', values: [BigNumberish, BigNumberish, StateProofStruct, BalancesProofStruct]): string;
-encodeFunctionData(functionFragment: 'exitStuck', values: [BigNumberish, BigNumberish, StateProofStruct, BalancesProofStruct]): string;
-encodeFunctionData(functionFragment: 'forget', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'seen', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'showExit', values: [BigNumberish, BigNumberish, StateProofStruct, ValidatorProofStruct]): string;
+encodeFunctionData(functionFragment: 'exitPool', values: [BigNumberish, PoolProofStruct]): string;
+encodeFunctionData(functionFragment: 'mayHaveGiven', values: [BigNumberish, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'noteExit', values: [BigNumberish, BigNumberish, boolean]): string;
 encodeFunctionData(functionFragment: 'showWithdrawal', values: [BigNumberish, BigNumberish, StateProofStruct, PendingWithdrawalProofStruct]): string;
 encodeFunctionData(functionFragment: 'skipEnded', values?: undefined): string;
 encodeFunctionData(functionFragment: 'withdrawFromPools', values: [BigNumberish, StateProofStruct, ValidatorProofStruct[], BalancesProofStruct]): string;
 
     decodeFunctionResult(functionFragment: 'asked', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'askedForExit', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'candidates', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'coming', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'exitAll', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'exitIdle', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'exitStuck', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'forget', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'seen', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'showExit', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'exitPool', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'mayHaveGiven', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'noteExit', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'showWithdrawal', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'skipEnded', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Result;
   }
 
   
-    export namespace BalanceSeenEvent {
-      export type InputTuple = [poolId: BigNumberish, epoch: BigNumberish, balance: BigNumberish, nextEpoch: BigNumberish];
-      export type OutputTuple = [poolId: bigint, epoch: bigint, balance: bigint, nextEpoch: bigint];
-      export interface OutputObject {poolId: bigint, epoch: bigint, balance: bigint, nextEpoch: bigint };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
     export namespace WithdrawalAskedEvent {
       export type InputTuple = [poolId: BigNumberish, amount: BigNumberish, isExit: boolean];
       export type OutputTuple = [poolId: bigint, amount: bigint, isExit: boolean];
@@ -165,14 +147,6 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
     
 
     
-    askedForExit: TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [boolean],
-      'view'
-    >
-    
-
-    
     candidates: TypedContractMethod<
       [atMost: BigNumberish, ],
       [bigint[]],
@@ -197,41 +171,25 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
     
 
     
-    exitIdle: TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, balance: BalancesProofStruct, ],
+    exitPool: TypedContractMethod<
+      [poolId: BigNumberish, proof: PoolProofStruct, ],
       [void],
       'payable'
     >
     
 
     
-    exitStuck: TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, balance: BalancesProofStruct, ],
-      [void],
-      'payable'
-    >
-    
-
-    
-    forget: TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
-    seen: TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [IPoolWithdrawals.SeenStructOutput],
+    mayHaveGiven: TypedContractMethod<
+      [poolId: BigNumberish, epoch: BigNumberish, ],
+      [boolean],
       'view'
     >
     
 
     
-    showExit: TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, ],
-      [void],
+    noteExit: TypedContractMethod<
+      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isClosed: boolean, ],
+      [boolean],
       'nonpayable'
     >
     
@@ -268,11 +226,6 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
       [IPoolWithdrawals.AskedStructOutput],
       'view'
     >;
-getFunction(nameOrSignature: 'askedForExit'): TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [boolean],
-      'view'
-    >;
 getFunction(nameOrSignature: 'candidates'): TypedContractMethod<
       [atMost: BigNumberish, ],
       [bigint[]],
@@ -288,29 +241,19 @@ getFunction(nameOrSignature: 'exitAll'): TypedContractMethod<
       [void],
       'payable'
     >;
-getFunction(nameOrSignature: 'exitIdle'): TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, balance: BalancesProofStruct, ],
+getFunction(nameOrSignature: 'exitPool'): TypedContractMethod<
+      [poolId: BigNumberish, proof: PoolProofStruct, ],
       [void],
       'payable'
     >;
-getFunction(nameOrSignature: 'exitStuck'): TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, balance: BalancesProofStruct, ],
-      [void],
-      'payable'
-    >;
-getFunction(nameOrSignature: 'forget'): TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >;
-getFunction(nameOrSignature: 'seen'): TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [IPoolWithdrawals.SeenStructOutput],
+getFunction(nameOrSignature: 'mayHaveGiven'): TypedContractMethod<
+      [poolId: BigNumberish, epoch: BigNumberish, ],
+      [boolean],
       'view'
     >;
-getFunction(nameOrSignature: 'showExit'): TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, ],
-      [void],
+getFunction(nameOrSignature: 'noteExit'): TypedContractMethod<
+      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isClosed: boolean, ],
+      [boolean],
       'nonpayable'
     >;
 getFunction(nameOrSignature: 'showWithdrawal'): TypedContractMethod<
@@ -329,16 +272,11 @@ getFunction(nameOrSignature: 'withdrawFromPools'): TypedContractMethod<
       'payable'
     >;
 
-    getEvent(key: 'BalanceSeen'): TypedContractEvent<BalanceSeenEvent.InputTuple, BalanceSeenEvent.OutputTuple, BalanceSeenEvent.OutputObject>;
-getEvent(key: 'WithdrawalAsked'): TypedContractEvent<WithdrawalAskedEvent.InputTuple, WithdrawalAskedEvent.OutputTuple, WithdrawalAskedEvent.OutputObject>;
+    getEvent(key: 'WithdrawalAsked'): TypedContractEvent<WithdrawalAskedEvent.InputTuple, WithdrawalAskedEvent.OutputTuple, WithdrawalAskedEvent.OutputObject>;
 getEvent(key: 'WithdrawalShown'): TypedContractEvent<WithdrawalShownEvent.InputTuple, WithdrawalShownEvent.OutputTuple, WithdrawalShownEvent.OutputObject>;
 
     filters: {
       
-      'BalanceSeen(uint32,uint256,uint256,uint256)': TypedContractEvent<BalanceSeenEvent.InputTuple, BalanceSeenEvent.OutputTuple, BalanceSeenEvent.OutputObject>;
-      BalanceSeen: TypedContractEvent<BalanceSeenEvent.InputTuple, BalanceSeenEvent.OutputTuple, BalanceSeenEvent.OutputObject>;
-    
-
       'WithdrawalAsked(uint32,uint256,bool)': TypedContractEvent<WithdrawalAskedEvent.InputTuple, WithdrawalAskedEvent.OutputTuple, WithdrawalAskedEvent.OutputObject>;
       WithdrawalAsked: TypedContractEvent<WithdrawalAskedEvent.InputTuple, WithdrawalAskedEvent.OutputTuple, WithdrawalAskedEvent.OutputObject>;
     

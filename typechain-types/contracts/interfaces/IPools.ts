@@ -4,6 +4,21 @@
 import type { BaseContract, BigNumberish, BytesLike, FunctionFragment, Result, Interface, EventFragment, ContractRunner, ContractMethod, Listener } from "ethers"
 import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, TypedLogDescription, TypedListener, TypedContractMethod } from "../../common.ts"
   
+    export type G1PointStruct = {xHi: BytesLike, xLo: BytesLike, yHi: BytesLike, yLo: BytesLike}
+
+    export type G1PointStructOutput = [xHi: string, xLo: string, yHi: string, yLo: string] & {xHi: string, xLo: string, yHi: string, yLo: string }
+  
+
+    export type G2PointStruct = {xc0Hi: BytesLike, xc0Lo: BytesLike, xc1Hi: BytesLike, xc1Lo: BytesLike, yc0Hi: BytesLike, yc0Lo: BytesLike, yc1Hi: BytesLike, yc1Lo: BytesLike}
+
+    export type G2PointStructOutput = [xc0Hi: string, xc0Lo: string, xc1Hi: string, xc1Lo: string, yc0Hi: string, yc0Lo: string, yc1Hi: string, yc1Lo: string] & {xc0Hi: string, xc0Lo: string, xc1Hi: string, xc1Lo: string, yc0Hi: string, yc0Lo: string, yc1Hi: string, yc1Lo: string }
+  
+
+    export type PoolStruct = {validator: BigNumberish, sent: BigNumberish, deposited: BigNumberish, closed: BigNumberish, depositBlock: BigNumberish, penaltyEpoch: BigNumberish, requested: BigNumberish, stage: BigNumberish, isCharged: boolean}
+
+    export type PoolStructOutput = [validator: bigint, sent: bigint, deposited: bigint, closed: bigint, depositBlock: bigint, penaltyEpoch: bigint, requested: bigint, stage: bigint, isCharged: boolean] & {validator: bigint, sent: bigint, deposited: bigint, closed: bigint, depositBlock: bigint, penaltyEpoch: bigint, requested: bigint, stage: bigint, isCharged: boolean }
+  
+
     export type BeaconHeaderStruct = {slot: BigNumberish, proposerIndex: BigNumberish, parentRoot: BytesLike, stateRoot: BytesLike, bodyRoot: BytesLike}
 
     export type BeaconHeaderStructOutput = [slot: bigint, proposerIndex: bigint, parentRoot: string, stateRoot: string, bodyRoot: string] & {slot: bigint, proposerIndex: bigint, parentRoot: string, stateRoot: string, bodyRoot: string }
@@ -24,53 +39,70 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ValidatorProofStructOutput = [index: bigint, validator: ValidatorStructOutput, branch: string[]] & {index: bigint, validator: ValidatorStructOutput, branch: string[] }
   
 
-    export type PoolStruct = {validator: BigNumberish, sent: BigNumberish, created: BigNumberish, filled: BigNumberish, arrived: BigNumberish, closed: BigNumberish, isProven: boolean, isEnding: boolean, isSlashed: boolean, isCharged: boolean}
+    export type BalancesProofStruct = {leaves: BytesLike[], siblings: BytesLike[]}
 
-    export type PoolStructOutput = [validator: bigint, sent: bigint, created: bigint, filled: bigint, arrived: bigint, closed: bigint, isProven: boolean, isEnding: boolean, isSlashed: boolean, isCharged: boolean] & {validator: bigint, sent: bigint, created: bigint, filled: bigint, arrived: bigint, closed: bigint, isProven: boolean, isEnding: boolean, isSlashed: boolean, isCharged: boolean }
+    export type BalancesProofStructOutput = [leaves: string[], siblings: string[]] & {leaves: string[], siblings: string[] }
   
 
+    export type PoolProofStruct = {timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, balance: BalancesProofStruct}
+
+    export type PoolProofStructOutput = [timestamp: bigint, state: StateProofStructOutput, record: ValidatorProofStructOutput, balance: BalancesProofStructOutput] & {timestamp: bigint, state: StateProofStructOutput, record: ValidatorProofStructOutput, balance: BalancesProofStructOutput }
+  
+
+export declare namespace IPools {
+      
+    export type KeysStruct = {groupKey: BytesLike, tweak: BigNumberish, publicKey: BytesLike}
+
+    export type KeysStructOutput = [groupKey: string, tweak: bigint, publicKey: string] & {groupKey: string, tweak: bigint, publicKey: string }
+  
+    }
+
   export interface IPoolsInterface extends Interface {
-    getFunction(nameOrSignature: "close" | "create" | "fill" | "filledPools" | "firstFilledEpoch" | "lastPoolId" | "maxWaitingPools" | "nextSerial" | "penaltyEpoch" | "pool" | "pools" | "prove" | "publicKey" | "report" | "setArrived" | "waitingPools"): FunctionFragment;
+    getFunction(nameOrSignature: "deposit" | "firstDepositAt" | "keys" | "lapse" | "lastPoolId" | "nextSerial" | "pool" | "pools" | "publicKey" | "report" | "requestPool" | "setGroupKey"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "PoolClosed" | "PoolCreated" | "PoolEnding" | "PoolFilled" | "PoolFrontRun" | "PoolProven"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "PoolDeposited" | "PoolLapsed" | "PoolReported" | "PoolRequested"): EventFragment;
 
-    encodeFunctionData(functionFragment: 'close', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'create', values: [BigNumberish, BytesLike, BytesLike]): string;
-encodeFunctionData(functionFragment: 'fill', values: [BigNumberish, BigNumberish, StateProofStruct, ValidatorProofStruct]): string;
-encodeFunctionData(functionFragment: 'filledPools', values: [BigNumberish, BigNumberish]): string;
-encodeFunctionData(functionFragment: 'firstFilledEpoch', values?: undefined): string;
+    encodeFunctionData(functionFragment: 'deposit', values: [BigNumberish, G1PointStruct, BigNumberish, BigNumberish, G2PointStruct]): string;
+encodeFunctionData(functionFragment: 'firstDepositAt', values?: undefined): string;
+encodeFunctionData(functionFragment: 'keys', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'lapse', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'lastPoolId', values?: undefined): string;
-encodeFunctionData(functionFragment: 'maxWaitingPools', values?: undefined): string;
 encodeFunctionData(functionFragment: 'nextSerial', values?: undefined): string;
-encodeFunctionData(functionFragment: 'penaltyEpoch', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'pool', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'pools', values: [BigNumberish, BigNumberish]): string;
-encodeFunctionData(functionFragment: 'prove', values: [BigNumberish, BigNumberish, StateProofStruct, ValidatorProofStruct]): string;
 encodeFunctionData(functionFragment: 'publicKey', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'report', values: [BigNumberish, BigNumberish, StateProofStruct, ValidatorProofStruct]): string;
-encodeFunctionData(functionFragment: 'setArrived', values: [BigNumberish[], BigNumberish]): string;
-encodeFunctionData(functionFragment: 'waitingPools', values?: undefined): string;
+encodeFunctionData(functionFragment: 'report', values: [BigNumberish, PoolProofStruct]): string;
+encodeFunctionData(functionFragment: 'requestPool', values?: undefined): string;
+encodeFunctionData(functionFragment: 'setGroupKey', values: [BigNumberish, BytesLike]): string;
 
-    decodeFunctionResult(functionFragment: 'close', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'create', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'fill', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'filledPools', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'firstFilledEpoch', data: BytesLike): Result;
+    decodeFunctionResult(functionFragment: 'deposit', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'firstDepositAt', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'keys', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'lapse', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'lastPoolId', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'maxWaitingPools', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'nextSerial', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'penaltyEpoch', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'pool', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'pools', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'prove', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'publicKey', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'report', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'setArrived', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'waitingPools', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'requestPool', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'setGroupKey', data: BytesLike): Result;
   }
 
   
-    export namespace PoolClosedEvent {
+    export namespace PoolDepositedEvent {
+      export type InputTuple = [poolId: BigNumberish, publicKey: BytesLike, tweak: BigNumberish, amount: BigNumberish];
+      export type OutputTuple = [poolId: bigint, publicKey: string, tweak: bigint, amount: bigint];
+      export interface OutputObject {poolId: bigint, publicKey: string, tweak: bigint, amount: bigint };
+      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
+      export type Filter = TypedDeferredTopicFilter<Event>
+      export type Log = TypedEventLog<Event>
+      export type LogDescription = TypedLogDescription<Event>
+    }
+
+  
+
+    export namespace PoolLapsedEvent {
       export type InputTuple = [poolId: BigNumberish];
       export type OutputTuple = [poolId: bigint];
       export interface OutputObject {poolId: bigint };
@@ -82,10 +114,10 @@ decodeFunctionResult(functionFragment: 'waitingPools', data: BytesLike): Result;
 
   
 
-    export namespace PoolCreatedEvent {
-      export type InputTuple = [poolId: BigNumberish, publicKey: BytesLike];
-      export type OutputTuple = [poolId: bigint, publicKey: string];
-      export interface OutputObject {poolId: bigint, publicKey: string };
+    export namespace PoolReportedEvent {
+      export type InputTuple = [poolId: BigNumberish, stage: BigNumberish, validatorIndex: BigNumberish, isSlashed: boolean];
+      export type OutputTuple = [poolId: bigint, stage: bigint, validatorIndex: bigint, isSlashed: boolean];
+      export interface OutputObject {poolId: bigint, stage: bigint, validatorIndex: bigint, isSlashed: boolean };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -94,46 +126,10 @@ decodeFunctionResult(functionFragment: 'waitingPools', data: BytesLike): Result;
 
   
 
-    export namespace PoolEndingEvent {
-      export type InputTuple = [poolId: BigNumberish, isSlashed: boolean, exitEpoch: BigNumberish];
-      export type OutputTuple = [poolId: bigint, isSlashed: boolean, exitEpoch: bigint];
-      export interface OutputObject {poolId: bigint, isSlashed: boolean, exitEpoch: bigint };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
-    export namespace PoolFilledEvent {
+    export namespace PoolRequestedEvent {
       export type InputTuple = [poolId: BigNumberish, amount: BigNumberish];
       export type OutputTuple = [poolId: bigint, amount: bigint];
       export interface OutputObject {poolId: bigint, amount: bigint };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
-    export namespace PoolFrontRunEvent {
-      export type InputTuple = [poolId: BigNumberish, withdrawalCredentials: BytesLike];
-      export type OutputTuple = [poolId: bigint, withdrawalCredentials: string];
-      export interface OutputObject {poolId: bigint, withdrawalCredentials: string };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
-    export namespace PoolProvenEvent {
-      export type InputTuple = [poolId: BigNumberish, validatorIndex: BigNumberish];
-      export type OutputTuple = [poolId: bigint, validatorIndex: bigint];
-      export interface OutputObject {poolId: bigint, validatorIndex: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -176,42 +172,34 @@ decodeFunctionResult(functionFragment: 'waitingPools', data: BytesLike): Result;
 
     
     
-    close: TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [bigint],
-      'nonpayable'
-    >
-    
-
-    
-    create: TypedContractMethod<
-      [poolId: BigNumberish, publicKey: BytesLike, signature: BytesLike, ],
+    deposit: TypedContractMethod<
+      [poolId: BigNumberish, groupKey: G1PointStruct, parentNumber: BigNumberish, depositCount: BigNumberish, signature: G2PointStruct, ],
       [void],
       'nonpayable'
     >
     
 
     
-    fill: TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
-    filledPools: TypedContractMethod<
-      [first: BigNumberish, count: BigNumberish, ],
-      [[bigint[], bigint[]] & {poolIds: bigint[], filled: bigint[] }],
-      'view'
-    >
-    
-
-    
-    firstFilledEpoch: TypedContractMethod<
+    firstDepositAt: TypedContractMethod<
       [],
       [bigint],
       'view'
+    >
+    
+
+    
+    keys: TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [IPools.KeysStructOutput],
+      'view'
+    >
+    
+
+    
+    lapse: TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [void],
+      'nonpayable'
     >
     
 
@@ -224,26 +212,10 @@ decodeFunctionResult(functionFragment: 'waitingPools', data: BytesLike): Result;
     
 
     
-    maxWaitingPools: TypedContractMethod<
-      [],
-      [bigint],
-      'view'
-    >
-    
-
-    
     nextSerial: TypedContractMethod<
       [],
       [bigint],
       'nonpayable'
-    >
-    
-
-    
-    penaltyEpoch: TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [bigint],
-      'view'
     >
     
 
@@ -264,14 +236,6 @@ decodeFunctionResult(functionFragment: 'waitingPools', data: BytesLike): Result;
     
 
     
-    prove: TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
     publicKey: TypedContractMethod<
       [poolId: BigNumberish, ],
       [string],
@@ -281,62 +245,52 @@ decodeFunctionResult(functionFragment: 'waitingPools', data: BytesLike): Result;
 
     
     report: TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, ],
+      [poolId: BigNumberish, proof: PoolProofStruct, ],
       [void],
       'nonpayable'
     >
     
 
     
-    setArrived: TypedContractMethod<
-      [poolIds: BigNumberish[], serial: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
-    waitingPools: TypedContractMethod<
+    requestPool: TypedContractMethod<
       [],
       [bigint],
-      'view'
+      'nonpayable'
+    >
+    
+
+    
+    setGroupKey: TypedContractMethod<
+      [poolId: BigNumberish, groupKey: BytesLike, ],
+      [void],
+      'nonpayable'
     >
     
 
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
-    getFunction(nameOrSignature: 'close'): TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [bigint],
-      'nonpayable'
-    >;
-getFunction(nameOrSignature: 'create'): TypedContractMethod<
-      [poolId: BigNumberish, publicKey: BytesLike, signature: BytesLike, ],
+    getFunction(nameOrSignature: 'deposit'): TypedContractMethod<
+      [poolId: BigNumberish, groupKey: G1PointStruct, parentNumber: BigNumberish, depositCount: BigNumberish, signature: G2PointStruct, ],
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'fill'): TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, ],
-      [void],
-      'nonpayable'
-    >;
-getFunction(nameOrSignature: 'filledPools'): TypedContractMethod<
-      [first: BigNumberish, count: BigNumberish, ],
-      [[bigint[], bigint[]] & {poolIds: bigint[], filled: bigint[] }],
-      'view'
-    >;
-getFunction(nameOrSignature: 'firstFilledEpoch'): TypedContractMethod<
+getFunction(nameOrSignature: 'firstDepositAt'): TypedContractMethod<
       [],
       [bigint],
       'view'
+    >;
+getFunction(nameOrSignature: 'keys'): TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [IPools.KeysStructOutput],
+      'view'
+    >;
+getFunction(nameOrSignature: 'lapse'): TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [void],
+      'nonpayable'
     >;
 getFunction(nameOrSignature: 'lastPoolId'): TypedContractMethod<
-      [],
-      [bigint],
-      'view'
-    >;
-getFunction(nameOrSignature: 'maxWaitingPools'): TypedContractMethod<
       [],
       [bigint],
       'view'
@@ -345,11 +299,6 @@ getFunction(nameOrSignature: 'nextSerial'): TypedContractMethod<
       [],
       [bigint],
       'nonpayable'
-    >;
-getFunction(nameOrSignature: 'penaltyEpoch'): TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [bigint],
-      'view'
     >;
 getFunction(nameOrSignature: 'pool'): TypedContractMethod<
       [poolId: BigNumberish, ],
@@ -361,63 +310,48 @@ getFunction(nameOrSignature: 'pools'): TypedContractMethod<
       [bigint[]],
       'view'
     >;
-getFunction(nameOrSignature: 'prove'): TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, ],
-      [void],
-      'nonpayable'
-    >;
 getFunction(nameOrSignature: 'publicKey'): TypedContractMethod<
       [poolId: BigNumberish, ],
       [string],
       'view'
     >;
 getFunction(nameOrSignature: 'report'): TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, ],
+      [poolId: BigNumberish, proof: PoolProofStruct, ],
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'setArrived'): TypedContractMethod<
-      [poolIds: BigNumberish[], serial: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >;
-getFunction(nameOrSignature: 'waitingPools'): TypedContractMethod<
+getFunction(nameOrSignature: 'requestPool'): TypedContractMethod<
       [],
       [bigint],
-      'view'
+      'nonpayable'
+    >;
+getFunction(nameOrSignature: 'setGroupKey'): TypedContractMethod<
+      [poolId: BigNumberish, groupKey: BytesLike, ],
+      [void],
+      'nonpayable'
     >;
 
-    getEvent(key: 'PoolClosed'): TypedContractEvent<PoolClosedEvent.InputTuple, PoolClosedEvent.OutputTuple, PoolClosedEvent.OutputObject>;
-getEvent(key: 'PoolCreated'): TypedContractEvent<PoolCreatedEvent.InputTuple, PoolCreatedEvent.OutputTuple, PoolCreatedEvent.OutputObject>;
-getEvent(key: 'PoolEnding'): TypedContractEvent<PoolEndingEvent.InputTuple, PoolEndingEvent.OutputTuple, PoolEndingEvent.OutputObject>;
-getEvent(key: 'PoolFilled'): TypedContractEvent<PoolFilledEvent.InputTuple, PoolFilledEvent.OutputTuple, PoolFilledEvent.OutputObject>;
-getEvent(key: 'PoolFrontRun'): TypedContractEvent<PoolFrontRunEvent.InputTuple, PoolFrontRunEvent.OutputTuple, PoolFrontRunEvent.OutputObject>;
-getEvent(key: 'PoolProven'): TypedContractEvent<PoolProvenEvent.InputTuple, PoolProvenEvent.OutputTuple, PoolProvenEvent.OutputObject>;
+    getEvent(key: 'PoolDeposited'): TypedContractEvent<PoolDepositedEvent.InputTuple, PoolDepositedEvent.OutputTuple, PoolDepositedEvent.OutputObject>;
+getEvent(key: 'PoolLapsed'): TypedContractEvent<PoolLapsedEvent.InputTuple, PoolLapsedEvent.OutputTuple, PoolLapsedEvent.OutputObject>;
+getEvent(key: 'PoolReported'): TypedContractEvent<PoolReportedEvent.InputTuple, PoolReportedEvent.OutputTuple, PoolReportedEvent.OutputObject>;
+getEvent(key: 'PoolRequested'): TypedContractEvent<PoolRequestedEvent.InputTuple, PoolRequestedEvent.OutputTuple, PoolRequestedEvent.OutputObject>;
 
     filters: {
       
-      'PoolClosed(uint32)': TypedContractEvent<PoolClosedEvent.InputTuple, PoolClosedEvent.OutputTuple, PoolClosedEvent.OutputObject>;
-      PoolClosed: TypedContractEvent<PoolClosedEvent.InputTuple, PoolClosedEvent.OutputTuple, PoolClosedEvent.OutputObject>;
+      'PoolDeposited(uint32,bytes,uint256,uint256)': TypedContractEvent<PoolDepositedEvent.InputTuple, PoolDepositedEvent.OutputTuple, PoolDepositedEvent.OutputObject>;
+      PoolDeposited: TypedContractEvent<PoolDepositedEvent.InputTuple, PoolDepositedEvent.OutputTuple, PoolDepositedEvent.OutputObject>;
     
 
-      'PoolCreated(uint32,bytes)': TypedContractEvent<PoolCreatedEvent.InputTuple, PoolCreatedEvent.OutputTuple, PoolCreatedEvent.OutputObject>;
-      PoolCreated: TypedContractEvent<PoolCreatedEvent.InputTuple, PoolCreatedEvent.OutputTuple, PoolCreatedEvent.OutputObject>;
+      'PoolLapsed(uint32)': TypedContractEvent<PoolLapsedEvent.InputTuple, PoolLapsedEvent.OutputTuple, PoolLapsedEvent.OutputObject>;
+      PoolLapsed: TypedContractEvent<PoolLapsedEvent.InputTuple, PoolLapsedEvent.OutputTuple, PoolLapsedEvent.OutputObject>;
     
 
-      'PoolEnding(uint32,bool,uint256)': TypedContractEvent<PoolEndingEvent.InputTuple, PoolEndingEvent.OutputTuple, PoolEndingEvent.OutputObject>;
-      PoolEnding: TypedContractEvent<PoolEndingEvent.InputTuple, PoolEndingEvent.OutputTuple, PoolEndingEvent.OutputObject>;
+      'PoolReported(uint32,uint8,uint256,bool)': TypedContractEvent<PoolReportedEvent.InputTuple, PoolReportedEvent.OutputTuple, PoolReportedEvent.OutputObject>;
+      PoolReported: TypedContractEvent<PoolReportedEvent.InputTuple, PoolReportedEvent.OutputTuple, PoolReportedEvent.OutputObject>;
     
 
-      'PoolFilled(uint32,uint256)': TypedContractEvent<PoolFilledEvent.InputTuple, PoolFilledEvent.OutputTuple, PoolFilledEvent.OutputObject>;
-      PoolFilled: TypedContractEvent<PoolFilledEvent.InputTuple, PoolFilledEvent.OutputTuple, PoolFilledEvent.OutputObject>;
-    
-
-      'PoolFrontRun(uint32,bytes32)': TypedContractEvent<PoolFrontRunEvent.InputTuple, PoolFrontRunEvent.OutputTuple, PoolFrontRunEvent.OutputObject>;
-      PoolFrontRun: TypedContractEvent<PoolFrontRunEvent.InputTuple, PoolFrontRunEvent.OutputTuple, PoolFrontRunEvent.OutputObject>;
-    
-
-      'PoolProven(uint32,uint256)': TypedContractEvent<PoolProvenEvent.InputTuple, PoolProvenEvent.OutputTuple, PoolProvenEvent.OutputObject>;
-      PoolProven: TypedContractEvent<PoolProvenEvent.InputTuple, PoolProvenEvent.OutputTuple, PoolProvenEvent.OutputObject>;
+      'PoolRequested(uint32,uint256)': TypedContractEvent<PoolRequestedEvent.InputTuple, PoolRequestedEvent.OutputTuple, PoolRequestedEvent.OutputObject>;
+      PoolRequested: TypedContractEvent<PoolRequestedEvent.InputTuple, PoolRequestedEvent.OutputTuple, PoolRequestedEvent.OutputObject>;
     
     };
   }

@@ -6,9 +6,9 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
   
 export declare namespace IStakingPool {
       
-    export type MomentStruct = {balance: BigNumberish, paidIn: BigNumberish, lastRequestId: BigNumberish}
+    export type MomentStruct = {balance: BigNumberish, paidIn: BigNumberish}
 
-    export type MomentStructOutput = [balance: bigint, paidIn: bigint, lastRequestId: bigint] & {balance: bigint, paidIn: bigint, lastRequestId: bigint }
+    export type MomentStructOutput = [balance: bigint, paidIn: bigint] & {balance: bigint, paidIn: bigint }
   
 
     export type AskStruct = {shares: BigNumberish, value: BigNumberish}
@@ -18,37 +18,41 @@ export declare namespace IStakingPool {
     }
 
   export interface IStakingPoolInterface extends Interface {
-    getFunction(nameOrSignature: "DOMAIN_SEPARATOR" | "allowance" | "approve" | "balanceOf" | "bond" | "book" | "charge" | "countedEpoch" | "deposit" | "depositFirst" | "depositFor" | "end" | "fill" | "freeEther" | "getPooledEthByShares" | "getSharesByPooledEth" | "isEnded" | "moment" | "nonces" | "openRequest" | "payRequests" | "permit" | "requestWithdrawal" | "reserve" | "returnRequest" | "room" | "setSparePools" | "sharesOf" | "surrender" | "sweep" | "totalShares" | "totalSupply" | "transfer" | "transferFrom" | "transferShares" | "transferSharesFrom" | "withdrawalCredentials"): FunctionFragment;
+    getFunction(nameOrSignature: "DOMAIN_SEPARATOR" | "allowance" | "approve" | "balanceOf" | "bond" | "book" | "charge" | "countedAt" | "deposit" | "depositFor" | "depositToBeacon" | "end" | "freeEther" | "getPooledEthByShares" | "getSharesByPooledEth" | "isEnded" | "isInDoubt" | "lastRequestId" | "leastPool" | "moment" | "nonces" | "openRequest" | "payRequests" | "permit" | "release" | "requestWithdrawal" | "reserve" | "returnRequest" | "room" | "setAside" | "setAsideEther" | "sharesOf" | "surrender" | "sweep" | "totalShares" | "totalSupply" | "transfer" | "transferFrom" | "transferShares" | "transferSharesFrom" | "withdrawalCredentials"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "Approval" | "BeaconDeposit" | "Deposited" | "ProfitBooked" | "SharesTransferred" | "Transfer"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "Approval" | "Deposited" | "ProfitBooked" | "SharesTransferred" | "Transfer"): EventFragment;
 
     encodeFunctionData(functionFragment: 'DOMAIN_SEPARATOR', values?: undefined): string;
 encodeFunctionData(functionFragment: 'allowance', values: [AddressLike, AddressLike]): string;
 encodeFunctionData(functionFragment: 'approve', values: [AddressLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'balanceOf', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'bond', values?: undefined): string;
-encodeFunctionData(functionFragment: 'book', values: [BigNumberish, BigNumberish, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'book', values: [BigNumberish, BigNumberish, BigNumberish, boolean]): string;
 encodeFunctionData(functionFragment: 'charge', values: [BigNumberish, BigNumberish]): string;
-encodeFunctionData(functionFragment: 'countedEpoch', values?: undefined): string;
+encodeFunctionData(functionFragment: 'countedAt', values?: undefined): string;
 encodeFunctionData(functionFragment: 'deposit', values?: undefined): string;
-encodeFunctionData(functionFragment: 'depositFirst', values: [BytesLike, BytesLike]): string;
 encodeFunctionData(functionFragment: 'depositFor', values: [AddressLike]): string;
+encodeFunctionData(functionFragment: 'depositToBeacon', values: [BytesLike, BytesLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'end', values?: undefined): string;
-encodeFunctionData(functionFragment: 'fill', values: [BytesLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'freeEther', values?: undefined): string;
 encodeFunctionData(functionFragment: 'getPooledEthByShares', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'getSharesByPooledEth', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'isEnded', values?: undefined): string;
+encodeFunctionData(functionFragment: 'isInDoubt', values?: undefined): string;
+encodeFunctionData(functionFragment: 'lastRequestId', values?: undefined): string;
+encodeFunctionData(functionFragment: 'leastPool', values?: undefined): string;
 encodeFunctionData(functionFragment: 'moment', values?: undefined): string;
 encodeFunctionData(functionFragment: 'nonces', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'openRequest', values: [AddressLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'payRequests', values: [IStakingPool.AskStruct[]]): string;
 encodeFunctionData(functionFragment: 'permit', values: [AddressLike, AddressLike, BigNumberish, BigNumberish, BigNumberish, BytesLike, BytesLike]): string;
+encodeFunctionData(functionFragment: 'release', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'requestWithdrawal', values: [BytesLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'reserve', values?: undefined): string;
 encodeFunctionData(functionFragment: 'returnRequest', values: [AddressLike, IStakingPool.AskStruct]): string;
 encodeFunctionData(functionFragment: 'room', values?: undefined): string;
-encodeFunctionData(functionFragment: 'setSparePools', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'setAside', values?: undefined): string;
+encodeFunctionData(functionFragment: 'setAsideEther', values?: undefined): string;
 encodeFunctionData(functionFragment: 'sharesOf', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'surrender', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'sweep', values?: undefined): string;
@@ -67,26 +71,30 @@ decodeFunctionResult(functionFragment: 'balanceOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'bond', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'book', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'charge', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'countedEpoch', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'countedAt', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'deposit', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'depositFirst', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'depositFor', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'depositToBeacon', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'end', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'fill', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'freeEther', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'getPooledEthByShares', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'getSharesByPooledEth', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'isEnded', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'isInDoubt', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'lastRequestId', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'leastPool', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'moment', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'nonces', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'openRequest', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'payRequests', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'permit', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'release', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'requestWithdrawal', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'reserve', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'returnRequest', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'room', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'setSparePools', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'setAside', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'setAsideEther', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'sharesOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'surrender', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'sweep', data: BytesLike): Result;
@@ -104,18 +112,6 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
       export type InputTuple = [owner: AddressLike, spender: AddressLike, value: BigNumberish];
       export type OutputTuple = [owner: string, spender: string, value: bigint];
       export interface OutputObject {owner: string, spender: string, value: bigint };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
-    export namespace BeaconDepositEvent {
-      export type InputTuple = [publicKey: BytesLike, amount: BigNumberish];
-      export type OutputTuple = [publicKey: string, amount: bigint];
-      export interface OutputObject {publicKey: string, amount: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -247,8 +243,8 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
 
     
     book: TypedContractMethod<
-      [profit: BigNumberish, doubt: BigNumberish, epoch: BigNumberish, ],
-      [bigint],
+      [profit: BigNumberish, proven: BigNumberish, timestamp: BigNumberish, isDoubted: boolean, ],
+      [void],
       'nonpayable'
     >
     
@@ -262,7 +258,7 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     
 
     
-    countedEpoch: TypedContractMethod<
+    countedAt: TypedContractMethod<
       [],
       [bigint],
       'view'
@@ -278,14 +274,6 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     
 
     
-    depositFirst: TypedContractMethod<
-      [publicKey: BytesLike, signature: BytesLike, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
     depositFor: TypedContractMethod<
       [receiver: AddressLike, ],
       [bigint],
@@ -294,17 +282,17 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     
 
     
-    end: TypedContractMethod<
-      [],
+    depositToBeacon: TypedContractMethod<
+      [publicKey: BytesLike, signature: BytesLike, amount: BigNumberish, ],
       [void],
       'nonpayable'
     >
     
 
     
-    fill: TypedContractMethod<
-      [publicKey: BytesLike, least: BigNumberish, ],
-      [bigint],
+    end: TypedContractMethod<
+      [],
+      [void],
       'nonpayable'
     >
     
@@ -337,6 +325,30 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     isEnded: TypedContractMethod<
       [],
       [boolean],
+      'view'
+    >
+    
+
+    
+    isInDoubt: TypedContractMethod<
+      [],
+      [boolean],
+      'view'
+    >
+    
+
+    
+    lastRequestId: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
+    
+    leastPool: TypedContractMethod<
+      [],
+      [bigint],
       'view'
     >
     
@@ -382,6 +394,14 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     
 
     
+    release: TypedContractMethod<
+      [amount: BigNumberish, ],
+      [void],
+      'nonpayable'
+    >
+    
+
+    
     requestWithdrawal: TypedContractMethod<
       [publicKey: BytesLike, amount: BigNumberish, ],
       [void],
@@ -414,10 +434,18 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     
 
     
-    setSparePools: TypedContractMethod<
-      [count: BigNumberish, ],
-      [void],
+    setAside: TypedContractMethod<
+      [],
+      [bigint],
       'nonpayable'
+    >
+    
+
+    
+    setAsideEther: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
     >
     
 
@@ -530,8 +558,8 @@ getFunction(nameOrSignature: 'bond'): TypedContractMethod<
       'payable'
     >;
 getFunction(nameOrSignature: 'book'): TypedContractMethod<
-      [profit: BigNumberish, doubt: BigNumberish, epoch: BigNumberish, ],
-      [bigint],
+      [profit: BigNumberish, proven: BigNumberish, timestamp: BigNumberish, isDoubted: boolean, ],
+      [void],
       'nonpayable'
     >;
 getFunction(nameOrSignature: 'charge'): TypedContractMethod<
@@ -539,7 +567,7 @@ getFunction(nameOrSignature: 'charge'): TypedContractMethod<
       [bigint],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'countedEpoch'): TypedContractMethod<
+getFunction(nameOrSignature: 'countedAt'): TypedContractMethod<
       [],
       [bigint],
       'view'
@@ -549,24 +577,19 @@ getFunction(nameOrSignature: 'deposit'): TypedContractMethod<
       [bigint],
       'payable'
     >;
-getFunction(nameOrSignature: 'depositFirst'): TypedContractMethod<
-      [publicKey: BytesLike, signature: BytesLike, ],
-      [void],
-      'nonpayable'
-    >;
 getFunction(nameOrSignature: 'depositFor'): TypedContractMethod<
       [receiver: AddressLike, ],
       [bigint],
       'payable'
     >;
-getFunction(nameOrSignature: 'end'): TypedContractMethod<
-      [],
+getFunction(nameOrSignature: 'depositToBeacon'): TypedContractMethod<
+      [publicKey: BytesLike, signature: BytesLike, amount: BigNumberish, ],
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'fill'): TypedContractMethod<
-      [publicKey: BytesLike, least: BigNumberish, ],
-      [bigint],
+getFunction(nameOrSignature: 'end'): TypedContractMethod<
+      [],
+      [void],
       'nonpayable'
     >;
 getFunction(nameOrSignature: 'freeEther'): TypedContractMethod<
@@ -587,6 +610,21 @@ getFunction(nameOrSignature: 'getSharesByPooledEth'): TypedContractMethod<
 getFunction(nameOrSignature: 'isEnded'): TypedContractMethod<
       [],
       [boolean],
+      'view'
+    >;
+getFunction(nameOrSignature: 'isInDoubt'): TypedContractMethod<
+      [],
+      [boolean],
+      'view'
+    >;
+getFunction(nameOrSignature: 'lastRequestId'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >;
+getFunction(nameOrSignature: 'leastPool'): TypedContractMethod<
+      [],
+      [bigint],
       'view'
     >;
 getFunction(nameOrSignature: 'moment'): TypedContractMethod<
@@ -614,6 +652,11 @@ getFunction(nameOrSignature: 'permit'): TypedContractMethod<
       [void],
       'nonpayable'
     >;
+getFunction(nameOrSignature: 'release'): TypedContractMethod<
+      [amount: BigNumberish, ],
+      [void],
+      'nonpayable'
+    >;
 getFunction(nameOrSignature: 'requestWithdrawal'): TypedContractMethod<
       [publicKey: BytesLike, amount: BigNumberish, ],
       [void],
@@ -634,10 +677,15 @@ getFunction(nameOrSignature: 'room'): TypedContractMethod<
       [bigint],
       'view'
     >;
-getFunction(nameOrSignature: 'setSparePools'): TypedContractMethod<
-      [count: BigNumberish, ],
-      [void],
+getFunction(nameOrSignature: 'setAside'): TypedContractMethod<
+      [],
+      [bigint],
       'nonpayable'
+    >;
+getFunction(nameOrSignature: 'setAsideEther'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
     >;
 getFunction(nameOrSignature: 'sharesOf'): TypedContractMethod<
       [account: AddressLike, ],
@@ -691,7 +739,6 @@ getFunction(nameOrSignature: 'withdrawalCredentials'): TypedContractMethod<
     >;
 
     getEvent(key: 'Approval'): TypedContractEvent<ApprovalEvent.InputTuple, ApprovalEvent.OutputTuple, ApprovalEvent.OutputObject>;
-getEvent(key: 'BeaconDeposit'): TypedContractEvent<BeaconDepositEvent.InputTuple, BeaconDepositEvent.OutputTuple, BeaconDepositEvent.OutputObject>;
 getEvent(key: 'Deposited'): TypedContractEvent<DepositedEvent.InputTuple, DepositedEvent.OutputTuple, DepositedEvent.OutputObject>;
 getEvent(key: 'ProfitBooked'): TypedContractEvent<ProfitBookedEvent.InputTuple, ProfitBookedEvent.OutputTuple, ProfitBookedEvent.OutputObject>;
 getEvent(key: 'SharesTransferred'): TypedContractEvent<SharesTransferredEvent.InputTuple, SharesTransferredEvent.OutputTuple, SharesTransferredEvent.OutputObject>;
@@ -701,10 +748,6 @@ getEvent(key: 'Transfer'): TypedContractEvent<TransferEvent.InputTuple, Transfer
       
       'Approval(address,address,uint256)': TypedContractEvent<ApprovalEvent.InputTuple, ApprovalEvent.OutputTuple, ApprovalEvent.OutputObject>;
       Approval: TypedContractEvent<ApprovalEvent.InputTuple, ApprovalEvent.OutputTuple, ApprovalEvent.OutputObject>;
-    
-
-      'BeaconDeposit(bytes,uint256)': TypedContractEvent<BeaconDepositEvent.InputTuple, BeaconDepositEvent.OutputTuple, BeaconDepositEvent.OutputObject>;
-      BeaconDeposit: TypedContractEvent<BeaconDepositEvent.InputTuple, BeaconDepositEvent.OutputTuple, BeaconDepositEvent.OutputObject>;
     
 
       'Deposited(address,address,uint256,uint256)': TypedContractEvent<DepositedEvent.InputTuple, DepositedEvent.OutputTuple, DepositedEvent.OutputObject>;

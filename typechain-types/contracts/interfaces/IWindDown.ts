@@ -6,24 +6,26 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
   
 
   export interface IWindDownInterface extends Interface {
-    getFunction(nameOrSignature: "declare" | "redeem" | "redeemable"): FunctionFragment;
+    getFunction(nameOrSignature: "declarableFrom" | "declare" | "redeem" | "redeemable"): FunctionFragment;
 
     getEvent(nameOrSignatureOrTopic: "Declared" | "Redeemed"): EventFragment;
 
-    encodeFunctionData(functionFragment: 'declare', values?: undefined): string;
+    encodeFunctionData(functionFragment: 'declarableFrom', values?: undefined): string;
+encodeFunctionData(functionFragment: 'declare', values?: undefined): string;
 encodeFunctionData(functionFragment: 'redeem', values?: undefined): string;
 encodeFunctionData(functionFragment: 'redeemable', values: [AddressLike]): string;
 
-    decodeFunctionResult(functionFragment: 'declare', data: BytesLike): Result;
+    decodeFunctionResult(functionFragment: 'declarableFrom', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'declare', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'redeem', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'redeemable', data: BytesLike): Result;
   }
 
   
     export namespace DeclaredEvent {
-      export type InputTuple = [epoch: BigNumberish];
-      export type OutputTuple = [epoch: bigint];
-      export interface OutputObject {epoch: bigint };
+      export type InputTuple = [];
+      export type OutputTuple = [];
+      export interface OutputObject {};
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -78,6 +80,14 @@ decodeFunctionResult(functionFragment: 'redeemable', data: BytesLike): Result;
 
     
     
+    declarableFrom: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
+    
     declare: TypedContractMethod<
       [],
       [void],
@@ -104,7 +114,12 @@ decodeFunctionResult(functionFragment: 'redeemable', data: BytesLike): Result;
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
-    getFunction(nameOrSignature: 'declare'): TypedContractMethod<
+    getFunction(nameOrSignature: 'declarableFrom'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >;
+getFunction(nameOrSignature: 'declare'): TypedContractMethod<
       [],
       [void],
       'nonpayable'
@@ -125,7 +140,7 @@ getEvent(key: 'Redeemed'): TypedContractEvent<RedeemedEvent.InputTuple, Redeemed
 
     filters: {
       
-      'Declared(uint256)': TypedContractEvent<DeclaredEvent.InputTuple, DeclaredEvent.OutputTuple, DeclaredEvent.OutputObject>;
+      'Declared()': TypedContractEvent<DeclaredEvent.InputTuple, DeclaredEvent.OutputTuple, DeclaredEvent.OutputObject>;
       Declared: TypedContractEvent<DeclaredEvent.InputTuple, DeclaredEvent.OutputTuple, DeclaredEvent.OutputObject>;
     
 

@@ -13,7 +13,7 @@ export declare namespace IWithdrawalQueue {
     }
 
   export interface IWithdrawalQueueInterface extends Interface {
-    getFunction(nameOrSignature: "approve" | "balanceOf" | "claimWithdrawal" | "claimWithdrawals" | "finalize" | "getApproved" | "isApprovedForAll" | "nextRequestId" | "ownerOf" | "receivePayments" | "request" | "requestWithdrawal" | "requestWithdrawals" | "requestsOf" | "safeTransferFrom(address,address,uint256)" | "safeTransferFrom(address,address,uint256,bytes)" | "setApprovalForAll" | "supportsInterface" | "takeBack" | "transferFrom"): FunctionFragment;
+    getFunction(nameOrSignature: "approve" | "balanceOf" | "claimWithdrawal" | "claimWithdrawals" | "finalize" | "getApproved" | "isApprovedForAll" | "nextRequestId" | "ownerOf" | "receivePayments" | "request" | "requestWithdrawal" | "requestWithdrawals" | "requestsOf" | "safeTransferFrom(address,address,uint256)" | "safeTransferFrom(address,address,uint256,bytes)" | "setApprovalForAll" | "supportsInterface" | "takeBack" | "transferFrom" | "waitingSince"): FunctionFragment;
 
     getEvent(nameOrSignatureOrTopic: "Approval" | "ApprovalForAll" | "Transfer" | "WithdrawalClaimed" | "WithdrawalPaid" | "WithdrawalRequested" | "WithdrawalReturned"): EventFragment;
 
@@ -37,6 +37,7 @@ encodeFunctionData(functionFragment: 'setApprovalForAll', values: [AddressLike, 
 encodeFunctionData(functionFragment: 'supportsInterface', values: [BytesLike]): string;
 encodeFunctionData(functionFragment: 'takeBack', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'transferFrom', values: [AddressLike, AddressLike, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'waitingSince', values?: undefined): string;
 
     decodeFunctionResult(functionFragment: 'approve', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'balanceOf', data: BytesLike): Result;
@@ -58,6 +59,7 @@ decodeFunctionResult(functionFragment: 'setApprovalForAll', data: BytesLike): Re
 decodeFunctionResult(functionFragment: 'supportsInterface', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'takeBack', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'transferFrom', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'waitingSince', data: BytesLike): Result;
   }
 
   
@@ -338,6 +340,14 @@ decodeFunctionResult(functionFragment: 'transferFrom', data: BytesLike): Result;
     >
     
 
+    
+    waitingSince: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
@@ -440,6 +450,11 @@ getFunction(nameOrSignature: 'transferFrom'): TypedContractMethod<
       [from: AddressLike, to: AddressLike, tokenId: BigNumberish, ],
       [void],
       'nonpayable'
+    >;
+getFunction(nameOrSignature: 'waitingSince'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
     >;
 
     getEvent(key: 'Approval'): TypedContractEvent<ApprovalEvent.InputTuple, ApprovalEvent.OutputTuple, ApprovalEvent.OutputObject>;

@@ -4,9 +4,9 @@
 import type { BaseContract, BigNumberish, BytesLike, FunctionFragment, Result, Interface, EventFragment, AddressLike, ContractRunner, ContractMethod, Listener } from "ethers"
 import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, TypedLogDescription, TypedListener, TypedContractMethod } from "../../common.ts"
   
-    export type AddressesStruct = {directory: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, keyGeneration: AddressLike, rotations: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
+    export type AddressesStruct = {directory: AddressLike, clock: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, ceremonies: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
 
-    export type AddressesStructOutput = [directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
+    export type AddressesStructOutput = [directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
   
 
     export type ChainStruct = {genesisTime: BigNumberish, secondsPerSlot: BigNumberish, slotsPerEpoch: BigNumberish, epochsPerHistoricalVector: BigNumberish, epochsPerSlashingsVector: BigNumberish, shardCommitteePeriod: BigNumberish, pendingPartialWithdrawalsLimit: BigNumberish, genesisForkVersion: BytesLike, genesisValidatorsRoot: BytesLike, depositContract: AddressLike}
@@ -14,9 +14,9 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ChainStructOutput = [genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string] & {genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string }
   
 
-    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, maxIdle: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, joinAge: BigNumberish, fillWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, payPeriod: BigNumberish, rotationPeriod: BigNumberish, seatTail: BigNumberish, lostAfter: BigNumberish, seedDelay: BigNumberish, ceremonyDeadline: BigNumberish, replaceWait: BigNumberish, retryWait: BigNumberish, cdtMinLock: BigNumberish, windDownAfter: BigNumberish, staleAfter: BigNumberish, showTime: BigNumberish, holdPause: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, maxIdleShare: BigNumberish, meanSeats: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, sparePools: BigNumberish, poolsPerSpare: BigNumberish, nominalPools: BigNumberish}
+    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, charge: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, term: BigNumberish, deadline: BigNumberish, ceremonyDeadline: BigNumberish, seedDelay: BigNumberish, showTime: BigNumberish, proofAge: BigNumberish, sweepTime: BigNumberish, joinAge: BigNumberish, checkInLife: BigNumberish, bondWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, requestAge: BigNumberish, staleAfter: BigNumberish, windDownAfter: BigNumberish, unpaidAfter: BigNumberish, cdtMinLock: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, exitFee: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, maxLeverage: BigNumberish, nominalPools: BigNumberish}
 
-    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint }
+    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint }
   
 
     export type BeaconHeaderStruct = {slot: BigNumberish, proposerIndex: BigNumberish, parentRoot: BytesLike, stateRoot: BytesLike, bodyRoot: BytesLike}
@@ -34,104 +34,77 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type RandaoProofStructOutput = [mix: string, branch: string[]] & {mix: string, branch: string[] }
   
 
-export declare namespace ICeremonyClusters {
-      
-    export type CeremonyStruct = {stage: BigNumberish, members: BigNumberish[], round: BigNumberish, since: BigNumberish, retryEpoch: BigNumberish}
+    export type FinalityProofStruct = {epoch: BigNumberish, branch: BytesLike[]}
 
-    export type CeremonyStructOutput = [stage: bigint, members: bigint[], round: bigint, since: bigint, retryEpoch: bigint] & {stage: bigint, members: bigint[], round: bigint, since: bigint, retryEpoch: bigint }
+    export type FinalityProofStructOutput = [epoch: bigint, branch: string[]] & {epoch: bigint, branch: string[] }
   
-    }
 
-export declare namespace IClusterRegistry {
+export declare namespace IClusters {
       
-    export type ClusterStruct = {members: BigNumberish[], next: BigNumberish[], wholeSince: BigNumberish, retryEpoch: BigNumberish, outSince: BigNumberish, out: BigNumberish, lastDraw: BigNumberish, drawnEpoch: BigNumberish, replaced: BigNumberish, isWhole: boolean, isClosed: boolean}
+    export type CeremonyStruct = {round: BigNumberish, attempt: BigNumberish, members: BigNumberish[], dealers: BigNumberish[], dealersSharesHash: BytesLike}
 
-    export type ClusterStructOutput = [members: bigint[], next: bigint[], wholeSince: bigint, retryEpoch: bigint, outSince: bigint, out: bigint, lastDraw: bigint, drawnEpoch: bigint, replaced: bigint, isWhole: boolean, isClosed: boolean] & {members: bigint[], next: bigint[], wholeSince: bigint, retryEpoch: bigint, outSince: bigint, out: bigint, lastDraw: bigint, drawnEpoch: bigint, replaced: bigint, isWhole: boolean, isClosed: boolean }
+    export type CeremonyStructOutput = [round: bigint, attempt: bigint, members: bigint[], dealers: bigint[], dealersSharesHash: string] & {round: bigint, attempt: bigint, members: bigint[], dealers: bigint[], dealersSharesHash: string }
+  
+
+    export type ClusterStruct = {stage: BigNumberish, members: BigNumberish[], next: BigNumberish[], round: BigNumberish, takeover: BigNumberish, roundBefore: BigNumberish, takeoverBefore: BigNumberish, termStart: BigNumberish, drawnRound: BigNumberish, drawnEpoch: BigNumberish, publicSharesHash: BytesLike}
+
+    export type ClusterStructOutput = [stage: bigint, members: bigint[], next: bigint[], round: bigint, takeover: bigint, roundBefore: bigint, takeoverBefore: bigint, termStart: bigint, drawnRound: bigint, drawnEpoch: bigint, publicSharesHash: string] & {stage: bigint, members: bigint[], next: bigint[], round: bigint, takeover: bigint, roundBefore: bigint, takeoverBefore: bigint, termStart: bigint, drawnRound: bigint, drawnEpoch: bigint, publicSharesHash: string }
   
     }
 
 export declare namespace IDraws {
       
-    export type DrawStruct = {poolId: BigNumberish, epoch: BigNumberish, listed: BigNumberish, places: BigNumberish, from: BigNumberish}
+    export type SeedProofStruct = {timestamp: BigNumberish, state: StateProofStruct, randao: RandaoProofStruct, finality: FinalityProofStruct}
 
-    export type DrawStructOutput = [poolId: bigint, epoch: bigint, listed: bigint, places: bigint, from: bigint] & {poolId: bigint, epoch: bigint, listed: bigint, places: bigint, from: bigint }
+    export type SeedProofStructOutput = [timestamp: bigint, state: StateProofStructOutput, randao: RandaoProofStructOutput, finality: FinalityProofStructOutput] & {timestamp: bigint, state: StateProofStructOutput, randao: RandaoProofStructOutput, finality: FinalityProofStructOutput }
+  
+
+    export type DrawStruct = {poolId: BigNumberish, epoch: BigNumberish, timestamp: BigNumberish, listed: BigNumberish, needed: BigNumberish}
+
+    export type DrawStructOutput = [poolId: bigint, epoch: bigint, timestamp: bigint, listed: bigint, needed: bigint] & {poolId: bigint, epoch: bigint, timestamp: bigint, listed: bigint, needed: bigint }
   
     }
 
   export interface ClustersInterface extends Interface {
-    getFunction(nameOrSignature: "ceremonyOf" | "close" | "cluster" | "clusterOf" | "draw" | "drawOf" | "failed" | "lastPoolId" | "name" | "nameLeaver" | "nextDraw" | "oldestRequest" | "poolsWithoutKey" | "replaceNext" | "reportLostShare" | "requestDraw" | "requestPool" | "seatsTaken" | "seedEpochOf" | "succeeded"): FunctionFragment;
+    getFunction(nameOrSignature: "beginTerm" | "ceremonyOf" | "cluster" | "clusterOf" | "draw" | "drawOf" | "isRetired" | "nextDraw" | "oldestRequest" | "open" | "requestDraw" | "retire" | "retireOverdue" | "seedEpochOf" | "termOf"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "CeremonyFailed" | "ClusterChanged" | "ClusterClosed" | "DrawCancelled" | "DrawFilled" | "DrawPaused" | "DrawRequested" | "MemberNamed" | "PoolRequested" | "SeedProven"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "ClusterRetired" | "DrawCancelled" | "DrawFilled" | "DrawPaused" | "DrawRequested" | "SeedProven" | "TermBegun"): EventFragment;
 
-    encodeFunctionData(functionFragment: 'ceremonyOf', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'close', values: [BigNumberish]): string;
+    encodeFunctionData(functionFragment: 'beginTerm', values: [BigNumberish, BytesLike]): string;
+encodeFunctionData(functionFragment: 'ceremonyOf', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'cluster', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'clusterOf', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'draw', values: [BigNumberish, StateProofStruct, RandaoProofStruct, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'draw', values: [IDraws.SeedProofStruct, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'drawOf', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'failed', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'lastPoolId', values?: undefined): string;
-encodeFunctionData(functionFragment: 'name', values: [BigNumberish, BigNumberish[], BigNumberish]): string;
-encodeFunctionData(functionFragment: 'nameLeaver', values: [BigNumberish, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'isRetired', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'nextDraw', values?: undefined): string;
 encodeFunctionData(functionFragment: 'oldestRequest', values?: undefined): string;
-encodeFunctionData(functionFragment: 'poolsWithoutKey', values?: undefined): string;
-encodeFunctionData(functionFragment: 'replaceNext', values: [BigNumberish, BigNumberish]): string;
-encodeFunctionData(functionFragment: 'reportLostShare', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'open', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'requestDraw', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'requestPool', values?: undefined): string;
-encodeFunctionData(functionFragment: 'seatsTaken', values?: undefined): string;
+encodeFunctionData(functionFragment: 'retire', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'retireOverdue', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'seedEpochOf', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'succeeded', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'termOf', values: [BigNumberish]): string;
 
-    decodeFunctionResult(functionFragment: 'ceremonyOf', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'close', data: BytesLike): Result;
+    decodeFunctionResult(functionFragment: 'beginTerm', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'ceremonyOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'cluster', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'clusterOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'draw', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'drawOf', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'failed', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'lastPoolId', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'name', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'nameLeaver', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'isRetired', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'nextDraw', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'oldestRequest', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'poolsWithoutKey', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'replaceNext', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'reportLostShare', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'open', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'requestDraw', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'requestPool', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'seatsTaken', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'retire', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'retireOverdue', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'seedEpochOf', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'succeeded', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'termOf', data: BytesLike): Result;
   }
 
   
-    export namespace CeremonyFailedEvent {
-      export type InputTuple = [poolId: BigNumberish, retryEpoch: BigNumberish];
-      export type OutputTuple = [poolId: bigint, retryEpoch: bigint];
-      export interface OutputObject {poolId: bigint, retryEpoch: bigint };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
-    export namespace ClusterChangedEvent {
-      export type InputTuple = [poolId: BigNumberish, members: BigNumberish[]];
-      export type OutputTuple = [poolId: bigint, members: bigint[]];
-      export interface OutputObject {poolId: bigint, members: bigint[] };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
-    export namespace ClusterClosedEvent {
+    export namespace ClusterRetiredEvent {
       export type InputTuple = [poolId: BigNumberish];
       export type OutputTuple = [poolId: bigint];
       export interface OutputObject {poolId: bigint };
@@ -180,33 +153,9 @@ decodeFunctionResult(functionFragment: 'succeeded', data: BytesLike): Result;
   
 
     export namespace DrawRequestedEvent {
-      export type InputTuple = [number: BigNumberish, poolId: BigNumberish, seedEpoch: BigNumberish, places: BigNumberish];
-      export type OutputTuple = [number: bigint, poolId: bigint, seedEpoch: bigint, places: bigint];
-      export interface OutputObject {number: bigint, poolId: bigint, seedEpoch: bigint, places: bigint };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
-    export namespace MemberNamedEvent {
-      export type InputTuple = [poolId: BigNumberish, member: BigNumberish, reason: BigNumberish];
-      export type OutputTuple = [poolId: bigint, member: bigint, reason: bigint];
-      export interface OutputObject {poolId: bigint, member: bigint, reason: bigint };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
-    export namespace PoolRequestedEvent {
-      export type InputTuple = [poolId: BigNumberish];
-      export type OutputTuple = [poolId: bigint];
-      export interface OutputObject {poolId: bigint };
+      export type InputTuple = [number: BigNumberish, poolId: BigNumberish, seedEpoch: BigNumberish];
+      export type OutputTuple = [number: bigint, poolId: bigint, seedEpoch: bigint];
+      export interface OutputObject {number: bigint, poolId: bigint, seedEpoch: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -219,6 +168,18 @@ decodeFunctionResult(functionFragment: 'succeeded', data: BytesLike): Result;
       export type InputTuple = [seedEpoch: BigNumberish, mix: BytesLike];
       export type OutputTuple = [seedEpoch: bigint, mix: string];
       export interface OutputObject {seedEpoch: bigint, mix: string };
+      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
+      export type Filter = TypedDeferredTopicFilter<Event>
+      export type Log = TypedEventLog<Event>
+      export type LogDescription = TypedLogDescription<Event>
+    }
+
+  
+
+    export namespace TermBegunEvent {
+      export type InputTuple = [poolId: BigNumberish, round: BigNumberish, takeover: BigNumberish, members: BigNumberish[]];
+      export type OutputTuple = [poolId: bigint, round: bigint, takeover: bigint, members: bigint[]];
+      export interface OutputObject {poolId: bigint, round: bigint, takeover: bigint, members: bigint[] };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -261,25 +222,25 @@ decodeFunctionResult(functionFragment: 'succeeded', data: BytesLike): Result;
 
     
     
-    ceremonyOf: TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [ICeremonyClusters.CeremonyStructOutput],
-      'view'
-    >
-    
-
-    
-    close: TypedContractMethod<
-      [poolId: BigNumberish, ],
+    beginTerm: TypedContractMethod<
+      [poolId: BigNumberish, publicSharesHash: BytesLike, ],
       [void],
       'nonpayable'
     >
     
 
     
+    ceremonyOf: TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [IClusters.CeremonyStructOutput],
+      'view'
+    >
+    
+
+    
     cluster: TypedContractMethod<
       [poolId: BigNumberish, ],
-      [IClusterRegistry.ClusterStructOutput],
+      [IClusters.ClusterStructOutput],
       'view'
     >
     
@@ -294,7 +255,7 @@ decodeFunctionResult(functionFragment: 'succeeded', data: BytesLike): Result;
 
     
     draw: TypedContractMethod<
-      [timestamp: BigNumberish, state: StateProofStruct, randao: RandaoProofStruct, mostPlaces: BigNumberish, ],
+      [proof: IDraws.SeedProofStruct, mostPlaces: BigNumberish, ],
       [void],
       'nonpayable'
     >
@@ -309,34 +270,10 @@ decodeFunctionResult(functionFragment: 'succeeded', data: BytesLike): Result;
     
 
     
-    failed: TypedContractMethod<
+    isRetired: TypedContractMethod<
       [poolId: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
-    lastPoolId: TypedContractMethod<
-      [],
-      [bigint],
+      [boolean],
       'view'
-    >
-    
-
-    
-    name: TypedContractMethod<
-      [poolId: BigNumberish, members: BigNumberish[], reason: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
-    nameLeaver: TypedContractMethod<
-      [poolId: BigNumberish, member: BigNumberish, ],
-      [void],
-      'nonpayable'
     >
     
 
@@ -357,23 +294,7 @@ decodeFunctionResult(functionFragment: 'succeeded', data: BytesLike): Result;
     
 
     
-    poolsWithoutKey: TypedContractMethod<
-      [],
-      [bigint],
-      'view'
-    >
-    
-
-    
-    replaceNext: TypedContractMethod<
-      [poolId: BigNumberish, places: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
-    reportLostShare: TypedContractMethod<
+    open: TypedContractMethod<
       [poolId: BigNumberish, ],
       [void],
       'nonpayable'
@@ -389,18 +310,18 @@ decodeFunctionResult(functionFragment: 'succeeded', data: BytesLike): Result;
     
 
     
-    requestPool: TypedContractMethod<
-      [],
-      [bigint],
+    retire: TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [void],
       'nonpayable'
     >
     
 
     
-    seatsTaken: TypedContractMethod<
-      [],
-      [bigint],
-      'view'
+    retireOverdue: TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [boolean],
+      'nonpayable'
     >
     
 
@@ -413,29 +334,29 @@ decodeFunctionResult(functionFragment: 'succeeded', data: BytesLike): Result;
     
 
     
-    succeeded: TypedContractMethod<
+    termOf: TypedContractMethod<
       [poolId: BigNumberish, ],
-      [void],
-      'nonpayable'
+      [[bigint[], bigint] & {members: bigint[], termStart: bigint }],
+      'view'
     >
     
 
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
-    getFunction(nameOrSignature: 'ceremonyOf'): TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [ICeremonyClusters.CeremonyStructOutput],
-      'view'
-    >;
-getFunction(nameOrSignature: 'close'): TypedContractMethod<
-      [poolId: BigNumberish, ],
+    getFunction(nameOrSignature: 'beginTerm'): TypedContractMethod<
+      [poolId: BigNumberish, publicSharesHash: BytesLike, ],
       [void],
       'nonpayable'
     >;
+getFunction(nameOrSignature: 'ceremonyOf'): TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [IClusters.CeremonyStructOutput],
+      'view'
+    >;
 getFunction(nameOrSignature: 'cluster'): TypedContractMethod<
       [poolId: BigNumberish, ],
-      [IClusterRegistry.ClusterStructOutput],
+      [IClusters.ClusterStructOutput],
       'view'
     >;
 getFunction(nameOrSignature: 'clusterOf'): TypedContractMethod<
@@ -444,7 +365,7 @@ getFunction(nameOrSignature: 'clusterOf'): TypedContractMethod<
       'view'
     >;
 getFunction(nameOrSignature: 'draw'): TypedContractMethod<
-      [timestamp: BigNumberish, state: StateProofStruct, randao: RandaoProofStruct, mostPlaces: BigNumberish, ],
+      [proof: IDraws.SeedProofStruct, mostPlaces: BigNumberish, ],
       [void],
       'nonpayable'
     >;
@@ -453,25 +374,10 @@ getFunction(nameOrSignature: 'drawOf'): TypedContractMethod<
       [IDraws.DrawStructOutput],
       'view'
     >;
-getFunction(nameOrSignature: 'failed'): TypedContractMethod<
+getFunction(nameOrSignature: 'isRetired'): TypedContractMethod<
       [poolId: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >;
-getFunction(nameOrSignature: 'lastPoolId'): TypedContractMethod<
-      [],
-      [bigint],
+      [boolean],
       'view'
-    >;
-getFunction(nameOrSignature: 'name'): TypedContractMethod<
-      [poolId: BigNumberish, members: BigNumberish[], reason: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >;
-getFunction(nameOrSignature: 'nameLeaver'): TypedContractMethod<
-      [poolId: BigNumberish, member: BigNumberish, ],
-      [void],
-      'nonpayable'
     >;
 getFunction(nameOrSignature: 'nextDraw'): TypedContractMethod<
       [],
@@ -483,17 +389,7 @@ getFunction(nameOrSignature: 'oldestRequest'): TypedContractMethod<
       [bigint],
       'view'
     >;
-getFunction(nameOrSignature: 'poolsWithoutKey'): TypedContractMethod<
-      [],
-      [bigint],
-      'view'
-    >;
-getFunction(nameOrSignature: 'replaceNext'): TypedContractMethod<
-      [poolId: BigNumberish, places: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >;
-getFunction(nameOrSignature: 'reportLostShare'): TypedContractMethod<
+getFunction(nameOrSignature: 'open'): TypedContractMethod<
       [poolId: BigNumberish, ],
       [void],
       'nonpayable'
@@ -503,50 +399,39 @@ getFunction(nameOrSignature: 'requestDraw'): TypedContractMethod<
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'requestPool'): TypedContractMethod<
-      [],
-      [bigint],
+getFunction(nameOrSignature: 'retire'): TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'seatsTaken'): TypedContractMethod<
-      [],
-      [bigint],
-      'view'
+getFunction(nameOrSignature: 'retireOverdue'): TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [boolean],
+      'nonpayable'
     >;
 getFunction(nameOrSignature: 'seedEpochOf'): TypedContractMethod<
       [number: BigNumberish, ],
       [bigint],
       'view'
     >;
-getFunction(nameOrSignature: 'succeeded'): TypedContractMethod<
+getFunction(nameOrSignature: 'termOf'): TypedContractMethod<
       [poolId: BigNumberish, ],
-      [void],
-      'nonpayable'
+      [[bigint[], bigint] & {members: bigint[], termStart: bigint }],
+      'view'
     >;
 
-    getEvent(key: 'CeremonyFailed'): TypedContractEvent<CeremonyFailedEvent.InputTuple, CeremonyFailedEvent.OutputTuple, CeremonyFailedEvent.OutputObject>;
-getEvent(key: 'ClusterChanged'): TypedContractEvent<ClusterChangedEvent.InputTuple, ClusterChangedEvent.OutputTuple, ClusterChangedEvent.OutputObject>;
-getEvent(key: 'ClusterClosed'): TypedContractEvent<ClusterClosedEvent.InputTuple, ClusterClosedEvent.OutputTuple, ClusterClosedEvent.OutputObject>;
+    getEvent(key: 'ClusterRetired'): TypedContractEvent<ClusterRetiredEvent.InputTuple, ClusterRetiredEvent.OutputTuple, ClusterRetiredEvent.OutputObject>;
 getEvent(key: 'DrawCancelled'): TypedContractEvent<DrawCancelledEvent.InputTuple, DrawCancelledEvent.OutputTuple, DrawCancelledEvent.OutputObject>;
 getEvent(key: 'DrawFilled'): TypedContractEvent<DrawFilledEvent.InputTuple, DrawFilledEvent.OutputTuple, DrawFilledEvent.OutputObject>;
 getEvent(key: 'DrawPaused'): TypedContractEvent<DrawPausedEvent.InputTuple, DrawPausedEvent.OutputTuple, DrawPausedEvent.OutputObject>;
 getEvent(key: 'DrawRequested'): TypedContractEvent<DrawRequestedEvent.InputTuple, DrawRequestedEvent.OutputTuple, DrawRequestedEvent.OutputObject>;
-getEvent(key: 'MemberNamed'): TypedContractEvent<MemberNamedEvent.InputTuple, MemberNamedEvent.OutputTuple, MemberNamedEvent.OutputObject>;
-getEvent(key: 'PoolRequested'): TypedContractEvent<PoolRequestedEvent.InputTuple, PoolRequestedEvent.OutputTuple, PoolRequestedEvent.OutputObject>;
 getEvent(key: 'SeedProven'): TypedContractEvent<SeedProvenEvent.InputTuple, SeedProvenEvent.OutputTuple, SeedProvenEvent.OutputObject>;
+getEvent(key: 'TermBegun'): TypedContractEvent<TermBegunEvent.InputTuple, TermBegunEvent.OutputTuple, TermBegunEvent.OutputObject>;
 
     filters: {
       
-      'CeremonyFailed(uint32,uint256)': TypedContractEvent<CeremonyFailedEvent.InputTuple, CeremonyFailedEvent.OutputTuple, CeremonyFailedEvent.OutputObject>;
-      CeremonyFailed: TypedContractEvent<CeremonyFailedEvent.InputTuple, CeremonyFailedEvent.OutputTuple, CeremonyFailedEvent.OutputObject>;
-    
-
-      'ClusterChanged(uint32,uint32[])': TypedContractEvent<ClusterChangedEvent.InputTuple, ClusterChangedEvent.OutputTuple, ClusterChangedEvent.OutputObject>;
-      ClusterChanged: TypedContractEvent<ClusterChangedEvent.InputTuple, ClusterChangedEvent.OutputTuple, ClusterChangedEvent.OutputObject>;
-    
-
-      'ClusterClosed(uint32)': TypedContractEvent<ClusterClosedEvent.InputTuple, ClusterClosedEvent.OutputTuple, ClusterClosedEvent.OutputObject>;
-      ClusterClosed: TypedContractEvent<ClusterClosedEvent.InputTuple, ClusterClosedEvent.OutputTuple, ClusterClosedEvent.OutputObject>;
+      'ClusterRetired(uint32)': TypedContractEvent<ClusterRetiredEvent.InputTuple, ClusterRetiredEvent.OutputTuple, ClusterRetiredEvent.OutputObject>;
+      ClusterRetired: TypedContractEvent<ClusterRetiredEvent.InputTuple, ClusterRetiredEvent.OutputTuple, ClusterRetiredEvent.OutputObject>;
     
 
       'DrawCancelled(uint256,uint32,uint256)': TypedContractEvent<DrawCancelledEvent.InputTuple, DrawCancelledEvent.OutputTuple, DrawCancelledEvent.OutputObject>;
@@ -561,20 +446,16 @@ getEvent(key: 'SeedProven'): TypedContractEvent<SeedProvenEvent.InputTuple, Seed
       DrawPaused: TypedContractEvent<DrawPausedEvent.InputTuple, DrawPausedEvent.OutputTuple, DrawPausedEvent.OutputObject>;
     
 
-      'DrawRequested(uint256,uint32,uint256,uint256)': TypedContractEvent<DrawRequestedEvent.InputTuple, DrawRequestedEvent.OutputTuple, DrawRequestedEvent.OutputObject>;
+      'DrawRequested(uint256,uint32,uint256)': TypedContractEvent<DrawRequestedEvent.InputTuple, DrawRequestedEvent.OutputTuple, DrawRequestedEvent.OutputObject>;
       DrawRequested: TypedContractEvent<DrawRequestedEvent.InputTuple, DrawRequestedEvent.OutputTuple, DrawRequestedEvent.OutputObject>;
-    
-
-      'MemberNamed(uint32,uint32,uint8)': TypedContractEvent<MemberNamedEvent.InputTuple, MemberNamedEvent.OutputTuple, MemberNamedEvent.OutputObject>;
-      MemberNamed: TypedContractEvent<MemberNamedEvent.InputTuple, MemberNamedEvent.OutputTuple, MemberNamedEvent.OutputObject>;
-    
-
-      'PoolRequested(uint32)': TypedContractEvent<PoolRequestedEvent.InputTuple, PoolRequestedEvent.OutputTuple, PoolRequestedEvent.OutputObject>;
-      PoolRequested: TypedContractEvent<PoolRequestedEvent.InputTuple, PoolRequestedEvent.OutputTuple, PoolRequestedEvent.OutputObject>;
     
 
       'SeedProven(uint256,bytes32)': TypedContractEvent<SeedProvenEvent.InputTuple, SeedProvenEvent.OutputTuple, SeedProvenEvent.OutputObject>;
       SeedProven: TypedContractEvent<SeedProvenEvent.InputTuple, SeedProvenEvent.OutputTuple, SeedProvenEvent.OutputObject>;
+    
+
+      'TermBegun(uint32,uint256,uint256,uint32[])': TypedContractEvent<TermBegunEvent.InputTuple, TermBegunEvent.OutputTuple, TermBegunEvent.OutputObject>;
+      TermBegun: TypedContractEvent<TermBegunEvent.InputTuple, TermBegunEvent.OutputTuple, TermBegunEvent.OutputObject>;
     
     };
   }

@@ -4,9 +4,9 @@
 import type { BaseContract, BigNumberish, BytesLike, FunctionFragment, Result, Interface, EventFragment, AddressLike, ContractRunner, ContractMethod, Listener } from "ethers"
 import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, TypedLogDescription, TypedListener, TypedContractMethod } from "../../common.ts"
   
-    export type AddressesStruct = {directory: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, keyGeneration: AddressLike, rotations: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
+    export type AddressesStruct = {directory: AddressLike, clock: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, ceremonies: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
 
-    export type AddressesStructOutput = [directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
+    export type AddressesStructOutput = [directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
   
 
     export type ChainStruct = {genesisTime: BigNumberish, secondsPerSlot: BigNumberish, slotsPerEpoch: BigNumberish, epochsPerHistoricalVector: BigNumberish, epochsPerSlashingsVector: BigNumberish, shardCommitteePeriod: BigNumberish, pendingPartialWithdrawalsLimit: BigNumberish, genesisForkVersion: BytesLike, genesisValidatorsRoot: BytesLike, depositContract: AddressLike}
@@ -14,9 +14,9 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ChainStructOutput = [genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string] & {genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string }
   
 
-    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, maxIdle: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, joinAge: BigNumberish, fillWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, payPeriod: BigNumberish, rotationPeriod: BigNumberish, seatTail: BigNumberish, lostAfter: BigNumberish, seedDelay: BigNumberish, ceremonyDeadline: BigNumberish, replaceWait: BigNumberish, retryWait: BigNumberish, cdtMinLock: BigNumberish, windDownAfter: BigNumberish, staleAfter: BigNumberish, showTime: BigNumberish, holdPause: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, maxIdleShare: BigNumberish, meanSeats: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, sparePools: BigNumberish, poolsPerSpare: BigNumberish, nominalPools: BigNumberish}
+    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, charge: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, term: BigNumberish, deadline: BigNumberish, ceremonyDeadline: BigNumberish, seedDelay: BigNumberish, showTime: BigNumberish, proofAge: BigNumberish, sweepTime: BigNumberish, joinAge: BigNumberish, checkInLife: BigNumberish, bondWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, requestAge: BigNumberish, staleAfter: BigNumberish, windDownAfter: BigNumberish, unpaidAfter: BigNumberish, cdtMinLock: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, exitFee: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, maxLeverage: BigNumberish, nominalPools: BigNumberish}
 
-    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint }
+    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint }
   
 
     export type BeaconHeaderStruct = {slot: BigNumberish, proposerIndex: BigNumberish, parentRoot: BytesLike, stateRoot: BytesLike, bodyRoot: BytesLike}
@@ -29,11 +29,6 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type StateProofStructOutput = [header: BeaconHeaderStructOutput, genesisBranch: string[]] & {header: BeaconHeaderStructOutput, genesisBranch: string[] }
   
 
-    export type BalancesProofStruct = {leaves: BytesLike[], siblings: BytesLike[]}
-
-    export type BalancesProofStructOutput = [leaves: string[], siblings: string[]] & {leaves: string[], siblings: string[] }
-  
-
     export type ValidatorStruct = {pubkeyRoot: BytesLike, withdrawalCredentials: BytesLike, effectiveBalance: BigNumberish, slashed: boolean, activationEligibilityEpoch: BigNumberish, activationEpoch: BigNumberish, exitEpoch: BigNumberish, withdrawableEpoch: BigNumberish}
 
     export type ValidatorStructOutput = [pubkeyRoot: string, withdrawalCredentials: string, effectiveBalance: bigint, slashed: boolean, activationEligibilityEpoch: bigint, activationEpoch: bigint, exitEpoch: bigint, withdrawableEpoch: bigint] & {pubkeyRoot: string, withdrawalCredentials: string, effectiveBalance: bigint, slashed: boolean, activationEligibilityEpoch: bigint, activationEpoch: bigint, exitEpoch: bigint, withdrawableEpoch: bigint }
@@ -42,6 +37,16 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ValidatorProofStruct = {index: BigNumberish, validator: ValidatorStruct, branch: BytesLike[]}
 
     export type ValidatorProofStructOutput = [index: bigint, validator: ValidatorStructOutput, branch: string[]] & {index: bigint, validator: ValidatorStructOutput, branch: string[] }
+  
+
+    export type BalancesProofStruct = {leaves: BytesLike[], siblings: BytesLike[]}
+
+    export type BalancesProofStructOutput = [leaves: string[], siblings: string[]] & {leaves: string[], siblings: string[] }
+  
+
+    export type PoolProofStruct = {timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, balance: BalancesProofStruct}
+
+    export type PoolProofStructOutput = [timestamp: bigint, state: StateProofStructOutput, record: ValidatorProofStructOutput, balance: BalancesProofStructOutput] & {timestamp: bigint, state: StateProofStructOutput, record: ValidatorProofStructOutput, balance: BalancesProofStructOutput }
   
 
     export type PendingWithdrawalStruct = {validatorIndex: BigNumberish, amount: BigNumberish, withdrawableEpoch: BigNumberish}
@@ -56,64 +61,41 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
 
 export declare namespace IPoolWithdrawals {
       
-    export type AskedStruct = {amount: BigNumberish, epoch: BigNumberish, until: BigNumberish, isExit: boolean}
+    export type AskedStruct = {amount: BigNumberish, epoch: BigNumberish, until: BigNumberish, givesUntil: BigNumberish, isExit: boolean}
 
-    export type AskedStructOutput = [amount: bigint, epoch: bigint, until: bigint, isExit: boolean] & {amount: bigint, epoch: bigint, until: bigint, isExit: boolean }
-  
-
-    export type SeenStruct = {epoch: BigNumberish, balance: BigNumberish, losses: BigNumberish, isCharged: boolean}
-
-    export type SeenStructOutput = [epoch: bigint, balance: bigint, losses: bigint, isCharged: boolean] & {epoch: bigint, balance: bigint, losses: bigint, isCharged: boolean }
+    export type AskedStructOutput = [amount: bigint, epoch: bigint, until: bigint, givesUntil: bigint, isExit: boolean] & {amount: bigint, epoch: bigint, until: bigint, givesUntil: bigint, isExit: boolean }
   
     }
 
   export interface PoolWithdrawalsInterface extends Interface {
-    getFunction(nameOrSignature: "asked" | "askedForExit" | "candidates" | "coming" | "exitAll" | "exitIdle" | "exitStuck" | "forget" | "seen" | "showExit" | "showWithdrawal" | "skipEnded" | "withdrawFromPools"): FunctionFragment;
+    getFunction(nameOrSignature: "asked" | "candidates" | "coming" | "exitAll" | "exitPool" | "mayHaveGiven" | "noteExit" | "showWithdrawal" | "skipEnded" | "withdrawFromPools"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "BalanceSeen" | "WithdrawalAsked" | "WithdrawalShown"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "WithdrawalAsked" | "WithdrawalShown"): EventFragment;
 
     encodeFunctionData(functionFragment: 'asked', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'askedForExit', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'candidates', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'coming', values?: undefined): string;
 encodeFunctionData(functionFragment: 'exitAll', values: [BigNumberish[]]): string;
-encodeFunctionData(functionFragment: 'exitIdle', values: [BigNumberish, BigNumberish, StateProofStruct, BalancesProofStruct]): string;
-encodeFunctionData(functionFragment: 'exitStuck', values: [BigNumberish, BigNumberish, StateProofStruct, BalancesProofStruct]): string;
-encodeFunctionData(functionFragment: 'forget', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'seen', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'showExit', values: [BigNumberish, BigNumberish, StateProofStruct, ValidatorProofStruct]): string;
+encodeFunctionData(functionFragment: 'exitPool', values: [BigNumberish, PoolProofStruct]): string;
+encodeFunctionData(functionFragment: 'mayHaveGiven', values: [BigNumberish, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'noteExit', values: [BigNumberish, BigNumberish, boolean]): string;
 encodeFunctionData(functionFragment: 'showWithdrawal', values: [BigNumberish, BigNumberish, StateProofStruct, PendingWithdrawalProofStruct]): string;
 encodeFunctionData(functionFragment: 'skipEnded', values?: undefined): string;
 encodeFunctionData(functionFragment: 'withdrawFromPools', values: [BigNumberish, StateProofStruct, ValidatorProofStruct[], BalancesProofStruct]): string;
 
     decodeFunctionResult(functionFragment: 'asked', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'askedForExit', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'candidates', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'coming', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'exitAll', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'exitIdle', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'exitStuck', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'forget', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'seen', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'showExit', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'exitPool', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'mayHaveGiven', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'noteExit', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'showWithdrawal', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'skipEnded', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Result;
   }
 
   
-    export namespace BalanceSeenEvent {
-      export type InputTuple = [poolId: BigNumberish, epoch: BigNumberish, balance: BigNumberish, nextEpoch: BigNumberish];
-      export type OutputTuple = [poolId: bigint, epoch: bigint, balance: bigint, nextEpoch: bigint];
-      export interface OutputObject {poolId: bigint, epoch: bigint, balance: bigint, nextEpoch: bigint };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
     export namespace WithdrawalAskedEvent {
       export type InputTuple = [poolId: BigNumberish, amount: BigNumberish, isExit: boolean];
       export type OutputTuple = [poolId: bigint, amount: bigint, isExit: boolean];
@@ -180,14 +162,6 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
     
 
     
-    askedForExit: TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [boolean],
-      'view'
-    >
-    
-
-    
     candidates: TypedContractMethod<
       [atMost: BigNumberish, ],
       [bigint[]],
@@ -212,41 +186,25 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
     
 
     
-    exitIdle: TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, balance: BalancesProofStruct, ],
+    exitPool: TypedContractMethod<
+      [poolId: BigNumberish, proof: PoolProofStruct, ],
       [void],
       'payable'
     >
     
 
     
-    exitStuck: TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, balance: BalancesProofStruct, ],
-      [void],
-      'payable'
-    >
-    
-
-    
-    forget: TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
-    seen: TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [IPoolWithdrawals.SeenStructOutput],
+    mayHaveGiven: TypedContractMethod<
+      [poolId: BigNumberish, epoch: BigNumberish, ],
+      [boolean],
       'view'
     >
     
 
     
-    showExit: TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, ],
-      [void],
+    noteExit: TypedContractMethod<
+      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isClosed: boolean, ],
+      [boolean],
       'nonpayable'
     >
     
@@ -283,11 +241,6 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
       [IPoolWithdrawals.AskedStructOutput],
       'view'
     >;
-getFunction(nameOrSignature: 'askedForExit'): TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [boolean],
-      'view'
-    >;
 getFunction(nameOrSignature: 'candidates'): TypedContractMethod<
       [atMost: BigNumberish, ],
       [bigint[]],
@@ -303,29 +256,19 @@ getFunction(nameOrSignature: 'exitAll'): TypedContractMethod<
       [void],
       'payable'
     >;
-getFunction(nameOrSignature: 'exitIdle'): TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, balance: BalancesProofStruct, ],
+getFunction(nameOrSignature: 'exitPool'): TypedContractMethod<
+      [poolId: BigNumberish, proof: PoolProofStruct, ],
       [void],
       'payable'
     >;
-getFunction(nameOrSignature: 'exitStuck'): TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, balance: BalancesProofStruct, ],
-      [void],
-      'payable'
-    >;
-getFunction(nameOrSignature: 'forget'): TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [void],
-      'nonpayable'
-    >;
-getFunction(nameOrSignature: 'seen'): TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [IPoolWithdrawals.SeenStructOutput],
+getFunction(nameOrSignature: 'mayHaveGiven'): TypedContractMethod<
+      [poolId: BigNumberish, epoch: BigNumberish, ],
+      [boolean],
       'view'
     >;
-getFunction(nameOrSignature: 'showExit'): TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, ],
-      [void],
+getFunction(nameOrSignature: 'noteExit'): TypedContractMethod<
+      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isClosed: boolean, ],
+      [boolean],
       'nonpayable'
     >;
 getFunction(nameOrSignature: 'showWithdrawal'): TypedContractMethod<
@@ -344,16 +287,11 @@ getFunction(nameOrSignature: 'withdrawFromPools'): TypedContractMethod<
       'payable'
     >;
 
-    getEvent(key: 'BalanceSeen'): TypedContractEvent<BalanceSeenEvent.InputTuple, BalanceSeenEvent.OutputTuple, BalanceSeenEvent.OutputObject>;
-getEvent(key: 'WithdrawalAsked'): TypedContractEvent<WithdrawalAskedEvent.InputTuple, WithdrawalAskedEvent.OutputTuple, WithdrawalAskedEvent.OutputObject>;
+    getEvent(key: 'WithdrawalAsked'): TypedContractEvent<WithdrawalAskedEvent.InputTuple, WithdrawalAskedEvent.OutputTuple, WithdrawalAskedEvent.OutputObject>;
 getEvent(key: 'WithdrawalShown'): TypedContractEvent<WithdrawalShownEvent.InputTuple, WithdrawalShownEvent.OutputTuple, WithdrawalShownEvent.OutputObject>;
 
     filters: {
       
-      'BalanceSeen(uint32,uint256,uint256,uint256)': TypedContractEvent<BalanceSeenEvent.InputTuple, BalanceSeenEvent.OutputTuple, BalanceSeenEvent.OutputObject>;
-      BalanceSeen: TypedContractEvent<BalanceSeenEvent.InputTuple, BalanceSeenEvent.OutputTuple, BalanceSeenEvent.OutputObject>;
-    
-
       'WithdrawalAsked(uint32,uint256,bool)': TypedContractEvent<WithdrawalAskedEvent.InputTuple, WithdrawalAskedEvent.OutputTuple, WithdrawalAskedEvent.OutputObject>;
       WithdrawalAsked: TypedContractEvent<WithdrawalAskedEvent.InputTuple, WithdrawalAskedEvent.OutputTuple, WithdrawalAskedEvent.OutputObject>;
     

@@ -4,9 +4,9 @@
 import type { BaseContract, BigNumberish, BytesLike, FunctionFragment, Result, Interface, EventFragment, AddressLike, ContractRunner, ContractMethod, Listener } from "ethers"
 import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, TypedLogDescription, TypedListener, TypedContractMethod } from "../../common.ts"
   
-    export type AddressesStruct = {directory: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, keyGeneration: AddressLike, rotations: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
+    export type AddressesStruct = {directory: AddressLike, clock: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, ceremonies: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
 
-    export type AddressesStructOutput = [directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
+    export type AddressesStructOutput = [directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
   
 
     export type ChainStruct = {genesisTime: BigNumberish, secondsPerSlot: BigNumberish, slotsPerEpoch: BigNumberish, epochsPerHistoricalVector: BigNumberish, epochsPerSlashingsVector: BigNumberish, shardCommitteePeriod: BigNumberish, pendingPartialWithdrawalsLimit: BigNumberish, genesisForkVersion: BytesLike, genesisValidatorsRoot: BytesLike, depositContract: AddressLike}
@@ -14,9 +14,9 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ChainStructOutput = [genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string] & {genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string }
   
 
-    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, maxIdle: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, joinAge: BigNumberish, fillWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, payPeriod: BigNumberish, rotationPeriod: BigNumberish, seatTail: BigNumberish, lostAfter: BigNumberish, seedDelay: BigNumberish, ceremonyDeadline: BigNumberish, replaceWait: BigNumberish, retryWait: BigNumberish, cdtMinLock: BigNumberish, windDownAfter: BigNumberish, staleAfter: BigNumberish, showTime: BigNumberish, holdPause: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, maxIdleShare: BigNumberish, meanSeats: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, sparePools: BigNumberish, poolsPerSpare: BigNumberish, nominalPools: BigNumberish}
+    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, charge: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, term: BigNumberish, deadline: BigNumberish, ceremonyDeadline: BigNumberish, seedDelay: BigNumberish, showTime: BigNumberish, proofAge: BigNumberish, sweepTime: BigNumberish, joinAge: BigNumberish, checkInLife: BigNumberish, bondWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, requestAge: BigNumberish, staleAfter: BigNumberish, windDownAfter: BigNumberish, unpaidAfter: BigNumberish, cdtMinLock: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, exitFee: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, maxLeverage: BigNumberish, nominalPools: BigNumberish}
 
-    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint }
+    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint }
   
 
     export type G1PointStruct = {xHi: BytesLike, xLo: BytesLike, yHi: BytesLike, yLo: BytesLike}
@@ -24,65 +24,79 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type G1PointStructOutput = [xHi: string, xLo: string, yHi: string, yLo: string] & {xHi: string, xLo: string, yHi: string, yLo: string }
   
 
+    export type OperatorSignatureStruct = {r: BytesLike, vs: BytesLike}
+
+    export type OperatorSignatureStructOutput = [r: string, vs: string] & {r: string, vs: string }
+  
+
     export type G2PointStruct = {xc0Hi: BytesLike, xc0Lo: BytesLike, xc1Hi: BytesLike, xc1Lo: BytesLike, yc0Hi: BytesLike, yc0Lo: BytesLike, yc1Hi: BytesLike, yc1Lo: BytesLike}
 
     export type G2PointStructOutput = [xc0Hi: string, xc0Lo: string, xc1Hi: string, xc1Lo: string, yc0Hi: string, yc0Lo: string, yc1Hi: string, yc1Lo: string] & {xc0Hi: string, xc0Lo: string, xc1Hi: string, xc1Lo: string, yc0Hi: string, yc0Lo: string, yc1Hi: string, yc1Lo: string }
   
 
-export declare namespace IProducerRegistry {
+export declare namespace IProducers {
       
-    export type ProducerStruct = {owner: AddressLike, operator: AddressLike, registered: BigNumberish, leaving: BigNumberish, seats: BigNumberish, tailEnd: BigNumberish, isGone: boolean, shares: BigNumberish, signingKey: G1PointStruct, peerAddress: string}
+    export type WalkStruct = {seed: BytesLike, listed: BigNumberish, timestamp: BigNumberish, from: BigNumberish, to: BigNumberish, most: BigNumberish}
 
-    export type ProducerStructOutput = [owner: string, operator: string, registered: bigint, leaving: bigint, seats: bigint, tailEnd: bigint, isGone: boolean, shares: bigint, signingKey: G1PointStructOutput, peerAddress: string] & {owner: string, operator: string, registered: bigint, leaving: bigint, seats: bigint, tailEnd: bigint, isGone: boolean, shares: bigint, signingKey: G1PointStructOutput, peerAddress: string }
+    export type WalkStructOutput = [seed: string, listed: bigint, timestamp: bigint, from: bigint, to: bigint, most: bigint] & {seed: string, listed: bigint, timestamp: bigint, from: bigint, to: bigint, most: bigint }
+  
+
+    export type ProducerStruct = {owner: AddressLike, operator: AddressLike, registered: BigNumberish, checkedIn: BigNumberish, eligibleFrom: BigNumberish, eligibleUntil: BigNumberish, leftAt: BigNumberish, bondFreeAt: BigNumberish, isGone: boolean, shares: BigNumberish, charged: BigNumberish, signingKey: G1PointStruct, peerAddress: string}
+
+    export type ProducerStructOutput = [owner: string, operator: string, registered: bigint, checkedIn: bigint, eligibleFrom: bigint, eligibleUntil: bigint, leftAt: bigint, bondFreeAt: bigint, isGone: boolean, shares: bigint, charged: bigint, signingKey: G1PointStructOutput, peerAddress: string] & {owner: string, operator: string, registered: bigint, checkedIn: bigint, eligibleFrom: bigint, eligibleUntil: bigint, leftAt: bigint, bondFreeAt: bigint, isGone: boolean, shares: bigint, charged: bigint, signingKey: G1PointStructOutput, peerAddress: string }
   
     }
 
   export interface ProducersInterface extends Interface {
-    getFunction(nameOrSignature: "acceptOwner" | "addBond" | "census" | "charge" | "chargeReported" | "counts" | "dropPlaces" | "firstEligible" | "freeSeats" | "haveLeft" | "lastProducerId" | "leaveNetwork" | "offerOwner" | "producer" | "producerOf" | "register" | "setPeerAddress" | "sumOfKeys" | "takeBond" | "takeSeats"): FunctionFragment;
+    getFunction(nameOrSignature: "acceptOwner" | "addBond" | "allBonds" | "bearLoss" | "charge" | "chargeReported" | "checkIn" | "dropPlaces" | "eligible" | "expel" | "lastProducerId" | "leaveNetwork" | "listed" | "mayHaveEligible" | "offerOwner" | "producer" | "producerOf" | "register" | "setPeerAddress" | "stayingBonds" | "sumOfKeys" | "takeBond"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "BondAdded" | "BondCharged" | "BondTaken" | "OwnerChanged" | "OwnerOffered" | "PeerAddressChanged" | "ProducerLeft" | "ProducerRegistered"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "BondAdded" | "BondCharged" | "BondTaken" | "CheckedIn" | "LossBorne" | "OwnerChanged" | "OwnerOffered" | "PeerAddressChanged" | "ProducerLeft" | "ProducerRegistered"): EventFragment;
 
     encodeFunctionData(functionFragment: 'acceptOwner', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'addBond', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'census', values?: undefined): string;
+encodeFunctionData(functionFragment: 'allBonds', values?: undefined): string;
+encodeFunctionData(functionFragment: 'bearLoss', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'charge', values: [BigNumberish[], BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'chargeReported', values: [BigNumberish, BigNumberish, BigNumberish, AddressLike]): string;
-encodeFunctionData(functionFragment: 'counts', values?: undefined): string;
+encodeFunctionData(functionFragment: 'checkIn', values: [BigNumberish, OperatorSignatureStruct[]]): string;
 encodeFunctionData(functionFragment: 'dropPlaces', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'firstEligible', values: [BigNumberish[], BigNumberish, BigNumberish[], BigNumberish]): string;
-encodeFunctionData(functionFragment: 'freeSeats', values: [BigNumberish[], boolean]): string;
-encodeFunctionData(functionFragment: 'haveLeft', values: [BigNumberish[]]): string;
+encodeFunctionData(functionFragment: 'eligible', values: [IProducers.WalkStruct]): string;
+encodeFunctionData(functionFragment: 'expel', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'lastProducerId', values?: undefined): string;
 encodeFunctionData(functionFragment: 'leaveNetwork', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'listed', values?: undefined): string;
+encodeFunctionData(functionFragment: 'mayHaveEligible', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'offerOwner', values: [BigNumberish, AddressLike]): string;
 encodeFunctionData(functionFragment: 'producer', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'producerOf', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'register', values: [AddressLike, AddressLike, BytesLike, G1PointStruct, G2PointStruct, string]): string;
 encodeFunctionData(functionFragment: 'setPeerAddress', values: [BigNumberish, string]): string;
+encodeFunctionData(functionFragment: 'stayingBonds', values?: undefined): string;
 encodeFunctionData(functionFragment: 'sumOfKeys', values: [BigNumberish[]]): string;
 encodeFunctionData(functionFragment: 'takeBond', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'takeSeats', values: [BigNumberish[]]): string;
 
     decodeFunctionResult(functionFragment: 'acceptOwner', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'addBond', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'census', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'allBonds', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'bearLoss', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'charge', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'chargeReported', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'counts', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'checkIn', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'dropPlaces', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'firstEligible', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'freeSeats', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'haveLeft', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'eligible', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'expel', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'lastProducerId', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'leaveNetwork', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'listed', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'mayHaveEligible', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'offerOwner', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'producer', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'producerOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'register', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'setPeerAddress', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'stayingBonds', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'sumOfKeys', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'takeBond', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'takeSeats', data: BytesLike): Result;
   }
 
   
@@ -114,6 +128,30 @@ decodeFunctionResult(functionFragment: 'takeSeats', data: BytesLike): Result;
       export type InputTuple = [producerId: BigNumberish, owner: AddressLike, shares: BigNumberish];
       export type OutputTuple = [producerId: bigint, owner: string, shares: bigint];
       export interface OutputObject {producerId: bigint, owner: string, shares: bigint };
+      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
+      export type Filter = TypedDeferredTopicFilter<Event>
+      export type Log = TypedEventLog<Event>
+      export type LogDescription = TypedLogDescription<Event>
+    }
+
+  
+
+    export namespace CheckedInEvent {
+      export type InputTuple = [producerId: BigNumberish, timestamp: BigNumberish];
+      export type OutputTuple = [producerId: bigint, timestamp: bigint];
+      export interface OutputObject {producerId: bigint, timestamp: bigint };
+      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
+      export type Filter = TypedDeferredTopicFilter<Event>
+      export type Log = TypedEventLog<Event>
+      export type LogDescription = TypedLogDescription<Event>
+    }
+
+  
+
+    export namespace LossBorneEvent {
+      export type InputTuple = [shares: BigNumberish, isVoid: boolean];
+      export type OutputTuple = [shares: bigint, isVoid: boolean];
+      export interface OutputObject {shares: bigint, isVoid: boolean };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -232,9 +270,17 @@ decodeFunctionResult(functionFragment: 'takeSeats', data: BytesLike): Result;
     
 
     
-    census: TypedContractMethod<
+    allBonds: TypedContractMethod<
       [],
-      [[bigint, bigint, bigint] & {places: bigint, able: bigint, staying: bigint }],
+      [bigint],
+      'view'
+    >
+    
+
+    
+    bearLoss: TypedContractMethod<
+      [needed: BigNumberish, ],
+      [bigint],
       'nonpayable'
     >
     
@@ -256,10 +302,10 @@ decodeFunctionResult(functionFragment: 'takeSeats', data: BytesLike): Result;
     
 
     
-    counts: TypedContractMethod<
-      [],
-      [[bigint, bigint] & {places: bigint, staying: bigint }],
-      'view'
+    checkIn: TypedContractMethod<
+      [timestamp: BigNumberish, signatures: OperatorSignatureStruct[], ],
+      [void],
+      'nonpayable'
     >
     
 
@@ -272,26 +318,18 @@ decodeFunctionResult(functionFragment: 'takeSeats', data: BytesLike): Result;
     
 
     
-    firstEligible: TypedContractMethod<
-      [places: BigNumberish[], epoch: BigNumberish, barred: BigNumberish[], most: BigNumberish, ],
-      [bigint[]],
+    eligible: TypedContractMethod<
+      [walk: IProducers.WalkStruct, ],
+      [[bigint[], bigint] & {found: bigint[], walked: bigint }],
       'view'
     >
     
 
     
-    freeSeats: TypedContractMethod<
-      [producerIds: BigNumberish[], hasKey: boolean, ],
+    expel: TypedContractMethod<
+      [producerId: BigNumberish, ],
       [void],
       'nonpayable'
-    >
-    
-
-    
-    haveLeft: TypedContractMethod<
-      [producerIds: BigNumberish[], ],
-      [bigint],
-      'view'
     >
     
 
@@ -312,6 +350,22 @@ decodeFunctionResult(functionFragment: 'takeSeats', data: BytesLike): Result;
     
 
     
+    listed: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
+    
+    mayHaveEligible: TypedContractMethod<
+      [count: BigNumberish, ],
+      [boolean],
+      'view'
+    >
+    
+
+    
     offerOwner: TypedContractMethod<
       [producerId: BigNumberish, newOwner: AddressLike, ],
       [void],
@@ -322,7 +376,7 @@ decodeFunctionResult(functionFragment: 'takeSeats', data: BytesLike): Result;
     
     producer: TypedContractMethod<
       [producerId: BigNumberish, ],
-      [IProducerRegistry.ProducerStructOutput],
+      [IProducers.ProducerStructOutput],
       'view'
     >
     
@@ -352,6 +406,14 @@ decodeFunctionResult(functionFragment: 'takeSeats', data: BytesLike): Result;
     
 
     
+    stayingBonds: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
+    
     sumOfKeys: TypedContractMethod<
       [producerIds: BigNumberish[], ],
       [G1PointStructOutput],
@@ -363,14 +425,6 @@ decodeFunctionResult(functionFragment: 'takeSeats', data: BytesLike): Result;
     takeBond: TypedContractMethod<
       [producerId: BigNumberish, ],
       [bigint],
-      'nonpayable'
-    >
-    
-
-    
-    takeSeats: TypedContractMethod<
-      [producerIds: BigNumberish[], ],
-      [void],
       'nonpayable'
     >
     
@@ -388,9 +442,14 @@ getFunction(nameOrSignature: 'addBond'): TypedContractMethod<
       [void],
       'payable'
     >;
-getFunction(nameOrSignature: 'census'): TypedContractMethod<
+getFunction(nameOrSignature: 'allBonds'): TypedContractMethod<
       [],
-      [[bigint, bigint, bigint] & {places: bigint, able: bigint, staying: bigint }],
+      [bigint],
+      'view'
+    >;
+getFunction(nameOrSignature: 'bearLoss'): TypedContractMethod<
+      [needed: BigNumberish, ],
+      [bigint],
       'nonpayable'
     >;
 getFunction(nameOrSignature: 'charge'): TypedContractMethod<
@@ -403,30 +462,25 @@ getFunction(nameOrSignature: 'chargeReported'): TypedContractMethod<
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'counts'): TypedContractMethod<
-      [],
-      [[bigint, bigint] & {places: bigint, staying: bigint }],
-      'view'
+getFunction(nameOrSignature: 'checkIn'): TypedContractMethod<
+      [timestamp: BigNumberish, signatures: OperatorSignatureStruct[], ],
+      [void],
+      'nonpayable'
     >;
 getFunction(nameOrSignature: 'dropPlaces'): TypedContractMethod<
       [most: BigNumberish, ],
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'firstEligible'): TypedContractMethod<
-      [places: BigNumberish[], epoch: BigNumberish, barred: BigNumberish[], most: BigNumberish, ],
-      [bigint[]],
+getFunction(nameOrSignature: 'eligible'): TypedContractMethod<
+      [walk: IProducers.WalkStruct, ],
+      [[bigint[], bigint] & {found: bigint[], walked: bigint }],
       'view'
     >;
-getFunction(nameOrSignature: 'freeSeats'): TypedContractMethod<
-      [producerIds: BigNumberish[], hasKey: boolean, ],
+getFunction(nameOrSignature: 'expel'): TypedContractMethod<
+      [producerId: BigNumberish, ],
       [void],
       'nonpayable'
-    >;
-getFunction(nameOrSignature: 'haveLeft'): TypedContractMethod<
-      [producerIds: BigNumberish[], ],
-      [bigint],
-      'view'
     >;
 getFunction(nameOrSignature: 'lastProducerId'): TypedContractMethod<
       [],
@@ -438,6 +492,16 @@ getFunction(nameOrSignature: 'leaveNetwork'): TypedContractMethod<
       [void],
       'nonpayable'
     >;
+getFunction(nameOrSignature: 'listed'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >;
+getFunction(nameOrSignature: 'mayHaveEligible'): TypedContractMethod<
+      [count: BigNumberish, ],
+      [boolean],
+      'view'
+    >;
 getFunction(nameOrSignature: 'offerOwner'): TypedContractMethod<
       [producerId: BigNumberish, newOwner: AddressLike, ],
       [void],
@@ -445,7 +509,7 @@ getFunction(nameOrSignature: 'offerOwner'): TypedContractMethod<
     >;
 getFunction(nameOrSignature: 'producer'): TypedContractMethod<
       [producerId: BigNumberish, ],
-      [IProducerRegistry.ProducerStructOutput],
+      [IProducers.ProducerStructOutput],
       'view'
     >;
 getFunction(nameOrSignature: 'producerOf'): TypedContractMethod<
@@ -463,6 +527,11 @@ getFunction(nameOrSignature: 'setPeerAddress'): TypedContractMethod<
       [void],
       'nonpayable'
     >;
+getFunction(nameOrSignature: 'stayingBonds'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >;
 getFunction(nameOrSignature: 'sumOfKeys'): TypedContractMethod<
       [producerIds: BigNumberish[], ],
       [G1PointStructOutput],
@@ -473,15 +542,12 @@ getFunction(nameOrSignature: 'takeBond'): TypedContractMethod<
       [bigint],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'takeSeats'): TypedContractMethod<
-      [producerIds: BigNumberish[], ],
-      [void],
-      'nonpayable'
-    >;
 
     getEvent(key: 'BondAdded'): TypedContractEvent<BondAddedEvent.InputTuple, BondAddedEvent.OutputTuple, BondAddedEvent.OutputObject>;
 getEvent(key: 'BondCharged'): TypedContractEvent<BondChargedEvent.InputTuple, BondChargedEvent.OutputTuple, BondChargedEvent.OutputObject>;
 getEvent(key: 'BondTaken'): TypedContractEvent<BondTakenEvent.InputTuple, BondTakenEvent.OutputTuple, BondTakenEvent.OutputObject>;
+getEvent(key: 'CheckedIn'): TypedContractEvent<CheckedInEvent.InputTuple, CheckedInEvent.OutputTuple, CheckedInEvent.OutputObject>;
+getEvent(key: 'LossBorne'): TypedContractEvent<LossBorneEvent.InputTuple, LossBorneEvent.OutputTuple, LossBorneEvent.OutputObject>;
 getEvent(key: 'OwnerChanged'): TypedContractEvent<OwnerChangedEvent.InputTuple, OwnerChangedEvent.OutputTuple, OwnerChangedEvent.OutputObject>;
 getEvent(key: 'OwnerOffered'): TypedContractEvent<OwnerOfferedEvent.InputTuple, OwnerOfferedEvent.OutputTuple, OwnerOfferedEvent.OutputObject>;
 getEvent(key: 'PeerAddressChanged'): TypedContractEvent<PeerAddressChangedEvent.InputTuple, PeerAddressChangedEvent.OutputTuple, PeerAddressChangedEvent.OutputObject>;
@@ -500,6 +566,14 @@ getEvent(key: 'ProducerRegistered'): TypedContractEvent<ProducerRegisteredEvent.
 
       'BondTaken(uint32,address,uint256)': TypedContractEvent<BondTakenEvent.InputTuple, BondTakenEvent.OutputTuple, BondTakenEvent.OutputObject>;
       BondTaken: TypedContractEvent<BondTakenEvent.InputTuple, BondTakenEvent.OutputTuple, BondTakenEvent.OutputObject>;
+    
+
+      'CheckedIn(uint32,uint256)': TypedContractEvent<CheckedInEvent.InputTuple, CheckedInEvent.OutputTuple, CheckedInEvent.OutputObject>;
+      CheckedIn: TypedContractEvent<CheckedInEvent.InputTuple, CheckedInEvent.OutputTuple, CheckedInEvent.OutputObject>;
+    
+
+      'LossBorne(uint256,bool)': TypedContractEvent<LossBorneEvent.InputTuple, LossBorneEvent.OutputTuple, LossBorneEvent.OutputObject>;
+      LossBorne: TypedContractEvent<LossBorneEvent.InputTuple, LossBorneEvent.OutputTuple, LossBorneEvent.OutputObject>;
     
 
       'OwnerChanged(uint32,address)': TypedContractEvent<OwnerChangedEvent.InputTuple, OwnerChangedEvent.OutputTuple, OwnerChangedEvent.OutputObject>;

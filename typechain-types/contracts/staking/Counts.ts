@@ -4,9 +4,9 @@
 import type { BaseContract, BigNumberish, BytesLike, FunctionFragment, Result, Interface, EventFragment, AddressLike, ContractRunner, ContractMethod, Listener } from "ethers"
 import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, TypedLogDescription, TypedListener, TypedContractMethod } from "../../common.ts"
   
-    export type AddressesStruct = {directory: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, keyGeneration: AddressLike, rotations: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
+    export type AddressesStruct = {directory: AddressLike, clock: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, ceremonies: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
 
-    export type AddressesStructOutput = [directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
+    export type AddressesStructOutput = [directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
   
 
     export type ChainStruct = {genesisTime: BigNumberish, secondsPerSlot: BigNumberish, slotsPerEpoch: BigNumberish, epochsPerHistoricalVector: BigNumberish, epochsPerSlashingsVector: BigNumberish, shardCommitteePeriod: BigNumberish, pendingPartialWithdrawalsLimit: BigNumberish, genesisForkVersion: BytesLike, genesisValidatorsRoot: BytesLike, depositContract: AddressLike}
@@ -14,9 +14,9 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ChainStructOutput = [genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string] & {genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string }
   
 
-    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, maxIdle: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, joinAge: BigNumberish, fillWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, payPeriod: BigNumberish, rotationPeriod: BigNumberish, seatTail: BigNumberish, lostAfter: BigNumberish, seedDelay: BigNumberish, ceremonyDeadline: BigNumberish, replaceWait: BigNumberish, retryWait: BigNumberish, cdtMinLock: BigNumberish, windDownAfter: BigNumberish, staleAfter: BigNumberish, showTime: BigNumberish, holdPause: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, maxIdleShare: BigNumberish, meanSeats: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, sparePools: BigNumberish, poolsPerSpare: BigNumberish, nominalPools: BigNumberish}
+    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, charge: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, term: BigNumberish, deadline: BigNumberish, ceremonyDeadline: BigNumberish, seedDelay: BigNumberish, showTime: BigNumberish, proofAge: BigNumberish, sweepTime: BigNumberish, joinAge: BigNumberish, checkInLife: BigNumberish, bondWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, requestAge: BigNumberish, staleAfter: BigNumberish, windDownAfter: BigNumberish, unpaidAfter: BigNumberish, cdtMinLock: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, exitFee: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, maxLeverage: BigNumberish, nominalPools: BigNumberish}
 
-    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint }
+    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint }
   
 
     export type BeaconHeaderStruct = {slot: BigNumberish, proposerIndex: BigNumberish, parentRoot: BytesLike, stateRoot: BytesLike, bodyRoot: BytesLike}
@@ -29,19 +29,19 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type StateProofStructOutput = [header: BeaconHeaderStructOutput, genesisBranch: string[]] & {header: BeaconHeaderStructOutput, genesisBranch: string[] }
   
 
-    export type ValidatorStruct = {pubkeyRoot: BytesLike, withdrawalCredentials: BytesLike, effectiveBalance: BigNumberish, slashed: boolean, activationEligibilityEpoch: BigNumberish, activationEpoch: BigNumberish, exitEpoch: BigNumberish, withdrawableEpoch: BigNumberish}
-
-    export type ValidatorStructOutput = [pubkeyRoot: string, withdrawalCredentials: string, effectiveBalance: bigint, slashed: boolean, activationEligibilityEpoch: bigint, activationEpoch: bigint, exitEpoch: bigint, withdrawableEpoch: bigint] & {pubkeyRoot: string, withdrawalCredentials: string, effectiveBalance: bigint, slashed: boolean, activationEligibilityEpoch: bigint, activationEpoch: bigint, exitEpoch: bigint, withdrawableEpoch: bigint }
-  
-
-    export type ValidatorProofStruct = {index: BigNumberish, validator: ValidatorStruct, branch: BytesLike[]}
-
-    export type ValidatorProofStructOutput = [index: bigint, validator: ValidatorStructOutput, branch: string[]] & {index: bigint, validator: ValidatorStructOutput, branch: string[] }
-  
-
     export type BalancesProofStruct = {leaves: BytesLike[], siblings: BytesLike[]}
 
     export type BalancesProofStructOutput = [leaves: string[], siblings: string[]] & {leaves: string[], siblings: string[] }
+  
+
+    export type QueuedDepositStruct = {position: BigNumberish, slot: BigNumberish, signatureRoot: BytesLike}
+
+    export type QueuedDepositStructOutput = [position: bigint, slot: bigint, signatureRoot: string] & {position: bigint, slot: bigint, signatureRoot: string }
+  
+
+    export type PendingDepositsProofStruct = {deposits: QueuedDepositStruct[], leaves: BytesLike[], siblings: BytesLike[]}
+
+    export type PendingDepositsProofStructOutput = [deposits: QueuedDepositStructOutput[], leaves: string[], siblings: string[]] & {deposits: QueuedDepositStructOutput[], leaves: string[], siblings: string[] }
   
 
     export type BlockHashProofStruct = {blockHash: BytesLike, branch: BytesLike[]}
@@ -51,9 +51,9 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
 
 export declare namespace ICounts {
       
-    export type ProofStruct = {state: StateProofStruct, balances: BalancesProofStruct, records: ValidatorProofStruct[], payload: BlockHashProofStruct[]}
+    export type ProofStruct = {state: StateProofStruct, balances: BalancesProofStruct, queued: BigNumberish[], deposits: PendingDepositsProofStruct, payload: BlockHashProofStruct[]}
 
-    export type ProofStructOutput = [state: StateProofStructOutput, balances: BalancesProofStructOutput, records: ValidatorProofStructOutput[], payload: BlockHashProofStructOutput[]] & {state: StateProofStructOutput, balances: BalancesProofStructOutput, records: ValidatorProofStructOutput[], payload: BlockHashProofStructOutput[] }
+    export type ProofStructOutput = [state: StateProofStructOutput, balances: BalancesProofStructOutput, queued: bigint[], deposits: PendingDepositsProofStructOutput, payload: BlockHashProofStructOutput[]] & {state: StateProofStructOutput, balances: BalancesProofStructOutput, queued: bigint[], deposits: PendingDepositsProofStructOutput, payload: BlockHashProofStructOutput[] }
   
 
     export type RecordStruct = {timestamp: BigNumberish, pooled: BigNumberish, shares: BigNumberish}
@@ -61,35 +61,33 @@ export declare namespace ICounts {
     export type RecordStructOutput = [timestamp: bigint, pooled: bigint, shares: bigint] & {timestamp: bigint, pooled: bigint, shares: bigint }
   
 
-    export type SnapshotStruct = {balance: BigNumberish, paidIn: BigNumberish, timestamp: BigNumberish, blockNumber: BigNumberish, lastRequestId: BigNumberish, lastPoolId: BigNumberish, nextPoolId: BigNumberish, epoch: BigNumberish}
+    export type SnapshotStruct = {balance: BigNumberish, paidIn: BigNumberish, timestamp: BigNumberish, blockNumber: BigNumberish, lastPoolId: BigNumberish, nextPoolId: BigNumberish}
 
-    export type SnapshotStructOutput = [balance: bigint, paidIn: bigint, timestamp: bigint, blockNumber: bigint, lastRequestId: bigint, lastPoolId: bigint, nextPoolId: bigint, epoch: bigint] & {balance: bigint, paidIn: bigint, timestamp: bigint, blockNumber: bigint, lastRequestId: bigint, lastPoolId: bigint, nextPoolId: bigint, epoch: bigint }
+    export type SnapshotStructOutput = [balance: bigint, paidIn: bigint, timestamp: bigint, blockNumber: bigint, lastPoolId: bigint, nextPoolId: bigint] & {balance: bigint, paidIn: bigint, timestamp: bigint, blockNumber: bigint, lastPoolId: bigint, nextPoolId: bigint }
   
     }
 
   export interface CountsInterface extends Interface {
-    getFunction(nameOrSignature: "close" | "count" | "epochOf" | "history" | "historyLength" | "lastCounted" | "lastPayableRequest" | "provable" | "snapshot" | "snapshotOf"): FunctionFragment;
+    getFunction(nameOrSignature: "count" | "doubtedAt" | "history" | "historyLength" | "lastCounted" | "payableUntil" | "provable" | "snapshot" | "snapshotOf"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "CountCompleted" | "PoolsProven" | "SnapshotTaken" | "WithdrawalsHeld"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "CountCompleted" | "PoolsProven" | "SnapshotTaken"): EventFragment;
 
-    encodeFunctionData(functionFragment: 'close', values: [BigNumberish, BigNumberish, StateProofStruct, ValidatorProofStruct, BalancesProofStruct]): string;
-encodeFunctionData(functionFragment: 'count', values: [BigNumberish, BigNumberish, BigNumberish, ICounts.ProofStruct]): string;
-encodeFunctionData(functionFragment: 'epochOf', values: [BigNumberish]): string;
+    encodeFunctionData(functionFragment: 'count', values: [BigNumberish, BigNumberish, BigNumberish, ICounts.ProofStruct]): string;
+encodeFunctionData(functionFragment: 'doubtedAt', values?: undefined): string;
 encodeFunctionData(functionFragment: 'history', values: [BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'historyLength', values?: undefined): string;
 encodeFunctionData(functionFragment: 'lastCounted', values?: undefined): string;
-encodeFunctionData(functionFragment: 'lastPayableRequest', values?: undefined): string;
-encodeFunctionData(functionFragment: 'provable', values: [BigNumberish, BigNumberish, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'payableUntil', values?: undefined): string;
+encodeFunctionData(functionFragment: 'provable', values: [BigNumberish, BigNumberish, BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'snapshot', values?: undefined): string;
 encodeFunctionData(functionFragment: 'snapshotOf', values: [BigNumberish]): string;
 
-    decodeFunctionResult(functionFragment: 'close', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'count', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'epochOf', data: BytesLike): Result;
+    decodeFunctionResult(functionFragment: 'count', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'doubtedAt', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'history', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'historyLength', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'lastCounted', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'lastPayableRequest', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'payableUntil', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'provable', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'snapshot', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
@@ -97,9 +95,9 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
 
   
     export namespace CountCompletedEvent {
-      export type InputTuple = [snapshotId: BigNumberish, assets: BigNumberish, pooled: BigNumberish, totalShares: BigNumberish];
-      export type OutputTuple = [snapshotId: bigint, assets: bigint, pooled: bigint, totalShares: bigint];
-      export interface OutputObject {snapshotId: bigint, assets: bigint, pooled: bigint, totalShares: bigint };
+      export type InputTuple = [snapshotId: BigNumberish, assets: BigNumberish, pooled: BigNumberish, totalShares: BigNumberish, isInDoubt: boolean];
+      export type OutputTuple = [snapshotId: bigint, assets: bigint, pooled: bigint, totalShares: bigint, isInDoubt: boolean];
+      export interface OutputObject {snapshotId: bigint, assets: bigint, pooled: bigint, totalShares: bigint, isInDoubt: boolean };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -124,18 +122,6 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
       export type InputTuple = [snapshotId: BigNumberish, timestamp: BigNumberish, lastPoolId: BigNumberish];
       export type OutputTuple = [snapshotId: bigint, timestamp: bigint, lastPoolId: bigint];
       export interface OutputObject {snapshotId: bigint, timestamp: bigint, lastPoolId: bigint };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
-    export namespace WithdrawalsHeldEvent {
-      export type InputTuple = [untilEpoch: BigNumberish];
-      export type OutputTuple = [untilEpoch: bigint];
-      export interface OutputObject {untilEpoch: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -178,14 +164,6 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
 
     
     
-    close: TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, balance: BalancesProofStruct, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
     count: TypedContractMethod<
       [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, proof: ICounts.ProofStruct, ],
       [void],
@@ -194,8 +172,8 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
     
 
     
-    epochOf: TypedContractMethod<
-      [snapshotId: BigNumberish, ],
+    doubtedAt: TypedContractMethod<
+      [],
       [bigint],
       'view'
     >
@@ -226,7 +204,7 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
     
 
     
-    lastPayableRequest: TypedContractMethod<
+    payableUntil: TypedContractMethod<
       [],
       [bigint],
       'view'
@@ -235,8 +213,8 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
 
     
     provable: TypedContractMethod<
-      [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, ],
-      [[bigint[], bigint[]] & {poolIds: bigint[], validators: bigint[] }],
+      [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, registryLength: BigNumberish, ],
+      [[bigint[], bigint[], bigint[]] & {poolIds: bigint[], validators: bigint[], queued: bigint[] }],
       'view'
     >
     
@@ -260,18 +238,13 @@ decodeFunctionResult(functionFragment: 'snapshotOf', data: BytesLike): Result;
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
-    getFunction(nameOrSignature: 'close'): TypedContractMethod<
-      [poolId: BigNumberish, timestamp: BigNumberish, state: StateProofStruct, record: ValidatorProofStruct, balance: BalancesProofStruct, ],
-      [void],
-      'nonpayable'
-    >;
-getFunction(nameOrSignature: 'count'): TypedContractMethod<
+    getFunction(nameOrSignature: 'count'): TypedContractMethod<
       [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, proof: ICounts.ProofStruct, ],
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'epochOf'): TypedContractMethod<
-      [snapshotId: BigNumberish, ],
+getFunction(nameOrSignature: 'doubtedAt'): TypedContractMethod<
+      [],
       [bigint],
       'view'
     >;
@@ -290,14 +263,14 @@ getFunction(nameOrSignature: 'lastCounted'): TypedContractMethod<
       [bigint],
       'view'
     >;
-getFunction(nameOrSignature: 'lastPayableRequest'): TypedContractMethod<
+getFunction(nameOrSignature: 'payableUntil'): TypedContractMethod<
       [],
       [bigint],
       'view'
     >;
 getFunction(nameOrSignature: 'provable'): TypedContractMethod<
-      [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, ],
-      [[bigint[], bigint[]] & {poolIds: bigint[], validators: bigint[] }],
+      [snapshotId: BigNumberish, first: BigNumberish, pools: BigNumberish, registryLength: BigNumberish, ],
+      [[bigint[], bigint[], bigint[]] & {poolIds: bigint[], validators: bigint[], queued: bigint[] }],
       'view'
     >;
 getFunction(nameOrSignature: 'snapshot'): TypedContractMethod<
@@ -314,11 +287,10 @@ getFunction(nameOrSignature: 'snapshotOf'): TypedContractMethod<
     getEvent(key: 'CountCompleted'): TypedContractEvent<CountCompletedEvent.InputTuple, CountCompletedEvent.OutputTuple, CountCompletedEvent.OutputObject>;
 getEvent(key: 'PoolsProven'): TypedContractEvent<PoolsProvenEvent.InputTuple, PoolsProvenEvent.OutputTuple, PoolsProvenEvent.OutputObject>;
 getEvent(key: 'SnapshotTaken'): TypedContractEvent<SnapshotTakenEvent.InputTuple, SnapshotTakenEvent.OutputTuple, SnapshotTakenEvent.OutputObject>;
-getEvent(key: 'WithdrawalsHeld'): TypedContractEvent<WithdrawalsHeldEvent.InputTuple, WithdrawalsHeldEvent.OutputTuple, WithdrawalsHeldEvent.OutputObject>;
 
     filters: {
       
-      'CountCompleted(uint256,uint256,uint256,uint256)': TypedContractEvent<CountCompletedEvent.InputTuple, CountCompletedEvent.OutputTuple, CountCompletedEvent.OutputObject>;
+      'CountCompleted(uint256,uint256,uint256,uint256,bool)': TypedContractEvent<CountCompletedEvent.InputTuple, CountCompletedEvent.OutputTuple, CountCompletedEvent.OutputObject>;
       CountCompleted: TypedContractEvent<CountCompletedEvent.InputTuple, CountCompletedEvent.OutputTuple, CountCompletedEvent.OutputObject>;
     
 
@@ -328,10 +300,6 @@ getEvent(key: 'WithdrawalsHeld'): TypedContractEvent<WithdrawalsHeldEvent.InputT
 
       'SnapshotTaken(uint256,uint256,uint256)': TypedContractEvent<SnapshotTakenEvent.InputTuple, SnapshotTakenEvent.OutputTuple, SnapshotTakenEvent.OutputObject>;
       SnapshotTaken: TypedContractEvent<SnapshotTakenEvent.InputTuple, SnapshotTakenEvent.OutputTuple, SnapshotTakenEvent.OutputObject>;
-    
-
-      'WithdrawalsHeld(uint256)': TypedContractEvent<WithdrawalsHeldEvent.InputTuple, WithdrawalsHeldEvent.OutputTuple, WithdrawalsHeldEvent.OutputObject>;
-      WithdrawalsHeld: TypedContractEvent<WithdrawalsHeldEvent.InputTuple, WithdrawalsHeldEvent.OutputTuple, WithdrawalsHeldEvent.OutputObject>;
     
     };
   }

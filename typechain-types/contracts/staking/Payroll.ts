@@ -4,9 +4,9 @@
 import type { BaseContract, BigNumberish, BytesLike, FunctionFragment, Result, Interface, EventFragment, AddressLike, ContractRunner, ContractMethod, Listener } from "ethers"
 import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, TypedLogDescription, TypedListener, TypedContractMethod } from "../../common.ts"
   
-    export type AddressesStruct = {directory: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, keyGeneration: AddressLike, rotations: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
+    export type AddressesStruct = {directory: AddressLike, clock: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, ceremonies: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
 
-    export type AddressesStructOutput = [directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
+    export type AddressesStructOutput = [directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
   
 
     export type ChainStruct = {genesisTime: BigNumberish, secondsPerSlot: BigNumberish, slotsPerEpoch: BigNumberish, epochsPerHistoricalVector: BigNumberish, epochsPerSlashingsVector: BigNumberish, shardCommitteePeriod: BigNumberish, pendingPartialWithdrawalsLimit: BigNumberish, genesisForkVersion: BytesLike, genesisValidatorsRoot: BytesLike, depositContract: AddressLike}
@@ -14,9 +14,9 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ChainStructOutput = [genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string] & {genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string }
   
 
-    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, maxIdle: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, joinAge: BigNumberish, fillWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, payPeriod: BigNumberish, rotationPeriod: BigNumberish, seatTail: BigNumberish, lostAfter: BigNumberish, seedDelay: BigNumberish, ceremonyDeadline: BigNumberish, replaceWait: BigNumberish, retryWait: BigNumberish, cdtMinLock: BigNumberish, windDownAfter: BigNumberish, staleAfter: BigNumberish, showTime: BigNumberish, holdPause: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, maxIdleShare: BigNumberish, meanSeats: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, sparePools: BigNumberish, poolsPerSpare: BigNumberish, nominalPools: BigNumberish}
+    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, charge: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, term: BigNumberish, deadline: BigNumberish, ceremonyDeadline: BigNumberish, seedDelay: BigNumberish, showTime: BigNumberish, proofAge: BigNumberish, sweepTime: BigNumberish, joinAge: BigNumberish, checkInLife: BigNumberish, bondWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, requestAge: BigNumberish, staleAfter: BigNumberish, windDownAfter: BigNumberish, unpaidAfter: BigNumberish, cdtMinLock: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, exitFee: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, maxLeverage: BigNumberish, nominalPools: BigNumberish}
 
-    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint }
+    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint }
   
 
     export type OperatorSignatureStruct = {r: BytesLike, vs: BytesLike}
@@ -39,64 +39,76 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type BalancesProofStructOutput = [leaves: string[], siblings: string[]] & {leaves: string[], siblings: string[] }
   
 
-export declare namespace IPayroll {
+export declare namespace ITermPay {
       
-    export type CountStruct = {snapshotId: BigNumberish, epoch: BigNumberish, prover: AddressLike, proven: BigNumberish, provenBefore: BigNumberish}
+    export type BaselineStruct = {balance: BigNumberish, epoch: BigNumberish, stopped: BigNumberish}
 
-    export type CountStructOutput = [snapshotId: bigint, epoch: bigint, prover: string, proven: bigint, provenBefore: bigint] & {snapshotId: bigint, epoch: bigint, prover: string, proven: bigint, provenBefore: bigint }
+    export type BaselineStructOutput = [balance: bigint, epoch: bigint, stopped: bigint] & {balance: bigint, epoch: bigint, stopped: bigint }
   
-    }
 
-export declare namespace IPaySheets {
-      
-    export type SheetStruct = {until: BigNumberish, attendance: BigNumberish[], signers: BigNumberish, signatures: OperatorSignatureStruct[]}
+    export type AttendanceStruct = {attendance: BigNumberish[], signers: BigNumberish, signatures: OperatorSignatureStruct[]}
 
-    export type SheetStructOutput = [until: bigint, attendance: bigint[], signers: bigint, signatures: OperatorSignatureStructOutput[]] & {until: bigint, attendance: bigint[], signers: bigint, signatures: OperatorSignatureStructOutput[] }
+    export type AttendanceStructOutput = [attendance: bigint[], signers: bigint, signatures: OperatorSignatureStructOutput[]] & {attendance: bigint[], signers: bigint, signatures: OperatorSignatureStructOutput[] }
   
 
     export type BalanceStruct = {timestamp: BigNumberish, state: StateProofStruct, proof: BalancesProofStruct}
 
     export type BalanceStructOutput = [timestamp: bigint, state: StateProofStructOutput, proof: BalancesProofStructOutput] & {timestamp: bigint, state: StateProofStructOutput, proof: BalancesProofStructOutput }
   
+
+    export type ReadingStruct = {balance: BigNumberish, epoch: BigNumberish, mayHaveLeft: boolean, isCharged: boolean}
+
+    export type ReadingStructOutput = [balance: bigint, epoch: bigint, mayHaveLeft: boolean, isCharged: boolean] & {balance: bigint, epoch: bigint, mayHaveLeft: boolean, isCharged: boolean }
+  
+    }
+
+export declare namespace IPayroll {
+      
+    export type CountStruct = {snapshotId: BigNumberish, timestamp: BigNumberish, prover: AddressLike, proven: BigNumberish, provenBefore: BigNumberish}
+
+    export type CountStructOutput = [snapshotId: bigint, timestamp: bigint, prover: string, proven: bigint, provenBefore: bigint] & {snapshotId: bigint, timestamp: bigint, prover: string, proven: bigint, provenBefore: bigint }
+  
     }
 
   export interface PayrollInterface extends Interface {
-    getFunction(nameOrSignature: "activePools" | "book" | "burnUnpaid" | "claimPay" | "claimUpkeep" | "did" | "earned" | "payBySheet" | "payHalf" | "payOf" | "priceAt" | "proved" | "returnPay" | "sheetDue" | "start" | "stop" | "upkeepOf"): FunctionFragment;
+    getFunction(nameOrSignature: "baselineOf" | "book" | "burnUnpaid" | "claimPay" | "claimUpkeep" | "did" | "earned" | "earningEther" | "endLastTerm" | "endTerm" | "forfeit" | "payOf" | "priceAt" | "proved" | "returnPay" | "start" | "stop" | "upkeepOf"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "CountPaid" | "FeeShared" | "PayClaimed" | "PayReturned" | "SheetPaid" | "UpkeepClaimed"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "CountPaid" | "FeeShared" | "PayClaimed" | "PayReturned" | "TermMeasured" | "TermPaid" | "UpkeepClaimed"): EventFragment;
 
-    encodeFunctionData(functionFragment: 'activePools', values?: undefined): string;
+    encodeFunctionData(functionFragment: 'baselineOf', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'book', values: [IPayroll.CountStruct]): string;
 encodeFunctionData(functionFragment: 'burnUnpaid', values: [BigNumberish[]]): string;
 encodeFunctionData(functionFragment: 'claimPay', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'claimUpkeep', values: [BigNumberish[]]): string;
 encodeFunctionData(functionFragment: 'did', values: [BigNumberish, AddressLike]): string;
 encodeFunctionData(functionFragment: 'earned', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'payBySheet', values: [BigNumberish, IPaySheets.SheetStruct, IPaySheets.BalanceStruct]): string;
-encodeFunctionData(functionFragment: 'payHalf', values: [BigNumberish, IPaySheets.BalanceStruct]): string;
+encodeFunctionData(functionFragment: 'earningEther', values?: undefined): string;
+encodeFunctionData(functionFragment: 'endLastTerm', values: [BigNumberish, ITermPay.AttendanceStruct]): string;
+encodeFunctionData(functionFragment: 'endTerm', values: [BigNumberish, ITermPay.AttendanceStruct, ITermPay.BalanceStruct]): string;
+encodeFunctionData(functionFragment: 'forfeit', values: [BigNumberish, BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'payOf', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'priceAt', values: [BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'proved', values: [BigNumberish, AddressLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'returnPay', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'sheetDue', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'start', values: [BigNumberish]): string;
-encodeFunctionData(functionFragment: 'stop', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'start', values: [BigNumberish, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'stop', values: [BigNumberish, ITermPay.ReadingStruct]): string;
 encodeFunctionData(functionFragment: 'upkeepOf', values: [AddressLike, BigNumberish]): string;
 
-    decodeFunctionResult(functionFragment: 'activePools', data: BytesLike): Result;
+    decodeFunctionResult(functionFragment: 'baselineOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'book', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'burnUnpaid', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'claimPay', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'claimUpkeep', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'did', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'earned', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'payBySheet', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'payHalf', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'earningEther', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'endLastTerm', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'endTerm', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'forfeit', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'payOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'priceAt', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'proved', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'returnPay', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'sheetDue', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'start', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'stop', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
@@ -116,9 +128,9 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
   
 
     export namespace FeeSharedEvent {
-      export type InputTuple = [snapshotId: BigNumberish, fee: BigNumberish, lockers: BigNumberish, eachPool: BigNumberish];
-      export type OutputTuple = [snapshotId: bigint, fee: bigint, lockers: bigint, eachPool: bigint];
-      export interface OutputObject {snapshotId: bigint, fee: bigint, lockers: bigint, eachPool: bigint };
+      export type InputTuple = [snapshotId: BigNumberish, fee: BigNumberish, lockers: BigNumberish, pools: BigNumberish];
+      export type OutputTuple = [snapshotId: bigint, fee: bigint, lockers: bigint, pools: bigint];
+      export interface OutputObject {snapshotId: bigint, fee: bigint, lockers: bigint, pools: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -151,10 +163,22 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
 
   
 
-    export namespace SheetPaidEvent {
-      export type InputTuple = [poolId: BigNumberish, since: BigNumberish, until: BigNumberish, attendance: BigNumberish[], shares: BigNumberish, cdt: BigNumberish, returned: BigNumberish];
-      export type OutputTuple = [poolId: bigint, since: bigint, until: bigint, attendance: bigint[], shares: bigint, cdt: bigint, returned: bigint];
-      export interface OutputObject {poolId: bigint, since: bigint, until: bigint, attendance: bigint[], shares: bigint, cdt: bigint, returned: bigint };
+    export namespace TermMeasuredEvent {
+      export type InputTuple = [poolId: BigNumberish, before: BigNumberish, balance: BigNumberish, shares: BigNumberish, cdt: BigNumberish];
+      export type OutputTuple = [poolId: bigint, before: bigint, balance: bigint, shares: bigint, cdt: bigint];
+      export interface OutputObject {poolId: bigint, before: bigint, balance: bigint, shares: bigint, cdt: bigint };
+      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
+      export type Filter = TypedDeferredTopicFilter<Event>
+      export type Log = TypedEventLog<Event>
+      export type LogDescription = TypedLogDescription<Event>
+    }
+
+  
+
+    export namespace TermPaidEvent {
+      export type InputTuple = [poolId: BigNumberish, termStart: BigNumberish, attendance: BigNumberish[], shares: BigNumberish, cdt: BigNumberish, returned: BigNumberish];
+      export type OutputTuple = [poolId: bigint, termStart: bigint, attendance: bigint[], shares: bigint, cdt: bigint, returned: bigint];
+      export interface OutputObject {poolId: bigint, termStart: bigint, attendance: bigint[], shares: bigint, cdt: bigint, returned: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -209,9 +233,9 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
 
     
     
-    activePools: TypedContractMethod<
-      [],
-      [bigint],
+    baselineOf: TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [ITermPay.BaselineStructOutput],
       'view'
     >
     
@@ -265,16 +289,32 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
     
 
     
-    payBySheet: TypedContractMethod<
-      [poolId: BigNumberish, sheet: IPaySheets.SheetStruct, balance: IPaySheets.BalanceStruct, ],
+    earningEther: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
+    
+    endLastTerm: TypedContractMethod<
+      [poolId: BigNumberish, attendance: ITermPay.AttendanceStruct, ],
       [void],
       'nonpayable'
     >
     
 
     
-    payHalf: TypedContractMethod<
-      [poolId: BigNumberish, balance: IPaySheets.BalanceStruct, ],
+    endTerm: TypedContractMethod<
+      [poolId: BigNumberish, attendance: ITermPay.AttendanceStruct, balance: ITermPay.BalanceStruct, ],
+      [void],
+      'nonpayable'
+    >
+    
+
+    
+    forfeit: TypedContractMethod<
+      [poolId: BigNumberish, balance: BigNumberish, epoch: BigNumberish, ],
       [void],
       'nonpayable'
     >
@@ -290,7 +330,7 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
 
     
     priceAt: TypedContractMethod<
-      [epoch: BigNumberish, provenPools: BigNumberish, ],
+      [timestamp: BigNumberish, provenPools: BigNumberish, ],
       [bigint],
       'view'
     >
@@ -313,16 +353,8 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
     
 
     
-    sheetDue: TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [[bigint, bigint] & {since: bigint, dueEpoch: bigint }],
-      'view'
-    >
-    
-
-    
     start: TypedContractMethod<
-      [poolId: BigNumberish, ],
+      [poolId: BigNumberish, sent: BigNumberish, ],
       [void],
       'nonpayable'
     >
@@ -330,7 +362,7 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
 
     
     stop: TypedContractMethod<
-      [poolId: BigNumberish, ],
+      [poolId: BigNumberish, reading: ITermPay.ReadingStruct, ],
       [void],
       'nonpayable'
     >
@@ -347,9 +379,9 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
-    getFunction(nameOrSignature: 'activePools'): TypedContractMethod<
-      [],
-      [bigint],
+    getFunction(nameOrSignature: 'baselineOf'): TypedContractMethod<
+      [poolId: BigNumberish, ],
+      [ITermPay.BaselineStructOutput],
       'view'
     >;
 getFunction(nameOrSignature: 'book'): TypedContractMethod<
@@ -382,13 +414,23 @@ getFunction(nameOrSignature: 'earned'): TypedContractMethod<
       [[bigint, bigint] & {shares: bigint, cdt: bigint }],
       'view'
     >;
-getFunction(nameOrSignature: 'payBySheet'): TypedContractMethod<
-      [poolId: BigNumberish, sheet: IPaySheets.SheetStruct, balance: IPaySheets.BalanceStruct, ],
+getFunction(nameOrSignature: 'earningEther'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >;
+getFunction(nameOrSignature: 'endLastTerm'): TypedContractMethod<
+      [poolId: BigNumberish, attendance: ITermPay.AttendanceStruct, ],
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'payHalf'): TypedContractMethod<
-      [poolId: BigNumberish, balance: IPaySheets.BalanceStruct, ],
+getFunction(nameOrSignature: 'endTerm'): TypedContractMethod<
+      [poolId: BigNumberish, attendance: ITermPay.AttendanceStruct, balance: ITermPay.BalanceStruct, ],
+      [void],
+      'nonpayable'
+    >;
+getFunction(nameOrSignature: 'forfeit'): TypedContractMethod<
+      [poolId: BigNumberish, balance: BigNumberish, epoch: BigNumberish, ],
       [void],
       'nonpayable'
     >;
@@ -398,7 +440,7 @@ getFunction(nameOrSignature: 'payOf'): TypedContractMethod<
       'view'
     >;
 getFunction(nameOrSignature: 'priceAt'): TypedContractMethod<
-      [epoch: BigNumberish, provenPools: BigNumberish, ],
+      [timestamp: BigNumberish, provenPools: BigNumberish, ],
       [bigint],
       'view'
     >;
@@ -412,18 +454,13 @@ getFunction(nameOrSignature: 'returnPay'): TypedContractMethod<
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'sheetDue'): TypedContractMethod<
-      [poolId: BigNumberish, ],
-      [[bigint, bigint] & {since: bigint, dueEpoch: bigint }],
-      'view'
-    >;
 getFunction(nameOrSignature: 'start'): TypedContractMethod<
-      [poolId: BigNumberish, ],
+      [poolId: BigNumberish, sent: BigNumberish, ],
       [void],
       'nonpayable'
     >;
 getFunction(nameOrSignature: 'stop'): TypedContractMethod<
-      [poolId: BigNumberish, ],
+      [poolId: BigNumberish, reading: ITermPay.ReadingStruct, ],
       [void],
       'nonpayable'
     >;
@@ -437,7 +474,8 @@ getFunction(nameOrSignature: 'upkeepOf'): TypedContractMethod<
 getEvent(key: 'FeeShared'): TypedContractEvent<FeeSharedEvent.InputTuple, FeeSharedEvent.OutputTuple, FeeSharedEvent.OutputObject>;
 getEvent(key: 'PayClaimed'): TypedContractEvent<PayClaimedEvent.InputTuple, PayClaimedEvent.OutputTuple, PayClaimedEvent.OutputObject>;
 getEvent(key: 'PayReturned'): TypedContractEvent<PayReturnedEvent.InputTuple, PayReturnedEvent.OutputTuple, PayReturnedEvent.OutputObject>;
-getEvent(key: 'SheetPaid'): TypedContractEvent<SheetPaidEvent.InputTuple, SheetPaidEvent.OutputTuple, SheetPaidEvent.OutputObject>;
+getEvent(key: 'TermMeasured'): TypedContractEvent<TermMeasuredEvent.InputTuple, TermMeasuredEvent.OutputTuple, TermMeasuredEvent.OutputObject>;
+getEvent(key: 'TermPaid'): TypedContractEvent<TermPaidEvent.InputTuple, TermPaidEvent.OutputTuple, TermPaidEvent.OutputObject>;
 getEvent(key: 'UpkeepClaimed'): TypedContractEvent<UpkeepClaimedEvent.InputTuple, UpkeepClaimedEvent.OutputTuple, UpkeepClaimedEvent.OutputObject>;
 
     filters: {
@@ -458,8 +496,12 @@ getEvent(key: 'UpkeepClaimed'): TypedContractEvent<UpkeepClaimedEvent.InputTuple
       PayReturned: TypedContractEvent<PayReturnedEvent.InputTuple, PayReturnedEvent.OutputTuple, PayReturnedEvent.OutputObject>;
     
 
-      'SheetPaid(uint32,uint256,uint256,uint16[],uint256,uint256,uint256)': TypedContractEvent<SheetPaidEvent.InputTuple, SheetPaidEvent.OutputTuple, SheetPaidEvent.OutputObject>;
-      SheetPaid: TypedContractEvent<SheetPaidEvent.InputTuple, SheetPaidEvent.OutputTuple, SheetPaidEvent.OutputObject>;
+      'TermMeasured(uint32,uint256,uint256,uint256,uint256)': TypedContractEvent<TermMeasuredEvent.InputTuple, TermMeasuredEvent.OutputTuple, TermMeasuredEvent.OutputObject>;
+      TermMeasured: TypedContractEvent<TermMeasuredEvent.InputTuple, TermMeasuredEvent.OutputTuple, TermMeasuredEvent.OutputObject>;
+    
+
+      'TermPaid(uint32,uint256,uint16[],uint256,uint256,uint256)': TypedContractEvent<TermPaidEvent.InputTuple, TermPaidEvent.OutputTuple, TermPaidEvent.OutputObject>;
+      TermPaid: TypedContractEvent<TermPaidEvent.InputTuple, TermPaidEvent.OutputTuple, TermPaidEvent.OutputObject>;
     
 
       'UpkeepClaimed(address,uint256)': TypedContractEvent<UpkeepClaimedEvent.InputTuple, UpkeepClaimedEvent.OutputTuple, UpkeepClaimedEvent.OutputObject>;

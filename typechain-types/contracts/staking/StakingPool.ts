@@ -4,9 +4,9 @@
 import type { BaseContract, BigNumberish, BytesLike, FunctionFragment, Result, Interface, EventFragment, AddressLike, ContractRunner, ContractMethod, Listener } from "ethers"
 import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, TypedLogDescription, TypedListener, TypedContractMethod } from "../../common.ts"
   
-    export type AddressesStruct = {directory: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, keyGeneration: AddressLike, rotations: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
+    export type AddressesStruct = {directory: AddressLike, clock: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, ceremonies: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
 
-    export type AddressesStructOutput = [directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
+    export type AddressesStructOutput = [directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
   
 
     export type ChainStruct = {genesisTime: BigNumberish, secondsPerSlot: BigNumberish, slotsPerEpoch: BigNumberish, epochsPerHistoricalVector: BigNumberish, epochsPerSlashingsVector: BigNumberish, shardCommitteePeriod: BigNumberish, pendingPartialWithdrawalsLimit: BigNumberish, genesisForkVersion: BytesLike, genesisValidatorsRoot: BytesLike, depositContract: AddressLike}
@@ -14,16 +14,16 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ChainStructOutput = [genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string] & {genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string }
   
 
-    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, maxIdle: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, joinAge: BigNumberish, fillWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, payPeriod: BigNumberish, rotationPeriod: BigNumberish, seatTail: BigNumberish, lostAfter: BigNumberish, seedDelay: BigNumberish, ceremonyDeadline: BigNumberish, replaceWait: BigNumberish, retryWait: BigNumberish, cdtMinLock: BigNumberish, windDownAfter: BigNumberish, staleAfter: BigNumberish, showTime: BigNumberish, holdPause: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, maxIdleShare: BigNumberish, meanSeats: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, sparePools: BigNumberish, poolsPerSpare: BigNumberish, nominalPools: BigNumberish}
+    export type ParametersStruct = {poolMax: BigNumberish, bond: BigNumberish, seatCharge: BigNumberish, charge: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, term: BigNumberish, deadline: BigNumberish, ceremonyDeadline: BigNumberish, seedDelay: BigNumberish, showTime: BigNumberish, proofAge: BigNumberish, sweepTime: BigNumberish, joinAge: BigNumberish, checkInLife: BigNumberish, bondWait: BigNumberish, countInterval: BigNumberish, releaseTime: BigNumberish, requestAge: BigNumberish, staleAfter: BigNumberish, windDownAfter: BigNumberish, unpaidAfter: BigNumberish, cdtMinLock: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, exitFee: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, maxLeverage: BigNumberish, nominalPools: BigNumberish}
 
-    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, maxIdle: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, joinAge: bigint, fillWait: bigint, countInterval: bigint, releaseTime: bigint, payPeriod: bigint, rotationPeriod: bigint, seatTail: bigint, lostAfter: bigint, seedDelay: bigint, ceremonyDeadline: bigint, replaceWait: bigint, retryWait: bigint, cdtMinLock: bigint, windDownAfter: bigint, staleAfter: bigint, showTime: bigint, holdPause: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, maxIdleShare: bigint, meanSeats: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, sparePools: bigint, poolsPerSpare: bigint, nominalPools: bigint }
+    export type ParametersStructOutput = [poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint] & {poolMax: bigint, bond: bigint, seatCharge: bigint, charge: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, showTime: bigint, proofAge: bigint, sweepTime: bigint, joinAge: bigint, checkInLife: bigint, bondWait: bigint, countInterval: bigint, releaseTime: bigint, requestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint }
   
 
 export declare namespace IStakingPool {
       
-    export type MomentStruct = {balance: BigNumberish, paidIn: BigNumberish, lastRequestId: BigNumberish}
+    export type MomentStruct = {balance: BigNumberish, paidIn: BigNumberish}
 
-    export type MomentStructOutput = [balance: bigint, paidIn: bigint, lastRequestId: bigint] & {balance: bigint, paidIn: bigint, lastRequestId: bigint }
+    export type MomentStructOutput = [balance: bigint, paidIn: bigint] & {balance: bigint, paidIn: bigint }
   
 
     export type AskStruct = {shares: BigNumberish, value: BigNumberish}
@@ -33,40 +33,44 @@ export declare namespace IStakingPool {
     }
 
   export interface StakingPoolInterface extends Interface {
-    getFunction(nameOrSignature: "DOMAIN_SEPARATOR" | "allowance" | "approve" | "balanceOf" | "bond" | "book" | "charge" | "countedEpoch" | "decimals" | "deposit" | "depositFirst" | "depositFor" | "eip712Domain" | "end" | "fill" | "freeEther" | "getPooledEthByShares" | "getSharesByPooledEth" | "isEnded" | "moment" | "name" | "nonces" | "openRequest" | "payRequests" | "permit" | "requestWithdrawal" | "reserve" | "returnRequest" | "room" | "setSparePools" | "sharesOf" | "surrender" | "sweep" | "symbol" | "totalShares" | "totalSupply" | "transfer" | "transferFrom" | "transferShares" | "transferSharesFrom" | "withdrawalCredentials"): FunctionFragment;
+    getFunction(nameOrSignature: "DOMAIN_SEPARATOR" | "allowance" | "approve" | "balanceOf" | "bond" | "book" | "charge" | "countedAt" | "decimals" | "deposit" | "depositFor" | "depositToBeacon" | "eip712Domain" | "end" | "freeEther" | "getPooledEthByShares" | "getSharesByPooledEth" | "isEnded" | "isInDoubt" | "lastRequestId" | "leastPool" | "moment" | "name" | "nonces" | "openRequest" | "payRequests" | "permit" | "release" | "requestWithdrawal" | "reserve" | "returnRequest" | "room" | "setAside" | "setAsideEther" | "sharesOf" | "surrender" | "sweep" | "symbol" | "totalShares" | "totalSupply" | "transfer" | "transferFrom" | "transferShares" | "transferSharesFrom" | "withdrawalCredentials"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "Approval" | "BeaconDeposit" | "Deposited" | "EIP712DomainChanged" | "ProfitBooked" | "SharesTransferred" | "Transfer"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "Approval" | "Deposited" | "EIP712DomainChanged" | "ProfitBooked" | "SharesTransferred" | "Transfer"): EventFragment;
 
     encodeFunctionData(functionFragment: 'DOMAIN_SEPARATOR', values?: undefined): string;
 encodeFunctionData(functionFragment: 'allowance', values: [AddressLike, AddressLike]): string;
 encodeFunctionData(functionFragment: 'approve', values: [AddressLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'balanceOf', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'bond', values?: undefined): string;
-encodeFunctionData(functionFragment: 'book', values: [BigNumberish, BigNumberish, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'book', values: [BigNumberish, BigNumberish, BigNumberish, boolean]): string;
 encodeFunctionData(functionFragment: 'charge', values: [BigNumberish, BigNumberish]): string;
-encodeFunctionData(functionFragment: 'countedEpoch', values?: undefined): string;
+encodeFunctionData(functionFragment: 'countedAt', values?: undefined): string;
 encodeFunctionData(functionFragment: 'decimals', values?: undefined): string;
 encodeFunctionData(functionFragment: 'deposit', values?: undefined): string;
-encodeFunctionData(functionFragment: 'depositFirst', values: [BytesLike, BytesLike]): string;
 encodeFunctionData(functionFragment: 'depositFor', values: [AddressLike]): string;
+encodeFunctionData(functionFragment: 'depositToBeacon', values: [BytesLike, BytesLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'eip712Domain', values?: undefined): string;
 encodeFunctionData(functionFragment: 'end', values?: undefined): string;
-encodeFunctionData(functionFragment: 'fill', values: [BytesLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'freeEther', values?: undefined): string;
 encodeFunctionData(functionFragment: 'getPooledEthByShares', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'getSharesByPooledEth', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'isEnded', values?: undefined): string;
+encodeFunctionData(functionFragment: 'isInDoubt', values?: undefined): string;
+encodeFunctionData(functionFragment: 'lastRequestId', values?: undefined): string;
+encodeFunctionData(functionFragment: 'leastPool', values?: undefined): string;
 encodeFunctionData(functionFragment: 'moment', values?: undefined): string;
 encodeFunctionData(functionFragment: 'name', values?: undefined): string;
 encodeFunctionData(functionFragment: 'nonces', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'openRequest', values: [AddressLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'payRequests', values: [IStakingPool.AskStruct[]]): string;
 encodeFunctionData(functionFragment: 'permit', values: [AddressLike, AddressLike, BigNumberish, BigNumberish, BigNumberish, BytesLike, BytesLike]): string;
+encodeFunctionData(functionFragment: 'release', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'requestWithdrawal', values: [BytesLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'reserve', values?: undefined): string;
 encodeFunctionData(functionFragment: 'returnRequest', values: [AddressLike, IStakingPool.AskStruct]): string;
 encodeFunctionData(functionFragment: 'room', values?: undefined): string;
-encodeFunctionData(functionFragment: 'setSparePools', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'setAside', values?: undefined): string;
+encodeFunctionData(functionFragment: 'setAsideEther', values?: undefined): string;
 encodeFunctionData(functionFragment: 'sharesOf', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'surrender', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'sweep', values?: undefined): string;
@@ -86,29 +90,33 @@ decodeFunctionResult(functionFragment: 'balanceOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'bond', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'book', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'charge', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'countedEpoch', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'countedAt', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'decimals', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'deposit', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'depositFirst', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'depositFor', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'depositToBeacon', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'eip712Domain', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'end', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'fill', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'freeEther', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'getPooledEthByShares', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'getSharesByPooledEth', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'isEnded', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'isInDoubt', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'lastRequestId', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'leastPool', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'moment', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'name', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'nonces', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'openRequest', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'payRequests', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'permit', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'release', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'requestWithdrawal', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'reserve', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'returnRequest', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'room', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'setSparePools', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'setAside', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'setAsideEther', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'sharesOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'surrender', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'sweep', data: BytesLike): Result;
@@ -127,18 +135,6 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
       export type InputTuple = [owner: AddressLike, spender: AddressLike, value: BigNumberish];
       export type OutputTuple = [owner: string, spender: string, value: bigint];
       export interface OutputObject {owner: string, spender: string, value: bigint };
-      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
-      export type Filter = TypedDeferredTopicFilter<Event>
-      export type Log = TypedEventLog<Event>
-      export type LogDescription = TypedLogDescription<Event>
-    }
-
-  
-
-    export namespace BeaconDepositEvent {
-      export type InputTuple = [publicKey: BytesLike, amount: BigNumberish];
-      export type OutputTuple = [publicKey: string, amount: bigint];
-      export interface OutputObject {publicKey: string, amount: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -282,8 +278,8 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
 
     
     book: TypedContractMethod<
-      [profit: BigNumberish, doubt: BigNumberish, epoch: BigNumberish, ],
-      [bigint],
+      [profit: BigNumberish, proven: BigNumberish, timestamp: BigNumberish, isDoubted: boolean, ],
+      [void],
       'nonpayable'
     >
     
@@ -297,7 +293,7 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     
 
     
-    countedEpoch: TypedContractMethod<
+    countedAt: TypedContractMethod<
       [],
       [bigint],
       'view'
@@ -321,18 +317,18 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     
 
     
-    depositFirst: TypedContractMethod<
-      [publicKey: BytesLike, signature: BytesLike, ],
-      [void],
-      'nonpayable'
-    >
-    
-
-    
     depositFor: TypedContractMethod<
       [receiver: AddressLike, ],
       [bigint],
       'payable'
+    >
+    
+
+    
+    depositToBeacon: TypedContractMethod<
+      [publicKey: BytesLike, signature: BytesLike, amount: BigNumberish, ],
+      [void],
+      'nonpayable'
     >
     
 
@@ -348,14 +344,6 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     end: TypedContractMethod<
       [],
       [void],
-      'nonpayable'
-    >
-    
-
-    
-    fill: TypedContractMethod<
-      [publicKey: BytesLike, least: BigNumberish, ],
-      [bigint],
       'nonpayable'
     >
     
@@ -388,6 +376,30 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     isEnded: TypedContractMethod<
       [],
       [boolean],
+      'view'
+    >
+    
+
+    
+    isInDoubt: TypedContractMethod<
+      [],
+      [boolean],
+      'view'
+    >
+    
+
+    
+    lastRequestId: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
+    
+    leastPool: TypedContractMethod<
+      [],
+      [bigint],
       'view'
     >
     
@@ -441,6 +453,14 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     
 
     
+    release: TypedContractMethod<
+      [amount: BigNumberish, ],
+      [void],
+      'nonpayable'
+    >
+    
+
+    
     requestWithdrawal: TypedContractMethod<
       [publicKey: BytesLike, amount: BigNumberish, ],
       [void],
@@ -473,10 +493,18 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     
 
     
-    setSparePools: TypedContractMethod<
-      [count: BigNumberish, ],
-      [void],
+    setAside: TypedContractMethod<
+      [],
+      [bigint],
       'nonpayable'
+    >
+    
+
+    
+    setAsideEther: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
     >
     
 
@@ -597,8 +625,8 @@ getFunction(nameOrSignature: 'bond'): TypedContractMethod<
       'payable'
     >;
 getFunction(nameOrSignature: 'book'): TypedContractMethod<
-      [profit: BigNumberish, doubt: BigNumberish, epoch: BigNumberish, ],
-      [bigint],
+      [profit: BigNumberish, proven: BigNumberish, timestamp: BigNumberish, isDoubted: boolean, ],
+      [void],
       'nonpayable'
     >;
 getFunction(nameOrSignature: 'charge'): TypedContractMethod<
@@ -606,7 +634,7 @@ getFunction(nameOrSignature: 'charge'): TypedContractMethod<
       [bigint],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'countedEpoch'): TypedContractMethod<
+getFunction(nameOrSignature: 'countedAt'): TypedContractMethod<
       [],
       [bigint],
       'view'
@@ -621,15 +649,15 @@ getFunction(nameOrSignature: 'deposit'): TypedContractMethod<
       [bigint],
       'payable'
     >;
-getFunction(nameOrSignature: 'depositFirst'): TypedContractMethod<
-      [publicKey: BytesLike, signature: BytesLike, ],
-      [void],
-      'nonpayable'
-    >;
 getFunction(nameOrSignature: 'depositFor'): TypedContractMethod<
       [receiver: AddressLike, ],
       [bigint],
       'payable'
+    >;
+getFunction(nameOrSignature: 'depositToBeacon'): TypedContractMethod<
+      [publicKey: BytesLike, signature: BytesLike, amount: BigNumberish, ],
+      [void],
+      'nonpayable'
     >;
 getFunction(nameOrSignature: 'eip712Domain'): TypedContractMethod<
       [],
@@ -639,11 +667,6 @@ getFunction(nameOrSignature: 'eip712Domain'): TypedContractMethod<
 getFunction(nameOrSignature: 'end'): TypedContractMethod<
       [],
       [void],
-      'nonpayable'
-    >;
-getFunction(nameOrSignature: 'fill'): TypedContractMethod<
-      [publicKey: BytesLike, least: BigNumberish, ],
-      [bigint],
       'nonpayable'
     >;
 getFunction(nameOrSignature: 'freeEther'): TypedContractMethod<
@@ -664,6 +687,21 @@ getFunction(nameOrSignature: 'getSharesByPooledEth'): TypedContractMethod<
 getFunction(nameOrSignature: 'isEnded'): TypedContractMethod<
       [],
       [boolean],
+      'view'
+    >;
+getFunction(nameOrSignature: 'isInDoubt'): TypedContractMethod<
+      [],
+      [boolean],
+      'view'
+    >;
+getFunction(nameOrSignature: 'lastRequestId'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >;
+getFunction(nameOrSignature: 'leastPool'): TypedContractMethod<
+      [],
+      [bigint],
       'view'
     >;
 getFunction(nameOrSignature: 'moment'): TypedContractMethod<
@@ -696,6 +734,11 @@ getFunction(nameOrSignature: 'permit'): TypedContractMethod<
       [void],
       'nonpayable'
     >;
+getFunction(nameOrSignature: 'release'): TypedContractMethod<
+      [amount: BigNumberish, ],
+      [void],
+      'nonpayable'
+    >;
 getFunction(nameOrSignature: 'requestWithdrawal'): TypedContractMethod<
       [publicKey: BytesLike, amount: BigNumberish, ],
       [void],
@@ -716,10 +759,15 @@ getFunction(nameOrSignature: 'room'): TypedContractMethod<
       [bigint],
       'view'
     >;
-getFunction(nameOrSignature: 'setSparePools'): TypedContractMethod<
-      [count: BigNumberish, ],
-      [void],
+getFunction(nameOrSignature: 'setAside'): TypedContractMethod<
+      [],
+      [bigint],
       'nonpayable'
+    >;
+getFunction(nameOrSignature: 'setAsideEther'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
     >;
 getFunction(nameOrSignature: 'sharesOf'): TypedContractMethod<
       [account: AddressLike, ],
@@ -778,7 +826,6 @@ getFunction(nameOrSignature: 'withdrawalCredentials'): TypedContractMethod<
     >;
 
     getEvent(key: 'Approval'): TypedContractEvent<ApprovalEvent.InputTuple, ApprovalEvent.OutputTuple, ApprovalEvent.OutputObject>;
-getEvent(key: 'BeaconDeposit'): TypedContractEvent<BeaconDepositEvent.InputTuple, BeaconDepositEvent.OutputTuple, BeaconDepositEvent.OutputObject>;
 getEvent(key: 'Deposited'): TypedContractEvent<DepositedEvent.InputTuple, DepositedEvent.OutputTuple, DepositedEvent.OutputObject>;
 getEvent(key: 'EIP712DomainChanged'): TypedContractEvent<EIP712DomainChangedEvent.InputTuple, EIP712DomainChangedEvent.OutputTuple, EIP712DomainChangedEvent.OutputObject>;
 getEvent(key: 'ProfitBooked'): TypedContractEvent<ProfitBookedEvent.InputTuple, ProfitBookedEvent.OutputTuple, ProfitBookedEvent.OutputObject>;
@@ -789,10 +836,6 @@ getEvent(key: 'Transfer'): TypedContractEvent<TransferEvent.InputTuple, Transfer
       
       'Approval(address,address,uint256)': TypedContractEvent<ApprovalEvent.InputTuple, ApprovalEvent.OutputTuple, ApprovalEvent.OutputObject>;
       Approval: TypedContractEvent<ApprovalEvent.InputTuple, ApprovalEvent.OutputTuple, ApprovalEvent.OutputObject>;
-    
-
-      'BeaconDeposit(bytes,uint256)': TypedContractEvent<BeaconDepositEvent.InputTuple, BeaconDepositEvent.OutputTuple, BeaconDepositEvent.OutputObject>;
-      BeaconDeposit: TypedContractEvent<BeaconDepositEvent.InputTuple, BeaconDepositEvent.OutputTuple, BeaconDepositEvent.OutputObject>;
     
 
       'Deposited(address,address,uint256,uint256)': TypedContractEvent<DepositedEvent.InputTuple, DepositedEvent.OutputTuple, DepositedEvent.OutputObject>;

@@ -4,9 +4,9 @@
 import type { BaseContract, BigNumberish, BytesLike, FunctionFragment, Result, Interface, EventFragment, AddressLike, ContractRunner, ContractMethod, Listener } from "ethers"
 import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, TypedLogDescription, TypedListener, TypedContractMethod } from "../../common.ts"
   
-    export type AddressesStruct = {directory: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, keyGeneration: AddressLike, rotations: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
+    export type AddressesStruct = {directory: AddressLike, clock: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, ceremonies: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
 
-    export type AddressesStructOutput = [directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
+    export type AddressesStructOutput = [directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
   
 
 export declare namespace IWithdrawalQueue {
@@ -18,7 +18,7 @@ export declare namespace IWithdrawalQueue {
     }
 
   export interface WithdrawalQueueInterface extends Interface {
-    getFunction(nameOrSignature: "approve" | "balanceOf" | "claimWithdrawal" | "claimWithdrawals" | "finalize" | "getApproved" | "isApprovedForAll" | "name" | "nextRequestId" | "ownerOf" | "receivePayments" | "request" | "requestWithdrawal" | "requestWithdrawals" | "requestsOf" | "safeTransferFrom(address,address,uint256)" | "safeTransferFrom(address,address,uint256,bytes)" | "setApprovalForAll" | "supportsInterface" | "symbol" | "takeBack" | "tokenURI" | "transferFrom"): FunctionFragment;
+    getFunction(nameOrSignature: "approve" | "balanceOf" | "claimWithdrawal" | "claimWithdrawals" | "finalize" | "getApproved" | "isApprovedForAll" | "name" | "nextRequestId" | "ownerOf" | "receivePayments" | "request" | "requestWithdrawal" | "requestWithdrawals" | "requestsOf" | "safeTransferFrom(address,address,uint256)" | "safeTransferFrom(address,address,uint256,bytes)" | "setApprovalForAll" | "supportsInterface" | "symbol" | "takeBack" | "tokenURI" | "transferFrom" | "waitingSince"): FunctionFragment;
 
     getEvent(nameOrSignatureOrTopic: "Approval" | "ApprovalForAll" | "Transfer" | "WithdrawalClaimed" | "WithdrawalPaid" | "WithdrawalRequested" | "WithdrawalReturned"): EventFragment;
 
@@ -45,6 +45,7 @@ encodeFunctionData(functionFragment: 'symbol', values?: undefined): string;
 encodeFunctionData(functionFragment: 'takeBack', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'tokenURI', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'transferFrom', values: [AddressLike, AddressLike, BigNumberish]): string;
+encodeFunctionData(functionFragment: 'waitingSince', values?: undefined): string;
 
     decodeFunctionResult(functionFragment: 'approve', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'balanceOf', data: BytesLike): Result;
@@ -69,6 +70,7 @@ decodeFunctionResult(functionFragment: 'symbol', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'takeBack', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'tokenURI', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'transferFrom', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'waitingSince', data: BytesLike): Result;
   }
 
   
@@ -373,6 +375,14 @@ decodeFunctionResult(functionFragment: 'transferFrom', data: BytesLike): Result;
     >
     
 
+    
+    waitingSince: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
@@ -490,6 +500,11 @@ getFunction(nameOrSignature: 'transferFrom'): TypedContractMethod<
       [from: AddressLike, to: AddressLike, tokenId: BigNumberish, ],
       [void],
       'nonpayable'
+    >;
+getFunction(nameOrSignature: 'waitingSince'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
     >;
 
     getEvent(key: 'Approval'): TypedContractEvent<ApprovalEvent.InputTuple, ApprovalEvent.OutputTuple, ApprovalEvent.OutputObject>;

@@ -4,14 +4,14 @@
 import type { BaseContract, BigNumberish, BytesLike, FunctionFragment, Result, Interface, AddressLike, ContractRunner, ContractMethod, Listener } from "ethers"
 import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, TypedListener, TypedContractMethod } from "../../common.ts"
   
-    export type AddressesStruct = {directory: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, keyGeneration: AddressLike, rotations: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
+    export type AddressesStruct = {directory: AddressLike, clock: AddressLike, stakingPool: AddressLike, withdrawalQueue: AddressLike, pools: AddressLike, counts: AddressLike, poolWithdrawals: AddressLike, producers: AddressLike, clusters: AddressLike, ceremonies: AddressLike, dkgDisputes: AddressLike, payroll: AddressLike, cdt: AddressLike, cdtStaking: AddressLike, wrappedBondEther: AddressLike, windDown: AddressLike, rateAdapter: AddressLike, views: AddressLike}
 
-    export type AddressesStructOutput = [directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, keyGeneration: string, rotations: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
+    export type AddressesStructOutput = [directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string] & {directory: string, clock: string, stakingPool: string, withdrawalQueue: string, pools: string, counts: string, poolWithdrawals: string, producers: string, clusters: string, ceremonies: string, dkgDisputes: string, payroll: string, cdt: string, cdtStaking: string, wrappedBondEther: string, windDown: string, rateAdapter: string, views: string }
   
 
-    export type PoolStruct = {validator: BigNumberish, sent: BigNumberish, created: BigNumberish, filled: BigNumberish, arrived: BigNumberish, closed: BigNumberish, isProven: boolean, isEnding: boolean, isSlashed: boolean, isCharged: boolean}
+    export type PoolStruct = {validator: BigNumberish, sent: BigNumberish, deposited: BigNumberish, closed: BigNumberish, depositBlock: BigNumberish, penaltyEpoch: BigNumberish, requested: BigNumberish, stage: BigNumberish, isCharged: boolean}
 
-    export type PoolStructOutput = [validator: bigint, sent: bigint, created: bigint, filled: bigint, arrived: bigint, closed: bigint, isProven: boolean, isEnding: boolean, isSlashed: boolean, isCharged: boolean] & {validator: bigint, sent: bigint, created: bigint, filled: bigint, arrived: bigint, closed: bigint, isProven: boolean, isEnding: boolean, isSlashed: boolean, isCharged: boolean }
+    export type PoolStructOutput = [validator: bigint, sent: bigint, deposited: bigint, closed: bigint, depositBlock: bigint, penaltyEpoch: bigint, requested: bigint, stage: bigint, isCharged: boolean] & {validator: bigint, sent: bigint, deposited: bigint, closed: bigint, depositBlock: bigint, penaltyEpoch: bigint, requested: bigint, stage: bigint, isCharged: boolean }
   
 
     export type G1PointStruct = {xHi: BytesLike, xLo: BytesLike, yHi: BytesLike, yLo: BytesLike}
@@ -19,40 +19,35 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type G1PointStructOutput = [xHi: string, xLo: string, yHi: string, yLo: string] & {xHi: string, xLo: string, yHi: string, yLo: string }
   
 
-export declare namespace IClusterRegistry {
+export declare namespace IPools {
       
-    export type ClusterStruct = {members: BigNumberish[], next: BigNumberish[], wholeSince: BigNumberish, retryEpoch: BigNumberish, outSince: BigNumberish, out: BigNumberish, lastDraw: BigNumberish, drawnEpoch: BigNumberish, replaced: BigNumberish, isWhole: boolean, isClosed: boolean}
+    export type KeysStruct = {groupKey: BytesLike, tweak: BigNumberish, publicKey: BytesLike}
 
-    export type ClusterStructOutput = [members: bigint[], next: bigint[], wholeSince: bigint, retryEpoch: bigint, outSince: bigint, out: bigint, lastDraw: bigint, drawnEpoch: bigint, replaced: bigint, isWhole: boolean, isClosed: boolean] & {members: bigint[], next: bigint[], wholeSince: bigint, retryEpoch: bigint, outSince: bigint, out: bigint, lastDraw: bigint, drawnEpoch: bigint, replaced: bigint, isWhole: boolean, isClosed: boolean }
+    export type KeysStructOutput = [groupKey: string, tweak: bigint, publicKey: string] & {groupKey: string, tweak: bigint, publicKey: string }
+  
+    }
+
+export declare namespace IClusters {
+      
+    export type ClusterStruct = {stage: BigNumberish, members: BigNumberish[], next: BigNumberish[], round: BigNumberish, takeover: BigNumberish, roundBefore: BigNumberish, takeoverBefore: BigNumberish, termStart: BigNumberish, drawnRound: BigNumberish, drawnEpoch: BigNumberish, publicSharesHash: BytesLike}
+
+    export type ClusterStructOutput = [stage: bigint, members: bigint[], next: bigint[], round: bigint, takeover: bigint, roundBefore: bigint, takeoverBefore: bigint, termStart: bigint, drawnRound: bigint, drawnEpoch: bigint, publicSharesHash: string] & {stage: bigint, members: bigint[], next: bigint[], round: bigint, takeover: bigint, roundBefore: bigint, takeoverBefore: bigint, termStart: bigint, drawnRound: bigint, drawnEpoch: bigint, publicSharesHash: string }
   
     }
 
 export declare namespace INetworkViews {
       
-    export type CeremonyStruct = {round: BigNumberish, attempt: BigNumberish, since: BigNumberish}
+    export type PoolViewStruct = {poolId: BigNumberish, pool: PoolStruct, keys: IPools.KeysStruct, cluster: IClusters.ClusterStruct}
 
-    export type CeremonyStructOutput = [round: bigint, attempt: bigint, since: bigint] & {round: bigint, attempt: bigint, since: bigint }
-  
-
-    export type PoolViewStruct = {poolId: BigNumberish, publicKey: BytesLike, pool: PoolStruct, cluster: IClusterRegistry.ClusterStruct, ceremony: INetworkViews.CeremonyStruct, keyRound: BigNumberish, takeover: IRotations.TakeoverStruct, publicSharesHash: BytesLike}
-
-    export type PoolViewStructOutput = [poolId: bigint, publicKey: string, pool: PoolStructOutput, cluster: IClusterRegistry.ClusterStructOutput, ceremony: INetworkViews.CeremonyStructOutput, keyRound: bigint, takeover: IRotations.TakeoverStructOutput, publicSharesHash: string] & {poolId: bigint, publicKey: string, pool: PoolStructOutput, cluster: IClusterRegistry.ClusterStructOutput, ceremony: INetworkViews.CeremonyStructOutput, keyRound: bigint, takeover: IRotations.TakeoverStructOutput, publicSharesHash: string }
+    export type PoolViewStructOutput = [poolId: bigint, pool: PoolStructOutput, keys: IPools.KeysStructOutput, cluster: IClusters.ClusterStructOutput] & {poolId: bigint, pool: PoolStructOutput, keys: IPools.KeysStructOutput, cluster: IClusters.ClusterStructOutput }
   
     }
 
-export declare namespace IRotations {
+export declare namespace IProducers {
       
-    export type TakeoverStruct = {round: BigNumberish, epoch: BigNumberish, roundBefore: BigNumberish, epochBefore: BigNumberish, publicSharesHash: BytesLike}
+    export type ProducerStruct = {owner: AddressLike, operator: AddressLike, registered: BigNumberish, checkedIn: BigNumberish, eligibleFrom: BigNumberish, eligibleUntil: BigNumberish, leftAt: BigNumberish, bondFreeAt: BigNumberish, isGone: boolean, shares: BigNumberish, charged: BigNumberish, signingKey: G1PointStruct, peerAddress: string}
 
-    export type TakeoverStructOutput = [round: bigint, epoch: bigint, roundBefore: bigint, epochBefore: bigint, publicSharesHash: string] & {round: bigint, epoch: bigint, roundBefore: bigint, epochBefore: bigint, publicSharesHash: string }
-  
-    }
-
-export declare namespace IProducerRegistry {
-      
-    export type ProducerStruct = {owner: AddressLike, operator: AddressLike, registered: BigNumberish, leaving: BigNumberish, seats: BigNumberish, tailEnd: BigNumberish, isGone: boolean, shares: BigNumberish, signingKey: G1PointStruct, peerAddress: string}
-
-    export type ProducerStructOutput = [owner: string, operator: string, registered: bigint, leaving: bigint, seats: bigint, tailEnd: bigint, isGone: boolean, shares: bigint, signingKey: G1PointStructOutput, peerAddress: string] & {owner: string, operator: string, registered: bigint, leaving: bigint, seats: bigint, tailEnd: bigint, isGone: boolean, shares: bigint, signingKey: G1PointStructOutput, peerAddress: string }
+    export type ProducerStructOutput = [owner: string, operator: string, registered: bigint, checkedIn: bigint, eligibleFrom: bigint, eligibleUntil: bigint, leftAt: bigint, bondFreeAt: bigint, isGone: boolean, shares: bigint, charged: bigint, signingKey: G1PointStructOutput, peerAddress: string] & {owner: string, operator: string, registered: bigint, checkedIn: bigint, eligibleFrom: bigint, eligibleUntil: bigint, leftAt: bigint, bondFreeAt: bigint, isGone: boolean, shares: bigint, charged: bigint, signingKey: G1PointStructOutput, peerAddress: string }
   
     }
 
@@ -124,7 +119,7 @@ decodeFunctionResult(functionFragment: 'producers', data: BytesLike): Result;
     
     producers: TypedContractMethod<
       [producerIds: BigNumberish[], ],
-      [IProducerRegistry.ProducerStructOutput[]],
+      [IProducers.ProducerStructOutput[]],
       'view'
     >
     
@@ -144,7 +139,7 @@ getFunction(nameOrSignature: 'pools'): TypedContractMethod<
     >;
 getFunction(nameOrSignature: 'producers'): TypedContractMethod<
       [producerIds: BigNumberish[], ],
-      [IProducerRegistry.ProducerStructOutput[]],
+      [IProducers.ProducerStructOutput[]],
       'view'
     >;
 

@@ -7,4 +7,5 @@ export * as producers from './producers/index.ts';
 export * as staking from './staking/index.ts';
 export * as tokens from './tokens/index.ts';
 export * as views from './views/index.ts';
+export { Clock__factory } from './Clock__factory.ts';
 export { Directory__factory } from './Directory__factory.ts';

@@ -14,9 +14,363 @@
         "type": "uint32"
       }
     ],
-    "name": "close",
+    "name": "NoDrawDue",
+    "type": "error"
+  },
+  {
+    "inputs": [],
+    "name": "NoOpenDraw",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "address",
+        "name": "caller",
+        "type": "address"
+      }
+    ],
+    "name": "NotAllowed",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "seedEpoch",
+        "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "finalizedEpoch",
+        "type": "uint256"
+      }
+    ],
+    "name": "SeedNotFinal",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "fromEpoch",
+        "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "currentEpoch",
+        "type": "uint256"
+      }
+    ],
+    "name": "TooEarly",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "expected",
+        "type": "uint256"
+      }
+    ],
+    "name": "TooFewProducers",
+    "type": "error"
+  },
+  {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "ClusterRetired",
+    "type": "event"
+  },
+  {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "uint256",
+        "name": "number",
+        "type": "uint256"
+      },
+      {
+        "indexed": true,
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "found",
+        "type": "uint256"
+      }
+    ],
+    "name": "DrawCancelled",
+    "type": "event"
+  },
+  {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "uint256",
+        "name": "number",
+        "type": "uint256"
+      },
+      {
+        "indexed": true,
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "indexed": false,
+        "internalType": "ProducerId[]",
+        "name": "drawn",
+        "type": "uint32[]"
+      }
+    ],
+    "name": "DrawFilled",
+    "type": "event"
+  },
+  {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "uint256",
+        "name": "number",
+        "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "walked",
+        "type": "uint256"
+      }
+    ],
+    "name": "DrawPaused",
+    "type": "event"
+  },
+  {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "uint256",
+        "name": "number",
+        "type": "uint256"
+      },
+      {
+        "indexed": true,
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "seedEpoch",
+        "type": "uint256"
+      }
+    ],
+    "name": "DrawRequested",
+    "type": "event"
+  },
+  {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "uint256",
+        "name": "seedEpoch",
+        "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "bytes32",
+        "name": "mix",
+        "type": "bytes32"
+      }
+    ],
+    "name": "SeedProven",
+    "type": "event"
+  },
+  {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "indexed": true,
+        "internalType": "uint256",
+        "name": "round",
+        "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "takeover",
+        "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "ProducerId[]",
+        "name": "members",
+        "type": "uint32[]"
+      }
+    ],
+    "name": "TermBegun",
+    "type": "event"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "internalType": "bytes32",
+        "name": "publicSharesHash",
+        "type": "bytes32"
+      }
+    ],
+    "name": "beginTerm",
     "outputs": [],
     "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "ceremonyOf",
+    "outputs": [
+      {
+        "components": [
+          {
+            "internalType": "uint32",
+            "name": "round",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "attempt",
+            "type": "uint32"
+          },
+          {
+            "internalType": "ProducerId[]",
+            "name": "members",
+            "type": "uint32[]"
+          },
+          {
+            "internalType": "ProducerId[]",
+            "name": "dealers",
+            "type": "uint32[]"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "dealersSharesHash",
+            "type": "bytes32"
+          }
+        ],
+        "internalType": "struct IClusters.Ceremony",
+        "name": "",
+        "type": "tuple"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "cluster",
+    "outputs": [
+      {
+        "components": [
+          {
+            "internalType": "enum IClusters.Stage",
+            "name": "stage",
+            "type": "uint8"
+          },
+          {
+            "internalType": "ProducerId[]",
+            "name": "members",
+            "type": "uint32[]"
+          },
+          {
+            "internalType": "ProducerId[]",
+            "name": "next",
+            "type": "uint32[]"
+          },
+          {
+            "internalType": "uint32",
+            "name": "round",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "takeover",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "roundBefore",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "takeoverBefore",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "termStart",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "drawnRound",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "drawnEpoch",
+            "type": "uint32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "publicSharesHash",
+            "type": "bytes32"
+          }
+        ],
+        "internalType": "struct IClusters.Cluster",
+        "name": "",
+        "type": "tuple"
+      }
+    ],
+    "stateMutability": "view",
     "type": "function"
   },
   {
@@ -39,8 +393,189 @@
     "type": "function"
   },
   {
+    "inputs": [
+      {
+        "components": [
+          {
+            "internalType": "uint256",
+            "name": "timestamp",
+            "type": "uint256"
+          },
+          {
+            "components": [
+              {
+                "components": [
+                  {
+                    "internalType": "uint64",
+                    "name": "slot",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "proposerIndex",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "parentRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "stateRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "bodyRoot",
+                    "type": "bytes32"
+                  }
+                ],
+                "internalType": "struct BeaconHeader",
+                "name": "header",
+                "type": "tuple"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "genesisBranch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct StateProof",
+            "name": "state",
+            "type": "tuple"
+          },
+          {
+            "components": [
+              {
+                "internalType": "bytes32",
+                "name": "mix",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "branch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct RandaoProof",
+            "name": "randao",
+            "type": "tuple"
+          },
+          {
+            "components": [
+              {
+                "internalType": "uint64",
+                "name": "epoch",
+                "type": "uint64"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "branch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct FinalityProof",
+            "name": "finality",
+            "type": "tuple"
+          }
+        ],
+        "internalType": "struct IDraws.SeedProof",
+        "name": "proof",
+        "type": "tuple"
+      },
+      {
+        "internalType": "uint256",
+        "name": "mostPlaces",
+        "type": "uint256"
+      }
+    ],
+    "name": "draw",
+    "outputs": [],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "number",
+        "type": "uint256"
+      }
+    ],
+    "name": "drawOf",
+    "outputs": [
+      {
+        "components": [
+          {
+            "internalType": "PoolId",
+            "name": "poolId",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "epoch",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint40",
+            "name": "timestamp",
+            "type": "uint40"
+          },
+          {
+            "internalType": "uint32",
+            "name": "listed",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "needed",
+            "type": "uint32"
+          }
+        ],
+        "internalType": "struct IDraws.Draw",
+        "name": "",
+        "type": "tuple"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "isRetired",
+    "outputs": [
+      {
+        "internalType": "bool",
+        "name": "",
+        "type": "bool"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
     "inputs": [],
-    "name": "poolsWithoutKey",
+    "name": "nextDraw",
+    "outputs": [
+      {
+        "internalType": "uint256",
+        "name": "number",
+        "type": "uint256"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [],
+    "name": "oldestRequest",
     "outputs": [
       {
         "internalType": "uint256",
@@ -52,12 +587,100 @@
     "type": "function"
   },
   {
-    "inputs": [],
-    "name": "seatsTaken",
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "open",
+    "outputs": [],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "requestDraw",
+    "outputs": [],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "retire",
+    "outputs": [],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "retireOverdue",
+    "outputs": [
+      {
+        "internalType": "bool",
+        "name": "isOverdue",
+        "type": "bool"
+      }
+    ],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "number",
+        "type": "uint256"
+      }
+    ],
+    "name": "seedEpochOf",
     "outputs": [
       {
         "internalType": "uint256",
         "name": "",
+        "type": "uint256"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "termOf",
+    "outputs": [
+      {
+        "internalType": "ProducerId[]",
+        "name": "members",
+        "type": "uint32[]"
+      },
+      {
+        "internalType": "uint256",
+        "name": "termStart",
         "type": "uint256"
       }
     ],

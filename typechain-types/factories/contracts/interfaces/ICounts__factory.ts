@@ -25,18 +25,7 @@
         "type": "uint32"
       }
     ],
-    "name": "DepositMayCome",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "NotEmpty",
+    "name": "DepositNotProven",
     "type": "error"
   },
   {
@@ -64,17 +53,6 @@
   {
     "inputs": [
       {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "RecordNeeded",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
         "internalType": "uint256",
         "name": "snapshotId",
         "type": "uint256"
@@ -86,6 +64,22 @@
       }
     ],
     "name": "VoidSnapshot",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "expected",
+        "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "actual",
+        "type": "uint256"
+      }
+    ],
+    "name": "WrongQueuedCount",
     "type": "error"
   },
   {
@@ -114,6 +108,12 @@
         "internalType": "uint256",
         "name": "totalShares",
         "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "bool",
+        "name": "isInDoubt",
+        "type": "bool"
       }
     ],
     "name": "CountCompleted",
@@ -174,162 +174,6 @@
     ],
     "name": "SnapshotTaken",
     "type": "event"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "untilEpoch",
-        "type": "uint256"
-      }
-    ],
-    "name": "WithdrawalsHeld",
-    "type": "event"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      },
-      {
-        "components": [
-          {
-            "components": [
-              {
-                "internalType": "uint64",
-                "name": "slot",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "uint64",
-            "name": "index",
-            "type": "uint64"
-          },
-          {
-            "components": [
-              {
-                "internalType": "bytes32",
-                "name": "pubkeyRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "withdrawalCredentials",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "uint64",
-                "name": "effectiveBalance",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bool",
-                "name": "slashed",
-                "type": "bool"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEligibilityEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "exitEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "withdrawableEpoch",
-                "type": "uint64"
-              }
-            ],
-            "internalType": "struct Validator",
-            "name": "validator",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "branch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct ValidatorProof",
-        "name": "record",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "bytes32[]",
-            "name": "leaves",
-            "type": "bytes32[]"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "siblings",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct BalancesProof",
-        "name": "balance",
-        "type": "tuple"
-      }
-    ],
-    "name": "close",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
   },
   {
     "inputs": [
@@ -412,68 +256,48 @@
             "type": "tuple"
           },
           {
+            "internalType": "PoolId[]",
+            "name": "queued",
+            "type": "uint32[]"
+          },
+          {
             "components": [
-              {
-                "internalType": "uint64",
-                "name": "index",
-                "type": "uint64"
-              },
               {
                 "components": [
                   {
+                    "internalType": "uint64",
+                    "name": "position",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "slot",
+                    "type": "uint64"
+                  },
+                  {
                     "internalType": "bytes32",
-                    "name": "pubkeyRoot",
+                    "name": "signatureRoot",
                     "type": "bytes32"
-                  },
-                  {
-                    "internalType": "bytes32",
-                    "name": "withdrawalCredentials",
-                    "type": "bytes32"
-                  },
-                  {
-                    "internalType": "uint64",
-                    "name": "effectiveBalance",
-                    "type": "uint64"
-                  },
-                  {
-                    "internalType": "bool",
-                    "name": "slashed",
-                    "type": "bool"
-                  },
-                  {
-                    "internalType": "uint64",
-                    "name": "activationEligibilityEpoch",
-                    "type": "uint64"
-                  },
-                  {
-                    "internalType": "uint64",
-                    "name": "activationEpoch",
-                    "type": "uint64"
-                  },
-                  {
-                    "internalType": "uint64",
-                    "name": "exitEpoch",
-                    "type": "uint64"
-                  },
-                  {
-                    "internalType": "uint64",
-                    "name": "withdrawableEpoch",
-                    "type": "uint64"
                   }
                 ],
-                "internalType": "struct Validator",
-                "name": "validator",
-                "type": "tuple"
+                "internalType": "struct QueuedDeposit[]",
+                "name": "deposits",
+                "type": "tuple[]"
               },
               {
                 "internalType": "bytes32[]",
-                "name": "branch",
+                "name": "leaves",
+                "type": "bytes32[]"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "siblings",
                 "type": "bytes32[]"
               }
             ],
-            "internalType": "struct ValidatorProof[]",
-            "name": "records",
-            "type": "tuple[]"
+            "internalType": "struct PendingDepositsProof",
+            "name": "deposits",
+            "type": "tuple"
           },
           {
             "components": [
@@ -504,18 +328,12 @@
     "type": "function"
   },
   {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "snapshotId",
-        "type": "uint256"
-      }
-    ],
-    "name": "epochOf",
+    "inputs": [],
+    "name": "doubtedAt",
     "outputs": [
       {
         "internalType": "uint256",
-        "name": "",
+        "name": "timestamp",
         "type": "uint256"
       }
     ],
@@ -591,11 +409,11 @@
   },
   {
     "inputs": [],
-    "name": "lastPayableRequest",
+    "name": "payableUntil",
     "outputs": [
       {
         "internalType": "uint256",
-        "name": "requestId",
+        "name": "timestamp",
         "type": "uint256"
       }
     ],
@@ -618,6 +436,11 @@
         "internalType": "uint256",
         "name": "pools",
         "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "registryLength",
+        "type": "uint256"
       }
     ],
     "name": "provable",
@@ -631,6 +454,11 @@
         "internalType": "uint64[]",
         "name": "validators",
         "type": "uint64[]"
+      },
+      {
+        "internalType": "PoolId[]",
+        "name": "queued",
+        "type": "uint32[]"
       }
     ],
     "stateMutability": "view",
@@ -682,11 +510,6 @@
             "type": "uint40"
           },
           {
-            "internalType": "uint48",
-            "name": "lastRequestId",
-            "type": "uint48"
-          },
-          {
             "internalType": "uint32",
             "name": "lastPoolId",
             "type": "uint32"
@@ -694,11 +517,6 @@
           {
             "internalType": "uint32",
             "name": "nextPoolId",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "epoch",
             "type": "uint32"
           }
         ],

@@ -35,6 +35,11 @@
           },
           {
             "internalType": "address",
+            "name": "clock",
+            "type": "address"
+          },
+          {
+            "internalType": "address",
             "name": "stakingPool",
             "type": "address"
           },
@@ -70,12 +75,7 @@
           },
           {
             "internalType": "address",
-            "name": "keyGeneration",
-            "type": "address"
-          },
-          {
-            "internalType": "address",
-            "name": "rotations",
+            "name": "ceremonies",
             "type": "address"
           },
           {
@@ -199,7 +199,7 @@
           },
           {
             "internalType": "uint128",
-            "name": "maxIdle",
+            "name": "charge",
             "type": "uint128"
           },
           {
@@ -224,12 +224,52 @@
           },
           {
             "internalType": "uint32",
+            "name": "term",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "deadline",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "ceremonyDeadline",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "seedDelay",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "showTime",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "proofAge",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "sweepTime",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
             "name": "joinAge",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "fillWait",
+            "name": "checkInLife",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "bondWait",
             "type": "uint32"
           },
           {
@@ -244,52 +284,7 @@
           },
           {
             "internalType": "uint32",
-            "name": "payPeriod",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "rotationPeriod",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "seatTail",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "lostAfter",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "seedDelay",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "ceremonyDeadline",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "replaceWait",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "retryWait",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "cdtMinLock",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "windDownAfter",
+            "name": "requestAge",
             "type": "uint32"
           },
           {
@@ -299,12 +294,17 @@
           },
           {
             "internalType": "uint32",
-            "name": "showTime",
+            "name": "windDownAfter",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "holdPause",
+            "name": "unpaidAfter",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "cdtMinLock",
             "type": "uint32"
           },
           {
@@ -324,12 +324,7 @@
           },
           {
             "internalType": "uint32",
-            "name": "maxIdleShare",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "meanSeats",
+            "name": "exitFee",
             "type": "uint32"
           },
           {
@@ -349,12 +344,7 @@
           },
           {
             "internalType": "uint32",
-            "name": "sparePools",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "poolsPerSpare",
+            "name": "maxLeverage",
             "type": "uint32"
           },
           {

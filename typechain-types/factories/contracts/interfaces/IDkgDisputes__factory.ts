@@ -187,6 +187,11 @@
         "components": [
           {
             "internalType": "uint32",
+            "name": "attempt",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
             "name": "dealer",
             "type": "uint32"
           },
@@ -242,6 +247,11 @@
         "components": [
           {
             "internalType": "uint32",
+            "name": "attempt",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
             "name": "dealer",
             "type": "uint32"
           },
@@ -295,6 +305,11 @@
       },
       {
         "components": [
+          {
+            "internalType": "uint32",
+            "name": "attempt",
+            "type": "uint32"
+          },
           {
             "internalType": "uint32",
             "name": "dealer",

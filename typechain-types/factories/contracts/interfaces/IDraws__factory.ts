@@ -12,6 +12,22 @@
     "type": "error"
   },
   {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "seedEpoch",
+        "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "finalizedEpoch",
+        "type": "uint256"
+      }
+    ],
+    "name": "SeedNotFinal",
+    "type": "error"
+  },
+  {
     "anonymous": false,
     "inputs": [
       {
@@ -100,12 +116,6 @@
         "internalType": "uint256",
         "name": "seedEpoch",
         "type": "uint256"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "places",
-        "type": "uint256"
       }
     ],
     "name": "DrawRequested",
@@ -133,69 +143,93 @@
   {
     "inputs": [
       {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      },
-      {
         "components": [
+          {
+            "internalType": "uint256",
+            "name": "timestamp",
+            "type": "uint256"
+          },
+          {
+            "components": [
+              {
+                "components": [
+                  {
+                    "internalType": "uint64",
+                    "name": "slot",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "proposerIndex",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "parentRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "stateRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "bodyRoot",
+                    "type": "bytes32"
+                  }
+                ],
+                "internalType": "struct BeaconHeader",
+                "name": "header",
+                "type": "tuple"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "genesisBranch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct StateProof",
+            "name": "state",
+            "type": "tuple"
+          },
+          {
+            "components": [
+              {
+                "internalType": "bytes32",
+                "name": "mix",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "branch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct RandaoProof",
+            "name": "randao",
+            "type": "tuple"
+          },
           {
             "components": [
               {
                 "internalType": "uint64",
-                "name": "slot",
+                "name": "epoch",
                 "type": "uint64"
               },
               {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
+                "internalType": "bytes32[]",
+                "name": "branch",
+                "type": "bytes32[]"
               }
             ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
+            "internalType": "struct FinalityProof",
+            "name": "finality",
             "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
           }
         ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "bytes32",
-            "name": "mix",
-            "type": "bytes32"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "branch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct RandaoProof",
-        "name": "randao",
+        "internalType": "struct IDraws.SeedProof",
+        "name": "proof",
         "type": "tuple"
       },
       {
@@ -232,19 +266,19 @@
             "type": "uint32"
           },
           {
+            "internalType": "uint40",
+            "name": "timestamp",
+            "type": "uint40"
+          },
+          {
             "internalType": "uint32",
             "name": "listed",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "places",
+            "name": "needed",
             "type": "uint32"
-          },
-          {
-            "internalType": "enum IDraws.From",
-            "name": "from",
-            "type": "uint8"
           }
         ],
         "internalType": "struct IDraws.Draw",

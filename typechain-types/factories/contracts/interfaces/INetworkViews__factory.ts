@@ -42,11 +42,6 @@
             "type": "uint32"
           },
           {
-            "internalType": "bytes",
-            "name": "publicKey",
-            "type": "bytes"
-          },
-          {
             "components": [
               {
                 "internalType": "uint32",
@@ -60,17 +55,7 @@
               },
               {
                 "internalType": "uint32",
-                "name": "created",
-                "type": "uint32"
-              },
-              {
-                "internalType": "uint32",
-                "name": "filled",
-                "type": "uint32"
-              },
-              {
-                "internalType": "uint32",
-                "name": "arrived",
+                "name": "deposited",
                 "type": "uint32"
               },
               {
@@ -79,19 +64,24 @@
                 "type": "uint32"
               },
               {
-                "internalType": "bool",
-                "name": "isProven",
-                "type": "bool"
+                "internalType": "uint32",
+                "name": "depositBlock",
+                "type": "uint32"
               },
               {
-                "internalType": "bool",
-                "name": "isEnding",
-                "type": "bool"
+                "internalType": "uint32",
+                "name": "penaltyEpoch",
+                "type": "uint32"
               },
               {
-                "internalType": "bool",
-                "name": "isSlashed",
-                "type": "bool"
+                "internalType": "uint32",
+                "name": "requested",
+                "type": "uint32"
+              },
+              {
+                "internalType": "enum PoolStage",
+                "name": "stage",
+                "type": "uint8"
               },
               {
                 "internalType": "bool",
@@ -106,6 +96,33 @@
           {
             "components": [
               {
+                "internalType": "bytes",
+                "name": "groupKey",
+                "type": "bytes"
+              },
+              {
+                "internalType": "uint256",
+                "name": "tweak",
+                "type": "uint256"
+              },
+              {
+                "internalType": "bytes",
+                "name": "publicKey",
+                "type": "bytes"
+              }
+            ],
+            "internalType": "struct IPools.Keys",
+            "name": "keys",
+            "type": "tuple"
+          },
+          {
+            "components": [
+              {
+                "internalType": "enum IClusters.Stage",
+                "name": "stage",
+                "type": "uint8"
+              },
+              {
                 "internalType": "ProducerId[]",
                 "name": "members",
                 "type": "uint32[]"
@@ -117,91 +134,12 @@
               },
               {
                 "internalType": "uint32",
-                "name": "wholeSince",
-                "type": "uint32"
-              },
-              {
-                "internalType": "uint32",
-                "name": "retryEpoch",
-                "type": "uint32"
-              },
-              {
-                "internalType": "uint32",
-                "name": "outSince",
-                "type": "uint32"
-              },
-              {
-                "internalType": "uint32",
-                "name": "out",
-                "type": "uint32"
-              },
-              {
-                "internalType": "uint32",
-                "name": "lastDraw",
-                "type": "uint32"
-              },
-              {
-                "internalType": "uint32",
-                "name": "drawnEpoch",
-                "type": "uint32"
-              },
-              {
-                "internalType": "uint32",
-                "name": "replaced",
-                "type": "uint32"
-              },
-              {
-                "internalType": "bool",
-                "name": "isWhole",
-                "type": "bool"
-              },
-              {
-                "internalType": "bool",
-                "name": "isClosed",
-                "type": "bool"
-              }
-            ],
-            "internalType": "struct IClusterRegistry.Cluster",
-            "name": "cluster",
-            "type": "tuple"
-          },
-          {
-            "components": [
-              {
-                "internalType": "uint32",
                 "name": "round",
                 "type": "uint32"
               },
               {
                 "internalType": "uint32",
-                "name": "attempt",
-                "type": "uint32"
-              },
-              {
-                "internalType": "uint32",
-                "name": "since",
-                "type": "uint32"
-              }
-            ],
-            "internalType": "struct INetworkViews.Ceremony",
-            "name": "ceremony",
-            "type": "tuple"
-          },
-          {
-            "internalType": "uint32",
-            "name": "keyRound",
-            "type": "uint32"
-          },
-          {
-            "components": [
-              {
-                "internalType": "uint32",
-                "name": "round",
-                "type": "uint32"
-              },
-              {
-                "internalType": "uint32",
-                "name": "epoch",
+                "name": "takeover",
                 "type": "uint32"
               },
               {
@@ -211,7 +149,22 @@
               },
               {
                 "internalType": "uint32",
-                "name": "epochBefore",
+                "name": "takeoverBefore",
+                "type": "uint32"
+              },
+              {
+                "internalType": "uint32",
+                "name": "termStart",
+                "type": "uint32"
+              },
+              {
+                "internalType": "uint32",
+                "name": "drawnRound",
+                "type": "uint32"
+              },
+              {
+                "internalType": "uint32",
+                "name": "drawnEpoch",
                 "type": "uint32"
               },
               {
@@ -220,14 +173,9 @@
                 "type": "bytes32"
               }
             ],
-            "internalType": "struct IRotations.Takeover",
-            "name": "takeover",
+            "internalType": "struct IClusters.Cluster",
+            "name": "cluster",
             "type": "tuple"
-          },
-          {
-            "internalType": "bytes32",
-            "name": "publicSharesHash",
-            "type": "bytes32"
           }
         ],
         "internalType": "struct INetworkViews.PoolView[]",
@@ -261,24 +209,34 @@
             "type": "address"
           },
           {
-            "internalType": "uint32",
+            "internalType": "uint40",
             "name": "registered",
-            "type": "uint32"
+            "type": "uint40"
           },
           {
-            "internalType": "uint32",
-            "name": "leaving",
-            "type": "uint32"
+            "internalType": "uint40",
+            "name": "checkedIn",
+            "type": "uint40"
           },
           {
-            "internalType": "uint32",
-            "name": "seats",
-            "type": "uint32"
+            "internalType": "uint40",
+            "name": "eligibleFrom",
+            "type": "uint40"
           },
           {
-            "internalType": "uint32",
-            "name": "tailEnd",
-            "type": "uint32"
+            "internalType": "uint40",
+            "name": "eligibleUntil",
+            "type": "uint40"
+          },
+          {
+            "internalType": "uint40",
+            "name": "leftAt",
+            "type": "uint40"
+          },
+          {
+            "internalType": "uint40",
+            "name": "bondFreeAt",
+            "type": "uint40"
           },
           {
             "internalType": "bool",
@@ -288,6 +246,11 @@
           {
             "internalType": "uint256",
             "name": "shares",
+            "type": "uint256"
+          },
+          {
+            "internalType": "uint256",
+            "name": "charged",
             "type": "uint256"
           },
           {
@@ -323,7 +286,7 @@
             "type": "string"
           }
         ],
-        "internalType": "struct IProducerRegistry.Producer[]",
+        "internalType": "struct IProducers.Producer[]",
         "name": "",
         "type": "tuple[]"
       }

@@ -9,6 +9,17 @@
   {
     "inputs": [
       {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "CannotExit",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
         "internalType": "uint256",
         "name": "expected",
         "type": "uint256"
@@ -46,18 +57,7 @@
         "type": "uint32"
       }
     ],
-    "name": "NotIdle",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "NotStuck",
+    "name": "NotOverdue",
     "type": "error"
   },
   {
@@ -107,22 +107,6 @@
     "inputs": [
       {
         "internalType": "uint256",
-        "name": "fromEpoch",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "actual",
-        "type": "uint256"
-      }
-    ],
-    "name": "TooEarly",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
         "name": "expected",
         "type": "uint256"
       },
@@ -134,37 +118,6 @@
     ],
     "name": "WrongValidator",
     "type": "error"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "epoch",
-        "type": "uint256"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "balance",
-        "type": "uint256"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "nextEpoch",
-        "type": "uint256"
-      }
-    ],
-    "name": "BalanceSeen",
-    "type": "event"
   },
   {
     "anonymous": false,
@@ -244,6 +197,11 @@
             "type": "uint40"
           },
           {
+            "internalType": "uint40",
+            "name": "givesUntil",
+            "type": "uint40"
+          },
+          {
             "internalType": "bool",
             "name": "isExit",
             "type": "bool"
@@ -252,25 +210,6 @@
         "internalType": "struct IPoolWithdrawals.Asked",
         "name": "",
         "type": "tuple"
-      }
-    ],
-    "stateMutability": "view",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "askedForExit",
-    "outputs": [
-      {
-        "internalType": "bool",
-        "name": "",
-        "type": "bool"
       }
     ],
     "stateMutability": "view",
@@ -329,73 +268,144 @@
         "type": "uint32"
       },
       {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      },
-      {
         "components": [
+          {
+            "internalType": "uint256",
+            "name": "timestamp",
+            "type": "uint256"
+          },
+          {
+            "components": [
+              {
+                "components": [
+                  {
+                    "internalType": "uint64",
+                    "name": "slot",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "proposerIndex",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "parentRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "stateRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "bodyRoot",
+                    "type": "bytes32"
+                  }
+                ],
+                "internalType": "struct BeaconHeader",
+                "name": "header",
+                "type": "tuple"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "genesisBranch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct StateProof",
+            "name": "state",
+            "type": "tuple"
+          },
           {
             "components": [
               {
                 "internalType": "uint64",
-                "name": "slot",
+                "name": "index",
                 "type": "uint64"
               },
               {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
+                "components": [
+                  {
+                    "internalType": "bytes32",
+                    "name": "pubkeyRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "withdrawalCredentials",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "effectiveBalance",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bool",
+                    "name": "slashed",
+                    "type": "bool"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "activationEligibilityEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "activationEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "exitEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "withdrawableEpoch",
+                    "type": "uint64"
+                  }
+                ],
+                "internalType": "struct Validator",
+                "name": "validator",
+                "type": "tuple"
               },
               {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
+                "internalType": "bytes32[]",
+                "name": "branch",
+                "type": "bytes32[]"
               }
             ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
+            "internalType": "struct ValidatorProof",
+            "name": "record",
             "type": "tuple"
           },
           {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
+            "components": [
+              {
+                "internalType": "bytes32[]",
+                "name": "leaves",
+                "type": "bytes32[]"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "siblings",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct BalancesProof",
+            "name": "balance",
+            "type": "tuple"
           }
         ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "bytes32[]",
-            "name": "leaves",
-            "type": "bytes32[]"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "siblings",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct BalancesProof",
-        "name": "balance",
+        "internalType": "struct PoolProof",
+        "name": "proof",
         "type": "tuple"
       }
     ],
-    "name": "exitIdle",
+    "name": "exitPool",
     "outputs": [],
     "stateMutability": "payable",
     "type": "function"
@@ -409,125 +419,16 @@
       },
       {
         "internalType": "uint256",
-        "name": "timestamp",
+        "name": "epoch",
         "type": "uint256"
-      },
-      {
-        "components": [
-          {
-            "components": [
-              {
-                "internalType": "uint64",
-                "name": "slot",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "bytes32[]",
-            "name": "leaves",
-            "type": "bytes32[]"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "siblings",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct BalancesProof",
-        "name": "balance",
-        "type": "tuple"
       }
     ],
-    "name": "exitStuck",
-    "outputs": [],
-    "stateMutability": "payable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "forget",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "seen",
+    "name": "mayHaveGiven",
     "outputs": [
       {
-        "components": [
-          {
-            "internalType": "uint40",
-            "name": "epoch",
-            "type": "uint40"
-          },
-          {
-            "internalType": "uint64",
-            "name": "balance",
-            "type": "uint64"
-          },
-          {
-            "internalType": "uint8",
-            "name": "losses",
-            "type": "uint8"
-          },
-          {
-            "internalType": "bool",
-            "name": "isCharged",
-            "type": "bool"
-          }
-        ],
-        "internalType": "struct IPoolWithdrawals.Seen",
+        "internalType": "bool",
         "name": "",
-        "type": "tuple"
+        "type": "bool"
       }
     ],
     "stateMutability": "view",
@@ -541,121 +442,24 @@
         "type": "uint32"
       },
       {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
+        "internalType": "uint64",
+        "name": "withdrawableEpoch",
+        "type": "uint64"
       },
       {
-        "components": [
-          {
-            "components": [
-              {
-                "internalType": "uint64",
-                "name": "slot",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "uint64",
-            "name": "index",
-            "type": "uint64"
-          },
-          {
-            "components": [
-              {
-                "internalType": "bytes32",
-                "name": "pubkeyRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "withdrawalCredentials",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "uint64",
-                "name": "effectiveBalance",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bool",
-                "name": "slashed",
-                "type": "bool"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEligibilityEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "exitEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "withdrawableEpoch",
-                "type": "uint64"
-              }
-            ],
-            "internalType": "struct Validator",
-            "name": "validator",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "branch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct ValidatorProof",
-        "name": "record",
-        "type": "tuple"
+        "internalType": "bool",
+        "name": "isClosed",
+        "type": "bool"
       }
     ],
-    "name": "showExit",
-    "outputs": [],
+    "name": "noteExit",
+    "outputs": [
+      {
+        "internalType": "bool",
+        "name": "wasAsked",
+        "type": "bool"
+      }
+    ],
     "stateMutability": "nonpayable",
     "type": "function"
   },

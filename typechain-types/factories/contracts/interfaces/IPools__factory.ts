@@ -7,52 +7,8 @@
 
   const _abi = [
   {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "AlreadyProven",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "atMost",
-        "type": "uint256"
-      }
-    ],
-    "name": "EnoughSparePools",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "bytes",
-        "name": "publicKey",
-        "type": "bytes"
-      },
-      {
-        "internalType": "PoolId",
-        "name": "by",
-        "type": "uint32"
-      }
-    ],
-    "name": "KeyTaken",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "NotASparePool",
+    "inputs": [],
+    "name": "InvalidDepositSignature",
     "type": "error"
   },
   {
@@ -74,10 +30,69 @@
         "type": "uint32"
       }
     ],
+    "name": "NotDeposited",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "NotRequested",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
     "name": "NothingToReport",
     "type": "error"
   },
   {
+    "inputs": [],
+    "name": "StaleDeposit",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "fromEpoch",
+        "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "currentEpoch",
+        "type": "uint256"
+      }
+    ],
+    "name": "TooEarly",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "lastEpoch",
+        "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "currentEpoch",
+        "type": "uint256"
+      }
+    ],
+    "name": "TooLate",
+    "type": "error"
+  },
+  {
     "inputs": [
       {
         "internalType": "PoolId",
@@ -85,37 +100,19 @@
         "type": "uint32"
       }
     ],
-    "name": "UnknownPool",
+    "name": "WrongGroupKey",
     "type": "error"
   },
   {
     "inputs": [
       {
-        "internalType": "bytes32",
-        "name": "expectedKeyRoot",
-        "type": "bytes32"
-      },
-      {
-        "internalType": "bytes32",
-        "name": "actualKeyRoot",
-        "type": "bytes32"
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
       }
     ],
     "name": "WrongValidator",
     "type": "error"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "PoolClosed",
-    "type": "event"
   },
   {
     "anonymous": false,
@@ -131,9 +128,34 @@
         "internalType": "bytes",
         "name": "publicKey",
         "type": "bytes"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "tweak",
+        "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "amount",
+        "type": "uint256"
       }
     ],
-    "name": "PoolCreated",
+    "name": "PoolDeposited",
+    "type": "event"
+  },
+  {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "PoolLapsed",
     "type": "event"
   },
   {
@@ -147,18 +169,24 @@
       },
       {
         "indexed": false,
-        "internalType": "bool",
-        "name": "isSlashed",
-        "type": "bool"
+        "internalType": "enum PoolStage",
+        "name": "stage",
+        "type": "uint8"
       },
       {
         "indexed": false,
         "internalType": "uint256",
-        "name": "exitEpoch",
+        "name": "validatorIndex",
         "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "bool",
+        "name": "isSlashed",
+        "type": "bool"
       }
     ],
-    "name": "PoolEnding",
+    "name": "PoolReported",
     "type": "event"
   },
   {
@@ -177,247 +205,109 @@
         "type": "uint256"
       }
     ],
-    "name": "PoolFilled",
+    "name": "PoolRequested",
     "type": "event"
   },
   {
-    "anonymous": false,
     "inputs": [
       {
-        "indexed": true,
         "internalType": "PoolId",
         "name": "poolId",
         "type": "uint32"
       },
       {
-        "indexed": false,
-        "internalType": "bytes32",
-        "name": "withdrawalCredentials",
-        "type": "bytes32"
-      }
-    ],
-    "name": "PoolFrontRun",
-    "type": "event"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
+        "components": [
+          {
+            "internalType": "bytes32",
+            "name": "xHi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "xLo",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yHi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yLo",
+            "type": "bytes32"
+          }
+        ],
+        "internalType": "struct G1Point",
+        "name": "groupKey",
+        "type": "tuple"
       },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "validatorIndex",
-        "type": "uint256"
-      }
-    ],
-    "name": "PoolProven",
-    "type": "event"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "close",
-    "outputs": [
       {
         "internalType": "uint256",
-        "name": "serial",
+        "name": "parentNumber",
         "type": "uint256"
-      }
-    ],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
       },
       {
-        "internalType": "bytes",
-        "name": "publicKey",
-        "type": "bytes"
+        "internalType": "uint64",
+        "name": "depositCount",
+        "type": "uint64"
       },
       {
-        "internalType": "bytes",
+        "components": [
+          {
+            "internalType": "bytes32",
+            "name": "xc0Hi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "xc0Lo",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "xc1Hi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "xc1Lo",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yc0Hi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yc0Lo",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yc1Hi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yc1Lo",
+            "type": "bytes32"
+          }
+        ],
+        "internalType": "struct G2Point",
         "name": "signature",
-        "type": "bytes"
-      }
-    ],
-    "name": "create",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      },
-      {
-        "components": [
-          {
-            "components": [
-              {
-                "internalType": "uint64",
-                "name": "slot",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "uint64",
-            "name": "index",
-            "type": "uint64"
-          },
-          {
-            "components": [
-              {
-                "internalType": "bytes32",
-                "name": "pubkeyRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "withdrawalCredentials",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "uint64",
-                "name": "effectiveBalance",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bool",
-                "name": "slashed",
-                "type": "bool"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEligibilityEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "exitEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "withdrawableEpoch",
-                "type": "uint64"
-              }
-            ],
-            "internalType": "struct Validator",
-            "name": "validator",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "branch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct ValidatorProof",
-        "name": "record",
         "type": "tuple"
       }
     ],
-    "name": "fill",
+    "name": "deposit",
     "outputs": [],
     "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "first",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "count",
-        "type": "uint256"
-      }
-    ],
-    "name": "filledPools",
-    "outputs": [
-      {
-        "internalType": "PoolId[]",
-        "name": "poolIds",
-        "type": "uint32[]"
-      },
-      {
-        "internalType": "PackedPool[]",
-        "name": "filled",
-        "type": "uint256[]"
-      }
-    ],
-    "stateMutability": "view",
     "type": "function"
   },
   {
     "inputs": [],
-    "name": "firstFilledEpoch",
+    "name": "firstDepositAt",
     "outputs": [
       {
         "internalType": "uint256",
@@ -426,24 +316,60 @@
       }
     ],
     "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "keys",
+    "outputs": [
+      {
+        "components": [
+          {
+            "internalType": "bytes",
+            "name": "groupKey",
+            "type": "bytes"
+          },
+          {
+            "internalType": "uint256",
+            "name": "tweak",
+            "type": "uint256"
+          },
+          {
+            "internalType": "bytes",
+            "name": "publicKey",
+            "type": "bytes"
+          }
+        ],
+        "internalType": "struct IPools.Keys",
+        "name": "",
+        "type": "tuple"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "lapse",
+    "outputs": [],
+    "stateMutability": "nonpayable",
     "type": "function"
   },
   {
     "inputs": [],
     "name": "lastPoolId",
-    "outputs": [
-      {
-        "internalType": "uint256",
-        "name": "",
-        "type": "uint256"
-      }
-    ],
-    "stateMutability": "view",
-    "type": "function"
-  },
-  {
-    "inputs": [],
-    "name": "maxWaitingPools",
     "outputs": [
       {
         "internalType": "uint256",
@@ -475,25 +401,6 @@
         "type": "uint32"
       }
     ],
-    "name": "penaltyEpoch",
-    "outputs": [
-      {
-        "internalType": "uint256",
-        "name": "",
-        "type": "uint256"
-      }
-    ],
-    "stateMutability": "view",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
     "name": "pool",
     "outputs": [
       {
@@ -510,17 +417,7 @@
           },
           {
             "internalType": "uint32",
-            "name": "created",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "filled",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "arrived",
+            "name": "deposited",
             "type": "uint32"
           },
           {
@@ -529,19 +426,24 @@
             "type": "uint32"
           },
           {
-            "internalType": "bool",
-            "name": "isProven",
-            "type": "bool"
+            "internalType": "uint32",
+            "name": "depositBlock",
+            "type": "uint32"
           },
           {
-            "internalType": "bool",
-            "name": "isEnding",
-            "type": "bool"
+            "internalType": "uint32",
+            "name": "penaltyEpoch",
+            "type": "uint32"
           },
           {
-            "internalType": "bool",
-            "name": "isSlashed",
-            "type": "bool"
+            "internalType": "uint32",
+            "name": "requested",
+            "type": "uint32"
+          },
+          {
+            "internalType": "enum PoolStage",
+            "name": "stage",
+            "type": "uint8"
           },
           {
             "internalType": "bool",
@@ -587,132 +489,6 @@
         "internalType": "PoolId",
         "name": "poolId",
         "type": "uint32"
-      },
-      {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      },
-      {
-        "components": [
-          {
-            "components": [
-              {
-                "internalType": "uint64",
-                "name": "slot",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "uint64",
-            "name": "index",
-            "type": "uint64"
-          },
-          {
-            "components": [
-              {
-                "internalType": "bytes32",
-                "name": "pubkeyRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "withdrawalCredentials",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "uint64",
-                "name": "effectiveBalance",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bool",
-                "name": "slashed",
-                "type": "bool"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEligibilityEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "exitEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "withdrawableEpoch",
-                "type": "uint64"
-              }
-            ],
-            "internalType": "struct Validator",
-            "name": "validator",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "branch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct ValidatorProof",
-        "name": "record",
-        "type": "tuple"
-      }
-    ],
-    "name": "prove",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
       }
     ],
     "name": "publicKey",
@@ -734,116 +510,140 @@
         "type": "uint32"
       },
       {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      },
-      {
         "components": [
           {
-            "components": [
-              {
-                "internalType": "uint64",
-                "name": "slot",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "uint64",
-            "name": "index",
-            "type": "uint64"
+            "internalType": "uint256",
+            "name": "timestamp",
+            "type": "uint256"
           },
           {
             "components": [
               {
-                "internalType": "bytes32",
-                "name": "pubkeyRoot",
-                "type": "bytes32"
+                "components": [
+                  {
+                    "internalType": "uint64",
+                    "name": "slot",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "proposerIndex",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "parentRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "stateRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "bodyRoot",
+                    "type": "bytes32"
+                  }
+                ],
+                "internalType": "struct BeaconHeader",
+                "name": "header",
+                "type": "tuple"
               },
               {
-                "internalType": "bytes32",
-                "name": "withdrawalCredentials",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "uint64",
-                "name": "effectiveBalance",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bool",
-                "name": "slashed",
-                "type": "bool"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEligibilityEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "exitEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "withdrawableEpoch",
-                "type": "uint64"
+                "internalType": "bytes32[]",
+                "name": "genesisBranch",
+                "type": "bytes32[]"
               }
             ],
-            "internalType": "struct Validator",
-            "name": "validator",
+            "internalType": "struct StateProof",
+            "name": "state",
             "type": "tuple"
           },
           {
-            "internalType": "bytes32[]",
-            "name": "branch",
-            "type": "bytes32[]"
+            "components": [
+              {
+                "internalType": "uint64",
+                "name": "index",
+                "type": "uint64"
+              },
+              {
+                "components": [
+                  {
+                    "internalType": "bytes32",
+                    "name": "pubkeyRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "withdrawalCredentials",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "effectiveBalance",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bool",
+                    "name": "slashed",
+                    "type": "bool"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "activationEligibilityEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "activationEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "exitEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "withdrawableEpoch",
+                    "type": "uint64"
+                  }
+                ],
+                "internalType": "struct Validator",
+                "name": "validator",
+                "type": "tuple"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "branch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct ValidatorProof",
+            "name": "record",
+            "type": "tuple"
+          },
+          {
+            "components": [
+              {
+                "internalType": "bytes32[]",
+                "name": "leaves",
+                "type": "bytes32[]"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "siblings",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct BalancesProof",
+            "name": "balance",
+            "type": "tuple"
           }
         ],
-        "internalType": "struct ValidatorProof",
-        "name": "record",
+        "internalType": "struct PoolProof",
+        "name": "proof",
         "type": "tuple"
       }
     ],
@@ -853,34 +653,34 @@
     "type": "function"
   },
   {
-    "inputs": [
+    "inputs": [],
+    "name": "requestPool",
+    "outputs": [
       {
-        "internalType": "PoolId[]",
-        "name": "poolIds",
-        "type": "uint32[]"
-      },
-      {
-        "internalType": "uint256",
-        "name": "serial",
-        "type": "uint256"
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
       }
     ],
-    "name": "setArrived",
-    "outputs": [],
     "stateMutability": "nonpayable",
     "type": "function"
   },
   {
-    "inputs": [],
-    "name": "waitingPools",
-    "outputs": [
+    "inputs": [
       {
-        "internalType": "uint256",
-        "name": "",
-        "type": "uint256"
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "internalType": "bytes",
+        "name": "groupKey",
+        "type": "bytes"
       }
     ],
-    "stateMutability": "view",
+    "name": "setGroupKey",
+    "outputs": [],
+    "stateMutability": "nonpayable",
     "type": "function"
   }
 ] as const;

@@ -25,6 +25,22 @@
   {
     "inputs": [
       {
+        "internalType": "uint256",
+        "name": "room",
+        "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "actual",
+        "type": "uint256"
+      }
+    ],
+    "name": "NoRoom",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
         "internalType": "address",
         "name": "caller",
         "type": "address"
@@ -71,36 +87,25 @@
     "type": "error"
   },
   {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "since",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "expectedSince",
-        "type": "uint256"
-      }
-    ],
-    "name": "NotFreeForLong",
-    "type": "error"
-  },
-  {
     "inputs": [],
     "name": "NotWoundDown",
     "type": "error"
   },
   {
+    "inputs": [],
+    "name": "PriceInDoubt",
+    "type": "error"
+  },
+  {
     "inputs": [
       {
         "internalType": "uint256",
-        "name": "countedEpoch",
+        "name": "countedAt",
         "type": "uint256"
       },
       {
         "internalType": "uint256",
-        "name": "currentEpoch",
+        "name": "currentTime",
         "type": "uint256"
       }
     ],
@@ -140,22 +145,6 @@
     "type": "error"
   },
   {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "room",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "actual",
-        "type": "uint256"
-      }
-    ],
-    "name": "TooMuchIdle",
-    "type": "error"
-  },
-  {
     "inputs": [],
     "name": "WoundDown",
     "type": "error"
@@ -183,25 +172,6 @@
       }
     ],
     "name": "Approval",
-    "type": "event"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": false,
-        "internalType": "bytes",
-        "name": "publicKey",
-        "type": "bytes"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "amount",
-        "type": "uint256"
-      }
-    ],
-    "name": "BeaconDeposit",
     "type": "event"
   },
   {
@@ -424,23 +394,22 @@
       },
       {
         "internalType": "uint256",
-        "name": "doubt",
+        "name": "proven",
         "type": "uint256"
       },
       {
         "internalType": "uint256",
-        "name": "epoch",
+        "name": "timestamp",
         "type": "uint256"
+      },
+      {
+        "internalType": "bool",
+        "name": "isDoubted",
+        "type": "bool"
       }
     ],
     "name": "book",
-    "outputs": [
-      {
-        "internalType": "uint256",
-        "name": "beyond",
-        "type": "uint256"
-      }
-    ],
+    "outputs": [],
     "stateMutability": "nonpayable",
     "type": "function"
   },
@@ -470,7 +439,7 @@
   },
   {
     "inputs": [],
-    "name": "countedEpoch",
+    "name": "countedAt",
     "outputs": [
       {
         "internalType": "uint256",
@@ -497,24 +466,6 @@
   {
     "inputs": [
       {
-        "internalType": "bytes",
-        "name": "publicKey",
-        "type": "bytes"
-      },
-      {
-        "internalType": "bytes",
-        "name": "signature",
-        "type": "bytes"
-      }
-    ],
-    "name": "depositFirst",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
         "internalType": "address",
         "name": "receiver",
         "type": "address"
@@ -532,13 +483,6 @@
     "type": "function"
   },
   {
-    "inputs": [],
-    "name": "end",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
     "inputs": [
       {
         "internalType": "bytes",
@@ -546,19 +490,25 @@
         "type": "bytes"
       },
       {
-        "internalType": "uint256",
-        "name": "least",
-        "type": "uint256"
-      }
-    ],
-    "name": "fill",
-    "outputs": [
+        "internalType": "bytes",
+        "name": "signature",
+        "type": "bytes"
+      },
       {
         "internalType": "uint256",
         "name": "amount",
         "type": "uint256"
       }
     ],
+    "name": "depositToBeacon",
+    "outputs": [],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [],
+    "name": "end",
+    "outputs": [],
     "stateMutability": "nonpayable",
     "type": "function"
   },
@@ -628,6 +578,45 @@
   },
   {
     "inputs": [],
+    "name": "isInDoubt",
+    "outputs": [
+      {
+        "internalType": "bool",
+        "name": "",
+        "type": "bool"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [],
+    "name": "lastRequestId",
+    "outputs": [
+      {
+        "internalType": "uint256",
+        "name": "",
+        "type": "uint256"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [],
+    "name": "leastPool",
+    "outputs": [
+      {
+        "internalType": "uint256",
+        "name": "",
+        "type": "uint256"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [],
     "name": "moment",
     "outputs": [
       {
@@ -641,11 +630,6 @@
             "internalType": "int128",
             "name": "paidIn",
             "type": "int128"
-          },
-          {
-            "internalType": "uint48",
-            "name": "lastRequestId",
-            "type": "uint48"
           }
         ],
         "internalType": "struct IStakingPool.Moment",
@@ -810,6 +794,19 @@
   {
     "inputs": [
       {
+        "internalType": "uint256",
+        "name": "amount",
+        "type": "uint256"
+      }
+    ],
+    "name": "release",
+    "outputs": [],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
         "internalType": "bytes",
         "name": "publicKey",
         "type": "bytes"
@@ -882,16 +879,29 @@
     "type": "function"
   },
   {
-    "inputs": [
+    "inputs": [],
+    "name": "setAside",
+    "outputs": [
       {
         "internalType": "uint256",
-        "name": "count",
+        "name": "amount",
         "type": "uint256"
       }
     ],
-    "name": "setSparePools",
-    "outputs": [],
     "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [],
+    "name": "setAsideEther",
+    "outputs": [
+      {
+        "internalType": "uint256",
+        "name": "",
+        "type": "uint256"
+      }
+    ],
+    "stateMutability": "view",
     "type": "function"
   },
   {

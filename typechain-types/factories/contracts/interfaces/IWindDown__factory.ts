@@ -26,12 +26,12 @@
     "inputs": [
       {
         "internalType": "uint256",
-        "name": "fromEpoch",
+        "name": "fromTime",
         "type": "uint256"
       },
       {
         "internalType": "uint256",
-        "name": "currentEpoch",
+        "name": "currentTime",
         "type": "uint256"
       }
     ],
@@ -40,14 +40,7 @@
   },
   {
     "anonymous": false,
-    "inputs": [
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "epoch",
-        "type": "uint256"
-      }
-    ],
+    "inputs": [],
     "name": "Declared",
     "type": "event"
   },
@@ -69,6 +62,19 @@
     ],
     "name": "Redeemed",
     "type": "event"
+  },
+  {
+    "inputs": [],
+    "name": "declarableFrom",
+    "outputs": [
+      {
+        "internalType": "uint256",
+        "name": "timestamp",
+        "type": "uint256"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
   },
   {
     "inputs": [],

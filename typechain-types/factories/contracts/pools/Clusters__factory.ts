@@ -19,6 +19,11 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "address",
+            "name": "clock",
+            "type": "address"
+          },
+          {
+            "internalType": "address",
             "name": "stakingPool",
             "type": "address"
           },
@@ -54,12 +59,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "address",
-            "name": "keyGeneration",
-            "type": "address"
-          },
-          {
-            "internalType": "address",
-            "name": "rotations",
+            "name": "ceremonies",
             "type": "address"
           },
           {
@@ -183,7 +183,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint128",
-            "name": "maxIdle",
+            "name": "charge",
             "type": "uint128"
           },
           {
@@ -208,12 +208,52 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
+            "name": "term",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "deadline",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "ceremonyDeadline",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "seedDelay",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "showTime",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "proofAge",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "sweepTime",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
             "name": "joinAge",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "fillWait",
+            "name": "checkInLife",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "bondWait",
             "type": "uint32"
           },
           {
@@ -228,52 +268,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "payPeriod",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "rotationPeriod",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "seatTail",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "lostAfter",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "seedDelay",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "ceremonyDeadline",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "replaceWait",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "retryWait",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "cdtMinLock",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "windDownAfter",
+            "name": "requestAge",
             "type": "uint32"
           },
           {
@@ -283,12 +278,17 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "showTime",
+            "name": "windDownAfter",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "holdPause",
+            "name": "unpaidAfter",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "cdtMinLock",
             "type": "uint32"
           },
           {
@@ -308,12 +308,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "maxIdleShare",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "meanSeats",
+            "name": "exitFee",
             "type": "uint32"
           },
           {
@@ -333,12 +328,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "sparePools",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "poolsPerSpare",
+            "name": "maxLeverage",
             "type": "uint32"
           },
           {
@@ -372,65 +362,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
     "type": "error"
   },
   {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "CeremonyIsOpen",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "internalType": "uint256",
-        "name": "number",
-        "type": "uint256"
-      }
-    ],
-    "name": "DrawIsOpen",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "most",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "actual",
-        "type": "uint256"
-      }
-    ],
-    "name": "EnoughSparePools",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "ProducerId",
-        "name": "producerId",
-        "type": "uint32"
-      }
-    ],
-    "name": "HasNotLeft",
-    "type": "error"
-  },
-  {
-    "inputs": [],
-    "name": "HashFailed",
-    "type": "error"
-  },
-  {
     "inputs": [],
     "name": "HashFailed",
     "type": "error"
@@ -449,22 +380,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
       }
     ],
     "name": "HeaderMismatch",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "index",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "count",
-        "type": "uint256"
-      }
-    ],
-    "name": "IndexOutOfRange",
     "type": "error"
   },
   {
@@ -529,28 +444,12 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       }
     ],
-    "name": "NoCeremony",
+    "name": "NoDrawDue",
     "type": "error"
   },
   {
     "inputs": [],
     "name": "NoOpenDraw",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "internalType": "ProducerId",
-        "name": "producerId",
-        "type": "uint32"
-      }
-    ],
-    "name": "NotAMember",
     "type": "error"
   },
   {
@@ -567,22 +466,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
   {
     "inputs": [
       {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "internalType": "uint256",
-        "name": "nextWhole",
-        "type": "uint256"
-      }
-    ],
-    "name": "NothingDue",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
         "internalType": "uint256",
         "name": "timestamp",
         "type": "uint256"
@@ -594,24 +477,24 @@ import type { NonPayableOverrides } from "../../../common.ts"
   {
     "inputs": [
       {
-        "internalType": "uint64",
-        "name": "slot",
-        "type": "uint64"
+        "internalType": "uint256",
+        "name": "seedEpoch",
+        "type": "uint256"
       },
       {
         "internalType": "uint256",
-        "name": "timestamp",
+        "name": "finalizedEpoch",
         "type": "uint256"
       }
     ],
-    "name": "SlotsTooShort",
+    "name": "SeedNotFinal",
     "type": "error"
   },
   {
     "inputs": [
       {
         "internalType": "uint256",
-        "name": "epoch",
+        "name": "fromEpoch",
         "type": "uint256"
       },
       {
@@ -629,63 +512,9 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "internalType": "uint256",
         "name": "expected",
         "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "actual",
-        "type": "uint256"
       }
     ],
     "name": "TooFewProducers",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "most",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "wanted",
-        "type": "uint256"
-      }
-    ],
-    "name": "TooManySeats",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "UnknownPool",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "count",
-        "type": "uint256"
-      }
-    ],
-    "name": "UnsupportedCount",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "places",
-        "type": "uint256"
-      }
-    ],
-    "name": "WrongPlaces",
     "type": "error"
   },
   {
@@ -701,47 +530,9 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "internalType": "PoolId",
         "name": "poolId",
         "type": "uint32"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "retryEpoch",
-        "type": "uint256"
       }
     ],
-    "name": "CeremonyFailed",
-    "type": "event"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "indexed": false,
-        "internalType": "ProducerId[]",
-        "name": "members",
-        "type": "uint32[]"
-      }
-    ],
-    "name": "ClusterChanged",
-    "type": "event"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "ClusterClosed",
+    "name": "ClusterRetired",
     "type": "event"
   },
   {
@@ -833,53 +624,9 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "internalType": "uint256",
         "name": "seedEpoch",
         "type": "uint256"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "places",
-        "type": "uint256"
       }
     ],
     "name": "DrawRequested",
-    "type": "event"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "indexed": true,
-        "internalType": "ProducerId",
-        "name": "member",
-        "type": "uint32"
-      },
-      {
-        "indexed": false,
-        "internalType": "enum ICeremonyClusters.Reason",
-        "name": "reason",
-        "type": "uint8"
-      }
-    ],
-    "name": "MemberNamed",
-    "type": "event"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "PoolRequested",
     "type": "event"
   },
   {
@@ -902,6 +649,55 @@ import type { NonPayableOverrides } from "../../../common.ts"
     "type": "event"
   },
   {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "indexed": true,
+        "internalType": "uint256",
+        "name": "round",
+        "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "takeover",
+        "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "ProducerId[]",
+        "name": "members",
+        "type": "uint32[]"
+      }
+    ],
+    "name": "TermBegun",
+    "type": "event"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "internalType": "bytes32",
+        "name": "publicSharesHash",
+        "type": "bytes32"
+      }
+    ],
+    "name": "beginTerm",
+    "outputs": [],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
     "inputs": [
       {
         "internalType": "PoolId",
@@ -914,9 +710,14 @@ import type { NonPayableOverrides } from "../../../common.ts"
       {
         "components": [
           {
-            "internalType": "enum ICeremonyClusters.Stage",
-            "name": "stage",
-            "type": "uint8"
+            "internalType": "uint32",
+            "name": "round",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "attempt",
+            "type": "uint32"
           },
           {
             "internalType": "ProducerId[]",
@@ -924,22 +725,17 @@ import type { NonPayableOverrides } from "../../../common.ts"
             "type": "uint32[]"
           },
           {
-            "internalType": "uint256",
-            "name": "round",
-            "type": "uint256"
+            "internalType": "ProducerId[]",
+            "name": "dealers",
+            "type": "uint32[]"
           },
           {
-            "internalType": "uint256",
-            "name": "since",
-            "type": "uint256"
-          },
-          {
-            "internalType": "uint256",
-            "name": "retryEpoch",
-            "type": "uint256"
+            "internalType": "bytes32",
+            "name": "dealersSharesHash",
+            "type": "bytes32"
           }
         ],
-        "internalType": "struct ICeremonyClusters.Ceremony",
+        "internalType": "struct IClusters.Ceremony",
         "name": "ceremony",
         "type": "tuple"
       }
@@ -955,23 +751,15 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       }
     ],
-    "name": "close",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
     "name": "cluster",
     "outputs": [
       {
         "components": [
+          {
+            "internalType": "enum IClusters.Stage",
+            "name": "stage",
+            "type": "uint8"
+          },
           {
             "internalType": "ProducerId[]",
             "name": "members",
@@ -984,27 +772,32 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "wholeSince",
+            "name": "round",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "retryEpoch",
+            "name": "takeover",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "outSince",
+            "name": "roundBefore",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "out",
+            "name": "takeoverBefore",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "lastDraw",
+            "name": "termStart",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "drawnRound",
             "type": "uint32"
           },
           {
@@ -1013,23 +806,13 @@ import type { NonPayableOverrides } from "../../../common.ts"
             "type": "uint32"
           },
           {
-            "internalType": "uint32",
-            "name": "replaced",
-            "type": "uint32"
-          },
-          {
-            "internalType": "bool",
-            "name": "isWhole",
-            "type": "bool"
-          },
-          {
-            "internalType": "bool",
-            "name": "isClosed",
-            "type": "bool"
+            "internalType": "bytes32",
+            "name": "publicSharesHash",
+            "type": "bytes32"
           }
         ],
-        "internalType": "struct IClusterRegistry.Cluster",
-        "name": "",
+        "internalType": "struct IClusters.Cluster",
+        "name": "found",
         "type": "tuple"
       }
     ],
@@ -1058,69 +841,93 @@ import type { NonPayableOverrides } from "../../../common.ts"
   {
     "inputs": [
       {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      },
-      {
         "components": [
+          {
+            "internalType": "uint256",
+            "name": "timestamp",
+            "type": "uint256"
+          },
+          {
+            "components": [
+              {
+                "components": [
+                  {
+                    "internalType": "uint64",
+                    "name": "slot",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "proposerIndex",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "parentRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "stateRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "bodyRoot",
+                    "type": "bytes32"
+                  }
+                ],
+                "internalType": "struct BeaconHeader",
+                "name": "header",
+                "type": "tuple"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "genesisBranch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct StateProof",
+            "name": "state",
+            "type": "tuple"
+          },
+          {
+            "components": [
+              {
+                "internalType": "bytes32",
+                "name": "mix",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "branch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct RandaoProof",
+            "name": "randao",
+            "type": "tuple"
+          },
           {
             "components": [
               {
                 "internalType": "uint64",
-                "name": "slot",
+                "name": "epoch",
                 "type": "uint64"
               },
               {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
+                "internalType": "bytes32[]",
+                "name": "branch",
+                "type": "bytes32[]"
               }
             ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
+            "internalType": "struct FinalityProof",
+            "name": "finality",
             "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
           }
         ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "bytes32",
-            "name": "mix",
-            "type": "bytes32"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "branch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct RandaoProof",
-        "name": "randao",
+        "internalType": "struct IDraws.SeedProof",
+        "name": "proof",
         "type": "tuple"
       },
       {
@@ -1157,19 +964,19 @@ import type { NonPayableOverrides } from "../../../common.ts"
             "type": "uint32"
           },
           {
+            "internalType": "uint40",
+            "name": "timestamp",
+            "type": "uint40"
+          },
+          {
             "internalType": "uint32",
             "name": "listed",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "places",
+            "name": "needed",
             "type": "uint32"
-          },
-          {
-            "internalType": "enum IDraws.From",
-            "name": "from",
-            "type": "uint8"
           }
         ],
         "internalType": "struct IDraws.Draw",
@@ -1188,63 +995,15 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       }
     ],
-    "name": "failed",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [],
-    "name": "lastPoolId",
+    "name": "isRetired",
     "outputs": [
       {
-        "internalType": "uint256",
+        "internalType": "bool",
         "name": "",
-        "type": "uint256"
+        "type": "bool"
       }
     ],
     "stateMutability": "view",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "internalType": "ProducerId[]",
-        "name": "members",
-        "type": "uint32[]"
-      },
-      {
-        "internalType": "enum ICeremonyClusters.Reason",
-        "name": "reason",
-        "type": "uint8"
-      }
-    ],
-    "name": "name",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "internalType": "ProducerId",
-        "name": "member",
-        "type": "uint32"
-      }
-    ],
-    "name": "nameLeaver",
-    "outputs": [],
-    "stateMutability": "nonpayable",
     "type": "function"
   },
   {
@@ -1274,37 +1033,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
     "type": "function"
   },
   {
-    "inputs": [],
-    "name": "poolsWithoutKey",
-    "outputs": [
-      {
-        "internalType": "uint256",
-        "name": "",
-        "type": "uint256"
-      }
-    ],
-    "stateMutability": "view",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "internalType": "uint256",
-        "name": "places",
-        "type": "uint256"
-      }
-    ],
-    "name": "replaceNext",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
     "inputs": [
       {
         "internalType": "PoolId",
@@ -1312,7 +1040,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       }
     ],
-    "name": "reportLostShare",
+    "name": "open",
     "outputs": [],
     "stateMutability": "nonpayable",
     "type": "function"
@@ -1331,29 +1059,35 @@ import type { NonPayableOverrides } from "../../../common.ts"
     "type": "function"
   },
   {
-    "inputs": [],
-    "name": "requestPool",
-    "outputs": [
+    "inputs": [
       {
         "internalType": "PoolId",
         "name": "poolId",
         "type": "uint32"
       }
     ],
+    "name": "retire",
+    "outputs": [],
     "stateMutability": "nonpayable",
     "type": "function"
   },
   {
-    "inputs": [],
-    "name": "seatsTaken",
-    "outputs": [
+    "inputs": [
       {
-        "internalType": "uint256",
-        "name": "",
-        "type": "uint256"
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
       }
     ],
-    "stateMutability": "view",
+    "name": "retireOverdue",
+    "outputs": [
+      {
+        "internalType": "bool",
+        "name": "isOverdue",
+        "type": "bool"
+      }
+    ],
+    "stateMutability": "nonpayable",
     "type": "function"
   },
   {
@@ -1383,14 +1117,25 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       }
     ],
-    "name": "succeeded",
-    "outputs": [],
-    "stateMutability": "nonpayable",
+    "name": "termOf",
+    "outputs": [
+      {
+        "internalType": "ProducerId[]",
+        "name": "members",
+        "type": "uint32[]"
+      },
+      {
+        "internalType": "uint256",
+        "name": "termStart",
+        "type": "uint256"
+      }
+    ],
+    "stateMutability": "view",
     "type": "function"
   }
 ] as const;
 
-  const _bytecode = "0x610340604052348015610010575f5ffd5b506040516156dd3803806156dd83398101604081905261002f9161069a565b81516001600160401b03908116608052602083018051821660a052604084018051831660c05251905185928592859284928392610070929082169116610842565b60e0525061010090810151905260c083015161008b906101f2565b6001600160a01b0316610120526101608301516100a7906101f2565b6001600160a01b031661014052610200015163ffffffff16610160526060908101516001600160401b0316610180528401516100e391506101f2565b6001600160a01b03166101a0526101008301516100ff906101f2565b6001600160a01b03166101c05261012083015161011b906101f2565b6001600160a01b03166101e052610140830151610137906101f2565b6001600160a01b0316610200526103e081015163ffffffff166102208190526101659060019081901b61085f565b610240526102205160039061017c9060019061085f565b6101869190610886565b6102609081526103a082015163ffffffff9081166102805261040083015181166102a0526101a083015181166102c05261024083015181166102e05290820151166103005260408101516101dc90600a90610899565b6001600160801b031661032052506108c7915050565b5f6001600160a01b03821661021a5760405163d92e233d60e01b815260040160405180910390fd5b5090565b60405161014081016001600160401b038111828210171561024d57634e487b7160e01b5f52604160045260245ffd5b60405290565b60405161048081016001600160401b038111828210171561024d57634e487b7160e01b5f52604160045260245ffd5b60405161024081016001600160401b038111828210171561024d57634e487b7160e01b5f52604160045260245ffd5b80516001600160a01b03811681146102c7575f5ffd5b919050565b80516001600160401b03811681146102c7575f5ffd5b80516001600160e01b0319811681146102c7575f5ffd5b5f610140828403121561030a575f5ffd5b61031261021e565b905061031d826102cc565b815261032b602083016102cc565b602082015261033c604083016102cc565b604082015261034d606083016102cc565b606082015261035e608083016102cc565b608082015261036f60a083016102cc565b60a082015261038060c083016102cc565b60c082015261039160e083016102e2565b60e082015261010082810151908201526103ae61012083016102b1565b61012082015292915050565b80516001600160801b03811681146102c7575f5ffd5b805163ffffffff811681146102c7575f5ffd5b5f61048082840312156103f4575f5ffd5b6103fc610253565b9050610407826103ba565b8152610415602083016103ba565b6020820152610426604083016103ba565b6040820152610437606083016103ba565b6060820152610448608083016103ba565b608082015261045960a083016103ba565b60a082015261046a60c083016103ba565b60c082015261047b60e083016103ba565b60e082015261048d61010083016103d0565b6101008201526104a061012083016103d0565b6101208201526104b361014083016103d0565b6101408201526104c661016083016103d0565b6101608201526104d961018083016103d0565b6101808201526104ec6101a083016103d0565b6101a08201526104ff6101c083016103d0565b6101c08201526105126101e083016103d0565b6101e082015261052561020083016103d0565b61020082015261053861022083016103d0565b61022082015261054b61024083016103d0565b61024082015261055e61026083016103d0565b61026082015261057161028083016103d0565b6102808201526105846102a083016103d0565b6102a08201526105976102c083016103d0565b6102c08201526105aa6102e083016103d0565b6102e08201526105bd61030083016103d0565b6103008201526105d061032083016103d0565b6103208201526105e361034083016103d0565b6103408201526105f661036083016103d0565b61036082015261060961038083016103d0565b61038082015261061c6103a083016103d0565b6103a082015261062f6103c083016103d0565b6103c08201526106426103e083016103d0565b6103e082015261065561040083016103d0565b61040082015261066861042083016103d0565b61042082015261067b61044083016103d0565b61044082015261068e61046083016103d0565b61046082015292915050565b5f5f5f8385036108008112156106ae575f5ffd5b6102408112156106bc575f5ffd5b506106c5610282565b6106ce856102b1565b81526106dc602086016102b1565b60208201526106ed604086016102b1565b60408201526106fe606086016102b1565b606082015261070f608086016102b1565b608082015261072060a086016102b1565b60a082015261073160c086016102b1565b60c082015261074260e086016102b1565b60e082015261075461010086016102b1565b61010082015261076761012086016102b1565b61012082015261077a61014086016102b1565b61014082015261078d61016086016102b1565b6101608201526107a061018086016102b1565b6101808201526107b36101a086016102b1565b6101a08201526107c66101c086016102b1565b6101c08201526107d96101e086016102b1565b6101e08201526107ec61020086016102b1565b6102008201526107ff61022086016102b1565b61022082015292506108158561024086016102f9565b91506108258561038086016103e3565b90509250925092565b634e487b7160e01b5f52601160045260245ffd5b80820281158282048414176108595761085961082e565b92915050565b818103818111156108595761085961082e565b634e487b7160e01b5f52601260045260245ffd5b5f8261089457610894610872565b500490565b5f6001600160801b038316806108b1576108b1610872565b6001600160801b03929092169190910492915050565b60805160a05160c05160e05161010051610120516101405161016051610180516101a0516101c0516101e05161020051610220516102405161026051610280516102a0516102c0516102e0516103005161032051614bfb610ae25f395f61069601525f610e7101525f8181611c6301528181611ca4015261379601525f611bab01525f818161149701526114cc01525f8181610866015261154e01525f612c3f01525f8181610782015281816116a101528181611bf501526133da01525f81816108a201528181610d1401528181610fa80152818161150201528181611d4f01528181611eb2015281816122fe0152818161233d0152818161323b015281816132a101528181613308015261366701525f61034c01525f81816103140152818161072901528181610b100152610dfd01525f81816102e2015281816106f501528181610adc0152610dc901525f8181610a6f015281816112dd015261136101525f81816120d8015261272c01525f61208e01525f81816103810152612a3201525f818161054201528181610667015281816107db01528181610bea01528181610f1b015281816111b70152818161141001528181611fd8015281816122150152818161228e01528181612b91015281816130ef0152818161343f015281816135fe01526136fb01525f612d3001525f612cad01525f818161270b015261398201525f612d5901525f8181612cd10152612d960152614bfb5ff3fe608060405234801561000f575f5ffd5b5060043610610127575f3560e01c8063a657e579116100a9578063c989e74e1161006e578063c989e74e1461025e578063cbb79c051461027b578063d045feaf14610290578063de55c101146102a3578063e05d7a25146102c3575f5ffd5b8063a657e579146101f7578063ae5d2d9014610205578063b417bf7214610218578063bfd6e4651461022b578063c0f6577c1461024b575f5ffd5b806369bda018116100ef57806369bda018146101965780636b81562d146101a957806382f4eab1146101b15780639f388576146101d1578063a318fad8146101e4575f5ffd5b806308a05d551461012b57806309449168146101405780631f1678291461015b57806335b49809146101635780635e2f85a914610183575b5f5ffd5b61013e610139366004614397565b6102d6565b005b610148610415565b6040519081526020015b60405180910390f35b6101486104a4565b61017661017136600461442e565b6104ca565b6040516101529190614489565b61013e61019136600461442e565b61050b565b61013e6101a436600461449b565b6106ea565b6101486107d7565b6101c46101bf3660046144c5565b610904565b6040516101529190614500565b6101486101df3660046144c5565b6109c2565b61013e6101f236600461442e565b610a64565b60045463ffffffff16610148565b61013e61021336600461442e565b610ad1565b61013e61022636600461442e565b610dbe565b61023e61023936600461442e565b610ffc565b604051610152919061455c565b61013e610259366004614644565b611157565b61026661128a565b60405163ffffffff9091168152602001610152565b600454600160401b900463ffffffff16610148565b61013e61029e36600461467b565b6116f3565b6102b66102b136600461442e565b6119d6565b60405161015291906146f6565b61013e6102d136600461442e565b611b0f565b5f336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614806103365750336001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016145b90508015801561036f5750336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614155b80156103a45750336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614155b156103c95760405163fa5cd00f60e01b81523360048201526024015b60405180910390fd5b5f5b8381101561040d57610404868686848181106103e9576103e9614757565b90506020020160208101906103fe919061442e565b85611d0e565b506001016103cb565b505050505050565b604080516080810182525f805463ffffffff808216808552600160201b8304821660208601819052600160401b8404831696860196909652600160601b90920416606084015290921461049b5760035f82602001516001610476919061477f565b63ffffffff908116825260208201929092526040015f2054600160201b90041661049e565b5f195b91505090565b5f80546104bf90600160201b900463ffffffff16600161477f565b63ffffffff16905090565b63ffffffff81165f9081526005602052604090206060906104ee6001820154151590565b6104f85781610504565b61050481600101611eae565b9392505050565b6040805160018082528183019092525f91602080830190803683370190505060405163a8f6b46360e01b81523360048201529091507f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063a8f6b46390602401602060405180830381865afa15801561058f573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906105b391906147ba565b815f815181106105c5576105c5614757565b602002602001019063ffffffff16908163ffffffff168152505061060482825f815181106105f5576105f5614757565b60200260200101516003611d0e565b6106505781815f8151811061061b5761061b614757565b6020026020010151604051637896d1e360e11b81526004016103c092919063ffffffff92831681529116602082015260400190565b6040516309425b5960e11b81526001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001690631284b6b2906106c19084907f0000000000000000000000000000000000000000000000000000000000000000906002906004016147d5565b5f604051808303815f87803b1580156106d8575f5ffd5b505af115801561040d573d5f5f3e3d5ffd5b336001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000161480159061074c5750336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614155b1561076c5760405163fa5cd00f60e01b81523360048201526024016103c0565b5f61077683611f92565b90508115806107a457507f000000000000000000000000000000000000000000000000000000000000000082115b156107c5576040516309a7b2f360e31b8152600481018390526024016103c0565b6107d28382846002611fd5565b505050565b5f5f7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663817cc1ea6040518163ffffffff1660e01b81526004016040805180830381865afa158015610834573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190610858919061480d565b91505f905061271061088a837f000000000000000000000000000000000000000000000000000000000000000061482f565b610894919061485a565b6004549091505f906108d4907f000000000000000000000000000000000000000000000000000000000000000090600160201b900463ffffffff1661482f565b90508181106108e5576127106108fc565b816108f26127108361482f565b6108fc919061485a565b935050505090565b6109326040805160a0810182525f808252602082018190529181018290526060810182905290608082015290565b5f82815260036020908152604091829020825160a081018452815463ffffffff8082168352600160201b8204811694830194909452600160401b8104841694820194909452600160601b8404909216606083015290916080830190600160801b900460ff1660028111156109a8576109a86144dc565b60028111156109b9576109b96144dc565b90525092915050565b5f818152600360209081526040808320815160a081018352815463ffffffff8082168352600160201b8204811695830195909552600160401b8104851693820193909352600160601b83049093166060840152610a5e92610a59929091906080830190600160801b900460ff166002811115610a4057610a406144dc565b6002811115610a5157610a516144dc565b90525061208b565b6120cd565b92915050565b336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614610aaf5760405163fa5cd00f60e01b81523360048201526024016103c0565b63ffffffff81165f908152600560205260409020610ace908290612128565b50565b336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614801590610b335750336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614155b15610b535760405163fa5cd00f60e01b81523360048201526024016103c0565b5f610b5d82611f92565b90505f5f610b6d83600101611eae565b610b7984600501611eae565b91509150610b8a8360010154151590565b15610c54578254610ba990600160601b900463ffffffff1683836123a9565b835463ffffffff91909116600160601b0263ffffffff60601b19909116178355610bd38282612440565b6040516344b06ecf60e01b81526001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016906344b06ecf90610c2290859060019060040161486d565b5f604051808303815f87803b158015610c39575f5ffd5b505af1158015610c4b573d5f5f3e3d5ffd5b50505050610c90565b60048054600890610c7190600160401b900463ffffffff16614890565b91906101000a81548163ffffffff021916908363ffffffff1602179055505b5f610c996124b5565b8454909150600160e01b900460ff1615610cca57835463ffffffff63ffffffff60c01b01191663ffffffff82161784555b83547fffffff00ffffffffffffffffffffffffffffffff0000000000000000ffffffff16600160401b63ffffffff831602178455610d0b60018501836124c4565b610d79846005017f00000000000000000000000000000000000000000000000000000000000000006001600160401b03811115610d4a57610d4a61479b565b604051908082528060200260200182016040528015610d73578160200160208202803683370190505b506124c4565b8463ffffffff167f62f14e4b4f0478a2a50e1471f4e49a3c7e43f67174e4d584b07dbace4563a6cb83604051610daf9190614489565b60405180910390a25050505050565b336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614801590610e205750336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614155b15610e405760405163fa5cd00f60e01b81523360048201526024016103c0565b5f610e4a82611f92565b8054909150600160201b900463ffffffff161580610e6a57506001810154155b15610ec4577f0000000000000000000000000000000000000000000000000000000000000000610e986124b5565b610ea291906148ae565b815463ffffffff91909116600160201b0267ffffffff00000000199091161781555b8054604051600160201b90910463ffffffff90811682528316907fcc1c58fda444bcf65e0e74e30a28c6eb363dabac295fb9bd8f03f4bc6c083d6e9060200160405180910390a2600181015415610f19575050565b7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03166344b06ecf610f5483600501611eae565b5f6040518363ffffffff1660e01b8152600401610f7292919061486d565b5f604051808303815f87803b158015610f89575f5ffd5b505af1158015610f9b573d5f5f3e3d5ffd5b50505050610fde816005017f00000000000000000000000000000000000000000000000000000000000000006001600160401b03811115610d4a57610d4a61479b565b805470ff000000000000000000000000ffffffff60601b1916905550565b60408051610160810182526060808252602082018190525f92820183905281018290526080810182905260a0810182905260c0810182905260e081018290526101008101829052610120810182905261014081019190915263ffffffff82165f90815260056020526040908190208151610160810190925290606090806110866001850154151590565b611090578261109c565b61109c84600101611eae565b81526020016110ae8460050154151590565b6110b857826110c4565b6110c484600501611eae565b8152925463ffffffff8082166020860152600160201b820481166040860152600160401b820481166060860152600160601b820481166080860152600160801b8204811660a0860152600160a01b8204811660c0860152600160c01b82041660e085015260ff600160e01b820481161515610100860152600160e81b909104161515610120909301929092525092915050565b6040805160018082528183019092525f916020808301908036833701905050905081815f8151811061118b5761118b614757565b63ffffffff9092166020928302919091019091015260405163dc27602160e01b81526001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169063dc276021906111ec908490600401614489565b602060405180830381865afa158015611207573d5f5f3e3d5ffd5b505050506040513d601f19601f8201168201806040525081019061122b91906148c1565b5f036112525760405163366a9cb960e01b815263ffffffff831660048201526024016103c0565b61125d83835f611d0e565b6107d257604051637896d1e360e11b815263ffffffff8085166004830152831660248201526044016103c0565b604080516060810182526004805463ffffffff8082168452600160201b82048116602080860191909152600160401b9092041683850152835163d91c932160e01b815293515f9485936001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169363d91c93219383830193919290918290030181865afa158015611323573d5f5f3e3d5ffd5b505050506040513d601f19601f8201168201806040525081019061134791906148c1565b826040015163ffffffff1661135c91906148ae565b90505f7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316630cb971296040518163ffffffff1660e01b8152600401602060405180830381865afa1580156113bb573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906113df91906148c1565b905080821061140b57604051634fc6257960e11b815260048101829052602481018390526044016103c0565b5f5f5f7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03166361321a476040518163ffffffff1660e01b81526004016060604051808303815f875af115801561146b573d5f5f3e3d5ffd5b505050506040513d601f19601f8201168201806040525081019061148f91906148d8565b9250925092507f00000000000000000000000000000000000000000000000000000000000000008210156114ff576040516307be9da560e41b81527f00000000000000000000000000000000000000000000000000000000000000006004820152602481018390526044016103c0565b5f7f000000000000000000000000000000000000000000000000000000000000000087602001516001611532919061477f565b63ffffffff16611542919061482f565b90505f612710611572847f000000000000000000000000000000000000000000000000000000000000000061482f565b61157c919061485a565b9050808211156115a95760405163f257db6560e01b815260048101829052602481018390526044016103c0565b875188906115b690614903565b63ffffffff1690819052602089018051919a50906115d390614903565b63ffffffff1690526040880180516115ea90614903565b63ffffffff90811690915288516004805460208c01516040808e01518616600160401b0263ffffffff60401b19928716600160201b0267ffffffffffffffff1990941695871695909517929092171692909217905551908a16907f27711e447aed06d3ff7867c80434c0f76e69fb69a756da2f24b6071b86565c13905f90a263ffffffff89165f9081526005602052604090206116856124b5565b815463ffffffff191663ffffffff919091161781556116c68a877f00000000000000000000000000000000000000000000000000000000000000005f61254b565b815463ffffffff91909116600160801b0263ffffffff60801b199091161790555096979650505050505050565b604080516080810182525f5463ffffffff808216808452600160201b8304821660208501819052600160401b8404831695850195909552600160601b90920416606083015290910361175857604051634cfa40a160e11b815260040160405180910390fd5b5f6117ea60035f84602001516001611770919061477f565b63ffffffff908116825260208083019390935260409182015f20825160a08101845281548084168252600160201b8104841695820195909552600160401b8504831693810193909352600160601b8404909116606083015290916080830190600160801b900460ff166002811115610a4057610a406144dc565b90505f81836040015163ffffffff161461180f5761180a828888886126e8565b611813565b6001545b905060015b80801561182457505f85115b1561192e575f6118d7858460035f89602001516001611843919061477f565b63ffffffff908116825260208083019390935260409182015f20825160a08101845281548084168252600160201b8104841695820195909552600160401b8504831693810193909352600160601b8404909116606083015290916080830190600160801b900460ff1660028111156118bd576118bd6144dc565b60028111156118ce576118ce6144dc565b90525089612795565b90506118ed866118e86004846148ae565b612aa5565b9550845f015163ffffffff16856020015163ffffffff1610801561192657508361192460035f88602001516001611770919061477f565b145b915050611818565b808015611945575082846040015163ffffffff1614155b1561195c5763ffffffff8316604085015260018290555b505081515f80546020850151604086015160609096015163ffffffff908116600160601b0263ffffffff60601b19978216600160401b029790971667ffffffffffffffff60401b19928216600160201b0267ffffffffffffffff199094169190951617919091171691909117929092179091555050505050565b611a056040805160a08101909152805f8152602001606081526020015f81526020015f81526020015f81525090565b63ffffffff82165f9081526005602052604081209080611a286001840154151590565b6005840154151584545f54929450909250600160801b900463ffffffff908116600160201b909204161080611a64575081158015611a64575080155b15611a7157505050919050565b5f81611a7e576003611a8d565b82611a8a576001611a8d565b60025b90505f611aaa83611aa15785600101611eae565b85600501611eae565b90506040518060a00160405280836003811115611ac957611ac96144dc565b81526020810192909252945463ffffffff600160801b820481166040840152600160a01b820481166060840152600160201b909104166080909101525091949350505050565b5f611b1982612abb565b9050611b288160050154151590565b15611b4e57604051633f17795f60e01b815263ffffffff831660048201526024016103c0565b5f611b576124b5565b8254909150600160201b900463ffffffff16811015611ba157815460405163e58369d160e01b8152600160201b90910463ffffffff166004820152602481018290526044016103c0565b81545f90611bd6907f00000000000000000000000000000000000000000000000000000000000000009063ffffffff166148ae565b90508082101580611be957506001830154155b15611c2057611c1a84847f00000000000000000000000000000000000000000000000000000000000000005f611fd5565b50505050565b5f611c2a84612b6e565b9050805f03611c5b5760405163dce27ead60e01b815263ffffffff86166004820152602481018390526044016103c0565b8354611c95907f000000000000000000000000000000000000000000000000000000000000000090600160401b900463ffffffff166148ae565b831015611cfa578354611cd6907f000000000000000000000000000000000000000000000000000000000000000090600160401b900463ffffffff166148ae565b60405163e58369d160e01b81526004810191909152602481018490526044016103c0565b611d078585836001611fd5565b5050505050565b63ffffffff83165f90815260056020526040812081611d49611d336001840154151590565b611d405782600501611eae565b82600101611eae565b90505f5b7f000000000000000000000000000000000000000000000000000000000000000081108015611d81575063ffffffff861615155b15611ea257611db2828281518110611d9b57611d9b614757565b60200260200101518763ffffffff90811691161490565b15611e92578254600160601b900463ffffffff16811c60019081169003611dde575f9350505050610504565b8254600160601b900463ffffffff165f03611e1c57611dfb6124b5565b835463ffffffff91909116600160401b0263ffffffff60401b199091161783555b825463ffffffff60601b198116600160601b9182900463ffffffff9081166001851b821617909202178455604051878216918916907f1a71916e9734da98dea12ee209a49b469dbf578097a567983780f930e86d0e3b90611e7e908990614927565b60405180910390a360019350505050610504565b611e9b81614941565b9050611d4d565b505f9695505050505050565b60607f00000000000000000000000000000000000000000000000000000000000000006001600160401b03811115611ee857611ee861479b565b604051908082528060200260200182016040528015611f11578160200160208202803683370190505b5090505f805b8251811015611f8b57611f2b600882614959565b15611f3a57602082901c611f59565b83611f4660088361485a565b60048110611f5657611f56614757565b01545b915081838281518110611f6e57611f6e614757565b63ffffffff90921660209283029190910190910152600101611f17565b5050919050565b5f611f9c82612abb565b9050611fab8160050154151590565b611fd057604051635cd2b7eb60e11b815263ffffffff831660048201526024016103c0565b919050565b5f7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663817cc1ea6040518163ffffffff1660e01b81526004016040805180830381865afa158015612031573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190612055919061480d565b5090506120648582858561254b565b845463ffffffff91909116600160801b0263ffffffff60801b199091161790935550505050565b5f7f0000000000000000000000000000000000000000000000000000000000000000826020015163ffffffff166120c291906148ae565b610a5e9060016148ae565b5f6001600160401b037f0000000000000000000000000000000000000000000000000000000000000000168061210a6121046124b5565b85612aa5565b612114919061485a565b61211e919061482f565b610a5e90836148ae565b8054600160e81b900460ff161561213d575050565b805460ff60e81b1916600160e81b17815560048054819061216b9063ffffffff600160201b90910416614890565b91906101000a81548163ffffffff021916908363ffffffff1602179055506121968160010154151590565b6121d657600480546008906121b790600160401b900463ffffffff16614890565b91906101000a81548163ffffffff021916908363ffffffff1602179055505b5f5f6121e483600101611eae565b6121f084600501611eae565b915091506121fe8183612440565b6040516344b06ecf60e01b81526001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016906344b06ecf9061224c9084905f9060040161486d565b5f604051808303815f87803b158015612263575f5ffd5b505af1158015612275573d5f5f3e3d5ffd5b50506040516344b06ecf60e01b81526001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001692506344b06ecf91506122c890859060019060040161486d565b5f604051808303815f87803b1580156122df575f5ffd5b505af11580156122f1573d5f5f3e3d5ffd5b50505050612334836001017f00000000000000000000000000000000000000000000000000000000000000006001600160401b03811115610d4a57610d4a61479b565b612373836005017f00000000000000000000000000000000000000000000000000000000000000006001600160401b03811115610d4a57610d4a61479b565b60405163ffffffff8516907fcf0cba094fe78171b2b6d9df387cd57e6574f2d9d91245160224899f136233e3905f90a250505050565b5f805b84811c1561243857600185821c1615612428575f5b83518110156124265761240f8482815181106123df576123df614757565b60200260200101518684815181106123f9576123f9614757565b602002602001015163ffffffff90811691161490565b1561241e57806001901b831792505b6001016123c1565b505b61243181614941565b90506123ac565b509392505050565b5f5b82518110156107d25761247a83828151811061246057612460614757565b60200260200101518383815181106123f9576123f9614757565b156124ad575f83828151811061249257612492614757565b602002602001019063ffffffff16908163ffffffff16815250505b600101612442565b5f6124bf42612caa565b905090565b80515f905b8015611c1a57826124db60018361496c565b815181106124eb576124eb614757565b602002602001015163ffffffff16602083901b17915060088161250e9190614959565b60010361253b57815f8561252360088561485a565b6004811061253357612533614757565b019190915591505b6125448161497f565b90506124c9565b5f8054819081906125619063ffffffff16614903565b91906101000a81548163ffffffff021916908363ffffffff160217905590505f6040518060a001604052808763ffffffff1681526020016125a06124b5565b63ffffffff1681526020018663ffffffff1681526020018563ffffffff1681526020018460028111156125d5576125d56144dc565b905263ffffffff8084165f9081526003602090815260409182902084518154928601519386015160608701518616600160601b0263ffffffff60601b19918716600160401b029190911667ffffffffffffffff60401b19958716600160201b0267ffffffffffffffff199095169290961691909117929092179290921692909217919091178082556080830151929350839290829060ff60801b1916600160801b836002811115612688576126886144dc565b02179055509050508563ffffffff168263ffffffff167ff38d950d793a308708e099be65d076d3058d779f31a709df4c226d0ea920c7f06126c88461208b565b60408051918252602082018990520160405180910390a350949350505050565b5f5f6126f3866120cd565b90505f6127008686612d00565b5090506127508183867f00000000000000000000000000000000000000000000000000000000000000007f0000000000000000000000000000000000000000000000000000000000000000612e0f565b6040518435815282907f2f378040f735b63d2114395e7b17496f58841a9d58fa205c353a56cd65566c879060200160405180910390a25050813590505b949350505050565b5f5f856020015160016127a8919061477f565b63ffffffff1690505f866060015163ffffffff1690505f600287846040516020016127dd929190918252602082015260400190565b60408051601f19818403018152908290526127f791614994565b602060405180830381855afa158015612812573d5f5f3e3d5ffd5b5050506040513d601f19601f8201168201806040525081019061283591906148c1565b90505f8061284e8a848a6128498b896148ae565b612f1a565b915091508151811080156128755750876040015163ffffffff168a6060015163ffffffff16105b15612939576002545b818110156128ea57600283828151811061289a5761289a614757565b6020908102919091018101518254600181810185555f948552929093206008840401805463ffffffff92831660046007909616959095026101000a9485029290940219909316179091550161287e565b5060608a015160405163ffffffff909116815285907f8948b17d0c6bb969b7e9362f1503f08e88d38ec541c6a905be1cdbc4760bf45a9060200160405180910390a2869550505050505061278d565b5f848b6060015163ffffffff16612950919061496c565b905084156129635761296360025f61434e565b5f60608c015263ffffffff861660208c0152825182036129ce57885f015163ffffffff16867fbc640891a27172565dee3e829e9ea3ab67960a444e59a005e9f4ab3c0da59d3c856040516129b79190614489565b60405180910390a36129c989846131eb565b612a1b565b885f015163ffffffff16867fa926535e2e31955ba51288b4ceb758ab589e42d79187e9fb0d7c3f3b11b8fa3884604051612a0a91815260200190565b60405180910390a3612a1b89613766565b604051631487591760e31b81526001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169063a43ac8b890612a69905f9033906004016149aa565b5f604051808303815f87803b158015612a80575f5ffd5b505af1158015612a92573d5f5f3e3d5ffd5b50929d9c50505050505050505050505050565b5f80828403848111159081025b95945050505050565b63ffffffff8082165f90815260056020526040902080549091600160801b909104161580612af157508054600160e81b900460ff165b15612b1757604051630caeccf960e11b815263ffffffff831660048201526024016103c0565b80545f54600160801b90910463ffffffff908116600160201b909204161015611fd057805460405163600bd5b960e01b815263ffffffff8085166004830152600160801b90920490911660248201526044016103c0565b80545f90600160601b900463ffffffff16808203612b8e57505f92915050565b807f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663dc276021612bca86600101611eae565b6040518263ffffffff1660e01b8152600401612be69190614489565b602060405180830381865afa158015612c01573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190612c2591906148c1565b84549116925081831890600160c01b900463ffffffff165b7f000000000000000000000000000000000000000000000000000000000000000081108015612c6b57508115155b15612ca257612c7c821960016148ae565b82169390931792612c8e60018361496c565b90911690612c9b81614941565b9050612c3d565b505050919050565b5f7f0000000000000000000000000000000000000000000000000000000000000000612cf67f00000000000000000000000000000000000000000000000000000000000000008461496c565b610a5e919061485a565b612d20604080516060810182525f80825260208201819052909182015290565b5f612d5483612d2e866137eb565b7f0000000000000000000000000000000000000000000000000000000000000000613830565b9150837f000000000000000000000000000000000000000000000000000000000000000083602001516001600160401b0316612d90919061482f565b612dba907f00000000000000000000000000000000000000000000000000000000000000006148ae565b10612df0576020820151604051634347dac560e11b81526001600160401b039091166004820152602481018590526044016103c0565b612e0682602001516001600160401b031661397c565b90509250929050565b5f828660200151612e2091906149cf565b9050846001600160401b0316816001600160401b031611612e6757604051630875bc4960e11b81526001600160401b038087166004830152821660248201526044016103c0565b6001600160401b038216612e7b86836149fc565b6001600160401b031610612eb557604051635497d51b60e01b81526001600160401b038087166004830152821660248201526044016103c0565b5f612ec08387614a1b565b6001600160401b0316836001600160401b0316612ee28960400151600d6139a7565b612eec919061482f565b612ef691906148ae565b9050612f1187863583612f0c60208a018a614a48565b613a03565b50505050505050565b60605f612f30846060015163ffffffff16613a32565b6001600160401b03811115612f4757612f4761479b565b604051908082528060200260200182016040528015612f70578160200160208202803683370190505b5091505b5f866060015163ffffffff16118015612f8e575060025481105b156130015760028181548110612fa657612fa6614757565b905f5260205f2090600891828204019190066004029054906101000a900463ffffffff16828281518110612fdc57612fdc614757565b63ffffffff90921660209283029190910190910152612ffa81614941565b9050612f74565b5f61300b85613a59565b905061302184866040015163ffffffff16613ac9565b93505b82518210801561303d575083876060015163ffffffff16105b156131e1575f828451613050919061496c565b90505f61308960048a6060015163ffffffff168461306e91906148ae565b613078919061485a565b61308290846148ae565b6004613ad8565b90505f6130ab828b6060015163ffffffff166130a591906148ae565b88613ac9565b90505f6130ce8b6060015163ffffffff16838b6040015163ffffffff168d613ae7565b60208a0151604051637525939b60e11b81529192505f916001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169163ea4b2736916131289186918b908b90600401614a94565b5f60405180830381865afa158015613142573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f191682016040526131699190810190614b00565b90505f5b81518110156131cb5781818151811061318857613188614757565b602002602001015189898061319c90614941565b9a50815181106131ae576131ae614757565b63ffffffff9092166020928302919091019091015260010161316d565b50505063ffffffff1660608a0152506130249050565b5094509492505050565b815163ffffffff165f9081526005602052604090208054600160e81b900460ff161561321657505050565b5f61322382600101611eae565b90505f61322f85613a59565b905080515f0361329e577f00000000000000000000000000000000000000000000000000000000000000006001600160401b038111156132715761327161479b565b60405190808252806020026020018201604052801561329a578160200160208202803683370190505b5090505b5f7f00000000000000000000000000000000000000000000000000000000000000006001600160401b038111156132d7576132d761479b565b604051908082528060200260200182016040528015613300578160200160208202803683370190505b5090505f805b7f00000000000000000000000000000000000000000000000000000000000000008110156133d75780886060015163ffffffff16901c60011663ffffffff166001036133cf5783818151811061335e5761335e614757565b602002602001015187838061337290614941565b94508151811061338457613384614757565b602002602001015184838151811061339e5761339e614757565b602002602001018684815181106133b7576133b7614757565b63ffffffff9384166020918202929092010152911690525b600101613306565b507f0000000000000000000000000000000000000000000000000000000000000000876060015163ffffffff160361341f57845460ff60e01b1916600160e01b178555613518565b8454600160e01b900460ff16613518576134ce876060015163ffffffff167f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663dc276021856040518263ffffffff1660e01b81526004016134899190614489565b602060405180830381865afa1580156134a4573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906134c891906148c1565b16613a32565b86516134da919061496c565b855486906018906134f9908490600160c01b900463ffffffff1661477f565b92506101000a81548163ffffffff021916908363ffffffff1602179055505b6135206124b5565b855463ffffffff91909116600160a01b0263ffffffff60a01b19909116178555600287608001516002811115613558576135586144dc565b141580156135695750600185015415155b1561357e57845467ffffffff00000000191685555b61358b85600501846124c4565b6002876080015160028111156135a3576135a36144dc565b036136635760018501546135dd576060870151855463ffffffff60601b19811663ffffffff9219600160601b928390041692909216021785555b6135e78285612440565b6040516344b06ecf60e01b81526001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016906344b06ecf906136359085905f9060040161486d565b5f604051808303815f87803b15801561364c575f5ffd5b505af115801561365e573d5f5f3e3d5ffd5b505050505b5f5b7f00000000000000000000000000000000000000000000000000000000000000008110156136d957606088015163ffffffff16811c6001165f036136d1575f8482815181106136b6576136b6614757565b602002602001019063ffffffff16908163ffffffff16815250505b600101613665565b506136e48385612440565b604051635bc1b74560e01b81526001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001690635bc1b74590613730908690600401614489565b5f604051808303815f87803b158015613747575f5ffd5b505af1158015613759573d5f5f3e3d5ffd5b5050505050505050505050565b805163ffffffff165f90815260056020526040902060018101546137945781516137909082612128565b5050565b7f00000000000000000000000000000000000000000000000000000000000000006137bd6124b5565b6137c791906148ae565b815463ffffffff91909116600160201b0267ffffffff000000001990911617905550565b5f5f5f61380b720f3df6d732807ef1319fb7b8bb8522d0beac0285613bfc565b915091508161050457604051636f3b445760e11b8152600481018590526024016103c0565b613850604080516060810182525f80825260208201819052909182015290565b5f61385a85613c27565b90508381146138865760405163b8fdbaa360e01b815260048101859052602481018290526044016103c0565b6060850135825261389a6020860186614bc8565b6001600160401b031660208301525f6138b660a0870187614a48565b90509050806005036138e4576040830160025b908160028111156138dc576138dc6144dc565b905250613925565b806006036138f657604083015f6138c9565b80600703613909576040830160016138c9565b60405163b4fd2b3760e01b8152600481018290526024016103c0565b5f613935846040015160016139a7565b8451909150613951868361394c60a08c018c614a48565b613d26565b146139725760405163b4fd2b3760e01b8152600481018390526024016103c0565b5050509392505050565b5f610a5e7f00000000000000000000000000000000000000000000000000000000000000008361485a565b5f60028360028111156139bc576139bc6144dc565b036139d3576139cc600283613dbe565b9050610a5e565b815f8460028111156139e7576139e76144dc565b146139f35760806139f6565b60405b60ff1661050491906148ae565b8451613a1185858585613d26565b14611d075760405163b0168c6360e01b8152600481018490526024016103c0565b5f5b8115611fd057613a4381614941565b9050613a5060018361496c565b82169150613a34565b805163ffffffff165f908152600560205260409020606090600183608001516002811115613a8957613a896144dc565b03613a9a5761050481600101611eae565b600283608001516002811115613ab257613ab26144dc565b03613ac35761050481600501611eae565b50919050565b5f828218828410028218610504565b5f828218828411028218610504565b6060821580613af95750638000000083115b15613b1a5760405163adef697960e01b8152600481018490526024016103c0565b82841115613b45576040516394666f0d60e01b815260048101859052602481018490526044016103c0565b83851115613b70576040516394666f0d60e01b815260048101869052602481018590526044016103c0565b613b7a858561496c565b6001600160401b03811115613b9157613b9161479b565b604051908082528060200260200182016040528015613bba578160200160208202803683370190505b5090505f5b8151811015613bf057808601828281518110613bdd57613bdd614757565b6020908102919091010152600101613bbf565b5061278d818484613e20565b5f5f825f5260205f60205f875afa3d6020141691508115613c1b57505f515b80151591509250929050565b5f80613cc7613caf613c3c6020860186614bc8565b5f60c065ff000000ff00600884811b91821664ff000000ff9186901c91821617601090811b67ff000000ff0000009390931666ff000000ff00009290921691909117901c17602081811b6bffffffffffffffff000000001691901c63ffffffff16176001600160401b0316901b92915050565b613cc2613c3c6040870160208801614bc8565b613e65565b90505f613cdc84604001358560600135613e65565b90505f613ced608086013582613e65565b9050612ab2613cfc8484613e65565b613cc2837ff5a5fd42d16a20302798ef6ed309979b43003d2320d9f0e8ea9831a92759fb4b613e65565b5f600184831c14613d5457604051637b3271e960e11b815260048101859052602481018390526044016103c0565b50836001835b6001861115613d96576001861660051b838152813560208218525060205f60405f60025afa5f5160019790971c96935090911690602001613d5a565b5080613db55760405163832d990560e01b815260040160405180910390fd5b50949350505050565b5f60015b808310613dff57613dd3818461496c565b9250613de060048261482f565b9050613ded84600261482f565b613df89060016148ae565b9350613dc2565b8281613e0c86600261482f565b613e16919061482f565b61278d91906148ae565b5f6101008311613e3a57613e35848484613ea3565b613e45565b613e458484846140fb565b905080611c1a5760405163832d990560e01b815260040160405180910390fd5b5f5f835f528260205260205f60405f60025afa90505f51915080613e9c5760405163832d990560e01b815260040160405180910390fd5b5092915050565b5f60405160408101600f86510160041c60051b810182810336843784835286515b8015613ef1576001810390508060041c60051b83018160051b60208a010151815160101b17815250613ec4565b50600193507e010001000100010001000100010001000100010001000100010001000100016020525f5b605a81146140b85780602085015360205f60218660025afa851694505f5160c01c66ff00ff00ff00ff811660081b67ff00ff00ff00ff00821660081c17905065ffff0000ffff811660101b67ffff0000ffff0000821660101c1790508763ffffffff821660201b8260201c17069050602051618000821702905060205f60258760025afa861695505f519650835b8084146140ae5780518083038a6020518219600f1c16028101905061ffff602051838303600f1c1602828218915060205160f80281831684181890508a81601f1a1c601f538a81601d1a1c601d538a81601b1a1c601b538a8160191a1c60195387840360011c8d51036004811115614091578b8260171a1c6017538b8260151a1c6015538b8260131a1c6013538b8260111a1c6011536008811115614091578b82600f1a1c600f538b82600d1a1c600d538b82600b1a1c600b538b8260091a1c6009538b8260071a1c6007538b8260051a1c6005538b8260031a1c6003538b8260011a1c6001535b5050602080515f5116617fff029190911691909118825201613fa9565b5050600101613f1b565b5050855191505b81156140f2576001820391508160041c60051b81015161ffff81600f851660041b1c168360051b602089010152506140bf565b50509392505050565b5f604051600785510160031c60051b60408201016104008282030136833783825285515b801561414f576001810390508060031c60051b60408401018160051b602089010151815160201b1781525061411f565b50600192507c01000000010000000100000001000000010000000100000001000000016020525f5b605a81146143115780602084015360205f60218560025afa841693505f5160c01c66ff00ff00ff00ff811660081b67ff00ff00ff00ff00821660081c17905065ffff0000ffff811660101b67ffff0000ffff0000821660101c1790508663ffffffff821660201b8260201c1706905060205163800000008217029050612000871161420a5760ff870160081c60051b3684375b604084015b8084146143075780516020518184038019601f90811c83168c029091018084189260f8810263ffffffff9286900390931c160282168318185f60408986030360031b8d5160051b0361010081111561426657506101005b5b80156142ed57601f190182811c600381901c6103e0168a01519c508c6142d8578060081c60218c01536120008e11156142b0578060101c60228c0153607f8160181c1660238c01535b60205f60258d60025afa8c169b505f519c506120008e116142d8578c6103e08260031c168b01525b60018d60ff83161c16821b8317925050614267565b50637fffffff02919091169190911882525060200161420f565b5050600101614177565b505084515b80156140f2576001810390508060031c60051b60408301015163ffffffff816007841660051b1c168260051b60208901015250614316565b5080545f825560070160089004905f5260205f209061436d919061436f565b565b5f5b808211156107d2575f81840155600101614371565b63ffffffff81168114610ace575f5ffd5b5f5f5f5f606085870312156143aa575f5ffd5b84356143b581614386565b935060208501356001600160401b038111156143cf575f5ffd5b8501601f810187136143df575f5ffd5b80356001600160401b038111156143f4575f5ffd5b8760208260051b8401011115614408575f5ffd5b60209190910193509150604085013560058110614423575f5ffd5b939692955090935050565b5f6020828403121561443e575f5ffd5b813561050481614386565b5f8151808452602084019350602083015f5b8281101561447f57815163ffffffff1686526020958601959091019060010161445b565b5093949350505050565b602081525f6105046020830184614449565b5f5f604083850312156144ac575f5ffd5b82356144b781614386565b946020939093013593505050565b5f602082840312156144d5575f5ffd5b5035919050565b634e487b7160e01b5f52602160045260245ffd5b60038110610ace57610ace6144dc565b5f60a08201905063ffffffff835116825263ffffffff602084015116602083015263ffffffff604084015116604083015263ffffffff6060840151166060830152608083015161454f816144f0565b8060808401525092915050565b602081525f82516101606020840152614579610180840182614449565b90506020840151601f198483030160408501526145968282614449565b91505060408401516145b0606085018263ffffffff169052565b50606084015163ffffffff8116608085015250608084015163ffffffff811660a08501525060a084015163ffffffff811660c08501525060c084015163ffffffff811660e08501525060e084015163ffffffff81166101008501525061010084015163ffffffff81166101208501525061012084015180151561014085015250610140840151801515610160850152612438565b5f5f60408385031215614655575f5ffd5b823561466081614386565b9150602083013561467081614386565b809150509250929050565b5f5f5f5f6080858703121561468e575f5ffd5b8435935060208501356001600160401b038111156146aa575f5ffd5b850160c081880312156146bb575f5ffd5b925060408501356001600160401b038111156146d5575f5ffd5b8501604081880312156146e6575f5ffd5b9396929550929360600135925050565b602081525f82516004811061470d5761470d6144dc565b80602084015250602083015160a0604084015261472d60c0840182614449565b90506040840151606084015260608401516080840152608084015160a08401528091505092915050565b634e487b7160e01b5f52603260045260245ffd5b634e487b7160e01b5f52601160045260245ffd5b63ffffffff8181168382160190811115610a5e57610a5e61476b565b634e487b7160e01b5f52604160045260245ffd5b8051611fd081614386565b5f602082840312156147ca575f5ffd5b815161050481614386565b606081525f6147e76060830186614449565b9050836020830152600783106147ff576147ff6144dc565b826040830152949350505050565b5f5f6040838503121561481e575f5ffd5b505080516020909101519092909150565b8082028115828204841417610a5e57610a5e61476b565b634e487b7160e01b5f52601260045260245ffd5b5f8261486857614868614846565b500490565b604081525f61487f6040830185614449565b905082151560208301529392505050565b5f63ffffffff8216806148a5576148a561476b565b5f190192915050565b80820180821115610a5e57610a5e61476b565b5f602082840312156148d1575f5ffd5b5051919050565b5f5f5f606084860312156148ea575f5ffd5b5050815160208301516040909301519094929350919050565b5f63ffffffff821663ffffffff810361491e5761491e61476b565b60010192915050565b602081016005831061493b5761493b6144dc565b91905290565b5f600182016149525761495261476b565b5060010190565b5f8261496757614967614846565b500690565b81810381811115610a5e57610a5e61476b565b5f8161498d5761498d61476b565b505f190190565b5f82518060208501845e5f920191825250919050565b604081016149b7846144f0565b9281526001600160a01b039190911660209091015290565b5f6001600160401b038316806149e7576149e7614846565b806001600160401b0384160491505092915050565b6001600160401b038281168282160390811115610a5e57610a5e61476b565b5f6001600160401b03831680614a3357614a33614846565b806001600160401b0384160691505092915050565b5f5f8335601e19843603018112614a5d575f5ffd5b8301803591506001600160401b03821115614a76575f5ffd5b6020019150600581901b3603821315614a8d575f5ffd5b9250929050565b608080825285519082018190525f90602087019060a0840190835b81811015614acd578351835260209384019390920191600101614aaf565b505063ffffffff871660208501528381036040850152614aed8187614449565b9250505082606083015295945050505050565b5f60208284031215614b10575f5ffd5b81516001600160401b03811115614b25575f5ffd5b8201601f81018413614b35575f5ffd5b80516001600160401b03811115614b4e57614b4e61479b565b8060051b604051601f19603f83011681018181106001600160401b0382111715614b7a57614b7a61479b565b604052918252602081840181019290810187841115614b97575f5ffd5b6020850194505b83851015614bbd57614baf856147af565b815260209485019401614b9e565b509695505050505050565b5f60208284031215614bd8575f5ffd5b81356001600160401b0381168114610504575f5ffdfea164736f6c6343000825000a";
+  const _bytecode = "0x610260604052348015610010575f5ffd5b5060405161365138038061365183398101604081905261002f916105ef565b60408201516001600160401b031660805261010082015160a0526020830151839083908390839083906100619061016d565b6001600160a01b031660c052505060e083015161007d9061016d565b6001600160a01b031660e0526101608301516100989061016d565b6001600160a01b031661010052610160015163ffffffff1661012052606001516001600160401b0316610140525060808301516100d49061016d565b6001600160a01b03166101605260c08301516100ef9061016d565b6001600160a01b03166101805261012083015161010b9061016d565b6001600160a01b03166101a0526103c081015163ffffffff9081166101c0526103e082015181166101e05261010082015181166102005261012082015181166102205261014082015161016091166002610783565b61024052506107ac915050565b5f6001600160a01b0382166101955760405163d92e233d60e01b815260040160405180910390fd5b5090565b60405161014081016001600160401b03811182821017156101c857634e487b7160e01b5f52604160045260245ffd5b60405290565b60405161044081016001600160401b03811182821017156101c857634e487b7160e01b5f52604160045260245ffd5b60405161024081016001600160401b03811182821017156101c857634e487b7160e01b5f52604160045260245ffd5b80516001600160a01b0381168114610242575f5ffd5b919050565b80516001600160401b0381168114610242575f5ffd5b80516001600160e01b031981168114610242575f5ffd5b5f6101408284031215610285575f5ffd5b61028d610199565b905061029882610247565b81526102a660208301610247565b60208201526102b760408301610247565b60408201526102c860608301610247565b60608201526102d960808301610247565b60808201526102ea60a08301610247565b60a08201526102fb60c08301610247565b60c082015261030c60e0830161025d565b60e08201526101008281015190820152610329610120830161022c565b61012082015292915050565b80516001600160801b0381168114610242575f5ffd5b805163ffffffff81168114610242575f5ffd5b5f610440828403121561036f575f5ffd5b6103776101ce565b905061038282610335565b815261039060208301610335565b60208201526103a160408301610335565b60408201526103b260608301610335565b60608201526103c360808301610335565b60808201526103d460a08301610335565b60a08201526103e560c08301610335565b60c08201526103f660e08301610335565b60e0820152610408610100830161034b565b61010082015261041b610120830161034b565b61012082015261042e610140830161034b565b610140820152610441610160830161034b565b610160820152610454610180830161034b565b6101808201526104676101a0830161034b565b6101a082015261047a6101c0830161034b565b6101c082015261048d6101e0830161034b565b6101e08201526104a0610200830161034b565b6102008201526104b3610220830161034b565b6102208201526104c6610240830161034b565b6102408201526104d9610260830161034b565b6102608201526104ec610280830161034b565b6102808201526104ff6102a0830161034b565b6102a08201526105126102c0830161034b565b6102c08201526105256102e0830161034b565b6102e0820152610538610300830161034b565b61030082015261054b610320830161034b565b61032082015261055e610340830161034b565b610340820152610571610360830161034b565b610360820152610584610380830161034b565b6103808201526105976103a0830161034b565b6103a08201526105aa6103c0830161034b565b6103c08201526105bd6103e0830161034b565b6103e08201526105d0610400830161034b565b6104008201526105e3610420830161034b565b61042082015292915050565b5f5f5f8385036107c0811215610603575f5ffd5b610240811215610611575f5ffd5b5061061a6101fd565b6106238561022c565b81526106316020860161022c565b60208201526106426040860161022c565b60408201526106536060860161022c565b60608201526106646080860161022c565b608082015261067560a0860161022c565b60a082015261068660c0860161022c565b60c082015261069760e0860161022c565b60e08201526106a9610100860161022c565b6101008201526106bc610120860161022c565b6101208201526106cf610140860161022c565b6101408201526106e2610160860161022c565b6101608201526106f5610180860161022c565b6101808201526107086101a0860161022c565b6101a082015261071b6101c0860161022c565b6101c082015261072e6101e0860161022c565b6101e0820152610741610200860161022c565b610200820152610754610220860161022c565b610220820152925061076a856102408601610274565b915061077a85610380860161035e565b90509250925092565b80820281158282048414176107a657634e487b7160e01b5f52601160045260245ffd5b92915050565b60805160a05160c05160e05161010051610120516101405161016051610180516101a0516101c0516101e051610200516102205161024051612da96108a85f395f610e1d01525f610adf01525f8181610fc6015261100701525f81816110f8015281816111a201526111f901525f81816110740152818161137701526120be01525f61049201525f818161043c0152610a4701525f818161040801528181610f0f0152818161109f01526121af01525f81816114a4015261154701525f61145a01525f61188601525f818161111e015281816119eb0152611dec01525f6112e201525f611b9501525f81816115260152611bbd0152612da95ff3fe608060405234801561000f575f5ffd5b50600436106100f0575f3560e01c80639f38857611610093578063de55c10111610063578063de55c101146102dd578063e05d7a25146102fd578063e230492514610310578063f0aabacd14610323575f5ffd5b80639f38857614610274578063a5a804ad14610287578063a819de6e146102aa578063bfd6e465146102bd575f5ffd5b80632874d4a3116100ce5780632874d4a31461012c57806335b498091461013f57806382f4eab11461015f5780638a72387e14610261575f5ffd5b806309449168146100f45780631f1678291461010f5780631f34788514610117575b5f5ffd5b6100fc610344565b6040519081526020015b60405180910390f35b6100fc6103d7565b61012a610125366004612665565b6103fd565b005b61012a61013a366004612680565b610490565b61015261014d366004612665565b6106bc565b60405161010691906126ea565b61020161016d3660046126fc565b6040805160a0810182525f80825260208201819052918101829052606081018290526080810191909152505f90815260036020908152604091829020825160a081018452905463ffffffff8082168352600160201b820481169383019390935264ffffffffff600160401b82041693820193909352600160681b830482166060820152600160881b90920416608082015290565b60405161010691905f60a08201905063ffffffff835116825263ffffffff602084015116602083015264ffffffffff604084015116604083015263ffffffff606084015116606083015263ffffffff608084015116608083015292915050565b61012a61026f366004612713565b610709565b6100fc6102823660046126fc565b6109c5565b61029a610295366004612665565b610a44565b6040519015158152602001610106565b61029a6102b8366004612665565b610b53565b6102d06102cb366004612665565b610b90565b6040516101069190612772565b6102f06102eb366004612665565b610d3b565b604051610106919061285f565b61012a61030b366004612665565b610eb9565b61012a61031e366004612665565b61109d565b610336610331366004612665565b611221565b6040516101069291906128ce565b604080516080810182525f805463ffffffff808216808552600160201b8304821660208601819052600160401b8404831696860196909652600160601b9092041660608401529092146103ce5760035f826020015160016103a59190612903565b63ffffffff16815260208101919091526040015f2054600160401b900464ffffffffff166103d1565b5f195b91505090565b5f80546103f290600160201b900463ffffffff166001612903565b63ffffffff16905090565b336001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000161480159061045f5750336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614155b156104845760405163fa5cd00f60e01b81523360048201526024015b60405180910390fd5b61048d81611256565b50565b7f0000000000000000000000000000000000000000000000000000000000000000336001600160a01b038216146104dc5760405163fa5cd00f60e01b815233600482015260240161047b565b63ffffffff83165f908152600460205260408120906104f96112df565b825467ffffffffffffffff60401b198116600160201b820463ffffffff908116600160601b026bffffffff0000000000000000191691909117918116600160401b0291909117808555919250161561055b5761055660048261291f565b61055d565b5f5b8254600160ff600160e81b73ffffffff000000000000000000000000ffffffff1963ffffffff958616600160201b0260ff60e01b19811667ffffffff0000000060ff60e01b0119871617600360e01b1791821663ffffffff19898916600160801b0290811691909117600160a01b67ffffffff00000000199098169092179690960490961695861782900483168418831682027fffff00ffffffffffffffffff00000000ffffffffffffffffffffffff000000009190911663ffffffff60ff60e81b0119959095169490941794909417929092178086555f9391860192919004166002811061064e5761064e612932565b6005020160048101869055835490915063ffffffff80821691888216917f69a6966df58e0a5d73ea72d04fc552135e852e2db70c50006362c5f3d9cc39d491600160201b90041661069e85611365565b6040516106ac929190612946565b60405180910390a3505050505050565b63ffffffff81165f908152600460205260409020805460609190610702906001830190600160e81b900460ff16600281106106f9576106f9612932565b60050201611365565b9392505050565b604080516080810182525f5463ffffffff808216808452600160201b8304821660208501819052600160401b8404831695850195909552600160601b90920416606083015290910361076e57604051634cfa40a160e11b815260040160405180910390fd5b5f6107f760035f846020015160016107869190612903565b63ffffffff908116825260208083019390935260409182015f20825160a08101845290548083168252600160201b810483169482019490945264ffffffffff600160401b85041692810192909252600160681b830481166060830152600160881b9092049091166080820152611457565b90505f81836040015163ffffffff16146108225761081d61081783611499565b866114f4565b610826565b6001545b905060015b80801561083757505f85115b1561091f575f6108c8858460035f896020015160016108569190612903565b63ffffffff908116825260208083019390935260409182015f20825160a08101845290548083168252600160201b810483169482019490945264ffffffffff600160401b85041692810192909252600160681b830481166060830152600160881b90920490911660808201528961164a565b90506108de866108d960048461291f565b611960565b9550845f015163ffffffff16856020015163ffffffff1610801561091757508361091560035f886020015160016107869190612903565b145b91505061082b565b808015610936575082846040015163ffffffff1614155b1561094d5763ffffffff8316604085015260018290555b505081515f80546020850151604086015160609096015163ffffffff908116600160601b0263ffffffff60601b19978216600160401b029790971667ffffffffffffffff60401b19928216600160201b0267ffffffffffffffff19909416919095161791909117169190911792909217909155505050565b5f818152600360209081526040808320815160a081018352905463ffffffff8082168352600160201b820481169483019490945264ffffffffff600160401b82041692820192909252600160681b820483166060820152600160881b9091049091166080820152610a3e90610a3990611457565b611499565b92915050565b5f7f0000000000000000000000000000000000000000000000000000000000000000336001600160a01b03821614610a915760405163fa5cd00f60e01b815233600482015260240161047b565b63ffffffff83165f90815260046020526040812090610aae6112df565b905060028254600160e01b900460ff166004811115610acf57610acf61274a565b148015610b1457508154610b11907f000000000000000000000000000000000000000000000000000000000000000090600160c01b900463ffffffff1661291f565b81115b935083610b25575f93505050610b4d565b815463ffffffff60801b1916600160801b63ffffffff831602178255610b4a85611256565b50505b50919050565b5f60045b63ffffffff83165f90815260046020819052604090912054600160e01b900460ff1690811115610b8957610b8961274a565b1492915050565b60408051610160810182525f8082526060602083018190529282018390529181018290526080810182905260a0810182905260c0810182905260e081018290526101008101829052610120810182905261014081019190915263ffffffff82165f90815260046020526040812080549091906001830190600160e81b900460ff1660028110610c2157610c21612932565b83546005919091029190910191508390600160e01b900460ff166004811115610c4c57610c4c61274a565b90816004811115610c5f57610c5f61274a565b905250610c6b81611365565b6004820154610140850152602084015260028254600160e01b900460ff166004811115610c9a57610c9a61274a565b03610cd1578154610ccb9060018085019160ff600160e81b909104811690911816600281106106f9576106f9612932565b60408401525b505463ffffffff600160801b8204811660e0840152600160201b8204811660808401528082166060840152600160601b8204811660c0840152600160401b8204811660a0840152600160c01b82048116610120840152600160a01b90910416610100820152919050565b610d766040518060a001604052805f63ffffffff1681526020015f63ffffffff16815260200160608152602001606081526020015f81525090565b63ffffffff8083165f90815260046020526040812080549092600160a01b82048116911614610db3578154600160e81b900460ff16600118610dc0565b8154600160e81b900460ff165b60ff1690505f826001018260011860028110610dde57610dde612932565b8454600160a01b900463ffffffff16865260050201905060028354600160e01b900460ff166004811115610e1457610e1461274a565b03610e7d5782547f000000000000000000000000000000000000000000000000000000000000000090600160c01b900463ffffffff16610e526112df565b610e5c9190612964565b610e66919061298b565b610e7190600161291f565b63ffffffff1660208501525b610e958360010183600281106106f9576106f9612932565b610e9e82611365565b60608601526040850152600401546080840152509092915050565b63ffffffff81165f90815260046020526040902060038154600160e01b900460ff166004811115610eec57610eec61274a565b141580610f8d57506040516353463ebf60e01b815263ffffffff831660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316906353463ebf9060240161012060405180830381865afa158015610f5d573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190610f819190612a4d565b6040015163ffffffff16155b15610fb257604051621d18e560e71b815263ffffffff8316600482015260240161047b565b5f610fbb6112df565b8254909150610ff8907f000000000000000000000000000000000000000000000000000000000000000090600160801b900463ffffffff1661291f565b81101561105d578154611039907f000000000000000000000000000000000000000000000000000000000000000090600160801b900463ffffffff1661291f565b60405163e58369d160e01b815260048101919091526024810182905260440161047b565b815460ff60e01b1916600160e01b178255611098837f0000000000000000000000000000000000000000000000000000000000000000611976565b505050565b7f0000000000000000000000000000000000000000000000000000000000000000336001600160a01b038216146110e95760405163fa5cd00f60e01b815233600482015260240161047b565b60405163013748ef60e51b81527f000000000000000000000000000000000000000000000000000000000000000060048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316906326e91de090602401602060405180830381865afa15801561116b573d5f5f3e3d5ffd5b505050506040513d601f19601f8201168201806040525081019061118f9190612b04565b6111ce576040516348a2797f60e01b81527f0000000000000000000000000000000000000000000000000000000000000000600482015260240161047b565b63ffffffff82165f908152600460205260409020805460ff60e01b1916600160e01b17905561121d827f0000000000000000000000000000000000000000000000000000000000000000611976565b5050565b60605f61122d836106bc565b63ffffffff9384165f908152600460205260409020549094600160801b90910490931692915050565b600463ffffffff82165f90815260046020819052604090912054600160e01b900460ff169081111561128a5761128a61274a565b036112925750565b63ffffffff81165f81815260046020526040808220805460ff60e01b1916600160e21b179055517e9de1db56f258925085a7d31ceadf1faeebaca78169938d7ed3e35112bd6b729190a250565b5f7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663900cf0cf6040518163ffffffff1660e01b8152600401602060405180830381865afa15801561133c573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906113609190612b1d565b905090565b80546060905f0361137557919050565b7f00000000000000000000000000000000000000000000000000000000000000006001600160401b038111156113ad576113ad61299e565b6040519080825280602002602001820160405280156113d6578160200160208202803683370190505b5090505f805b8251811015611450576113f0600882612b34565b156113ff57602082901c61141e565b8361140b60088361298b565b6004811061141b5761141b612932565b01545b91508183828151811061143357611433612932565b63ffffffff909216602092830291909101909101526001016113dc565b5050919050565b5f7f0000000000000000000000000000000000000000000000000000000000000000826020015163ffffffff1661148e919061291f565b610a3e90600161291f565b5f6001600160401b037f000000000000000000000000000000000000000000000000000000000000000016806114d66114d06112df565b85611960565b6114e0919061298b565b6114ea9190612b47565b610a3e908361291f565b5f8061150d83356115086020860186612b5e565b611b65565b50905061156b846115216040860186612b7c565b8391907f00000000000000000000000000000000000000000000000000000000000000007f0000000000000000000000000000000000000000000000000000000000000000611bfd565b836115796060850185612b7c565b611587906020810190612b90565b6001600160401b0316116115dc57836115a36060850185612b7c565b6115b1906020810190612b90565b604051633df075ff60e01b815260048101929092526001600160401b0316602482015260440161047b565b6115f36115ec6060850185612b7c565b8290611d08565b837f2f378040f735b63d2114395e7b17496f58841a9d58fa205c353a56cd65566c876116226040860186612b7c565b6040519035815260200160405180910390a26116416040840184612b7c565b35949350505050565b5f5f8560200151600161165d9190612903565b63ffffffff1690505f866060015163ffffffff1690505f611680865f0151611dba565b90505f8161168e57826116b7565b6116ad8684896060015163ffffffff166116a89190612964565b611dc2565b6116b7908461291f565b90505f5f6116f88a876040516020016116da929190918252602082015260400190565b604051602081830303815290604052805190602001208a8786611dd1565b915091508380156117135750886080015163ffffffff168251105b80156117285750886060015163ffffffff1681105b156117ee576002545b825181101561179e57600283828151811061174e5761174e612932565b6020908102919091018101518254600181810185555f948552929093206008840401805463ffffffff92831660046007909616959095026101000a94850292909402199093161790915501611731565b5063ffffffff811660608c015260405181815286907f8948b17d0c6bb969b7e9362f1503f08e88d38ec541c6a905be1cdbc4760bf45a9060200160405180910390a2879650505050505050611958565b84156117ff576117ff60025f61261c565b5f60608c015263ffffffff80871660208d015260808a01518351911690036118ef57885163ffffffff81169087907fbc640891a27172565dee3e829e9ea3ab67960a444e59a005e9f4ab3c0da59d3c9061185a908387612003565b60405161186791906126ea565b60405180910390a3604051631487591760e31b81526001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169063a43ac8b8906118bd905f903390600401612bb6565b5f604051808303815f87803b1580156118d4575f5ffd5b505af11580156118e6573d5f5f3e3d5ffd5b50505050611945565b885f015163ffffffff16867fa926535e2e31955ba51288b4ceb758ab589e42d79187e9fb0d7c3f3b11b8fa38845160405161192c91815260200190565b60405180910390a3831561194557885161194590612175565b61194f8582612964565b96505050505050505b949350505050565b5f80828403848111159081025b95945050505050565b5f80548190819061198c9063ffffffff16612be2565b91906101000a81548163ffffffff021916908363ffffffff160217905563ffffffff1690505f6040518060a001604052808563ffffffff1681526020016119d16112df565b63ffffffff1681526020014264ffffffffff1681526020017f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316631747a57b6040518163ffffffff1660e01b8152600401602060405180830381865afa158015611a45573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190611a699190612b1d565b63ffffffff90811682528581166020928301525f85815260038352604090819020845181549486015192860151606087015160808801518616600160881b0263ffffffff60881b19918716600160681b0263ffffffff60681b1964ffffffffff909416600160401b029390931670ffffffffffffffffff000000000000000019968816600160201b0267ffffffffffffffff19909916948816949094179790971794909416919091171791909116929092179091559091508416827f043dff8e04241c922153e9ae5bac2779bf6656fef3dff642699d1694c9043eb6611b4e84611457565b60405190815260200160405180910390a350505050565b611b85604080516060810182525f80825260208201819052909182015290565b5f611bb983611b9386612211565b7f0000000000000000000000000000000000000000000000000000000000000000612256565b91507f000000000000000000000000000000000000000000000000000000000000000082602001516001600160401b0316611bf4919061298b565b90509250929050565b5f828660200151611c0e9190612c06565b9050846001600160401b0316816001600160401b031611611c5557604051630875bc4960e11b81526001600160401b0380871660048301528216602482015260440161047b565b6001600160401b038216611c698683612c33565b6001600160401b031610611ca357604051635497d51b60e01b81526001600160401b0380871660048301528216602482015260440161047b565b5f611cae8387612c52565b6001600160401b0316836001600160401b0316611cd08960400151600d6123a2565b611cda9190612b47565b611ce4919061291f565b9050611cff87863583611cfa60208a018a612c7f565b6123fe565b50505050505050565b5f611d18836040015160146123a2565b611d23906002612b47565b905061109883611dac611d396020860186612b90565b5f60c065ff000000ff00600884811b91821664ff000000ff9186901c91821617601090811b67ff000000ff0000009390931666ff000000ff00009290921691909117901c17602081811b6bffffffffffffffff000000001691901c63ffffffff16176001600160401b0316901b92915050565b83611cfa6020870187612c7f565b5f6001610b57565b5f828218828410028218610702565b60605f5f5f8511611de2575f611de6565b6002545b905060607f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663012d89f46040518060c001604052808b81526020018a6060015163ffffffff1681526020018a6040015164ffffffffff168152602001898152602001888152602001858b6080015163ffffffff16611e6d9190612964565b9052604080516001600160e01b031960e085901b1681528251600482015260208301516024820152908201516044820152606082015160648201526080820151608482015260a09091015160a482015260c4015f60405180830381865afa158015611eda573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f19168201604052611f019190810190612ccb565b8151909450909150611f13908361291f565b6001600160401b03811115611f2a57611f2a61299e565b604051908082528060200260200182016040528015611f53578160200160208202803683370190505b5093505f5b8451811015611ff757828110611f905781611f738483612964565b81518110611f8357611f83612932565b6020026020010151611fc8565b60028181548110611fa357611fa3612932565b905f5260205f2090600891828204019190066004029054906101000a900463ffffffff165b858281518110611fda57611fda612932565b63ffffffff90921660209283029190910190910152600101611f58565b50505094509492505050565b63ffffffff83165f9081526004602052604090206060906002846120256112df565b835463ffffffff838116600160a01b0263ffffffff60a01b19918416600160c01b029190911667ffffffffffffffff60a01b1990921691909117178085558390859060ff60e01b1916600160e01b8360048111156120855761208561274a565b02179055505082545f92506001808501925060ff600160e81b90920482161816600281106120b5576120b5612932565b6005020190505f7f00000000000000000000000000000000000000000000000000000000000000005b801561216057856120f0600183612964565b8151811061210057612100612932565b602002602001015163ffffffff16602083901b1791506008816121239190612b34565b60010361215057815f8461213860088561298b565b6004811061214857612148612932565b019190915591505b61215981612d87565b90506120de565b5061216a82611365565b979650505050505050565b63ffffffff8082165f90815260046020526040812054909116900361048457604051630fcf049760e01b815263ffffffff821660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031690630fcf0497906024015f604051808303815f87803b1580156121f8575f5ffd5b505af115801561220a573d5f5f3e3d5ffd5b5050505050565b5f5f5f612231720f3df6d732807ef1319fb7b8bb8522d0beac028561242d565b915091508161070257604051636f3b445760e11b81526004810185905260240161047b565b612276604080516060810182525f80825260208201819052909182015290565b5f61228085612458565b90508381146122ac5760405163b8fdbaa360e01b8152600481018590526024810182905260440161047b565b606085013582526122c06020860186612b90565b6001600160401b031660208301525f6122dc60a0870187612c7f565b905090508060050361230a576040830160025b908160028111156123025761230261274a565b90525061234b565b8060060361231c57604083015f6122ef565b8060070361232f576040830160016122ef565b60405163b4fd2b3760e01b81526004810182905260240161047b565b5f61235b846040015160016123a2565b8451909150612377868361237260a08c018c612c7f565b6124e4565b146123985760405163b4fd2b3760e01b81526004810183905260240161047b565b5050509392505050565b5f60028360028111156123b7576123b761274a565b036123ce576123c760028361257c565b9050610a3e565b815f8460028111156123e2576123e261274a565b146123ee5760806123f1565b60405b60ff16610702919061291f565b845161240c858585856124e4565b1461220a5760405163b0168c6360e01b81526004810184905260240161047b565b5f5f825f5260205f60205f875afa3d602014169150811561244c57505f515b80151591509250929050565b5f8061248561246d611d396020860186612b90565b612480611d396040870160208801612b90565b6125de565b90505f61249a846040013585606001356125de565b90505f6124ab6080860135826125de565b905061196d6124ba84846125de565b612480837ff5a5fd42d16a20302798ef6ed309979b43003d2320d9f0e8ea9831a92759fb4b6125de565b5f600184831c1461251257604051637b3271e960e11b8152600481018590526024810183905260440161047b565b50836001835b6001861115612554576001861660051b838152813560208218525060205f60405f60025afa5f5160019790971c96935090911690602001612518565b50806125735760405163832d990560e01b815260040160405180910390fd5b50949350505050565b5f60015b8083106125bd576125918184612964565b925061259e600482612b47565b90506125ab846002612b47565b6125b690600161291f565b9350612580565b82816125ca866002612b47565b6125d49190612b47565b611958919061291f565b5f5f835f528260205260205f60405f60025afa90505f519150806126155760405163832d990560e01b815260040160405180910390fd5b5092915050565b5080545f825560070160089004905f5260205f209061263b919061263d565b565b5f5b80821115611098575f8184015560010161263f565b63ffffffff8116811461048d575f5ffd5b5f60208284031215612675575f5ffd5b813561070281612654565b5f5f60408385031215612691575f5ffd5b823561269c81612654565b946020939093013593505050565b5f8151808452602084019350602083015f5b828110156126e057815163ffffffff168652602095860195909101906001016126bc565b5093949350505050565b602081525f61070260208301846126aa565b5f6020828403121561270c575f5ffd5b5035919050565b5f5f60408385031215612724575f5ffd5b82356001600160401b03811115612739575f5ffd5b83016080818603121561269c575f5ffd5b634e487b7160e01b5f52602160045260245ffd5b6005811061276e5761276e61274a565b9052565b6020815261278460208201835161275e565b5f602083015161016060408401526127a06101808401826126aa565b90506040840151601f198483030160608501526127bd82826126aa565b91505060608401516127d7608085018263ffffffff169052565b50608084015163ffffffff811660a08501525060a084015163ffffffff811660c08501525060c084015163ffffffff811660e08501525060e084015163ffffffff81166101008501525061010084015163ffffffff81166101208501525061012084015163ffffffff8116610140850152506101408401516101608401528091505092915050565b6020815263ffffffff825116602082015263ffffffff60208301511660408201525f604083015160a0606084015261289a60c08401826126aa565b90506060840151601f198483030160808501526128b782826126aa565b915050608084015160a08401528091505092915050565b604081525f6128e060408301856126aa565b90508260208301529392505050565b634e487b7160e01b5f52601160045260245ffd5b63ffffffff8181168382160190811115610a3e57610a3e6128ef565b80820180821115610a3e57610a3e6128ef565b634e487b7160e01b5f52603260045260245ffd5b63ffffffff83168152604060208201525f61195860408301846126aa565b81810381811115610a3e57610a3e6128ef565b634e487b7160e01b5f52601260045260245ffd5b5f8261299957612999612977565b500490565b634e487b7160e01b5f52604160045260245ffd5b60405161012081016001600160401b03811182821017156129d5576129d561299e565b60405290565b604051601f8201601f191681016001600160401b0381118282101715612a0357612a0361299e565b604052919050565b8051612a1681612654565b919050565b805165ffffffffffff81168114612a16575f5ffd5b805160088110612a16575f5ffd5b80518015158114612a16575f5ffd5b5f610120828403128015612a5f575f5ffd5b50612a686129b2565b612a7183612a0b565b8152612a7f60208401612a1b565b6020820152612a9060408401612a0b565b6040820152612aa160608401612a0b565b6060820152612ab260808401612a0b565b6080820152612ac360a08401612a0b565b60a0820152612ad460c08401612a0b565b60c0820152612ae560e08401612a30565b60e0820152612af76101008401612a3e565b6101008201529392505050565b5f60208284031215612b14575f5ffd5b61070282612a3e565b5f60208284031215612b2d575f5ffd5b5051919050565b5f82612b4257612b42612977565b500690565b8082028115828204841417610a3e57610a3e6128ef565b5f823560be19833603018112612b72575f5ffd5b9190910192915050565b5f8235603e19833603018112612b72575f5ffd5b5f60208284031215612ba0575f5ffd5b81356001600160401b0381168114610702575f5ffd5b6040810160068410612bca57612bca61274a565b9281526001600160a01b039190911660209091015290565b5f63ffffffff821663ffffffff8103612bfd57612bfd6128ef565b60010192915050565b5f6001600160401b03831680612c1e57612c1e612977565b806001600160401b0384160491505092915050565b6001600160401b038281168282160390811115610a3e57610a3e6128ef565b5f6001600160401b03831680612c6a57612c6a612977565b806001600160401b0384160691505092915050565b5f5f8335601e19843603018112612c94575f5ffd5b8301803591506001600160401b03821115612cad575f5ffd5b6020019150600581901b3603821315612cc4575f5ffd5b9250929050565b5f5f60408385031215612cdc575f5ffd5b82516001600160401b03811115612cf1575f5ffd5b8301601f81018513612d01575f5ffd5b80516001600160401b03811115612d1a57612d1a61299e565b8060051b612d2a602082016129db565b91825260208184018101929081019088841115612d45575f5ffd5b6020850194505b83851015612d735784519250612d6183612654565b82825260209485019490910190612d4c565b602097909701519698969750505050505050565b5f81612d9557612d956128ef565b505f19019056fea164736f6c6343000825000a";
 
   
       type ClustersConstructorParams = [signer?: Signer] | ConstructorParameters<typeof ContractFactory>;

@@ -19,6 +19,11 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "address",
+            "name": "clock",
+            "type": "address"
+          },
+          {
+            "internalType": "address",
             "name": "stakingPool",
             "type": "address"
           },
@@ -54,12 +59,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "address",
-            "name": "keyGeneration",
-            "type": "address"
-          },
-          {
-            "internalType": "address",
-            "name": "rotations",
+            "name": "ceremonies",
             "type": "address"
           },
           {
@@ -183,7 +183,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint128",
-            "name": "maxIdle",
+            "name": "charge",
             "type": "uint128"
           },
           {
@@ -208,12 +208,52 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
+            "name": "term",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "deadline",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "ceremonyDeadline",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "seedDelay",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "showTime",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "proofAge",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "sweepTime",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
             "name": "joinAge",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "fillWait",
+            "name": "checkInLife",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "bondWait",
             "type": "uint32"
           },
           {
@@ -228,52 +268,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "payPeriod",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "rotationPeriod",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "seatTail",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "lostAfter",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "seedDelay",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "ceremonyDeadline",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "replaceWait",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "retryWait",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "cdtMinLock",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "windDownAfter",
+            "name": "requestAge",
             "type": "uint32"
           },
           {
@@ -283,12 +278,17 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "showTime",
+            "name": "windDownAfter",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "holdPause",
+            "name": "unpaidAfter",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "cdtMinLock",
             "type": "uint32"
           },
           {
@@ -308,12 +308,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "maxIdleShare",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "meanSeats",
+            "name": "exitFee",
             "type": "uint32"
           },
           {
@@ -333,12 +328,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "sparePools",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "poolsPerSpare",
+            "name": "maxLeverage",
             "type": "uint32"
           },
           {
@@ -422,6 +412,17 @@ import type { NonPayableOverrides } from "../../../common.ts"
   {
     "inputs": [
       {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "CannotExit",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
         "internalType": "uint256",
         "name": "expected",
         "type": "uint256"
@@ -486,22 +487,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
   {
     "inputs": [
       {
-        "internalType": "uint256",
-        "name": "members",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "places",
-        "type": "uint256"
-      }
-    ],
-    "name": "NoSuchPlace",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
         "internalType": "address",
         "name": "caller",
         "type": "address"
@@ -518,18 +503,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       }
     ],
-    "name": "NotIdle",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "NotStuck",
+    "name": "NotOverdue",
     "type": "error"
   },
   {
@@ -598,38 +572,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
     "type": "error"
   },
   {
-    "inputs": [
-      {
-        "internalType": "uint64",
-        "name": "slot",
-        "type": "uint64"
-      },
-      {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      }
-    ],
-    "name": "SlotsTooShort",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "fromEpoch",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "actual",
-        "type": "uint256"
-      }
-    ],
-    "name": "TooEarly",
-    "type": "error"
-  },
-  {
     "inputs": [],
     "name": "WithdrawalRequestFailed",
     "type": "error"
@@ -691,37 +633,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
     "inputs": [],
     "name": "ZeroAddress",
     "type": "error"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "epoch",
-        "type": "uint256"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "balance",
-        "type": "uint256"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "nextEpoch",
-        "type": "uint256"
-      }
-    ],
-    "name": "BalanceSeen",
-    "type": "event"
   },
   {
     "anonymous": false,
@@ -801,6 +712,11 @@ import type { NonPayableOverrides } from "../../../common.ts"
             "type": "uint40"
           },
           {
+            "internalType": "uint40",
+            "name": "givesUntil",
+            "type": "uint40"
+          },
+          {
             "internalType": "bool",
             "name": "isExit",
             "type": "bool"
@@ -809,25 +725,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "internalType": "struct IPoolWithdrawals.Asked",
         "name": "",
         "type": "tuple"
-      }
-    ],
-    "stateMutability": "view",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "askedForExit",
-    "outputs": [
-      {
-        "internalType": "bool",
-        "name": "",
-        "type": "bool"
       }
     ],
     "stateMutability": "view",
@@ -886,73 +783,144 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       },
       {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      },
-      {
         "components": [
+          {
+            "internalType": "uint256",
+            "name": "timestamp",
+            "type": "uint256"
+          },
+          {
+            "components": [
+              {
+                "components": [
+                  {
+                    "internalType": "uint64",
+                    "name": "slot",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "proposerIndex",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "parentRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "stateRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "bodyRoot",
+                    "type": "bytes32"
+                  }
+                ],
+                "internalType": "struct BeaconHeader",
+                "name": "header",
+                "type": "tuple"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "genesisBranch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct StateProof",
+            "name": "state",
+            "type": "tuple"
+          },
           {
             "components": [
               {
                 "internalType": "uint64",
-                "name": "slot",
+                "name": "index",
                 "type": "uint64"
               },
               {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
+                "components": [
+                  {
+                    "internalType": "bytes32",
+                    "name": "pubkeyRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "withdrawalCredentials",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "effectiveBalance",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bool",
+                    "name": "slashed",
+                    "type": "bool"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "activationEligibilityEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "activationEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "exitEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "withdrawableEpoch",
+                    "type": "uint64"
+                  }
+                ],
+                "internalType": "struct Validator",
+                "name": "validator",
+                "type": "tuple"
               },
               {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
+                "internalType": "bytes32[]",
+                "name": "branch",
+                "type": "bytes32[]"
               }
             ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
+            "internalType": "struct ValidatorProof",
+            "name": "record",
             "type": "tuple"
           },
           {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
+            "components": [
+              {
+                "internalType": "bytes32[]",
+                "name": "leaves",
+                "type": "bytes32[]"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "siblings",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct BalancesProof",
+            "name": "balance",
+            "type": "tuple"
           }
         ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "bytes32[]",
-            "name": "leaves",
-            "type": "bytes32[]"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "siblings",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct BalancesProof",
-        "name": "balance",
+        "internalType": "struct PoolProof",
+        "name": "proof",
         "type": "tuple"
       }
     ],
-    "name": "exitIdle",
+    "name": "exitPool",
     "outputs": [],
     "stateMutability": "payable",
     "type": "function"
@@ -966,125 +934,16 @@ import type { NonPayableOverrides } from "../../../common.ts"
       },
       {
         "internalType": "uint256",
-        "name": "timestamp",
+        "name": "epoch",
         "type": "uint256"
-      },
-      {
-        "components": [
-          {
-            "components": [
-              {
-                "internalType": "uint64",
-                "name": "slot",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "bytes32[]",
-            "name": "leaves",
-            "type": "bytes32[]"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "siblings",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct BalancesProof",
-        "name": "balance",
-        "type": "tuple"
       }
     ],
-    "name": "exitStuck",
-    "outputs": [],
-    "stateMutability": "payable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "forget",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "seen",
+    "name": "mayHaveGiven",
     "outputs": [
       {
-        "components": [
-          {
-            "internalType": "uint40",
-            "name": "epoch",
-            "type": "uint40"
-          },
-          {
-            "internalType": "uint64",
-            "name": "balance",
-            "type": "uint64"
-          },
-          {
-            "internalType": "uint8",
-            "name": "losses",
-            "type": "uint8"
-          },
-          {
-            "internalType": "bool",
-            "name": "isCharged",
-            "type": "bool"
-          }
-        ],
-        "internalType": "struct IPoolWithdrawals.Seen",
+        "internalType": "bool",
         "name": "",
-        "type": "tuple"
+        "type": "bool"
       }
     ],
     "stateMutability": "view",
@@ -1098,121 +957,24 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       },
       {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
+        "internalType": "uint64",
+        "name": "withdrawableEpoch",
+        "type": "uint64"
       },
       {
-        "components": [
-          {
-            "components": [
-              {
-                "internalType": "uint64",
-                "name": "slot",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "uint64",
-            "name": "index",
-            "type": "uint64"
-          },
-          {
-            "components": [
-              {
-                "internalType": "bytes32",
-                "name": "pubkeyRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "withdrawalCredentials",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "uint64",
-                "name": "effectiveBalance",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bool",
-                "name": "slashed",
-                "type": "bool"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEligibilityEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "exitEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "withdrawableEpoch",
-                "type": "uint64"
-              }
-            ],
-            "internalType": "struct Validator",
-            "name": "validator",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "branch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct ValidatorProof",
-        "name": "record",
-        "type": "tuple"
+        "internalType": "bool",
+        "name": "isClosed",
+        "type": "bool"
       }
     ],
-    "name": "showExit",
-    "outputs": [],
+    "name": "noteExit",
+    "outputs": [
+      {
+        "internalType": "bool",
+        "name": "wasAsked",
+        "type": "bool"
+      }
+    ],
     "stateMutability": "nonpayable",
     "type": "function"
   },
@@ -1464,7 +1226,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
   }
 ] as const;
 
-  const _bytecode = "0x6102a0604052348015610010575f5ffd5b50604051614e97380380614e9783398101604081905261002f91610632565b81516001600160401b03908116608052602083018051821660a052604084018051831660c0525190518492839261006a9290821691166107c6565b60e0525061010090810151905260208301516100859061018a565b6001600160a01b03166101205260608301516100a09061018a565b6001600160a01b03166101405260808301516100bb9061018a565b6001600160a01b03166101609081528301516100d69061018a565b6001600160a01b03166101805260e08301516100f19061018a565b6001600160a01b03166101a05260c083015161010c9061018a565b6001600160a01b03166101c05261014081015163ffffffff9081166101e0526101a08201511661020052604081015161014790600a906107ef565b6001600160801b03166102205260a08201516001600160401b03908116610240526102e09091015163ffffffff166102605260c090910151166102805250610829565b5f6001600160a01b0382166101b25760405163d92e233d60e01b815260040160405180910390fd5b5090565b60405161014081016001600160401b03811182821017156101e557634e487b7160e01b5f52604160045260245ffd5b60405290565b60405161048081016001600160401b03811182821017156101e557634e487b7160e01b5f52604160045260245ffd5b60405161024081016001600160401b03811182821017156101e557634e487b7160e01b5f52604160045260245ffd5b80516001600160a01b038116811461025f575f5ffd5b919050565b80516001600160401b038116811461025f575f5ffd5b80516001600160e01b03198116811461025f575f5ffd5b5f61014082840312156102a2575f5ffd5b6102aa6101b6565b90506102b582610264565b81526102c360208301610264565b60208201526102d460408301610264565b60408201526102e560608301610264565b60608201526102f660808301610264565b608082015261030760a08301610264565b60a082015261031860c08301610264565b60c082015261032960e0830161027a565b60e082015261010082810151908201526103466101208301610249565b61012082015292915050565b80516001600160801b038116811461025f575f5ffd5b805163ffffffff8116811461025f575f5ffd5b5f610480828403121561038c575f5ffd5b6103946101eb565b905061039f82610352565b81526103ad60208301610352565b60208201526103be60408301610352565b60408201526103cf60608301610352565b60608201526103e060808301610352565b60808201526103f160a08301610352565b60a082015261040260c08301610352565b60c082015261041360e08301610352565b60e08201526104256101008301610368565b6101008201526104386101208301610368565b61012082015261044b6101408301610368565b61014082015261045e6101608301610368565b6101608201526104716101808301610368565b6101808201526104846101a08301610368565b6101a08201526104976101c08301610368565b6101c08201526104aa6101e08301610368565b6101e08201526104bd6102008301610368565b6102008201526104d06102208301610368565b6102208201526104e36102408301610368565b6102408201526104f66102608301610368565b6102608201526105096102808301610368565b61028082015261051c6102a08301610368565b6102a082015261052f6102c08301610368565b6102c08201526105426102e08301610368565b6102e08201526105556103008301610368565b6103008201526105686103208301610368565b61032082015261057b6103408301610368565b61034082015261058e6103608301610368565b6103608201526105a16103808301610368565b6103808201526105b46103a08301610368565b6103a08201526105c76103c08301610368565b6103c08201526105da6103e08301610368565b6103e08201526105ed6104008301610368565b6104008201526106006104208301610368565b6104208201526106136104408301610368565b6104408201526106266104608301610368565b61046082015292915050565b5f5f5f838503610800811215610646575f5ffd5b610240811215610654575f5ffd5b5061065d61021a565b61066685610249565b815261067460208601610249565b602082015261068560408601610249565b604082015261069660608601610249565b60608201526106a760808601610249565b60808201526106b860a08601610249565b60a08201526106c960c08601610249565b60c08201526106da60e08601610249565b60e08201526106ec6101008601610249565b6101008201526106ff6101208601610249565b6101208201526107126101408601610249565b6101408201526107256101608601610249565b6101608201526107386101808601610249565b61018082015261074b6101a08601610249565b6101a082015261075e6101c08601610249565b6101c08201526107716101e08601610249565b6101e08201526107846102008601610249565b6102008201526107976102208601610249565b61022082015292506107ad856102408601610291565b91506107bd85610380860161037b565b90509250925092565b80820281158282048414176107e957634e487b7160e01b5f52601160045260245ffd5b92915050565b5f6001600160801b0383168061081357634e487b7160e01b5f52601260045260245ffd5b6001600160801b03929092169190910492915050565b60805160a05160c05160e05161010051610120516101405161016051610180516101a0516101c0516101e05161020051610220516102405161026051610280516145266109715f395f610fc801525f8181612069015261288801525f610c8201525f818161064c015261189e01525f61052b01525f8181610aa301528181611f5601528181611f91015281816120cc0152818161211a01526128f601525f818161060f015261186f01525f81816104800152610a0401525f610e2901525f818161143c01526125a501525f8181610f1301528181611053015281816111870152818161135b01528181611b5e01528181611e1a015281816122a5015261251001525f81816107a201528181610af801528181611dee015261218901525f61199701525f6129b901525f612d4f01525f6119c001525f81816119fd01526129dd01526145265ff3fe6080604052600436106100bf575f3560e01c80636c5abaea1161007c578063a6724fe111610057578063a6724fe1146102c1578063b356a9fe146102e0578063b3eb69a2146102ff578063fd3d3a6a14610313575f5ffd5b80636c5abaea146102795780638354feb91461028c578063a5691acb1461029f575f5ffd5b806301c38218146100c3578063107b457b146101135780633477ee2e1461020657806360e89b3614610232578063639a3d481461024757806369e1ddef14610266575b5f5ffd5b3480156100ce575f5ffd5b506100fe6100dd3660046139a7565b63ffffffff165f90815260208190526040902054600160801b900460ff1690565b60405190151581526020015b60405180910390f35b34801561011e575f5ffd5b506101b761012d3660046139a7565b604080516080810182525f8082526020820181905291810182905260608101919091525063ffffffff165f90815260208181526040918290208251608081018452905465ffffffffffff8116825264ffffffffff600160301b8204811693830193909352600160581b81049092169281019290925260ff600160801b909104161515606082015290565b60405161010a91905f60808201905065ffffffffffff835116825264ffffffffff602084015116602083015264ffffffffff604084015116604083015260608301511515606083015292915050565b348015610211575f5ffd5b506102256102203660046139c2565b6103fb565b60405161010a91906139d9565b610245610240366004613a47565b610463565b005b348015610252575f5ffd5b50610245610261366004613ac5565b6106d9565b610245610274366004613b8f565b6107a0565b610245610287366004613a47565b6108f3565b61024561029a366004613bcd565b610af6565b3480156102aa575f5ffd5b506102b3610ea4565b60405190815260200161010a565b3480156102cc575f5ffd5b506102456102db3660046139a7565b610f08565b3480156102eb575f5ffd5b506102456102fa366004613c67565b610f9a565b34801561030a575f5ffd5b50610245611010565b34801561031e575f5ffd5b506103b361032d3660046139a7565b60408051608080820183525f8083526020808401829052838501829052606093840182905263ffffffff95909516815260018552839020835191820184525464ffffffffff811682526001600160401b03600160281b8204169482019490945260ff600160681b8504811693820193909352600160701b90930490911615159082015290565b60405161010a9190815164ffffffffff1681526020808301516001600160401b03169082015260408083015160ff169082015260609182015115159181019190915260800190565b6060816001600160401b0381111561041557610415613cde565b60405190808252806020026020018201604052801561043e578160200160208202803683370190505b5090505f61044e825f600161114f565b905061045b82825f61114f565b825250919050565b60405163bfd6e46560e01b815263ffffffff851660048201525f907f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063bfd6e465906024015f60405180830381865afa1580156104cc573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f191682016040526104f39190810190613e2b565b90505f5f825f01515111801561050d57505f826020015151115b80156105225750606082015163ffffffff1615155b801561056a57507f0000000000000000000000000000000000000000000000000000000000000000826060015163ffffffff1661055f9190613f73565b610567611323565b10155b905080610597576040516352e1110960e01b815263ffffffff871660048201526024015b60405180910390fd5b5f6105a487878787611332565b9150506105ba87826001600160401b031661150f565b63ffffffff87165f90815260016020526040902054600160701b900460ff166106bb575f60018460200151516001901b6105f49190613f86565b90505f61060982865f0151876020015161167e565b821890507f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316631284b6b261064a876020015184611715565b7f000000000000000000000000000000000000000000000000000000000000000060066040518463ffffffff1660e01b815260040161068b93929190613fad565b5f604051808303815f87803b1580156106a2575f5ffd5b505af11580156106b4573d5f5f3e3d5ffd5b5050505050505b6106c887845f015161180b565b6106d06118f2565b50505050505050565b5f5f6106e58585611967565b909250905061070c868260016106fe6020880188614016565b6001600160401b0316611a76565b6001600160401b03610725610100850160e08601614016565b6001600160401b031603610754576040516316292b2560e31b815263ffffffff8716600482015260240161058e565b61075e8284611c03565b63ffffffff86165f9081526020819052604090205461079890879065ffffffffffff1661079361012087016101008801614016565b611c56565b505050505050565b7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663a4fd6f566040518163ffffffff1660e01b8152600401602060405180830381865afa1580156107fc573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190610820919061403c565b61083d576040516336478c6b60e01b815260040160405180910390fd5b5f610846611cff565b90505f5b828110156108e55760015f5f86868581811061086857610868614057565b905060200201602081019061087d91906139a7565b63ffffffff16815260208101919091526040015f208054911515600160801b0260ff60801b199092169190911790556108dd8484838181106108c1576108c1614057565b90506020020160208101906108d691906139a7565b5f84611da2565b60010161084a565b506108ee6118f2565b505050565b5f5f61090186868686611332565b915091505f61091a8784846001600160401b0316611ed8565b610924575f610951565b63ffffffff87165f9081526001602081905260409091205461095191600160681b90910460ff169061406b565b63ffffffff88165f90815260016020526040902080546dffffffffffffffffff0000000000191660ff92909216600160681b81026cffffffffffffffff0000000000191692909217600160281b6001600160401b038616021764ffffffffff191664ffffffffff861617905590506003198101610a74576109db87836001600160401b031661150f565b6040516335b4980960e01b815263ffffffff88166004820152610a749088906001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016906335b49809906024015f60405180830381865afa158015610a48573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f19168201604052610a6f9190810190614084565b61180b565b63ffffffff87167fc1341c4ae03a41bf9e8dd45781642ed5a03addc3cc3cb55d4aa5668d287d9f1f8484610ac87f000000000000000000000000000000000000000000000000000000000000000083613f73565b604080519384526001600160401b0390921660208401529082015260600160405180910390a26106d06118f2565b7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663a4fd6f566040518163ffffffff1660e01b8152600401602060405180830381865afa158015610b52573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190610b76919061403c565b15610b945760405163337601ff60e01b815260040160405180910390fd5b5f610b9d61217a565b90505f5f610bab8888611967565b91509150610bb7611010565b5f610bc1866103fb565b90505f610bd184838a8a8a612250565b90505f610bdc611cff565b90505f805b845181108015610bf057505f88115b8015610bff5750600254610400115b15610df357368b8b83818110610c1757610c17614057565b9050602002810190610c2991906140b5565b6020810191506001600160401b0390610c4a9061010081019060e001614016565b6001600160401b031614610c5e5750610de3565b86610c6f60c0830160a08401614016565b6001600160401b03161180610cc65750867f0000000000000000000000000000000000000000000000000000000000000000610cb160c0840160a08501614016565b6001600160401b0316610cc49190613f73565b115b15610cd15750610de3565b5f5f5f888581518110610ce657610ce6614057565b60209081029190910181015163ffffffff1682528181019290925260409081015f208151608081018352905465ffffffffffff8116825264ffffffffff600160301b82048116948301859052600160581b82041692820183905260ff600160801b90910416151560608201529250610d5e91906124b6565b8811610d6b575050610de3565b5f610dc3888581518110610d8157610d81614057565b6020026020010151888681518110610d9b57610d9b614057565b60200260200101516001600160401b0316633b9aca00610dbb91906140d4565b8d8c8a6124ca565b9050610dcf8b826127f0565b610dd9908c613f86565b9a50600194505050505b610dec816140eb565b9050610be1565b5080610e125760405163a716586d60e01b815260040160405180910390fd5b604051631487591760e31b81526001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169063a43ac8b890610e61906002903390600401614103565b5f604051808303815f87803b158015610e78575f5ffd5b505af1158015610e8a573d5f5f3e3d5ffd5b50505050610e966118f2565b505050505050505050505050565b5f805b600254811015610f0457610ef060028281548110610ec757610ec7614057565b905f5260205f2090600891828204019190066004029054906101000a900463ffffffff166127ff565b610efa9083613f73565b9150600101610ea7565b5090565b336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614610f535760405163fa5cd00f60e01b815233600482015260240161058e565b63ffffffff81165f9081526020819052604090205465ffffffffffff1615610f975763ffffffff81165f908152602081905260409020805465ffffffffffff191690555b50565b5f5f610fa68585611967565b9092509050610fc186825f6106fe6040880160208901614016565b610fec82847f000000000000000000000000000000000000000000000000000000000000000061295e565b610798866110006060860160408701614016565b6107936080870160608801614016565b6003548060015b611023602060106140d4565b61102d9084613f73565b82101561113d5760405163017265c960e61b815260048101839052602481018290525f907f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031690635c997240906044015f60405180830381865afa15801561109f573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f191682016040526110c6919081019061418a565b91505f90505b81518110801561110257506111028282815181106110ec576110ec614057565b602002602001015160ff60d89190911c16151590565b1561111757611110816140eb565b90506110cc565b6111218185613f73565b93508281101561113257505061113d565b505060209050611017565b5081811461114b5760038190555b5050565b6003545f905b84518410156113175760405163017265c960e61b815260048101829052602060248201525f9081906001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001690635c997240906044015f60405180830381865afa1580156111cb573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f191682016040526111f2919081019061418a565b90925090505f5b8251811080156112095750875187105b156112f0575f82828151811061122157611221614057565b6020026020010151905061123d8160ff60d89190911c16151590565b806112565750861515609082901c63ffffffff16151514155b8061128157505f61127f85848151811061127257611272614057565b60200260200101516127ff565b115b1561128c57506112e0565b83828151811061129e5761129e614057565b60200260200101518989806112b2906140eb565b9a50815181106112c4576112c4614057565b602002602001019063ffffffff16908163ffffffff1681525050505b6112e9816140eb565b90506111f9565b50602082511015611302575050611317565b506113109050602082613f73565b9050611155565b508290505b9392505050565b5f61132d426129b6565b905090565b6040516353463ebf60e01b815263ffffffff851660048201525f90819081906001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016906353463ebf9060240161014060405180830381865afa1580156113a1573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906113c59190614264565b90506113e7604080516060810182525f80825260208201819052909182015290565b6113f18787611967565b60808401519095509091505f9063ffffffff161580159061141457508260e00151155b80156114b15750608083015160405163a3d545f560e01b815263ffffffff90911660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063a3d545f590602401602060405180830381865afa158015611489573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906114ad919061432e565b8510155b90508015806114c757505f6114c58a6127ff565b115b156114ed5760405163d7a5a7b760e01b815263ffffffff8a16600482015260240161058e565b61150182845f015163ffffffff1688612a0c565b935050505094509492505050565b611517612a91565b5060405180608001604052808265ffffffffffff168152602001611539611323565b64ffffffffff90811682525f60208084018290526001604094850181905263ffffffff80891680855284845286852088518154958a0151988a01516060909a01511515600160801b0260ff60801b199a8916600160581b029a909a1665ffffffffffff60581b1999909816600160301b026affffffffffffffffffffff1990961665ffffffffffff909116179490941796909616949094179590951790556002805494850181559052600883047f405787fa12a823e0f2b7631cc41b3ba8828b3321ca811111fa75cd3aa3bb5ace01805460046007909516949094026101000a808402920219909316179091557fc6ab973210c5f980f2cf8cf52ed8f2453b6e8ec0bd8a17c552f63c16b7d37a4261165583633b9aca006140d4565b60408051918252600160208301520160405180910390a261114b825f611679611cff565b611da2565b5f805b84811c1561170d57600185821c16156116fd575f5b83518110156116fb576116e48482815181106116b4576116b4614057565b60200260200101518684815181106116ce576116ce614057565b602002602001015163ffffffff90811691161490565b156116f357806001901b831792505b600101611696565b505b611706816140eb565b9050611681565b509392505050565b6060825182901c5f14611748578251604051638b9e882160e01b815260048101919091526024810183905260440161058e565b82516001600160401b0381111561176157611761613cde565b60405190808252806020026020018201604052801561178a578160200160208202803683370190505b5090505f805b8451811015611802578084901c6001166001036117fa578481815181106117b9576117b9614057565b60200260200101518383806117cd906140eb565b9450815181106117df576117df614057565b602002602001019063ffffffff16908163ffffffff16815250505b600101611790565b50815292915050565b63ffffffff82165f90815260016020526040902054600160701b900460ff1615611833575050565b63ffffffff82165f9081526001602052604090819020805460ff60701b1916600160701b179055516309425b5960e11b81526001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001690631284b6b2906118c99084907f000000000000000000000000000000000000000000000000000000000000000090600690600401613fad565b5f604051808303815f87803b1580156118e0575f5ffd5b505af1158015610798573d5f5f3e3d5ffd5b475f8190036118fe5750565b6040515f90339083908381818185875af1925050503d805f811461193d576040519150601f19603f3d011682016040523d82523d5f602084013e611942565b606091505b505090508061114b5760405163a843bf8b60e01b81526004810183905260240161058e565b611987604080516060810182525f80825260208201819052909182015290565b5f6119bb8361199586612bb8565b7f0000000000000000000000000000000000000000000000000000000000000000612bfd565b9150837f000000000000000000000000000000000000000000000000000000000000000083602001516001600160401b03166119f791906140d4565b611a21907f0000000000000000000000000000000000000000000000000000000000000000613f73565b10611a57576020820151604051634347dac560e11b81526001600160401b0390911660048201526024810185905260440161058e565b611a6d82602001516001600160401b0316612d49565b90509250929050565b63ffffffff84165f90815260208181526040918290208251608081018452905465ffffffffffff8116808352600160301b820464ffffffffff90811694840194909452600160581b820490931693820193909352600160801b90920460ff16151560608301521580611af25750604081015164ffffffffff1615155b80611b085750806020015164ffffffffff168411155b80611b1b57508215158160600151151514155b15611b41576040516316292b2560e31b815263ffffffff8616600482015260240161058e565b6040516353463ebf60e01b815263ffffffff861660048201525f907f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316906353463ebf9060240161014060405180830381865afa158015611bac573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190611bd09190614264565b5163ffffffff1690508281146107985760405163483f68b560e11b8152600481018290526024810184905260440161058e565b60408201515f90611c3090600b611c1d6020860186614016565b6001600160401b0316600160281b612d74565b90506108ee83611c4284602001612e01565b83611c51610120870187614345565b612ecf565b63ffffffff83165f81815260208190526040902080546fffffffffff0000000000ffffffffffff1916600160581b64ffffffffff85160265ffffffffffff19161765ffffffffffff85161790557ff4334095888f7972bf1b2009f7ba6d9cf1ae9a4f33cb69923388735d64ab71e3611cdb6001600160401b038516633b9aca006140d4565b604080519182526001600160401b03851660208301520160405180910390a2505050565b6040515f9081908190710961ef480eb55e80d19ad83579a64c0070029082818181855afa9150503d805f8114611d50576040519150601f19603f3d011682016040523d82523d5f602084013e611d55565b606091505b5091509150811580611d6957508051602014155b15611d8757604051631a71704d60e01b815260040160405180910390fd5b80806020019051810190611d9b919061432e565b9250505090565b80471015611dcc576040516378279ed960e11b81526004810182905247602482015260440161058e565b60405162375d2f60e81b815263ffffffff841660048201526001600160a01b037f000000000000000000000000000000000000000000000000000000000000000081169163205dc2729184917f00000000000000000000000000000000000000000000000000000000000000009091169063375d2f00906024015f60405180830381865afa158015611e60573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f19168201604052611e87919081019061438a565b856040518463ffffffff1660e01b8152600401611ea592919061441c565b5f604051808303818588803b158015611ebc575f5ffd5b505af1158015611ece573d5f5f3e3d5ffd5b5050505050505050565b63ffffffff83165f9081526001602090815260408083208151608081018352905464ffffffffff81168083526001600160401b03600160281b8304169483019490945260ff600160681b8204811693830193909352600160701b900490911615156060820152908203611f4e575f91505061131c565b8051611f82907f00000000000000000000000000000000000000000000000000000000000000009064ffffffffff16613f73565b841015611fe1578051611fbd907f00000000000000000000000000000000000000000000000000000000000000009064ffffffffff16613f73565b60405163e58369d160e01b815260048101919091526024810185905260440161058e565b63ffffffff85165f908152602081815260408083208151608081018352905465ffffffffffff81168252600160301b810464ffffffffff908116948301859052600160581b82041692820192909252600160801b90910460ff16151560608201529190158015906120a65750825f015164ffffffffff166120a3836040015164ffffffffff167f0000000000000000000000000000000000000000000000000000000000000000856020015164ffffffffff1661209e9190613f73565b6124b6565b10155b83519091505f906120be9064ffffffffff1688613f86565b905081806120f557506120f27f000000000000000000000000000000000000000000000000000000000000000060076140d4565b81115b15612106575f94505050505061131c565b60208401516001600160401b0316620f42407f0000000000000000000000000000000000000000000000000000000000000000836121456014856140d4565b61214f91906140d4565b6121599190614475565b6121639190614475565b61216d9088613f73565b1098975050505050505050565b5f5f612184612a91565b90505f7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663c75fc22f6040518163ffffffff1660e01b8152600401602060405180830381865afa1580156121e3573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190612207919061432e565b90505f6122148383614494565b1261223c57604051632061a88360e11b8152600481018290526024810183905260440161058e565b81612246826144bb565b611d9b9190613f86565b60605f85516001600160401b0381111561226c5761226c613cde565b604051908082528060200260200182016040528015612295578160200160208202803683370190505b5090505f5b865181101561249f577f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03166353463ebf8883815181106122e4576122e4614057565b60200260200101516040518263ffffffff1660e01b8152600401612314919063ffffffff91909116815260200190565b61014060405180830381865afa158015612330573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906123549190614264565b5f015163ffffffff1682828151811061236f5761236f614057565b60200260200101906001600160401b031690816001600160401b0316815250508181815181106123a1576123a1614057565b60200260200101516001600160401b03168686838181106123c4576123c4614057565b90506020028101906123d691906140b5565b6123e4906020810190614016565b6001600160401b03161461246a5781818151811061240457612404614057565b602002602001015186868381811061241e5761241e614057565b905060200281019061243091906140b5565b61243e906020810190614016565b60405163483f68b560e11b81526001600160401b0392831660048201529116602482015260440161058e565b6124978887878481811061248057612480614057565b905060200281019061249291906140b5565b611c03565b60010161229a565b506124ab878285612f05565b979650505050505050565b5f8282188284110282185b90505b92915050565b5f5f6124da85633b9aca006130a3565b6124e890633b9aca006140d4565b6040516353463ebf60e01b815263ffffffff891660048201529091505f906001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016906353463ebf9060240161014060405180830381865afa158015612556573d5f5f3e3d5ffd5b505050506040513d601f19601f8201168201806040525081019061257a9190614264565b6080015163ffffffff1690505f811580612619575060405163a3d545f560e01b8152600481018390527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063a3d545f590602401602060405180830381865afa1580156125f2573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190612616919061432e565b86105b8061263557506126326801bc16d674ec80000084613f73565b88105b9050801561264557879250612668565b6126658361209e6801bc16d674ec800000612660818d613f86565b6127f0565b92505b6040518060800160405280633b9aca00856126839190614475565b65ffffffffffff168152602001612698611323565b64ffffffffff90811682525f6020808401829052851515604094850181905263ffffffff8f8116808552848452868520885181548a8701518b8b01516060909c01511515600160801b0260ff60801b199c8b16600160581b029c909c1665ffffffffffff60581b1991909a16600160301b026affffffffffffffffffffff1990921665ffffffffffff9093169290921717169690961797909717909455600280546001810182559352600883047f405787fa12a823e0f2b7631cc41b3ba8828b3321ca811111fa75cd3aa3bb5ace01805460046007909516949094026101000a808802950219909316939093179091558251878152908101919091527fc6ab973210c5f980f2cf8cf52ed8f2453b6e8ec0bd8a17c552f63c16b7d37a42910160405180910390a26127e389826127db576127d6633b9aca0086614475565b6127dd565b5f5b87611da2565b5090979650505050505050565b5f8282188284100282186124c1565b63ffffffff81165f908152602081815260408083208151608081018352905465ffffffffffff8116808352600160301b820464ffffffffff90811695840195909552600160581b820490941692820192909252600160801b90910460ff161515606082015290820361287357505f92915050565b5f816040015164ffffffffff165f036128c2577f0000000000000000000000000000000000000000000000000000000000000000826020015164ffffffffff166128bd9190613f73565b6128cf565b816040015164ffffffffff165b9050816060015180156128ec5750604082015164ffffffffff1615155b156129295761291c7f0000000000000000000000000000000000000000000000000000000000000000600e6140d4565b6129269082613f73565b90505b80612932611323565b111561293e575f612956565b81516129569065ffffffffffff16633b9aca006140d4565b949350505050565b60408301515f906129909060236129786020870187614016565b6001600160401b0316856001600160401b0316612d74565b90506129b0846129a2856020016130d6565b83611c516080880188614345565b50505050565b5f7f0000000000000000000000000000000000000000000000000000000000000000612a027f000000000000000000000000000000000000000000000000000000000000000084613f86565b6124c49190614475565b6040805160018082528183019092525f918291906020808301908036833701905050905083815f81518110612a4357612a43614057565b60200260200101906001600160401b031690816001600160401b031681525050612a6e858285612f05565b5f81518110612a7f57612a7f614057565b60200260200101519150509392505050565b6002545f905b8015610f04575f612abe6002612aae600185613f86565b81548110610ec757610ec7614057565b9050612aca8184613f73565b92508015612ad85750612ba8565b60028054612ae890600190613f86565b81548110612af857612af8614057565b5f918252602090912060088204015460079091166004026101000a900463ffffffff166002612b28600185613f86565b81548110612b3857612b38614057565b905f5260205f2090600891828204019190066004026101000a81548163ffffffff021916908363ffffffff1602179055506002805480612b7a57612b7a6144d5565b5f8281526020902060085f1990920191820401805463ffffffff600460078516026101000a02191690559055505b612bb1816144e9565b9050612a97565b5f5f5f612bd8720f3df6d732807ef1319fb7b8bb8522d0beac0285613120565b915091508161131c57604051636f3b445760e11b81526004810185905260240161058e565b612c1d604080516060810182525f80825260208201819052909182015290565b5f612c278561314b565b9050838114612c535760405163b8fdbaa360e01b8152600481018590526024810182905260440161058e565b60608501358252612c676020860186614016565b6001600160401b031660208301525f612c8360a0870187614345565b9050905080600503612cb1576040830160025b90816002811115612ca957612ca9613f99565b905250612cf2565b80600603612cc357604083015f612c96565b80600703612cd657604083016001612c96565b60405163b4fd2b3760e01b81526004810182905260240161058e565b5f612d02846040015160016131c8565b8451909150612d1e8683612d1960a08c018c614345565b613224565b14612d3f5760405163b4fd2b3760e01b81526004810183905260240161058e565b5050509392505050565b5f6124c47f000000000000000000000000000000000000000000000000000000000000000083614475565b5f5f612d8086866131c8565b612d8b9060026140d4565b90506002866002811115612da157612da1613f99565b03612db857612db081856132bc565b915050612956565b828410612de2576040516327ca4e0560e11b8152600481018590526024810184905260440161058e565b83612ded84836140d4565b612df79190613f73565b9695505050505050565b5f80612e128335602085013561331e565b90505f612e5d612e30612e2b6060870160408801614016565b61335c565b612e58612e4360808801606089016144fe565b612e4d575f612e50565b60015b60ff1661335c565b61331e565b90505f612e89612e76612e2b60a0880160808901614016565b612e58612e2b60c0890160a08a01614016565b90505f612eb6612ea2612e2b60e0890160c08a01614016565b612e58612e2b6101008a0160e08b01614016565b9050612df7612ec5858561331e565b612e58848461331e565b8451612edd85858585613224565b14612efe5760405163b0168c6360e01b81526004810184905260240161058e565b5050505050565b60605f612f1184613379565b90505f612f22866040015183613411565b805190915080612f328680614345565b905014612f675780612f448680614345565b6040516338b9751960e01b8152600481019390935260248301525060440161058e565b825115613032575f60408460018651612f809190613f86565b81518110612f9057612f90614057565b6020026020010151901c90505f612fa6876135d9565b9050600160281b826001600160401b031610612fea576040516327ca4e0560e11b81526001600160401b0383166004820152600160281b602482015260440161058e565b806001600160401b0316826001600160401b03161061302f576040516301bd146560e61b81526001600160401b0380841660048301528216602482015260440161058e565b50505b5f613053836130418880614345565b61304e60208b018b614345565b61364e565b8851909150811461308457875160405163656d510160e01b815260048101919091526024810182905260440161058e565b613097846130928880614345565b61380b565b98975050505050505050565b5f815f036130b5576130b56012613900565b8160018403816130c7576130c7614461565b04600101831515029392505050565b5f806130fe6130eb612e2b6020860186614016565b612e58612e2b6040870160208801614016565b905061131c81612e5861311a612e2b6060880160408901614016565b5f61331e565b5f5f825f5260205f60205f875afa3d602014169150811561313f57505f515b80151591509250929050565b5f806131606130eb612e2b6020860186614016565b90505f6131758460400135856060013561331e565b90505f61318660808601358261331e565b90506131bf613195848461331e565b612e58837ff5a5fd42d16a20302798ef6ed309979b43003d2320d9f0e8ea9831a92759fb4b61331e565b95945050505050565b5f60028360028111156131dd576131dd613f99565b036131f4576131ed6002836132bc565b90506124c4565b815f84600281111561320857613208613f99565b14613214576080613217565b60405b60ff166124c19190613f73565b5f600184831c1461325257604051637b3271e960e11b8152600481018590526024810183905260440161058e565b50836001835b6001861115613294576001861660051b838152813560208218525060205f60405f60025afa5f5160019790971c96935090911690602001613258565b50806132b35760405163832d990560e01b815260040160405180910390fd5b50949350505050565b5f60015b8083106132fd576132d18184613f86565b92506132de6004826140d4565b90506132eb8460026140d4565b6132f6906001613f73565b93506132c0565b828161330a8660026140d4565b61331491906140d4565b6129569190613f73565b5f5f835f528260205260205f60405f60025afa90505f519150806133555760405163832d990560e01b815260040160405180910390fd5b5092915050565b5f60c061336883613911565b6001600160401b0316901b92915050565b606081516001600160401b0381111561339457613394613cde565b6040519080825280602002602001820160405280156133bd578160200160208202803683370190505b5090505f8152815160051b60205b81811161340657808185015160401b178184015b6020810351828110156133f257506133fd565b8152601f19016133df565b526020016133cb565b5060051c8152919050565b6060815160016134219190613f73565b6001600160401b0381111561343857613438613cde565b604051908082528060200260200182016040528015613461578160200160208202803683370190505b5090505f61347084600c6131c8565b61347b9060026140d4565b90505f600285600281111561349257613492613f99565b146134ab576134a66004600160281b614475565b6134ae565b60015b90505f60028660028111156134c5576134c5613f99565b146134d9576134d482846140d4565b6134e4565b6134e48360026140d4565b855190915085855f1980865b851561355e57602085019450845160401c83810361350e575061355e565b9250600283901c8281036135225750613553565b8092505b818110613547578182890160031b0397508860021b98508882019150613526565b87016020949094019384525b6001860395506134f0565b505050600186810160208301529087900360051c0186525080156135cf5760408682885161358c9190613f86565b8151811061359c5761359c614057565b6020026020010151901c6040516365469a1760e11b815260040161058e91906001600160401b0391909116815260200190565b5050505092915050565b5f6135e48280614345565b90505f0361360e576040516338b9751960e01b8152600160048201525f602482015260440161058e565b6124c461361b8380614345565b60016136278680614345565b613632929150613f86565b81811061364157613641614057565b905060200201355f613974565b5f5f5f6136bf565b5f5b508082188181108382101661368857828211801561367b578260011c9250613682565b8360011c93505b50613658565b600181811c909117600281901c17600481901c17600881901c17601081901c17602081901c17604081901c17810191901b04919050565b8490506040515f8152885160051b89015b808a10156137a55760208a01995089516001828c10156136fb576136f860208d015183613656565b90505b8160051b91508a35602083165260208b019a505b60018451018181101561371f5750805b60051b601f175b80831115613755578535602080851618526020860195508260011c9250602080841660405f60025afa50613726565b818160051c03613765575061378b565b5060208401515f526040840393508160011c9150602080831660405f60025afa5061370f565b6040840193508084525060208116516020840152506136d0565b5060209081015193503d14915084900360051c816137d65760405163832d990560e01b815260040160405180910390fd5b80841461380057604051631a22a0df60e01b8152600481018290526024810185905260440161058e565b505095945050505050565b606083516001600160401b0381111561382657613826613cde565b60405190808252806020026020018201604052801561384f578160200160208202803683370190505b5090505f195f85515b8015612d3f5760208701965086518060401c6001600160401b0382169150848160021c1815613891576020880197600282901c95503593505b836003821660061b60c0031c905066ff00ff00ff00ff811660081b66ff00ff00ff00ff8260081c1617905065ffff0000ffff811660101b65ffff0000ffff8260101c1617905063ffffffff811660201b63ffffffff8260201c1617905080828701525050600181039050613858565b634e487b715f52806020526024601cfd5b65ff000000ff00600882811b91821664ff000000ff9390911c92831617601090811b67ff000000ff0000009290921666ff000000ff0000939093169290921790911c17602081811b6bffffffffffffffff000000001691901c63ffffffff161790565b5f6124c16139838360406140d4565b61398e9060c0613f86565b84901c613911565b63ffffffff81168114610f97575f5ffd5b5f602082840312156139b7575f5ffd5b813561131c81613996565b5f602082840312156139d2575f5ffd5b5035919050565b602080825282518282018190525f918401906040840190835b81811015613a1657835163ffffffff168352602093840193909201916001016139f2565b509095945050505050565b5f60c08284031215613a31575f5ffd5b50919050565b5f60408284031215613a31575f5ffd5b5f5f5f5f60808587031215613a5a575f5ffd5b8435613a6581613996565b93506020850135925060408501356001600160401b03811115613a86575f5ffd5b613a9287828801613a21565b92505060608501356001600160401b03811115613aad575f5ffd5b613ab987828801613a37565b91505092959194509250565b5f5f5f5f60808587031215613ad8575f5ffd5b8435613ae381613996565b93506020850135925060408501356001600160401b03811115613b04575f5ffd5b613b1087828801613a21565b92505060608501356001600160401b03811115613b2b575f5ffd5b85016101408188031215613b3d575f5ffd5b939692955090935050565b5f5f83601f840112613b58575f5ffd5b5081356001600160401b03811115613b6e575f5ffd5b6020830191508360208260051b8501011115613b88575f5ffd5b9250929050565b5f5f60208385031215613ba0575f5ffd5b82356001600160401b03811115613bb5575f5ffd5b613bc185828601613b48565b90969095509350505050565b5f5f5f5f5f60808688031215613be1575f5ffd5b8535945060208601356001600160401b03811115613bfd575f5ffd5b613c0988828901613a21565b94505060408601356001600160401b03811115613c24575f5ffd5b613c3088828901613b48565b90945092505060608601356001600160401b03811115613c4e575f5ffd5b613c5a88828901613a37565b9150509295509295909350565b5f5f5f5f60808587031215613c7a575f5ffd5b8435613c8581613996565b93506020850135925060408501356001600160401b03811115613ca6575f5ffd5b613cb287828801613a21565b92505060608501356001600160401b03811115613ccd575f5ffd5b850160a08188031215613b3d575f5ffd5b634e487b7160e01b5f52604160045260245ffd5b60405161016081016001600160401b0381118282101715613d1557613d15613cde565b60405290565b60405161014081016001600160401b0381118282101715613d1557613d15613cde565b604051601f8201601f191681016001600160401b0381118282101715613d6657613d66613cde565b604052919050565b5f6001600160401b03821115613d8657613d86613cde565b5060051b60200190565b8051613d9b81613996565b919050565b5f82601f830112613daf575f5ffd5b8151613dc2613dbd82613d6e565b613d3e565b8082825260208201915060208360051b860101925085831115613de3575f5ffd5b602085015b83811015613e09578051613dfb81613996565b835260209283019201613de8565b5095945050505050565b8015158114610f97575f5ffd5b8051613d9b81613e13565b5f60208284031215613e3b575f5ffd5b81516001600160401b03811115613e50575f5ffd5b82016101608185031215613e62575f5ffd5b613e6a613cf2565b81516001600160401b03811115613e7f575f5ffd5b613e8b86828501613da0565b82525060208201516001600160401b03811115613ea6575f5ffd5b613eb286828501613da0565b602083015250613ec460408301613d90565b6040820152613ed560608301613d90565b6060820152613ee660808301613d90565b6080820152613ef760a08301613d90565b60a0820152613f0860c08301613d90565b60c0820152613f1960e08301613d90565b60e0820152613f2b6101008301613d90565b610100820152613f3e6101208301613e20565b610120820152613f516101408301613e20565b610140820152949350505050565b634e487b7160e01b5f52601160045260245ffd5b808201808211156124c4576124c4613f5f565b818103818111156124c4576124c4613f5f565b634e487b7160e01b5f52602160045260245ffd5b606080825284519082018190525f9060208601906080840190835b81811015613fec57835163ffffffff16835260209384019390920191600101613fc8565b5050602084018690529150506007831061400857614008613f99565b826040830152949350505050565b5f60208284031215614026575f5ffd5b81356001600160401b038116811461131c575f5ffd5b5f6020828403121561404c575f5ffd5b815161131c81613e13565b634e487b7160e01b5f52603260045260245ffd5b60ff81811683821601908111156124c4576124c4613f5f565b5f60208284031215614094575f5ffd5b81516001600160401b038111156140a9575f5ffd5b61295684828501613da0565b5f823561013e198336030181126140ca575f5ffd5b9190910192915050565b80820281158282048414176124c4576124c4613f5f565b5f600182016140fc576140fc613f5f565b5060010190565b604081016003841061411757614117613f99565b9281526001600160a01b039190911660209091015290565b5f82601f83011261413e575f5ffd5b815161414c613dbd82613d6e565b8082825260208201915060208360051b86010192508583111561416d575f5ffd5b602085015b83811015613e09578051835260209283019201614172565b5f5f6040838503121561419b575f5ffd5b82516001600160401b038111156141b0575f5ffd5b8301601f810185136141c0575f5ffd5b80516141ce613dbd82613d6e565b8082825260208201915060208360051b8501019250878311156141ef575f5ffd5b6020840193505b8284101561421a57835161420981613996565b8252602093840193909101906141f6565b8095505050505060208301516001600160401b03811115614239575f5ffd5b6142458582860161412f565b9150509250929050565b805165ffffffffffff81168114613d9b575f5ffd5b5f610140828403128015614276575f5ffd5b5061427f613d1b565b61428883613d90565b81526142966020840161424f565b60208201526142a760408401613d90565b60408201526142b860608401613d90565b60608201526142c960808401613d90565b60808201526142da60a08401613d90565b60a08201526142eb60c08401613e20565b60c08201526142fc60e08401613e20565b60e082015261430e6101008401613e20565b6101008201526143216101208401613e20565b6101208201529392505050565b5f6020828403121561433e575f5ffd5b5051919050565b5f5f8335601e1984360301811261435a575f5ffd5b8301803591506001600160401b03821115614373575f5ffd5b6020019150600581901b3603821315613b88575f5ffd5b5f6020828403121561439a575f5ffd5b81516001600160401b038111156143af575f5ffd5b8201601f810184136143bf575f5ffd5b80516001600160401b038111156143d8576143d8613cde565b6143eb601f8201601f1916602001613d3e565b8181528560208385010111156143ff575f5ffd5b8160208401602083015e5f91810160200191909152949350505050565b604081525f83518060408401528060208601606085015e5f606082850101526060601f19601f8301168401019150506001600160401b03831660208301529392505050565b634e487b7160e01b5f52601260045260245ffd5b5f8261448f57634e487b7160e01b5f52601260045260245ffd5b500490565b8082018281125f8312801582168215821617156144b3576144b3613f5f565b505092915050565b5f600160ff1b82016144cf576144cf613f5f565b505f0390565b634e487b7160e01b5f52603160045260245ffd5b5f816144f7576144f7613f5f565b505f190190565b5f6020828403121561450e575f5ffd5b813561131c81613e1356fea164736f6c6343000825000a";
+  const _bytecode = "0x6102006040526001600255348015610015575f5ffd5b50604051614201380380614201833981016040819052610034916105ac565b60408201516001600160401b031660805261010082015160a0526020830151839083906100609061012a565b6001600160a01b031660c0525050604083015161007c9061012a565b6001600160a01b031660e05260808301516100969061012a565b6001600160a01b0316610100526101608301516100b29061012a565b6001600160a01b0316610120526101008301516100ce9061012a565b6001600160a01b03166101405260a08201516001600160401b03908116610160526101808083015163ffffffff9081169091526101c08084015182166101a052610100909301511690915260c090910151166101e05250610740565b5f6001600160a01b0382166101525760405163d92e233d60e01b815260040160405180910390fd5b5090565b60405161014081016001600160401b038111828210171561018557634e487b7160e01b5f52604160045260245ffd5b60405290565b60405161044081016001600160401b038111828210171561018557634e487b7160e01b5f52604160045260245ffd5b60405161024081016001600160401b038111828210171561018557634e487b7160e01b5f52604160045260245ffd5b80516001600160a01b03811681146101ff575f5ffd5b919050565b80516001600160401b03811681146101ff575f5ffd5b80516001600160e01b0319811681146101ff575f5ffd5b5f6101408284031215610242575f5ffd5b61024a610156565b905061025582610204565b815261026360208301610204565b602082015261027460408301610204565b604082015261028560608301610204565b606082015261029660808301610204565b60808201526102a760a08301610204565b60a08201526102b860c08301610204565b60c08201526102c960e0830161021a565b60e082015261010082810151908201526102e661012083016101e9565b61012082015292915050565b80516001600160801b03811681146101ff575f5ffd5b805163ffffffff811681146101ff575f5ffd5b5f610440828403121561032c575f5ffd5b61033461018b565b905061033f826102f2565b815261034d602083016102f2565b602082015261035e604083016102f2565b604082015261036f606083016102f2565b6060820152610380608083016102f2565b608082015261039160a083016102f2565b60a08201526103a260c083016102f2565b60c08201526103b360e083016102f2565b60e08201526103c56101008301610308565b6101008201526103d86101208301610308565b6101208201526103eb6101408301610308565b6101408201526103fe6101608301610308565b6101608201526104116101808301610308565b6101808201526104246101a08301610308565b6101a08201526104376101c08301610308565b6101c082015261044a6101e08301610308565b6101e082015261045d6102008301610308565b6102008201526104706102208301610308565b6102208201526104836102408301610308565b6102408201526104966102608301610308565b6102608201526104a96102808301610308565b6102808201526104bc6102a08301610308565b6102a08201526104cf6102c08301610308565b6102c08201526104e26102e08301610308565b6102e08201526104f56103008301610308565b6103008201526105086103208301610308565b61032082015261051b6103408301610308565b61034082015261052e6103608301610308565b6103608201526105416103808301610308565b6103808201526105546103a08301610308565b6103a08201526105676103c08301610308565b6103c082015261057a6103e08301610308565b6103e082015261058d6104008301610308565b6104008201526105a06104208301610308565b61042082015292915050565b5f5f5f8385036107c08112156105c0575f5ffd5b6102408112156105ce575f5ffd5b506105d76101ba565b6105e0856101e9565b81526105ee602086016101e9565b60208201526105ff604086016101e9565b6040820152610610606086016101e9565b6060820152610621608086016101e9565b608082015261063260a086016101e9565b60a082015261064360c086016101e9565b60c082015261065460e086016101e9565b60e082015261066661010086016101e9565b61010082015261067961012086016101e9565b61012082015261068c61014086016101e9565b61014082015261069f61016086016101e9565b6101608201526106b261018086016101e9565b6101808201526106c56101a086016101e9565b6101a08201526106d86101c086016101e9565b6101c08201526106eb6101e086016101e9565b6101e08201526106fe61020086016101e9565b61020082015261071161022086016101e9565b6102208201529250610727856102408601610231565b915061073785610380860161031b565b90509250925092565b60805160a05160c05160e05161010051610120516101405161016051610180516101a0516101c0516101e0516139ce6108335f395f6110ba01525f611f8b01525f81816110e0015261152801525f6114ba01525f611b3701525f8181610c6901528181610d9001528181611c600152611d2201525f81816109ab01528181610d110152610e6801525f81816102cc01528181610449015281816104fa01528181610ab301528181610fdd015281816111d60152818161160201526118f501525f8181610683015281816107ab015281816115d6015261173a01525f61137701525f61183801525f61186001526139ce5ff3fe60806040526004361061008f575f3560e01c80638354feb9116100575780638354feb914610245578063a5691acb14610258578063b2c72a641461027a578063b356a9fe1461028d578063b3eb69a2146102ac575f5ffd5b8063107b457b146100935780632f52bf69146101b65780633477ee2e146101e557806369e1ddef146102115780636fcde40714610226575b5f5ffd5b34801561009e575f5ffd5b5061014d6100ad366004613175565b6040805160a0810182525f808252602082018190529181018290526060810182905260808101919091525063ffffffff165f9081526020818152604091829020825160a081018452905465ffffffffffff81168252600160301b810464ffffffffff90811693830193909352600160581b8104831693820193909352600160801b83049091166060820152600160a81b90910460ff161515608082015290565b6040516101ad91905f60a08201905065ffffffffffff835116825264ffffffffff602084015116602083015264ffffffffff604084015116604083015264ffffffffff606084015116606083015260808301511515608083015292915050565b60405180910390f35b3480156101c1575f5ffd5b506101d56101d03660046131b8565b6102c0565b60405190151581526020016101ad565b3480156101f0575f5ffd5b506102046101ff3660046131fe565b6103fd565b6040516101ad9190613215565b61022461021f3660046132a4565b610681565b005b348015610231575f5ffd5b506101d56102403660046132e2565b61076d565b610224610253366004613322565b6107a9565b348015610263575f5ffd5b5061026c610a25565b6040519081526020016101ad565b6102246102883660046133c2565b610a96565b348015610298575f5ffd5b506102246102a7366004613414565b610edc565b3480156102b7575f5ffd5b50610224611193565b5f336001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016146103115760405163fa5cd00f60e01b81523360048201526024015b60405180910390fd5b63ffffffff84165f9081526020818152604091829020825160a081018452905465ffffffffffff81168252600160301b810464ffffffffff90811693830193909352600160581b8104831693820193909352600160801b83049091166060820152600160a81b90910460ff161515608082015282156103b05763ffffffff85165f908152602081905260409020805465ffffffffffff191690556103ef565b806080015180156103d45750806040015164ffffffffff16846001600160401b0316115b156103ef576103ef85825f015165ffffffffffff16866112cb565b6080015190505b9392505050565b6060816001600160401b0381111561041757610417613496565b604051908082528060200260200182016040528015610440578160200160208202803683370190505b5090505f5f5f5f7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663a657e5796040518163ffffffff1660e01b8152600401602060405180830381865afa1580156104a3573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906104c791906134aa565b6104cf611374565b60025492955090935091505b8281111580156104ea57508584105b15610677575f6001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016637450e2de836105406020826105318a60016134d5565b61053b91906134e8565b6113fa565b6040516001600160e01b031960e085901b168152600481019290925260248201526044015f60405180830381865afa15801561057e573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f191682016040526105a59190810190613554565b90505f5b8151811080156105b857508786105b15610662575f6105c882856134d5565b905060036105ee8484815181106105e1576105e1613607565b6020026020010151611409565b60078111156105ff576105ff6135f3565b14801561061357506106118186611423565b155b15610651578088886106248161361b565b99508151811061063657610636613607565b602002602001019063ffffffff16908163ffffffff16815250505b5061065b8161361b565b90506105a9565b5061067090506020826134d5565b90506104db565b5050508152919050565b7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663a4fd6f566040518163ffffffff1660e01b8152600401602060405180830381865afa1580156106dd573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190610701919061363e565b61071e576040516336478c6b60e01b815260040160405180910390fd5b5f5b818110156107605761075883838381811061073d5761073d613607565b90506020020160208101906107529190613175565b5f61157f565b600101610720565b506107696116b6565b5050565b63ffffffff82165f90815260208190526040812054600160801b900464ffffffffff16801580159061079f5750828110155b9150505b92915050565b7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663a4fd6f566040518163ffffffff1660e01b8152600401602060405180830381865afa158015610805573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190610829919061363e565b156108475760405163337601ff60e01b815260040160405180910390fd5b5f61085061172b565b90505f5f61085e8888611808565b9150915061086a611193565b5f610874866103fd565b90505f61088484838a8a8a6118a0565b90505f805b83518110801561089857505f87115b80156108a75750600154610400115b15610975576108f68482815181106108c1576108c1613607565b60200260200101518b8b848181106108db576108db613607565b90506020028101906108ed9190613659565b60200187611b06565b15610965576109548761053b86848151811061091457610914613607565b602002602001015186858151811061092e5761092e613607565b60200260200101516001600160401b0316633b9aca0061094e9190613678565b8b611c0a565b61095e90886134e8565b9650600191505b61096e8161361b565b9050610889565b50806109945760405163a716586d60e01b815260040160405180910390fd5b604051631487591760e31b81526001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169063a43ac8b8906109e390600590339060040161368f565b5f604051808303815f87803b1580156109fa575f5ffd5b505af1158015610a0c573d5f5f3e3d5ffd5b50505050610a186116b6565b5050505050505050505050565b5f5f610a2f611374565b90505f5b600154811015610a9157610a7d60018281548110610a5357610a53613607565b905f5260205f2090600891828204019190066004029054906101000a900463ffffffff1683611423565b610a8790846134d5565b9250600101610a33565b505090565b6040516353463ebf60e01b815263ffffffff831660048201525f907f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316906353463ebf9060240161012060405180830381865afa158015610b01573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190610b2591906136f5565b905060038160e001516007811115610b3f57610b3f6135f3565b141580610b5b57505f610b5984610b54611374565b611423565b115b15610b815760405163f3a1740360e01b815263ffffffff84166004820152602401610308565b805163ffffffff16610b966040840184613659565b610ba49060208101906137ac565b6001600160401b031614610bff578051610bc16040840184613659565b610bcf9060208101906137ac565b60405163483f68b560e11b815263ffffffff90921660048301526001600160401b03166024820152604401610308565b5f5f610c0a84611d95565b9092509050610c2985610c206040870187613659565b60200183611b06565b610c4e5760405163f3a1740360e01b815263ffffffff86166004820152602401610308565b60405163a5a804ad60e01b815263ffffffff861660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063a5a804ad906024016020604051808303815f875af1158015610cb7573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190610cdb919061363e565b15610d755760405163dd3e81e360e01b815263ffffffff861660048201526001600160401b0383166024820152604481018290527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063dd3e81e3906064015f604051808303815f87803b158015610d5a575f5ffd5b505af1158015610d6c573d5f5f3e3d5ffd5b50505050610e26565b60405163540cef3760e11b815263ffffffff861660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063a819de6e90602401602060405180830381865afa158015610ddd573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190610e01919061363e565b610e265760405163ec9b014160e01b815263ffffffff86166004820152602401610308565b610e2e611e1c565b50610e5185610e4a6001600160401b038516633b9aca00613678565b6001611f75565b604051631487591760e31b81526001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169063a43ac8b890610ea090600590339060040161368f565b5f604051808303815f87803b158015610eb7575f5ffd5b505af1158015610ec9573d5f5f3e3d5ffd5b50505050610ed56116b6565b5050505050565b5f5f610ee88585611808565b63ffffffff88165f9081526020818152604091829020825160a081018452905465ffffffffffff8116808352600160301b820464ffffffffff90811694840194909452600160581b8204841694830194909452600160801b81049092166060820152600160a81b90910460ff16151560808201529294509092501580610f785750604081015164ffffffffff1615155b80610f8e5750806020015164ffffffffff168211155b80610f9a575080608001515b15610fc0576040516316292b2560e31b815263ffffffff88166004820152602401610308565b6040516353463ebf60e01b815263ffffffff881660048201525f907f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316906353463ebf9060240161012060405180830381865afa15801561102b573d5f5f3e3d5ffd5b505050506040513d601f19601f8201168201806040525081019061104f91906136f5565b5163ffffffff1690508061106960408701602088016137ac565b6001600160401b0316146110b3578061108860408701602088016137ac565b60405163483f68b560e11b815260048101929092526001600160401b03166024820152604401610308565b6110de84867f0000000000000000000000000000000000000000000000000000000000000000612179565b7f000000000000000000000000000000000000000000000000000000000000000061110f60808701606088016137ac565b6001600160401b031661112291906134d5565b63ffffffff89165f9081526020819052604090819020805464ffffffffff93909316600160801b0264ffffffffff60801b199093169290921790915561118990899061117490606089019089016137ac565b6111846080890160608a016137ac565b6112cb565b5050505050505050565b6002548060015b6111a660206010613678565b6111b090846134d5565b8210156112bd57604051633a28716f60e11b815260048101839052602481018290525f907f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031690637450e2de906044015f60405180830381865afa158015611222573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f191682016040526112499190810190613554565b90505f5b82811080156112825750600461126e8383815181106105e1576105e1613607565b600781111561127f5761127f6135f3565b10155b15611297576112908161361b565b905061124d565b6112a181856134d5565b9350828110156112b25750506112bd565b50506020905061119a565b508181146107695760025550565b63ffffffff83165f81815260208190526040902080546fffffffffff0000000000ffffffffffff1916600160581b64ffffffffff85160265ffffffffffff19161765ffffffffffff85161790557ff4334095888f7972bf1b2009f7ba6d9cf1ae9a4f33cb69923388735d64ab71e36113506001600160401b038516633b9aca00613678565b604080519182526001600160401b03851660208301520160405180910390a2505050565b5f7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663900cf0cf6040518163ffffffff1660e01b8152600401602060405180830381865afa1580156113d1573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906113f591906134aa565b905090565b5f8282188284100282186103f6565b5f60f082901c60ff1660078111156107a3576107a36135f3565b63ffffffff82165f90815260208181526040808320815160a081018352905465ffffffffffff8116808352600160301b820464ffffffffff90811695840195909552600160581b8204851693830193909352600160801b81049093166060820152600160a81b90920460ff161515608083015282036114a5575f9150506107a3565b5f816040015164ffffffffff165f036114f4577f0000000000000000000000000000000000000000000000000000000000000000826020015164ffffffffff166114ef91906134d5565b611501565b816040015164ffffffffff165b90508160800151801561151e5750604082015164ffffffffff1615155b156115505761154d7f0000000000000000000000000000000000000000000000000000000000000000826134d5565b90505b8084111561155e575f611576565b81516115769065ffffffffffff16633b9aca00613678565b95945050505050565b5f6115886121d6565b9050804710156115b4576040516378279ed960e11b815260048101829052476024820152604401610308565b60405162375d2f60e81b815263ffffffff841660048201526001600160a01b037f000000000000000000000000000000000000000000000000000000000000000081169163205dc2729184917f00000000000000000000000000000000000000000000000000000000000000009091169063375d2f00906024015f60405180830381865afa158015611648573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f1916820160405261166f91908101906137c5565b856040518463ffffffff1660e01b815260040161168d929190613857565b5f604051808303818588803b1580156116a4575f5ffd5b505af1158015611189573d5f5f3e3d5ffd5b475f8190036116c25750565b6040515f90339083908381818185875af1925050503d805f8114611701576040519150601f19603f3d011682016040523d82523d5f602084013e611706565b606091505b50509050806107695760405163a843bf8b60e01b815260048101839052602401610308565b5f5f611735611e1c565b90505f7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663c75fc22f6040518163ffffffff1660e01b8152600401602060405180830381865afa158015611794573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906117b891906134aa565b90505f6117c5838361389c565b126117ed57604051632061a88360e11b81526004810182905260248101839052604401610308565b816117f7826138c3565b61180191906134e8565b9250505090565b611828604080516060810182525f80825260208201819052909182015290565b5f61185c8361183686612272565b7f00000000000000000000000000000000000000000000000000000000000000006122b7565b91507f000000000000000000000000000000000000000000000000000000000000000082602001516001600160401b031661189791906138f1565b90509250929050565b60605f85516001600160401b038111156118bc576118bc613496565b6040519080825280602002602001820160405280156118e5578160200160208202803683370190505b5090505f5b8651811015611aef577f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03166353463ebf88838151811061193457611934613607565b60200260200101516040518263ffffffff1660e01b8152600401611964919063ffffffff91909116815260200190565b61012060405180830381865afa158015611980573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906119a491906136f5565b5f015163ffffffff168282815181106119bf576119bf613607565b60200260200101906001600160401b031690816001600160401b0316815250508181815181106119f1576119f1613607565b60200260200101516001600160401b0316868683818110611a1457611a14613607565b9050602002810190611a269190613659565b611a349060208101906137ac565b6001600160401b031614611aba57818181518110611a5457611a54613607565b6020026020010151868683818110611a6e57611a6e613607565b9050602002810190611a809190613659565b611a8e9060208101906137ac565b60405163483f68b560e11b81526001600160401b03928316600482015291166024820152604401610308565b611ae788878784818110611ad057611ad0613607565b9050602002810190611ae29190613659565b612403565b6001016118ea565b50611afb878285612456565b979650505050505050565b5f6001600160401b03611b1f60e0850160c086016137ac565b6001600160401b031614611b3457505f6103f6565b817f0000000000000000000000000000000000000000000000000000000000000000611b6660c0860160a087016137ac565b6001600160401b0316611b7991906134d5565b1115611b8657505f6103f6565b63ffffffff84165f9081526020818152604091829020825160a081018452905465ffffffffffff8116825264ffffffffff600160301b82048116938301849052600160581b82048116948301859052600160801b820416606083015260ff600160a81b909104161515608082015291611bff91906125f4565b909211949350505050565b5f611c1982633b9aca00612603565b611c2790633b9aca00613678565b90505f611c3d6801bc16d674ec800000836134d5565b841080611cd1575060405163540cef3760e11b815263ffffffff861660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063a819de6e90602401602060405180830381865afa158015611cad573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190611cd1919061363e565b905080611cfd57611cf882611cf36801bc16d674ec80000061053b81896134e8565b6125f4565b611cff565b835b91508015611d8257604051631f34788560e01b815263ffffffff861660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031690631f347885906024015f604051808303815f87803b158015611d6b575f5ffd5b505af1158015611d7d573d5f5f3e3d5ffd5b505050505b611d8d858383611f75565b509392505050565b5f5f611db7604080516060810182525f80825260208201819052909182015290565b611dce8435611dc96020870187613910565b611808565b92509050611de381611ae26040870187613659565b611e1481611df46040870187613659565b611e029060208101906137ac565b611e0f6060880188613924565b612636565b925050915091565b5f5f611e26611374565b6001549091505b8015610a91575f611e7d6001611e4381856134e8565b81548110611e5357611e53613607565b905f5260205f2090600891828204019190066004029054906101000a900463ffffffff1684611423565b9050611e8981856134d5565b93508015611e975750611f65565b60018054611ea69082906134e8565b81548110611eb657611eb6613607565b5f918252602090912060088204015460079091166004026101000a900463ffffffff166001611ee581856134e8565b81548110611ef557611ef5613607565b905f5260205f2090600891828204019190066004026101000a81548163ffffffff021916908363ffffffff1602179055506001805480611f3757611f37613938565b5f8281526020902060085f1990920191820401805463ffffffff600460078516026101000a02191690559055505b611f6e8161394c565b9050611e2d565b5f611f7e611374565b90505f82611fb557611fb07f0000000000000000000000000000000000000000000000000000000000000000836134d5565b611fd9565b63ffffffff85165f90815260208190526040902054600160801b900464ffffffffff165b90506040518060a00160405280633b9aca0086611ff691906138f1565b65ffffffffffff908116825264ffffffffff8086166020808501919091525f60408086018290528784166060808801919091528a151560809788015263ffffffff808e168085528486528385208a518154978c01518c870151958d01519c909b01511515600160a81b0260ff60a81b199c8a16600160801b0264ffffffffff60801b19968b16600160581b029690961669ffffffffffffffffffff60581b199c909a16600160301b026affffffffffffffffffffff1990991691909a161796909617989098169590951717969096169390931790556001805480820182559252600882047fb10e2d527612073b26eecdfd717e6a320cf44b4afac2b0732d9fcbe2b7fa0cf601805460046007909416939093026101000a80850292021990921617905590517fc6ab973210c5f980f2cf8cf52ed8f2453b6e8ec0bd8a17c552f63c16b7d37a429061215590879087909182521515602082015260400190565b60405180910390a2610ed5858461075257612174633b9aca00876138f1565b61157f565b60408301515f906121ab90602361219360208701876137ac565b6001600160401b0316856001600160401b03166126bb565b90506121d0846121bd8560200161274a565b836121cb6080880188613961565b61279e565b50505050565b6040515f9081908190710961ef480eb55e80d19ad83579a64c0070029082818181855afa9150503d805f8114612227576040519150601f19603f3d011682016040523d82523d5f602084013e61222c565b606091505b509150915081158061224057508051602014155b1561225e57604051631a71704d60e01b815260040160405180910390fd5b8080602001905181019061180191906134aa565b5f5f5f612292720f3df6d732807ef1319fb7b8bb8522d0beac02856127cd565b91509150816103f657604051636f3b445760e11b815260048101859052602401610308565b6122d7604080516060810182525f80825260208201819052909182015290565b5f6122e1856127f8565b905083811461230d5760405163b8fdbaa360e01b81526004810185905260248101829052604401610308565b6060850135825261232160208601866137ac565b6001600160401b031660208301525f61233d60a0870187613961565b905090508060050361236b576040830160025b90816002811115612363576123636135f3565b9052506123ac565b8060060361237d57604083015f612350565b8060070361239057604083016001612350565b60405163b4fd2b3760e01b815260048101829052602401610308565b5f6123bc8460400151600161286c565b84519091506123d886836123d360a08c018c613961565b6128c8565b146123f95760405163b4fd2b3760e01b815260048101839052602401610308565b5050509392505050565b60408201515f9061243090600b61241d60208601866137ac565b6001600160401b0316600160281b6126bb565b90506124518361244284602001612960565b836121cb610120870187613961565b505050565b60605f61246284612a2e565b90505f612473866040015183612ac6565b8051909150806124838680613961565b9050146124b857806124958680613961565b6040516338b9751960e01b81526004810193909352602483015250604401610308565b825115612583575f604084600186516124d191906134e8565b815181106124e1576124e1613607565b6020026020010151901c90505f6124f787612c8e565b9050600160281b826001600160401b03161061253b576040516327ca4e0560e11b81526001600160401b0383166004820152600160281b6024820152604401610308565b806001600160401b0316826001600160401b031610612580576040516301bd146560e61b81526001600160401b03808416600483015282166024820152604401610308565b50505b5f6125a4836125928880613961565b61259f60208b018b613961565b612d03565b885190915081146125d557875160405163656d510160e01b8152600481019190915260248101829052604401610308565b6125e8846125e38880613961565b612ec0565b98975050505050505050565b5f8282188284110282186103f6565b5f815f03612615576126156012612fb5565b816001840381612627576126276138dd565b04600101831515029392505050565b6040805160018082528183019092525f918291906020808301908036833701905050905083815f8151811061266d5761266d613607565b60200260200101906001600160401b031690816001600160401b031681525050612698858285612456565b5f815181106126a9576126a9613607565b60200260200101519150509392505050565b5f5f6126c7868661286c565b6126d2906002613678565b905060028660028111156126e8576126e86135f3565b036126ff576126f78185612fc6565b915050612742565b828410612729576040516327ca4e0560e11b81526004810185905260248101849052604401610308565b836127348483613678565b61273e91906134d5565b9150505b949350505050565b5f8061277c61276461275f60208601866137ac565b613028565b61277761275f60408701602088016137ac565b6130a3565b90506103f68161277761279861275f60608801604089016137ac565b5f6130a3565b84516127ac858585856128c8565b14610ed55760405163b0168c6360e01b815260048101849052602401610308565b5f5f825f5260205f60205f875afa3d60201416915081156127ec57505f515b80151591509250929050565b5f8061280d61276461275f60208601866137ac565b90505f612822846040013585606001356130a3565b90505f6128336080860135826130a3565b905061157661284284846130a3565b612777837ff5a5fd42d16a20302798ef6ed309979b43003d2320d9f0e8ea9831a92759fb4b6130a3565b5f6002836002811115612881576128816135f3565b0361289857612891600283612fc6565b90506107a3565b815f8460028111156128ac576128ac6135f3565b146128b85760806128bb565b60405b60ff166103f691906134d5565b5f600184831c146128f657604051637b3271e960e11b81526004810185905260248101839052604401610308565b50836001835b6001861115612938576001861660051b838152813560208218525060205f60405f60025afa5f5160019790971c969350909116906020016128fc565b50806129575760405163832d990560e01b815260040160405180910390fd5b50949350505050565b5f80612971833560208501356130a3565b90505f6129b261298a61275f60608701604088016137ac565b61277761299d60808801606089016139a6565b6129a7575f6129aa565b60015b60ff16613028565b90505f6129de6129cb61275f60a08801608089016137ac565b61277761275f60c0890160a08a016137ac565b90505f612a0b6129f761275f60e0890160c08a016137ac565b61277761275f6101008a0160e08b016137ac565b9050612a24612a1a85856130a3565b61277784846130a3565b9695505050505050565b606081516001600160401b03811115612a4957612a49613496565b604051908082528060200260200182016040528015612a72578160200160208202803683370190505b5090505f8152815160051b60205b818111612abb57808185015160401b178184015b602081035182811015612aa75750612ab2565b8152601f1901612a94565b52602001612a80565b5060051c8152919050565b606081516001612ad691906134d5565b6001600160401b03811115612aed57612aed613496565b604051908082528060200260200182016040528015612b16578160200160208202803683370190505b5090505f612b2584600c61286c565b612b30906002613678565b90505f6002856002811115612b4757612b476135f3565b14612b6057612b5b6004600160281b6138f1565b612b63565b60015b90505f6002866002811115612b7a57612b7a6135f3565b14612b8e57612b898284613678565b612b99565b612b99836002613678565b855190915085855f1980865b8515612c1357602085019450845160401c838103612bc35750612c13565b9250600283901c828103612bd75750612c08565b8092505b818110612bfc578182890160031b0397508860021b98508882019150612bdb565b87016020949094019384525b600186039550612ba5565b505050600186810160208301529087900360051c018652508015612c8457604086828851612c4191906134e8565b81518110612c5157612c51613607565b6020026020010151901c6040516365469a1760e11b815260040161030891906001600160401b0391909116815260200190565b5050505092915050565b5f612c998280613961565b90505f03612cc3576040516338b9751960e01b8152600160048201525f6024820152604401610308565b6107a3612cd08380613961565b6001612cdc8680613961565b612ce79291506134e8565b818110612cf657612cf6613607565b905060200201355f6130e1565b5f5f5f612d74565b5f5b5080821881811083821016612d3d578282118015612d30578260011c9250612d37565b8360011c93505b50612d0d565b600181811c909117600281901c17600481901c17600881901c17601081901c17602081901c17604081901c17810191901b04919050565b8490506040515f8152885160051b89015b808a1015612e5a5760208a01995089516001828c1015612db057612dad60208d015183612d0b565b90505b8160051b91508a35602083165260208b019a505b600184510181811015612dd45750805b60051b601f175b80831115612e0a578535602080851618526020860195508260011c9250602080841660405f60025afa50612ddb565b818160051c03612e1a5750612e40565b5060208401515f526040840393508160011c9150602080831660405f60025afa50612dc4565b604084019350808452506020811651602084015250612d85565b5060209081015193503d14915084900360051c81612e8b5760405163832d990560e01b815260040160405180910390fd5b808414612eb557604051631a22a0df60e01b81526004810182905260248101859052604401610308565b505095945050505050565b606083516001600160401b03811115612edb57612edb613496565b604051908082528060200260200182016040528015612f04578160200160208202803683370190505b5090505f195f85515b80156123f95760208701965086518060401c6001600160401b0382169150848160021c1815612f46576020880197600282901c95503593505b836003821660061b60c0031c905066ff00ff00ff00ff811660081b66ff00ff00ff00ff8260081c1617905065ffff0000ffff811660101b65ffff0000ffff8260101c1617905063ffffffff811660201b63ffffffff8260201c1617905080828701525050600181039050612f0d565b634e487b715f52806020526024601cfd5b5f60015b80831061300757612fdb81846134e8565b9250612fe8600482613678565b9050612ff5846002613678565b6130009060016134d5565b9350612fca565b8281613014866002613678565b61301e9190613678565b61079f91906134d5565b5f60c06130928365ff000000ff00600882811b91821664ff000000ff9390911c92831617601090811b67ff000000ff0000009290921666ff000000ff0000939093169290921790911c17602081811b6bffffffffffffffff000000001691901c63ffffffff161790565b6001600160401b0316901b92915050565b5f5f835f528260205260205f60405f60025afa90505f519150806130da5760405163832d990560e01b815260040160405180910390fd5b5092915050565b5f6103f66130f0836040613678565b6130fb9060c06134e8565b84901c65ff000000ff00600882811b91821664ff000000ff9390911c92831617601090811b67ff000000ff0000009290921666ff000000ff0000939093169290921790911c17602081811b6bffffffffffffffff000000001691901c63ffffffff161790565b63ffffffff81168114613172575f5ffd5b50565b5f60208284031215613185575f5ffd5b81356103f681613161565b80356001600160401b03811681146131a6575f5ffd5b919050565b8015158114613172575f5ffd5b5f5f5f606084860312156131ca575f5ffd5b83356131d581613161565b92506131e360208501613190565b915060408401356131f3816131ab565b809150509250925092565b5f6020828403121561320e575f5ffd5b5035919050565b602080825282518282018190525f918401906040840190835b8181101561325257835163ffffffff1683526020938401939092019160010161322e565b509095945050505050565b5f5f83601f84011261326d575f5ffd5b5081356001600160401b03811115613283575f5ffd5b6020830191508360208260051b850101111561329d575f5ffd5b9250929050565b5f5f602083850312156132b5575f5ffd5b82356001600160401b038111156132ca575f5ffd5b6132d68582860161325d565b90969095509350505050565b5f5f604083850312156132f3575f5ffd5b82356132fe81613161565b946020939093013593505050565b5f60c0828403121561331c575f5ffd5b50919050565b5f5f5f5f5f60808688031215613336575f5ffd5b8535945060208601356001600160401b03811115613352575f5ffd5b61335e8882890161330c565b94505060408601356001600160401b03811115613379575f5ffd5b6133858882890161325d565b90945092505060608601356001600160401b038111156133a3575f5ffd5b8601604081890312156133b4575f5ffd5b809150509295509295909350565b5f5f604083850312156133d3575f5ffd5b82356133de81613161565b915060208301356001600160401b038111156133f8575f5ffd5b830160808186031215613409575f5ffd5b809150509250929050565b5f5f5f5f60808587031215613427575f5ffd5b843561343281613161565b93506020850135925060408501356001600160401b03811115613453575f5ffd5b61345f8782880161330c565b92505060608501356001600160401b0381111561347a575f5ffd5b850160a0818803121561348b575f5ffd5b939692955090935050565b634e487b7160e01b5f52604160045260245ffd5b5f602082840312156134ba575f5ffd5b5051919050565b634e487b7160e01b5f52601160045260245ffd5b808201808211156107a3576107a36134c1565b818103818111156107a3576107a36134c1565b60405161012081016001600160401b038111828210171561351e5761351e613496565b60405290565b604051601f8201601f191681016001600160401b038111828210171561354c5761354c613496565b604052919050565b5f60208284031215613564575f5ffd5b81516001600160401b03811115613579575f5ffd5b8201601f81018413613589575f5ffd5b80516001600160401b038111156135a2576135a2613496565b8060051b6135b260208201613524565b918252602081840181019290810190878411156135cd575f5ffd5b6020850194505b83851015611afb578451808352602095860195909350909101906135d4565b634e487b7160e01b5f52602160045260245ffd5b634e487b7160e01b5f52603260045260245ffd5b5f6001820161362c5761362c6134c1565b5060010190565b80516131a6816131ab565b5f6020828403121561364e575f5ffd5b81516103f6816131ab565b5f823561013e1983360301811261366e575f5ffd5b9190910192915050565b80820281158282048414176107a3576107a36134c1565b60408101600684106136af57634e487b7160e01b5f52602160045260245ffd5b9281526001600160a01b039190911660209091015290565b80516131a681613161565b805165ffffffffffff811681146131a6575f5ffd5b8051600881106131a6575f5ffd5b5f610120828403128015613707575f5ffd5b506137106134fb565b613719836136c7565b8152613727602084016136d2565b6020820152613738604084016136c7565b6040820152613749606084016136c7565b606082015261375a608084016136c7565b608082015261376b60a084016136c7565b60a082015261377c60c084016136c7565b60c082015261378d60e084016136e7565b60e082015261379f6101008401613633565b6101008201529392505050565b5f602082840312156137bc575f5ffd5b6103f682613190565b5f602082840312156137d5575f5ffd5b81516001600160401b038111156137ea575f5ffd5b8201601f810184136137fa575f5ffd5b80516001600160401b0381111561381357613813613496565b613826601f8201601f1916602001613524565b81815285602083850101111561383a575f5ffd5b8160208401602083015e5f91810160200191909152949350505050565b604081525f83518060408401528060208601606085015e5f606082850101526060601f19601f8301168401019150506001600160401b03831660208301529392505050565b8082018281125f8312801582168215821617156138bb576138bb6134c1565b505092915050565b5f600160ff1b82016138d7576138d76134c1565b505f0390565b634e487b7160e01b5f52601260045260245ffd5b5f8261390b57634e487b7160e01b5f52601260045260245ffd5b500490565b5f823560be1983360301811261366e575f5ffd5b5f8235603e1983360301811261366e575f5ffd5b634e487b7160e01b5f52603160045260245ffd5b5f8161395a5761395a6134c1565b505f190190565b5f5f8335601e19843603018112613976575f5ffd5b8301803591506001600160401b0382111561398f575f5ffd5b6020019150600581901b360382131561329d575f5ffd5b5f602082840312156139b6575f5ffd5b81356103f6816131ab56fea164736f6c6343000825000a";
 
   
       type PoolWithdrawalsConstructorParams = [signer?: Signer] | ConstructorParameters<typeof ContractFactory>;

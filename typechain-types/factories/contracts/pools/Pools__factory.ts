@@ -19,6 +19,11 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "address",
+            "name": "clock",
+            "type": "address"
+          },
+          {
+            "internalType": "address",
             "name": "stakingPool",
             "type": "address"
           },
@@ -54,12 +59,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "address",
-            "name": "keyGeneration",
-            "type": "address"
-          },
-          {
-            "internalType": "address",
-            "name": "rotations",
+            "name": "ceremonies",
             "type": "address"
           },
           {
@@ -183,7 +183,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint128",
-            "name": "maxIdle",
+            "name": "charge",
             "type": "uint128"
           },
           {
@@ -208,12 +208,52 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
+            "name": "term",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "deadline",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "ceremonyDeadline",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "seedDelay",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "showTime",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "proofAge",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "sweepTime",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
             "name": "joinAge",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "fillWait",
+            "name": "checkInLife",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "bondWait",
             "type": "uint32"
           },
           {
@@ -228,52 +268,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "payPeriod",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "rotationPeriod",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "seatTail",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "lostAfter",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "seedDelay",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "ceremonyDeadline",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "replaceWait",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "retryWait",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "cdtMinLock",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "windDownAfter",
+            "name": "requestAge",
             "type": "uint32"
           },
           {
@@ -283,12 +278,17 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "showTime",
+            "name": "windDownAfter",
             "type": "uint32"
           },
           {
             "internalType": "uint32",
-            "name": "holdPause",
+            "name": "unpaidAfter",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "cdtMinLock",
             "type": "uint32"
           },
           {
@@ -308,12 +308,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "maxIdleShare",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "meanSeats",
+            "name": "exitFee",
             "type": "uint32"
           },
           {
@@ -333,12 +328,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "sparePools",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "poolsPerSpare",
+            "name": "maxLeverage",
             "type": "uint32"
           },
           {
@@ -358,17 +348,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
   {
     "inputs": [
       {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "AlreadyProven",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
         "internalType": "uint256",
         "name": "gindex",
         "type": "uint256"
@@ -380,6 +359,22 @@ import type { NonPayableOverrides } from "../../../common.ts"
       }
     ],
     "name": "BadBranchLength",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "bytes32",
+        "name": "expected",
+        "type": "bytes32"
+      },
+      {
+        "internalType": "bytes32",
+        "name": "actual",
+        "type": "bytes32"
+      }
+    ],
+    "name": "BalancesNotProven",
     "type": "error"
   },
   {
@@ -401,17 +396,27 @@ import type { NonPayableOverrides } from "../../../common.ts"
   {
     "inputs": [
       {
-        "internalType": "uint256",
-        "name": "atMost",
-        "type": "uint256"
+        "internalType": "uint64",
+        "name": "index",
+        "type": "uint64"
+      },
+      {
+        "internalType": "uint64",
+        "name": "length",
+        "type": "uint64"
       }
     ],
-    "name": "EnoughSparePools",
+    "name": "BeyondRegistry",
     "type": "error"
   },
   {
     "inputs": [],
     "name": "HashFailed",
+    "type": "error"
+  },
+  {
+    "inputs": [],
+    "name": "HashToFieldFailed",
     "type": "error"
   },
   {
@@ -431,19 +436,8 @@ import type { NonPayableOverrides } from "../../../common.ts"
     "type": "error"
   },
   {
-    "inputs": [
-      {
-        "internalType": "bytes",
-        "name": "publicKey",
-        "type": "bytes"
-      },
-      {
-        "internalType": "PoolId",
-        "name": "by",
-        "type": "uint32"
-      }
-    ],
-    "name": "KeyTaken",
+    "inputs": [],
+    "name": "InvalidDepositSignature",
     "type": "error"
   },
   {
@@ -471,17 +465,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
   {
     "inputs": [
       {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "NotASparePool",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
         "internalType": "address",
         "name": "caller",
         "type": "address"
@@ -498,7 +481,67 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       }
     ],
+    "name": "NotDeposited",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "NotRequested",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
     "name": "NothingToReport",
+    "type": "error"
+  },
+  {
+    "inputs": [],
+    "name": "PointAtInfinity",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "address",
+        "name": "precompile",
+        "type": "address"
+      }
+    ],
+    "name": "PrecompileFailed",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "address",
+        "name": "precompile",
+        "type": "address"
+      }
+    ],
+    "name": "PrecompileMissing",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint64",
+        "name": "index",
+        "type": "uint64"
+      }
+    ],
+    "name": "RepeatedValidator",
     "type": "error"
   },
   {
@@ -515,17 +558,54 @@ import type { NonPayableOverrides } from "../../../common.ts"
   {
     "inputs": [
       {
-        "internalType": "uint64",
-        "name": "slot",
-        "type": "uint64"
+        "internalType": "uint8",
+        "name": "bits",
+        "type": "uint8"
       },
       {
         "internalType": "uint256",
-        "name": "timestamp",
+        "name": "value",
         "type": "uint256"
       }
     ],
-    "name": "SlotsTooShort",
+    "name": "SafeCastOverflowedUintDowncast",
+    "type": "error"
+  },
+  {
+    "inputs": [],
+    "name": "StaleDeposit",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "fromEpoch",
+        "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "currentEpoch",
+        "type": "uint256"
+      }
+    ],
+    "name": "TooEarly",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "lastEpoch",
+        "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "currentEpoch",
+        "type": "uint256"
+      }
+    ],
+    "name": "TooLate",
     "type": "error"
   },
   {
@@ -536,7 +616,23 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       }
     ],
-    "name": "UnknownPool",
+    "name": "WrongGroupKey",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "expected",
+        "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "actual",
+        "type": "uint256"
+      }
+    ],
+    "name": "WrongLeafCount",
     "type": "error"
   },
   {
@@ -558,14 +654,25 @@ import type { NonPayableOverrides } from "../../../common.ts"
   {
     "inputs": [
       {
-        "internalType": "bytes32",
-        "name": "expectedKeyRoot",
-        "type": "bytes32"
+        "internalType": "uint256",
+        "name": "expected",
+        "type": "uint256"
       },
       {
-        "internalType": "bytes32",
-        "name": "actualKeyRoot",
-        "type": "bytes32"
+        "internalType": "uint256",
+        "name": "actual",
+        "type": "uint256"
+      }
+    ],
+    "name": "WrongSiblingCount",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
       }
     ],
     "name": "WrongValidator",
@@ -584,28 +691,40 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "internalType": "PoolId",
         "name": "poolId",
         "type": "uint32"
-      }
-    ],
-    "name": "PoolClosed",
-    "type": "event"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
       },
       {
         "indexed": false,
         "internalType": "bytes",
         "name": "publicKey",
         "type": "bytes"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "tweak",
+        "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "amount",
+        "type": "uint256"
       }
     ],
-    "name": "PoolCreated",
+    "name": "PoolDeposited",
+    "type": "event"
+  },
+  {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "PoolLapsed",
     "type": "event"
   },
   {
@@ -619,18 +738,24 @@ import type { NonPayableOverrides } from "../../../common.ts"
       },
       {
         "indexed": false,
-        "internalType": "bool",
-        "name": "isSlashed",
-        "type": "bool"
+        "internalType": "enum PoolStage",
+        "name": "stage",
+        "type": "uint8"
       },
       {
         "indexed": false,
         "internalType": "uint256",
-        "name": "exitEpoch",
+        "name": "validatorIndex",
         "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "bool",
+        "name": "isSlashed",
+        "type": "bool"
       }
     ],
-    "name": "PoolEnding",
+    "name": "PoolReported",
     "type": "event"
   },
   {
@@ -649,247 +774,109 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint256"
       }
     ],
-    "name": "PoolFilled",
+    "name": "PoolRequested",
     "type": "event"
   },
   {
-    "anonymous": false,
     "inputs": [
       {
-        "indexed": true,
         "internalType": "PoolId",
         "name": "poolId",
         "type": "uint32"
       },
       {
-        "indexed": false,
-        "internalType": "bytes32",
-        "name": "withdrawalCredentials",
-        "type": "bytes32"
-      }
-    ],
-    "name": "PoolFrontRun",
-    "type": "event"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
+        "components": [
+          {
+            "internalType": "bytes32",
+            "name": "xHi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "xLo",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yHi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yLo",
+            "type": "bytes32"
+          }
+        ],
+        "internalType": "struct G1Point",
+        "name": "groupKey",
+        "type": "tuple"
       },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "validatorIndex",
-        "type": "uint256"
-      }
-    ],
-    "name": "PoolProven",
-    "type": "event"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "close",
-    "outputs": [
       {
         "internalType": "uint256",
-        "name": "serial",
+        "name": "parentNumber",
         "type": "uint256"
-      }
-    ],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
       },
       {
-        "internalType": "bytes",
-        "name": "key",
-        "type": "bytes"
+        "internalType": "uint64",
+        "name": "depositCount",
+        "type": "uint64"
       },
       {
-        "internalType": "bytes",
+        "components": [
+          {
+            "internalType": "bytes32",
+            "name": "xc0Hi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "xc0Lo",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "xc1Hi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "xc1Lo",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yc0Hi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yc0Lo",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yc1Hi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yc1Lo",
+            "type": "bytes32"
+          }
+        ],
+        "internalType": "struct G2Point",
         "name": "signature",
-        "type": "bytes"
-      }
-    ],
-    "name": "create",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      },
-      {
-        "components": [
-          {
-            "components": [
-              {
-                "internalType": "uint64",
-                "name": "slot",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "uint64",
-            "name": "index",
-            "type": "uint64"
-          },
-          {
-            "components": [
-              {
-                "internalType": "bytes32",
-                "name": "pubkeyRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "withdrawalCredentials",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "uint64",
-                "name": "effectiveBalance",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bool",
-                "name": "slashed",
-                "type": "bool"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEligibilityEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "exitEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "withdrawableEpoch",
-                "type": "uint64"
-              }
-            ],
-            "internalType": "struct Validator",
-            "name": "validator",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "branch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct ValidatorProof",
-        "name": "record",
         "type": "tuple"
       }
     ],
-    "name": "fill",
+    "name": "deposit",
     "outputs": [],
     "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "first",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "count",
-        "type": "uint256"
-      }
-    ],
-    "name": "filledPools",
-    "outputs": [
-      {
-        "internalType": "PoolId[]",
-        "name": "poolIds",
-        "type": "uint32[]"
-      },
-      {
-        "internalType": "PackedPool[]",
-        "name": "filled",
-        "type": "uint256[]"
-      }
-    ],
-    "stateMutability": "view",
     "type": "function"
   },
   {
     "inputs": [],
-    "name": "firstFilledEpoch",
+    "name": "firstDepositAt",
     "outputs": [
       {
         "internalType": "uint256",
@@ -898,24 +885,60 @@ import type { NonPayableOverrides } from "../../../common.ts"
       }
     ],
     "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "keys",
+    "outputs": [
+      {
+        "components": [
+          {
+            "internalType": "bytes",
+            "name": "groupKey",
+            "type": "bytes"
+          },
+          {
+            "internalType": "uint256",
+            "name": "tweak",
+            "type": "uint256"
+          },
+          {
+            "internalType": "bytes",
+            "name": "publicKey",
+            "type": "bytes"
+          }
+        ],
+        "internalType": "struct IPools.Keys",
+        "name": "found",
+        "type": "tuple"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "lapse",
+    "outputs": [],
+    "stateMutability": "nonpayable",
     "type": "function"
   },
   {
     "inputs": [],
     "name": "lastPoolId",
-    "outputs": [
-      {
-        "internalType": "uint256",
-        "name": "",
-        "type": "uint256"
-      }
-    ],
-    "stateMutability": "view",
-    "type": "function"
-  },
-  {
-    "inputs": [],
-    "name": "maxWaitingPools",
     "outputs": [
       {
         "internalType": "uint256",
@@ -947,25 +970,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       }
     ],
-    "name": "penaltyEpoch",
-    "outputs": [
-      {
-        "internalType": "uint256",
-        "name": "",
-        "type": "uint256"
-      }
-    ],
-    "stateMutability": "view",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
     "name": "pool",
     "outputs": [
       {
@@ -982,17 +986,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "created",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "filled",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "arrived",
+            "name": "deposited",
             "type": "uint32"
           },
           {
@@ -1001,19 +995,24 @@ import type { NonPayableOverrides } from "../../../common.ts"
             "type": "uint32"
           },
           {
-            "internalType": "bool",
-            "name": "isProven",
-            "type": "bool"
+            "internalType": "uint32",
+            "name": "depositBlock",
+            "type": "uint32"
           },
           {
-            "internalType": "bool",
-            "name": "isEnding",
-            "type": "bool"
+            "internalType": "uint32",
+            "name": "penaltyEpoch",
+            "type": "uint32"
           },
           {
-            "internalType": "bool",
-            "name": "isSlashed",
-            "type": "bool"
+            "internalType": "uint32",
+            "name": "requested",
+            "type": "uint32"
+          },
+          {
+            "internalType": "enum PoolStage",
+            "name": "stage",
+            "type": "uint8"
           },
           {
             "internalType": "bool",
@@ -1059,132 +1058,6 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "internalType": "PoolId",
         "name": "poolId",
         "type": "uint32"
-      },
-      {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      },
-      {
-        "components": [
-          {
-            "components": [
-              {
-                "internalType": "uint64",
-                "name": "slot",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "uint64",
-            "name": "index",
-            "type": "uint64"
-          },
-          {
-            "components": [
-              {
-                "internalType": "bytes32",
-                "name": "pubkeyRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "withdrawalCredentials",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "uint64",
-                "name": "effectiveBalance",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bool",
-                "name": "slashed",
-                "type": "bool"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEligibilityEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "exitEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "withdrawableEpoch",
-                "type": "uint64"
-              }
-            ],
-            "internalType": "struct Validator",
-            "name": "validator",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "branch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct ValidatorProof",
-        "name": "record",
-        "type": "tuple"
-      }
-    ],
-    "name": "prove",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
       }
     ],
     "name": "publicKey",
@@ -1206,116 +1079,140 @@ import type { NonPayableOverrides } from "../../../common.ts"
         "type": "uint32"
       },
       {
-        "internalType": "uint256",
-        "name": "timestamp",
-        "type": "uint256"
-      },
-      {
         "components": [
           {
-            "components": [
-              {
-                "internalType": "uint64",
-                "name": "slot",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "proposerIndex",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "parentRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "stateRoot",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "bodyRoot",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct BeaconHeader",
-            "name": "header",
-            "type": "tuple"
-          },
-          {
-            "internalType": "bytes32[]",
-            "name": "genesisBranch",
-            "type": "bytes32[]"
-          }
-        ],
-        "internalType": "struct StateProof",
-        "name": "state",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "uint64",
-            "name": "index",
-            "type": "uint64"
+            "internalType": "uint256",
+            "name": "timestamp",
+            "type": "uint256"
           },
           {
             "components": [
               {
-                "internalType": "bytes32",
-                "name": "pubkeyRoot",
-                "type": "bytes32"
+                "components": [
+                  {
+                    "internalType": "uint64",
+                    "name": "slot",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "proposerIndex",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "parentRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "stateRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "bodyRoot",
+                    "type": "bytes32"
+                  }
+                ],
+                "internalType": "struct BeaconHeader",
+                "name": "header",
+                "type": "tuple"
               },
               {
-                "internalType": "bytes32",
-                "name": "withdrawalCredentials",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "uint64",
-                "name": "effectiveBalance",
-                "type": "uint64"
-              },
-              {
-                "internalType": "bool",
-                "name": "slashed",
-                "type": "bool"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEligibilityEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "activationEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "exitEpoch",
-                "type": "uint64"
-              },
-              {
-                "internalType": "uint64",
-                "name": "withdrawableEpoch",
-                "type": "uint64"
+                "internalType": "bytes32[]",
+                "name": "genesisBranch",
+                "type": "bytes32[]"
               }
             ],
-            "internalType": "struct Validator",
-            "name": "validator",
+            "internalType": "struct StateProof",
+            "name": "state",
             "type": "tuple"
           },
           {
-            "internalType": "bytes32[]",
-            "name": "branch",
-            "type": "bytes32[]"
+            "components": [
+              {
+                "internalType": "uint64",
+                "name": "index",
+                "type": "uint64"
+              },
+              {
+                "components": [
+                  {
+                    "internalType": "bytes32",
+                    "name": "pubkeyRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "withdrawalCredentials",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "effectiveBalance",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bool",
+                    "name": "slashed",
+                    "type": "bool"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "activationEligibilityEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "activationEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "exitEpoch",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "withdrawableEpoch",
+                    "type": "uint64"
+                  }
+                ],
+                "internalType": "struct Validator",
+                "name": "validator",
+                "type": "tuple"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "branch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct ValidatorProof",
+            "name": "record",
+            "type": "tuple"
+          },
+          {
+            "components": [
+              {
+                "internalType": "bytes32[]",
+                "name": "leaves",
+                "type": "bytes32[]"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "siblings",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct BalancesProof",
+            "name": "balance",
+            "type": "tuple"
           }
         ],
-        "internalType": "struct ValidatorProof",
-        "name": "record",
+        "internalType": "struct PoolProof",
+        "name": "proof",
         "type": "tuple"
       }
     ],
@@ -1325,39 +1222,39 @@ import type { NonPayableOverrides } from "../../../common.ts"
     "type": "function"
   },
   {
-    "inputs": [
+    "inputs": [],
+    "name": "requestPool",
+    "outputs": [
       {
-        "internalType": "PoolId[]",
-        "name": "poolIds",
-        "type": "uint32[]"
-      },
-      {
-        "internalType": "uint256",
-        "name": "serial",
-        "type": "uint256"
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
       }
     ],
-    "name": "setArrived",
-    "outputs": [],
     "stateMutability": "nonpayable",
     "type": "function"
   },
   {
-    "inputs": [],
-    "name": "waitingPools",
-    "outputs": [
+    "inputs": [
       {
-        "internalType": "uint256",
-        "name": "",
-        "type": "uint256"
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "internalType": "bytes",
+        "name": "groupKey",
+        "type": "bytes"
       }
     ],
-    "stateMutability": "view",
+    "name": "setGroupKey",
+    "outputs": [],
+    "stateMutability": "nonpayable",
     "type": "function"
   }
 ] as const;
 
-  const _bytecode = "0x6102a0604052348015610010575f5ffd5b5060405161434238038061434283398101604081905261002f9161062e565b81516001600160401b03908116608052602083018051821660a052604084018051831660c0525190518492839261006a9290821691166107c2565b60e05250610100908101519052602083015161008590610186565b6001600160a01b03166101205260a08301516100a090610186565b6001600160a01b03166101405260c08301516100bb90610186565b6001600160a01b03166101605260e08301516100d690610186565b6001600160a01b0316610180526101608301516100f290610186565b6001600160a01b03166101a052608083015161010d90610186565b6001600160a01b03166101c05261010083015161012990610186565b6001600160a01b03166101e05280516001600160801b03908116610200526040820151166102205261042081015163ffffffff90811661024052610440909101511661026052608001516001600160401b031661028052506107eb565b5f6001600160a01b0382166101ae5760405163d92e233d60e01b815260040160405180910390fd5b5090565b60405161014081016001600160401b03811182821017156101e157634e487b7160e01b5f52604160045260245ffd5b60405290565b60405161048081016001600160401b03811182821017156101e157634e487b7160e01b5f52604160045260245ffd5b60405161024081016001600160401b03811182821017156101e157634e487b7160e01b5f52604160045260245ffd5b80516001600160a01b038116811461025b575f5ffd5b919050565b80516001600160401b038116811461025b575f5ffd5b80516001600160e01b03198116811461025b575f5ffd5b5f610140828403121561029e575f5ffd5b6102a66101b2565b90506102b182610260565b81526102bf60208301610260565b60208201526102d060408301610260565b60408201526102e160608301610260565b60608201526102f260808301610260565b608082015261030360a08301610260565b60a082015261031460c08301610260565b60c082015261032560e08301610276565b60e082015261010082810151908201526103426101208301610245565b61012082015292915050565b80516001600160801b038116811461025b575f5ffd5b805163ffffffff8116811461025b575f5ffd5b5f6104808284031215610388575f5ffd5b6103906101e7565b905061039b8261034e565b81526103a96020830161034e565b60208201526103ba6040830161034e565b60408201526103cb6060830161034e565b60608201526103dc6080830161034e565b60808201526103ed60a0830161034e565b60a08201526103fe60c0830161034e565b60c082015261040f60e0830161034e565b60e08201526104216101008301610364565b6101008201526104346101208301610364565b6101208201526104476101408301610364565b61014082015261045a6101608301610364565b61016082015261046d6101808301610364565b6101808201526104806101a08301610364565b6101a08201526104936101c08301610364565b6101c08201526104a66101e08301610364565b6101e08201526104b96102008301610364565b6102008201526104cc6102208301610364565b6102208201526104df6102408301610364565b6102408201526104f26102608301610364565b6102608201526105056102808301610364565b6102808201526105186102a08301610364565b6102a082015261052b6102c08301610364565b6102c082015261053e6102e08301610364565b6102e08201526105516103008301610364565b6103008201526105646103208301610364565b6103208201526105776103408301610364565b61034082015261058a6103608301610364565b61036082015261059d6103808301610364565b6103808201526105b06103a08301610364565b6103a08201526105c36103c08301610364565b6103c08201526105d66103e08301610364565b6103e08201526105e96104008301610364565b6104008201526105fc6104208301610364565b61042082015261060f6104408301610364565b6104408201526106226104608301610364565b61046082015292915050565b5f5f5f838503610800811215610642575f5ffd5b610240811215610650575f5ffd5b50610659610216565b61066285610245565b815261067060208601610245565b602082015261068160408601610245565b604082015261069260608601610245565b60608201526106a360808601610245565b60808201526106b460a08601610245565b60a08201526106c560c08601610245565b60c08201526106d660e08601610245565b60e08201526106e86101008601610245565b6101008201526106fb6101208601610245565b61012082015261070e6101408601610245565b6101408201526107216101608601610245565b6101608201526107346101808601610245565b6101808201526107476101a08601610245565b6101a082015261075a6101c08601610245565b6101c082015261076d6101e08601610245565b6101e08201526107806102008601610245565b6102008201526107936102208601610245565b61022082015292506107a985610240860161028d565b91506107b9856103808601610377565b90509250925092565b80820281158282048414176107e557634e487b7160e01b5f52601160045260245ffd5b92915050565b60805160a05160c05160e05161010051610120516101405161016051610180516101a0516101c0516101e0516102005161022051610240516102605161028051613a396109095f395f6120c601525f61084201525f61087a01525f6122a201525f61113101525f61042e01525f81816103a0015281816109690152611af501525f8181610a290152818161126f015261283e01525f81816110ad015281816119cb01528181612230015261278801525f8181611a6c015261220601525f8181611dd201528181611e96015261271001525f81816107c601528181610fbf015281816110720152818161162201526118b901525f61297001525f612aac01525f612c9d01525f61299901525f81816129d60152612ad00152613a395ff3fe608060405234801561000f575f5ffd5b50600436106100fb575f3560e01c80635c99724011610093578063a657e57911610063578063a657e5791461034b578063d6a459561461035f578063d91c932114610376578063f62b7f681461038a575f5ffd5b80635c997240146102e45780637450e2de1461030557806393bbdad714610325578063a318fad814610338575f5ffd5b80633fe091c4116100ce5780633fe091c4146101575780634560d53f1461018f57806353463ebf146101a257806354d3f9a2146102d1575f5ffd5b806308ae6377146100ff5780630a58d8ff1461011a5780630cb971291461012f578063375d2f0014610137575b5f5ffd5b61010761039d565b6040519081526020015b60405180910390f35b61012d61012836600461315f565b61042c565b005b610107610839565b61014a6101453660046131df565b6108a3565b6040516101119190613228565b6101076101653660046131df565b63ffffffff165f90815260026020526040902060010154600160801b90046001600160401b031690565b61012d61019d36600461323a565b610967565b6102c46101b03660046131df565b60408051610140810182525f80825260208201819052918101829052606081018290526080810182905260a0810182905260c0810182905260e0810182905261010081018290526101208101919091525063ffffffff9081165f908152600160209081526040918290208251610140810184529054808516825265ffffffffffff600160201b82041692820192909252600160501b8204841692810192909252600160701b810483166060830152600160901b810483166080830152600160b01b810490921660a082015260ff600160d01b83048116151560c0830152600160d81b83048116151560e0830152600160e01b830481161515610100830152600160e81b909204909116151561012082015290565b60405161011191906132ad565b61012d6102df366004613389565b610afb565b6102f76102f2366004613410565b6112dd565b60405161011192919061346a565b610318610313366004613410565b611481565b60405161011191906134bd565b61012d610333366004613389565b611514565b6101076103463660046131df565b611af2565b5f54600160201b900463ffffffff16610107565b5f54600160a01b90046001600160401b0316610107565b5f54600160401b900463ffffffff16610107565b61012d610398366004613389565b611c1b565b5f7f0000000000000000000000000000000000000000000000000000000000000000336001600160a01b038216146103ef5760405163fa5cd00f60e01b81523360048201526024015b60405180910390fd5b5f805481906104039063ffffffff166134e3565b91906101000a81548163ffffffff021916908363ffffffff160217905563ffffffff1691505090565b7f0000000000000000000000000000000000000000000000000000000000000000336001600160a01b038216146104785760405163fa5cd00f60e01b81523360048201526024016103e6565b5f610481610839565b5f54909150600160401b900463ffffffff1681116104b557604051639bbe5a8d60e01b8152600481018290526024016103e6565b5f60035f88886040516104c9929190613507565b604080519182900390912082526020820192909252015f205463ffffffff169050801561050f57868682604051630229070960e11b81526004016103e69392919061353e565b8760035f8989604051610523929190613507565b60408051918290039091208252602080830193909352015f908120805463ffffffff191663ffffffff949094169390931790925561056291888a613567565b61056b9161358e565b610578876020818b613567565b610581916135ab565b63ffffffff8a81165f8181526002602090815260408083206001810180546001600160801b031916608098891c17905596909655855160c08101875291548085168352600160201b81048516918301829052600160401b8104851696830196909652600160601b860484166060830152600160801b860490931693810193909352600160a01b9093046001600160401b031660a08301529091111561062d5763ffffffff891660208201525b8051819061063a906134e3565b63ffffffff908116918290528a165f90815260016020526040908190208054600160501b9093026dffffffffffffffffffff000000001990931692909217673b9aca00000000001790915581018051610692906134e3565b63ffffffff1690526080810180516106a9906134e3565b63ffffffff90811690915281515f805460208501516040808701516060880151608089015160a08a01516001600160401b0316600160a01b0267ffffffffffffffff60a01b19918a16600160801b02919091166bffffffffffffffffffffffff60801b19928a16600160601b0263ffffffff60601b19948b16600160401b02949094166fffffffffffffffff000000000000000019968b16600160201b0267ffffffffffffffff19909816998b169990991796909617949094169690961717949094169190911717905551908a16907fa2a3fa9680e0f1a43041e0ab0d4d41fa347aae2e50c395e3a9bc03609458d2b8906107a7908b908b906135e1565b60405180910390a26040516374ed40ef60e11b81526001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169063e9da81de90610801908b908b908b908b906004016135f4565b5f604051808303815f87803b158015610818575f5ffd5b505af115801561082a573d5f5f3e3d5ffd5b50505050505050505050505050565b5f8054610874907f000000000000000000000000000000000000000000000000000000000000000090600160801b900463ffffffff16613625565b61089e907f0000000000000000000000000000000000000000000000000000000000000000613644565b905090565b63ffffffff81165f9081526002602090815260408083208151606080820184528254808352600190930154608081901b6001600160801b03191695830195909552600160801b9094046001600160401b03169281019290925291929091900361092757604051630caeccf960e11b815263ffffffff841660048201526024016103e6565b80516020808301516040516109509392019182526001600160801b031916602082015260300190565b604051602081830303815290604052915050919050565b7f0000000000000000000000000000000000000000000000000000000000000000336001600160a01b038216146109b35760405163fa5cd00f60e01b81523360048201526024016103e6565b5f5b83811015610af4575f60015f8787858181106109d3576109d3613657565b90506020020160208101906109e891906131df565b63ffffffff908116825260208201929092526040015f208054909250600160901b900416158015610a2257508054600160d81b900460ff16155b15610ad0577f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663b63e0cd8878785818110610a6857610a68613657565b9050602002016020810190610a7d91906131df565b6040516001600160e01b031960e084901b16815263ffffffff9190911660048201526024015f604051808303815f87803b158015610ab9575f5ffd5b505af1158015610acb573d5f5f3e3d5ffd5b505050505b805463ffffffff60901b1916600160901b63ffffffff8616021790556001016109b5565b5050505050565b63ffffffff8085165f908152600160209081526040918290208251610140810184529054808516825265ffffffffffff600160201b82041692820192909252600160501b8204841692810192909252600160701b810483166060830152600160901b810483166080830152600160b01b810490921660a082015260ff600160d01b83048116151560c0830152600160d81b83048116151560e0830152600160e01b830481161515610100830152600160e81b9092049091161515610120820152610bc885828686866122e5565b8060c001511580610be25750606081015163ffffffff1615155b80610bf6575060a081015163ffffffff1615155b15610c1c57604051634e9b159f60e01b815263ffffffff861660048201526024016103e6565b6040805160c0810182525f5463ffffffff808216808452600160201b830482166020850152600160401b8304821694840194909452600160601b820481166060840152600160801b8204166080830152600160a01b90046001600160401b031660a0820152908190610c8d906134e3565b63ffffffff16908190526060830152604081018051610cab9061366b565b63ffffffff169052606081018051610cc29061366b565b63ffffffff16905260a08101516001600160401b03165f03610cf557610ce661237d565b6001600160401b031660a08201525b80825f5f60015f8b63ffffffff1663ffffffff1681526020019081526020015f205f849190505f820151815f015f6101000a81548163ffffffff021916908363ffffffff1602179055506020820151815f0160046101000a81548165ffffffffffff021916908365ffffffffffff1602179055506040820151815f01600a6101000a81548163ffffffff021916908363ffffffff1602179055506060820151815f01600e6101000a81548163ffffffff021916908363ffffffff1602179055506080820151815f0160126101000a81548163ffffffff021916908363ffffffff16021790555060a0820151815f0160166101000a81548163ffffffff021916908363ffffffff16021790555060c0820151815f01601a6101000a81548160ff02191690831515021790555060e0820151815f01601b6101000a81548160ff021916908315150217905550610100820151815f01601c6101000a81548160ff021916908315150217905550610120820151815f01601d6101000a81548160ff0219169083151502179055505050839190505f820151815f015f6101000a81548163ffffffff021916908363ffffffff1602179055506020820151815f0160046101000a81548163ffffffff021916908363ffffffff1602179055506040820151815f0160086101000a81548163ffffffff021916908363ffffffff1602179055506060820151815f01600c6101000a81548163ffffffff021916908363ffffffff1602179055506080820151815f0160106101000a81548163ffffffff021916908363ffffffff16021790555060a0820151815f0160146101000a8154816001600160401b0302191690836001600160401b0316021790555050505050600486908060018154018082558091505060019003905f5260205f2090600891828204019190066004029091909190916101000a81548163ffffffff021916908363ffffffff1602179055507f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663683f2f5f82606001516040518263ffffffff1660e01b8152600401611019919063ffffffff91909116815260200190565b5f604051808303815f87803b158015611030575f5ffd5b505af1158015611042573d5f5f3e3d5ffd5b505f92506001600160401b039150611062905060c0860160a0870161369d565b6001600160401b031603611218577f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663e27c550a6110a8896108a3565b6127107f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316636b81562d6040518163ffffffff1660e01b8152600401602060405180830381865afa158015611107573d5f5f3e3d5ffd5b505050506040513d601f19601f8201168201806040525081019061112b91906136b8565b611155907f00000000000000000000000000000000000000000000000000000000000000006136cf565b61115f9190613625565b6040518363ffffffff1660e01b815260040161117c9291906136e6565b6020604051808303815f875af1158015611198573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906111bc91906136b8565b90506111cc633b9aca0082613625565b83602001516111db9190613707565b63ffffffff88165f908152600160205260409020805465ffffffffffff92909216600160201b0269ffffffffffff00000000199092169190911790555b8663ffffffff167f7738dcc678ea194e234df1f077a02db23adf2acc1b224af8be7e88a5da2f1bda8260405161125091815260200190565b60405180910390a2604051631487591760e31b81526001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169063a43ac8b8906112a7906001903390600401613739565b5f604051808303815f87803b1580156112be575f5ffd5b505af11580156112d0573d5f5f3e3d5ffd5b5050505050505050505050565b60045460609081905f816112f18688613644565b106112fc5781611306565b6113068587613644565b9050858111611315575f61131f565b61131f8682613765565b6001600160401b0381111561133657611336613778565b60405190808252806020026020018201604052801561135f578160200160208202803683370190505b50935083516001600160401b0381111561137b5761137b613778565b6040519080825280602002602001820160405280156113a4578160200160208202803683370190505b5092505f5b84518110156114775760046113be8289613644565b815481106113ce576113ce613657565b905f5260205f2090600891828204019190066004029054906101000a900463ffffffff1685828151811061140457611404613657565b602002602001019063ffffffff16908163ffffffff168152505061145285828151811061143357611433613657565b602002602001015163ffffffff165f9081526001602052604090205490565b84828151811061146457611464613657565b60209081029190910101526001016113a9565b5050509250929050565b6060816001600160401b0381111561149b5761149b613778565b6040519080825280602002602001820160405280156114c4578160200160208202803683370190505b5090505f5b8281101561150d5763ffffffff848201165f908152600160205260409020548282815181106114fa576114fa613657565b60209081029190910101526001016114c9565b5092915050565b63ffffffff8085165f908152600160209081526040918290208251610140810184529054808516825265ffffffffffff600160201b82041692820192909252600160501b8204841692810192909252600160701b810483166060830152600160901b810483166080830152600160b01b810490921660a082015260ff600160d01b83048116151560c0830152600160d81b83048116151560e0830152600160e01b830481161515610100830152600160e81b90920490911615156101208201526115e185828686866122e5565b8060c00151806115fa575060a081015163ffffffff1615155b15611620576040516379628cfb60e11b815263ffffffff861660048201526024016103e6565b7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316634cd79e0a6040518163ffffffff1660e01b8152600401602060405180830381865afa15801561167c573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906116a091906136b8565b60408301350361196f5760016116b9602084018461369d565b8260c001835f018263ffffffff1663ffffffff16815250821515151581525050508060015f8763ffffffff1663ffffffff1681526020019081526020015f205f820151815f015f6101000a81548163ffffffff021916908363ffffffff1602179055506020820151815f0160046101000a81548165ffffffffffff021916908365ffffffffffff1602179055506040820151815f01600a6101000a81548163ffffffff021916908363ffffffff1602179055506060820151815f01600e6101000a81548163ffffffff021916908363ffffffff1602179055506080820151815f0160126101000a81548163ffffffff021916908363ffffffff16021790555060a0820151815f0160166101000a81548163ffffffff021916908363ffffffff16021790555060c0820151815f01601a6101000a81548160ff02191690831515021790555060e0820151815f01601b6101000a81548160ff021916908315150217905550610100820151815f01601c6101000a81548160ff021916908315150217905550610120820151815f01601d6101000a81548160ff0219169083151502179055509050508463ffffffff167ffb4e43ef9919a0048c6842739f936617a5ab93251c7d50f2d730e62c168cea46835f016020810190611899919061369d565b6040516001600160401b03909116815260200160405180910390a25f80547f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169163683f2f5f91600c9061190190600160601b900463ffffffff166134e3565b825463ffffffff9182166101009390930a83810292021916179091556040516001600160e01b031960e084901b16815260048101919091526024015f604051808303815f87803b158015611953575f5ffd5b505af1158015611965573d5f5f3e3d5ffd5b5050505050611aec565b6040805190830135815263ffffffff8616907fcbddf6020ff250eb6cda2fb85934895563765fa3c192bbefa5c0b834e78dd2319060200160405180910390a26040516335b4980960e01b815263ffffffff861660048201525f907f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316906335b49809906024015f60405180830381865afa158015611a17573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f19168201604052611a3e91908101906137bc565b90505f826020015165ffffffffffff16633b9aca00611a5d91906136cf565b9050611a698784612387565b507f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316631284b6b28384515f14611aca5784516002611ab18660036136cf565b611abb9190613625565b611ac59190613625565b611acc565b5f5b60036040518463ffffffff1660e01b81526004016112a793929190613863565b50505050565b5f7f0000000000000000000000000000000000000000000000000000000000000000336001600160a01b03821614611b3f5760405163fa5cd00f60e01b81523360048201526024016103e6565b63ffffffff8084165f908152600160209081526040918290208251610140810184529054808516825265ffffffffffff600160201b82041692820192909252600160501b8204841692810192909252600160701b810483166060830152600160901b810483166080830152600160b01b810490921660a082015260ff600160d01b83048116151560c0830152600160d81b83048116151560e0830152600160e01b830481161515610100830152600160e81b9092049091161515610120820152611c0984826127fe565b611c138482612387565b949350505050565b63ffffffff8085165f908152600160209081526040918290208251610140810184529054808516825265ffffffffffff600160201b82041692820192909252600160501b8204841692810192909252600160701b810483166060830152600160901b810483166080830152600160b01b810490921660a082015260ff600160d01b83048116151560c0830152600160d81b83048116151560e0830152600160e01b830481161515610100830152600160e81b9092049091161515610120820152611ce885828686866122e5565b5f611cf960a08401608085016138d9565b90508160c001511580611d15575060a082015163ffffffff1615155b80611d3f57506001600160401b03611d34610100850160e0860161369d565b6001600160401b0316145b15611d6557604051631324159360e31b815263ffffffff871660048201526024016103e6565b8160e001518015611d80575081610100015180611d80575080155b15611da657604051631324159360e31b815263ffffffff871660048201526024016103e6565b611db086836127fe565b5f8180611e6c57506040516238704360e31b815263ffffffff881660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316906301c3821890602401602060405180830381865afa158015611e1f573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190611e4391906138f4565b158015611e6c57506403b9aca000611e61608086016060870161369d565b6001600160401b0316115b90505f83610120015180611f0c5750604051637e9e9d3560e11b815263ffffffff891660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063fd3d3a6a90602401608060405180830381865afa158015611ee3573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190611f07919061390f565b606001515b9050828180611f185750825b856101000186610120018215151515815250821515151581525050508360015f8a63ffffffff1663ffffffff1681526020019081526020015f205f820151815f015f6101000a81548163ffffffff021916908363ffffffff1602179055506020820151815f0160046101000a81548165ffffffffffff021916908365ffffffffffff1602179055506040820151815f01600a6101000a81548163ffffffff021916908363ffffffff1602179055506060820151815f01600e6101000a81548163ffffffff021916908363ffffffff1602179055506080820151815f0160126101000a81548163ffffffff021916908363ffffffff16021790555060a0820151815f0160166101000a81548163ffffffff021916908363ffffffff16021790555060c0820151815f01601a6101000a81548160ff02191690831515021790555060e0820151815f01601b6101000a81548160ff021916908315150217905550610100820151815f01601c6101000a81548160ff021916908315150217905550610120820151815f01601d6101000a81548160ff021916908315150217905550905050821561215c576120ea60027f0000000000000000000000000000000000000000000000000000000000000000613625565b6120fc6101208701610100880161369d565b6001600160401b031661210f9190613765565b61211a906001613644565b63ffffffff89165f90815260026020526040902060010180546001600160401b0392909216600160801b0267ffffffffffffffff60801b199092169190911790555b63ffffffff88167fab369b23aea6379aea1a4ded64ab8366cbc0238c321818620a7239e98e65f2e184612196610100890160e08a0161369d565b6040805192151583526001600160401b0390911660208301520160405180910390a280806121c2575081155b156121d05750505050611aec565b5f836121dd5760056121e0565b60045b6040516335b4980960e01b815263ffffffff8b1660048201529091506001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000811691631284b6b2917f000000000000000000000000000000000000000000000000000000000000000016906335b49809906024015f60405180830381865afa158015612274573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f1916820160405261229b91908101906137bc565b6122c6600a7f0000000000000000000000000000000000000000000000000000000000000000613625565b846040518463ffffffff1660e01b815260040161080193929190613863565b836040015163ffffffff165f0361231757604051630caeccf960e11b815263ffffffff861660048201526024016103e6565b5f612329612324876108a3565b6128a2565b90506020820135811461235c57604051639e00132560e01b815260048101829052602083013560248201526044016103e6565b5f6123678585612940565b5090506123748184612a4f565b50505050505050565b5f61089e42612aa9565b6040805160c0810182525f805463ffffffff808216808552600160201b830482166020860152600160401b8304821695850195909552600160601b820481166060850152600160801b8204166080840152600160a01b90046001600160401b031660a08301529181906123f9906134e3565b63ffffffff169081905260a08401526080810180516124179061366b565b63ffffffff9081169091526060840151165f036124465780604001805161243d9061366b565b63ffffffff1690525b80835f5f60015f8963ffffffff1663ffffffff1681526020019081526020015f205f849190505f820151815f015f6101000a81548163ffffffff021916908363ffffffff1602179055506020820151815f0160046101000a81548165ffffffffffff021916908365ffffffffffff1602179055506040820151815f01600a6101000a81548163ffffffff021916908363ffffffff1602179055506060820151815f01600e6101000a81548163ffffffff021916908363ffffffff1602179055506080820151815f0160126101000a81548163ffffffff021916908363ffffffff16021790555060a0820151815f0160166101000a81548163ffffffff021916908363ffffffff16021790555060c0820151815f01601a6101000a81548160ff02191690831515021790555060e0820151815f01601b6101000a81548160ff021916908315150217905550610100820151815f01601c6101000a81548160ff021916908315150217905550610120820151815f01601d6101000a81548160ff0219169083151502179055505050839190505f820151815f015f6101000a81548163ffffffff021916908363ffffffff1602179055506020820151815f0160046101000a81548163ffffffff021916908363ffffffff1602179055506040820151815f0160086101000a81548163ffffffff021916908363ffffffff1602179055506060820151815f01600c6101000a81548163ffffffff021916908363ffffffff1602179055506080820151815f0160106101000a81548163ffffffff021916908363ffffffff16021790555060a0820151815f0160146101000a8154816001600160401b0302191690836001600160401b03160217905550505050508363ffffffff167faa6e9c730340f409814dc7ceee2c25124523eb5ec85b1fc93afc342a0c2e1bcf60405160405180910390a260405163a6724fe160e01b815263ffffffff851660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063a6724fe1906024015f604051808303815f87803b158015612759575f5ffd5b505af115801561276b573d5f5f3e3d5ffd5b50506040516314631f5b60e31b815263ffffffff871660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316925063a318fad891506024015f604051808303815f87803b1580156127d3575f5ffd5b505af11580156127e5573d5f5f3e3d5ffd5b505050508260a0015163ffffffff169150505b92915050565b8060e001511561280c575050565b600160e0820152608081015163ffffffff161561289e5760405163789ae24f60e01b815263ffffffff831660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063789ae24f906024015f604051808303815f87803b158015612887575f5ffd5b505af1158015612899573d5f5f3e3d5ffd5b505050505b5050565b5f81516030146128d257815160405163b863f04160e01b81526030600482015260248101919091526044016103e6565b6040516002906128e89084905f906020016139b8565b60408051601f1981840301815290829052612902916139dc565b602060405180830381855afa15801561291d573d5f5f3e3d5ffd5b5050506040513d601f19601f820116820180604052508101906127f891906136b8565b612960604080516060810182525f80825260208201819052909182015290565b5f6129948361296e86612aff565b7f0000000000000000000000000000000000000000000000000000000000000000612b4b565b9150837f000000000000000000000000000000000000000000000000000000000000000083602001516001600160401b03166129d091906136cf565b6129fa907f0000000000000000000000000000000000000000000000000000000000000000613644565b10612a30576020820151604051634347dac560e11b81526001600160401b039091166004820152602481018590526044016103e6565b612a4682602001516001600160401b0316612c97565b90509250929050565b60408201515f90612a7e90600b612a69602086018661369d565b6001600160401b031665010000000000612cc2565b9050612aa483612a9084602001612d4f565b83612a9f6101208701876139e7565b612e1d565b505050565b5f7f0000000000000000000000000000000000000000000000000000000000000000612af57f000000000000000000000000000000000000000000000000000000000000000084613765565b6127f89190613625565b5f5f5f612b1f720f3df6d732807ef1319fb7b8bb8522d0beac0285612e4c565b9150915081612b4457604051636f3b445760e11b8152600481018590526024016103e6565b9392505050565b612b6b604080516060810182525f80825260208201819052909182015290565b5f612b7585612e77565b9050838114612ba15760405163b8fdbaa360e01b815260048101859052602481018290526044016103e6565b60608501358252612bb5602086018661369d565b6001600160401b031660208301525f612bd160a08701876139e7565b9050905080600503612bff576040830160025b90816002811115612bf757612bf7613725565b905250612c40565b80600603612c1157604083015f612be4565b80600703612c2457604083016001612be4565b60405163b4fd2b3760e01b8152600481018290526024016103e6565b5f612c5084604001516001612f07565b8451909150612c6c8683612c6760a08c018c6139e7565b612f63565b14612c8d5760405163b4fd2b3760e01b8152600481018390526024016103e6565b5050509392505050565b5f6127f87f000000000000000000000000000000000000000000000000000000000000000083613625565b5f5f612cce8686612f07565b612cd99060026136cf565b90506002866002811115612cef57612cef613725565b03612d0657612cfe8185612ffb565b915050611c13565b828410612d30576040516327ca4e0560e11b815260048101859052602481018490526044016103e6565b83612d3b84836136cf565b612d459190613644565b9695505050505050565b5f80612d608335602085013561305d565b90505f612dab612d7e612d79606087016040880161369d565b613094565b612da6612d9160808801606089016138d9565b612d9b575f612d9e565b60015b60ff16613094565b61305d565b90505f612dd7612dc4612d7960a088016080890161369d565b612da6612d7960c0890160a08a0161369d565b90505f612e04612df0612d7960e0890160c08a0161369d565b612da6612d796101008a0160e08b0161369d565b9050612d45612e13858561305d565b612da6848461305d565b8451612e2b85858585612f63565b14610af45760405163b0168c6360e01b8152600481018490526024016103e6565b5f5f825f5260205f60205f875afa3d6020141691508115612e6b57505f515b80151591509250929050565b5f80612e9f612e8c612d79602086018661369d565b612da6612d79604087016020880161369d565b90505f612eb48460400135856060013561305d565b90505f612ec560808601358261305d565b9050612efe612ed4848461305d565b612da6837ff5a5fd42d16a20302798ef6ed309979b43003d2320d9f0e8ea9831a92759fb4b61305d565b95945050505050565b5f6002836002811115612f1c57612f1c613725565b03612f3357612f2c600283612ffb565b90506127f8565b815f846002811115612f4757612f47613725565b14612f53576080612f56565b60405b60ff16612b449190613644565b5f600184831c14612f9157604051637b3271e960e11b815260048101859052602481018390526044016103e6565b50836001835b6001861115612fd3576001861660051b838152813560208218525060205f60405f60025afa5f5160019790971c96935090911690602001612f97565b5080612ff25760405163832d990560e01b815260040160405180910390fd5b50949350505050565b5f60015b80831061303c576130108184613765565b925061301d6004826136cf565b905061302a8460026136cf565b613035906001613644565b9350612fff565b82816130498660026136cf565b61305391906136cf565b611c139190613644565b5f5f835f528260205260205f60405f60025afa90505f5191508061150d5760405163832d990560e01b815260040160405180910390fd5b5f60c065ff000000ff00600884811b91821664ff000000ff9186901c91821617601090811b67ff000000ff0000009390931666ff000000ff00009290921691909117901c17602081811b6bffffffffffffffff000000001691901c63ffffffff16176001600160401b0316901b92915050565b63ffffffff81168114613118575f5ffd5b50565b5f5f83601f84011261312b575f5ffd5b5081356001600160401b03811115613141575f5ffd5b602083019150836020828501011115613158575f5ffd5b9250929050565b5f5f5f5f5f60608688031215613173575f5ffd5b853561317e81613107565b945060208601356001600160401b03811115613198575f5ffd5b6131a48882890161311b565b90955093505060408601356001600160401b038111156131c2575f5ffd5b6131ce8882890161311b565b969995985093965092949392505050565b5f602082840312156131ef575f5ffd5b8135612b4481613107565b5f81518084528060208401602086015e5f602082860101526020601f19601f83011685010191505092915050565b602081525f612b4460208301846131fa565b5f5f5f6040848603121561324c575f5ffd5b83356001600160401b03811115613261575f5ffd5b8401601f81018613613271575f5ffd5b80356001600160401b03811115613286575f5ffd5b8660208260051b840101111561329a575f5ffd5b6020918201979096509401359392505050565b815163ffffffff168152610140810160208301516132d5602084018265ffffffffffff169052565b5060408301516132ed604084018263ffffffff169052565b506060830151613305606084018263ffffffff169052565b50608083015161331d608084018263ffffffff169052565b5060a083015161333560a084018263ffffffff169052565b5060c083015161334960c084018215159052565b5060e083015161335d60e084018215159052565b5061010083015161337361010084018215159052565b5061012083015161150d61012084018215159052565b5f5f5f5f6080858703121561339c575f5ffd5b84356133a781613107565b93506020850135925060408501356001600160401b038111156133c8575f5ffd5b850160c081880312156133d9575f5ffd5b915060608501356001600160401b038111156133f3575f5ffd5b85016101408188031215613405575f5ffd5b939692955090935050565b5f5f60408385031215613421575f5ffd5b50508035926020909101359150565b5f8151808452602084019350602083015f5b82811015613460578151865260209586019590910190600101613442565b5093949350505050565b604080825283519082018190525f9060208501906060840190835b818110156134a957835163ffffffff16835260209384019390920191600101613485565b50508381036020850152612d458186613430565b602081525f612b446020830184613430565b634e487b7160e01b5f52601160045260245ffd5b5f63ffffffff821663ffffffff81036134fe576134fe6134cf565b60010192915050565b818382375f9101908152919050565b81835281816020850137505f828201602090810191909152601f909101601f19169091010190565b604081525f613551604083018587613516565b905063ffffffff83166020830152949350505050565b5f5f85851115613575575f5ffd5b83861115613581575f5ffd5b5050820193919092039150565b803560208310156127f8575f19602084900360031b1b1692915050565b80356001600160801b0319811690601084101561150d576001600160801b031960109490940360031b84901b1690921692915050565b602081525f611c13602083018486613516565b604081525f613607604083018688613516565b828103602084015261361a818587613516565b979650505050505050565b5f8261363f57634e487b7160e01b5f52601260045260245ffd5b500490565b808201808211156127f8576127f86134cf565b634e487b7160e01b5f52603260045260245ffd5b5f63ffffffff821680613680576136806134cf565b5f190192915050565b6001600160401b0381168114613118575f5ffd5b5f602082840312156136ad575f5ffd5b8135612b4481613689565b5f602082840312156136c8575f5ffd5b5051919050565b80820281158282048414176127f8576127f86134cf565b604081525f6136f860408301856131fa565b90508260208301529392505050565b65ffffffffffff81811683821601908111156127f8576127f86134cf565b634e487b7160e01b5f52602160045260245ffd5b604081016003841061374d5761374d613725565b9281526001600160a01b039190911660209091015290565b818103818111156127f8576127f86134cf565b634e487b7160e01b5f52604160045260245ffd5b604051601f8201601f191681016001600160401b03811182821017156137b4576137b4613778565b604052919050565b5f602082840312156137cc575f5ffd5b81516001600160401b038111156137e1575f5ffd5b8201601f810184136137f1575f5ffd5b80516001600160401b0381111561380a5761380a613778565b8060051b61381a6020820161378c565b91825260208184018101929081019087841115613835575f5ffd5b6020850194505b8385101561361a578451925061385183613107565b8282526020948501949091019061383c565b606080825284519082018190525f9060208601906080840190835b818110156138a257835163ffffffff1683526020938401939092019160010161387e565b505060208401869052915050600783106138be576138be613725565b826040830152949350505050565b8015158114613118575f5ffd5b5f602082840312156138e9575f5ffd5b8135612b44816138cc565b5f60208284031215613904575f5ffd5b8151612b44816138cc565b5f6080828403128015613920575f5ffd5b50604051608081016001600160401b038111828210171561394357613943613778565b604052825164ffffffffff8116811461395a575f5ffd5b8152602083015161396a81613689565b6020820152604083015160ff81168114613982575f5ffd5b60408201526060830151613995816138cc565b60608201529392505050565b5f81518060208401855e5f93019283525090919050565b5f6139c382856139a1565b6001600160801b03199390931683525050601001919050565b5f612b4482846139a1565b5f5f8335601e198436030181126139fc575f5ffd5b8301803591506001600160401b03821115613a15575f5ffd5b6020019150600581901b3603821315613158575f5ffdfea164736f6c6343000825000a";
+  const _bytecode = "0x610260604052348015610010575f5ffd5b50604051614db2380380614db283398101604081905261002f91610610565b60408201516001600160401b031660805261010082015160a05260208301518390839061005b9061018e565b6001600160a01b031660c05250506101208201516100789061018e565b6001600160a01b031660e05260408301516100929061018e565b6001600160a01b03166101005260c08301516100ad9061018e565b6001600160a01b03166101205260e08301516100c89061018e565b6001600160a01b0316610140526101008301516100e49061018e565b6001600160a01b03166101609081528301516100ff9061018e565b6001600160a01b03166101805260a083015161011a9061018e565b6001600160a01b03166101a0526101208301516101369061018e565b6001600160a01b03166101c05260e08201516001600160e01b0319166101e05261012081015163ffffffff1661020052606001516001600160801b031661022052608001516001600160401b031661024052506107a4565b5f6001600160a01b0382166101b65760405163d92e233d60e01b815260040160405180910390fd5b5090565b60405161014081016001600160401b03811182821017156101e957634e487b7160e01b5f52604160045260245ffd5b60405290565b60405161044081016001600160401b03811182821017156101e957634e487b7160e01b5f52604160045260245ffd5b60405161024081016001600160401b03811182821017156101e957634e487b7160e01b5f52604160045260245ffd5b80516001600160a01b0381168114610263575f5ffd5b919050565b80516001600160401b0381168114610263575f5ffd5b80516001600160e01b031981168114610263575f5ffd5b5f61014082840312156102a6575f5ffd5b6102ae6101ba565b90506102b982610268565b81526102c760208301610268565b60208201526102d860408301610268565b60408201526102e960608301610268565b60608201526102fa60808301610268565b608082015261030b60a08301610268565b60a082015261031c60c08301610268565b60c082015261032d60e0830161027e565b60e0820152610100828101519082015261034a610120830161024d565b61012082015292915050565b80516001600160801b0381168114610263575f5ffd5b805163ffffffff81168114610263575f5ffd5b5f6104408284031215610390575f5ffd5b6103986101ef565b90506103a382610356565b81526103b160208301610356565b60208201526103c260408301610356565b60408201526103d360608301610356565b60608201526103e460808301610356565b60808201526103f560a08301610356565b60a082015261040660c08301610356565b60c082015261041760e08301610356565b60e0820152610429610100830161036c565b61010082015261043c610120830161036c565b61012082015261044f610140830161036c565b610140820152610462610160830161036c565b610160820152610475610180830161036c565b6101808201526104886101a0830161036c565b6101a082015261049b6101c0830161036c565b6101c08201526104ae6101e0830161036c565b6101e08201526104c1610200830161036c565b6102008201526104d4610220830161036c565b6102208201526104e7610240830161036c565b6102408201526104fa610260830161036c565b61026082015261050d610280830161036c565b6102808201526105206102a0830161036c565b6102a08201526105336102c0830161036c565b6102c08201526105466102e0830161036c565b6102e0820152610559610300830161036c565b61030082015261056c610320830161036c565b61032082015261057f610340830161036c565b610340820152610592610360830161036c565b6103608201526105a5610380830161036c565b6103808201526105b86103a0830161036c565b6103a08201526105cb6103c0830161036c565b6103c08201526105de6103e0830161036c565b6103e08201526105f1610400830161036c565b610400820152610604610420830161036c565b61042082015292915050565b5f5f5f8385036107c0811215610624575f5ffd5b610240811215610632575f5ffd5b5061063b61021e565b6106448561024d565b81526106526020860161024d565b60208201526106636040860161024d565b60408201526106746060860161024d565b60608201526106856080860161024d565b608082015261069660a0860161024d565b60a08201526106a760c0860161024d565b60c08201526106b860e0860161024d565b60e08201526106ca610100860161024d565b6101008201526106dd610120860161024d565b6101208201526106f0610140860161024d565b610140820152610703610160860161024d565b610160820152610716610180860161024d565b6101808201526107296101a0860161024d565b6101a082015261073c6101c0860161024d565b6101c082015261074f6101e0860161024d565b6101e0820152610762610200860161024d565b610200820152610775610220860161024d565b610220820152925061078b856102408601610295565b915061079b85610380860161037f565b90509250925092565b60805160a05160c05160e05161010051610120516101405161016051610180516101a0516101c0516101e05161020051610220516102405161450b6108a75f395f610aa401525f611c7f01525f818161028201528181610f980152610fd501525f61206001525f61060601525f6101e701525f8181610b5001528181610d8a015281816113d90152611dbb01525f81816102ce0152818161042c015281816115cf01528181611a2e0152611c1201525f611be801525f611a9901525f818161037f0152818161077b015281816113210152818161144f0152611fdf01525f8181610ed80152611f1e01525f61175501525f61228401525f6122ac015261450b5ff3fe608060405234801561000f575f5ffd5b50600436106100b1575f3560e01c80637a65f5bd1161006e5780637a65f5bd146101585780637ee1df9a1461016b5780637f7c63d21461018b578063a657e5791461019e578063ac2d1863146101b2578063c989e74e146101c7575f5ffd5b806308ae6377146100b55780630fcf0497146100d0578063375d2f00146100e557806353463ebf146101055780636cdb0a61146101255780637450e2de14610138575b5f5ffd5b6100bd6101e4565b6040519081526020015b60405180910390f35b6100e36100de3660046139ee565b610273565b005b6100f86100f33660046139ee565b610492565b6040516100c79190613a37565b6101186101133660046139ee565b610524565b6040516100c79190613a71565b6100e3610133366004613b35565b610604565b61014b610146366004613bb3565b6106b7565b6040516100c79190613bd3565b6100e3610166366004613c25565b61074a565b61017e6101793660046139ee565b610dfb565b6040516100c79190613c71565b6100e3610199366004613cc9565b610ea3565b5f54600160201b900463ffffffff166100bd565b5f54600160401b900464ffffffffff166100bd565b6101cf61144b565b60405163ffffffff90911681526020016100c7565b5f7f0000000000000000000000000000000000000000000000000000000000000000336001600160a01b038216146102365760405163fa5cd00f60e01b81523360048201526024015b60405180910390fd5b5f8054819061024a9063ffffffff16613d47565b91906101000a81548163ffffffff021916908363ffffffff160217905563ffffffff1691505090565b5f61027d82611633565b90505f7f00000000000000000000000000000000000000000000000000000000000000008260c0015163ffffffff166102b69190613d6b565b6102c1906001613d6b565b9050336001600160a01b037f00000000000000000000000000000000000000000000000000000000000000001614801590610302575080610300611752565b105b156103325780610310611752565b60405163e58369d160e01b81526004810192909252602482015260440161022d565b63ffffffff83165f81815260016020526040808220805460ff60f01b1916600760f01b179055517fdd5c6d36a6febee69b48d8fcfeb98afed6c7c6bd2dd292948f7b45ce2abf9aff9190a27f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03166337bdc99b836020015165ffffffffffff16633b9aca006103c89190613d7e565b6040518263ffffffff1660e01b81526004016103e691815260200190565b5f604051808303815f87803b1580156103fd575f5ffd5b505af115801561040f573d5f5f3e3d5ffd5b5050604051631f34788560e01b815263ffffffff861660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169250631f34788591506024015f604051808303815f87803b158015610477575f5ffd5b505af1158015610489573d5f5f3e3d5ffd5b50505050505050565b63ffffffff81165f908152600260208190526040822090810154606092036104d557604051634fbc39d360e01b815263ffffffff8416600482015260240161022d565b6002810154600182015460405161050d9291600160801b900460801b906020019182526001600160801b031916602082015260300190565b604051602081830303815290604052915050919050565b61052c613990565b63ffffffff8281165f9081526001602090815260409182902082516101208101845281548086168252600160201b810465ffffffffffff1693820193909352600160501b8304851693810193909352600160701b820484166060840152600160901b820484166080840152600160b01b8204841660a0840152600160d01b820490931660c083015290919060e0830190600160f01b900460ff1660078111156105d7576105d7613a49565b60078111156105e8576105e8613a49565b81529054600160f81b900460ff16151560209091015292915050565b7f0000000000000000000000000000000000000000000000000000000000000000336001600160a01b038216146106505760405163fa5cd00f60e01b815233600482015260240161022d565b61065d60205f8486613d95565b61066691613dbc565b6106738360208187613d95565b61067c91613dd9565b63ffffffff959095165f9081526002602052604090206001810180546001600160801b03191660809790971c96909617909555909355505050565b6060816001600160401b038111156106d1576106d1613e0f565b6040519080825280602002602001820160405280156106fa578160200160208202803683370190505b5090505f5b828110156107435763ffffffff848201165f9081526001602052604090205482828151811061073057610730613e23565b60209081029190910101526001016106ff565b5092915050565b366107586040830183613e37565b60200190505f61076f61076a85610492565b6117d8565b823514801561080057507f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316634cd79e0a6040518163ffffffff1660e01b8152600401602060405180830381865afa1580156107d5573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906107f99190613e56565b8260200135145b90508061082857604051634d53636960e01b815263ffffffff8516600482015260240161022d565b5f5f6108338561187c565b63ffffffff8881165f90815260016020908152604080832081516101208101835281548087168252600160201b810465ffffffffffff1694820194909452600160501b8404861692810192909252600160701b830485166060830152600160901b830485166080830152600160b01b8304851660a0830152600160d01b830490941660c0820152949650929450929160e0830190600160f01b900460ff1660078111156108e2576108e2613a49565b60078111156108f3576108f3613a49565b81529054600160f81b900460ff16151560209091015260e08101519091505f61091d878686611908565b90505f6109306080890160608a01613e7a565b8015610944575060a084015163ffffffff16155b80156109625750600683600781111561095f5761095f613a49565b14155b905082600781111561097657610976613a49565b82600781111561098857610988613a49565b11158015610994575080155b156109ba57604051631324159360e31b815263ffffffff8b16600482015260240161022d565b6109e66109ca60408b018b613e37565b6109d8906020810190613e95565b6001600160401b03166119c5565b63ffffffff168452826007811115610a0057610a00613a49565b826007811115610a1257610a12613a49565b1115610a455760e08401826007811115610a2e57610a2e613a49565b90816007811115610a4157610a41613a49565b9052505b6006826007811115610a5957610a59613a49565b03610a94575f80548190610a729063ffffffff16613d47565b825463ffffffff9182166101009390930a838102920219161790915560608501525b8015610b0857610afc610ac860027f0000000000000000000000000000000000000000000000000000000000000000613ec2565b610ad96101008b0160e08c01613e95565b6001600160401b0316610aec9190613ed5565b610af7906001613d6b565b6119c5565b63ffffffff1660a08501525b6002836007811115610b1c57610b1c613a49565b03610bb0576020840151604051633765dcdb60e01b815263ffffffff8c16600482015265ffffffffffff90911660248201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031690633765dcdb906044015f604051808303815f87803b158015610b99575f5ffd5b505af1158015610bab573d5f5f3e3d5ffd5b505050505b6004826007811115610bc457610bc4613a49565b10610bd757610bd78a85858b8a8a6119f9565b63ffffffff808b165f9081526001602090815260409182902087518154928901519389015160608a015160808b015160a08c015160c08d01518916600160d01b0263ffffffff60d01b19918a16600160b01b0263ffffffff60b01b19938b16600160901b029390931667ffffffffffffffff60901b19948b16600160701b0263ffffffff60701b19968c16600160501b029690961667ffffffffffffffff60501b1965ffffffffffff909b16600160201b0269ffffffffffffffffffff19909a1697909b1696909617979097179790971697909717919091171617939093179182168117835560e08701518793929091839160ff60f01b1990911664ffffffffff60d01b1990911617600160f01b836007811115610cf757610cf7613a49565b021790555061010091909101518154901515600160f81b026001600160f81b0390911617905560e0840151845160a086015160405163ffffffff808f16947faff9dbf5f4be833d99a106dfa3808eb1844bf391953aadc5ec40e966d9c355e194610d6b949193909291909116151590613ee8565b60405180910390a2604051631487591760e31b81526001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169063a43ac8b890610dc2906003903390600401613f12565b5f604051808303815f87803b158015610dd9575f5ffd5b505af1158015610deb573d5f5f3e3d5ffd5b5050505050505050505050505050565b610e1e6040518060600160405280606081526020015f8152602001606081525090565b63ffffffff82165f908152600260205260409020805415610e7a5780546001820154604051610e67929160801b906020019182526001600160801b031916602082015260300190565b60408051601f1981840301815291905282525b600281015415610e9d578060030154610e9284610492565b604084015260208301525b50919050565b610eae600143613ed5565b8314610ecd576040516327a5532560e01b815260040160405180910390fd5b610ed682611e3d565b7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663621fd1306040518163ffffffff1660e01b81526004015f60405180830381865afa158015610f31573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f19168201604052610f589190810190613f97565b610f6190614029565b14610f7f576040516327a5532560e01b815260040160405180910390fd5b5f610f8986611633565b90505f610f94611752565b90507f00000000000000000000000000000000000000000000000000000000000000008260c0015163ffffffff16610fcc9190613d6b565b81111561102d577f00000000000000000000000000000000000000000000000000000000000000008260c0015163ffffffff166110099190613d6b565b60405163388b017360e01b815260048101919091526024810182905260440161022d565b5f6110468888856020015165ffffffffffff1687611e5a565b604080516060810182525f5463ffffffff808216808452600160201b83049091166020840152600160401b90910464ffffffffff1692820192909252919250600290829061109390613d47565b63ffffffff16908190526110a6436119c5565b63ffffffff80821660808901528216604088015260e087018360078111156110d0576110d0613a49565b60078111156110e1576110e1613a49565b9052505050604081015164ffffffffff165f036111065764ffffffffff421660408201525b63ffffffff808a165f90815260016020908152604080832088518154938a0151928a015160608b015160808c015160a08d015160c08e01518a16600160d01b0263ffffffff60d01b19918b16600160b01b0263ffffffff60b01b19938c16600160901b029390931667ffffffffffffffff60901b19948c16600160701b0263ffffffff60701b19968d16600160501b029690961667ffffffffffffffff60501b1965ffffffffffff909a16600160201b0269ffffffffffffffffffff19909b1697909c1696909617989098179690961698909817919091171617949094179081168217845560e088015185948994938493869391839160ff60f01b1990911664ffffffffff60d01b1990911617600160f01b83600781111561122a5761122a613a49565b021790555061010091909101518154901515600160f81b026001600160f81b03909116179055508251815460208086015160409687015164ffffffffff16600160401b026cffffffffff00000000000000001963ffffffff928316600160201b0267ffffffffffffffff19909516958316959095179390931793909316919091179092558c165f818152600283529390932060030154908701517fb7fd654dd9dde8b688552567b4e43225c8d166083f5ca0ee2d38fb74f9e0e1e092508591906113009065ffffffffffff16633b9aca00613d7e565b60405161130f9392919061404c565b60405180910390a26001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016636e49447c8361135e611359368a90038a018a614070565b612131565b60208801516113799065ffffffffffff16633b9aca00613d7e565b6040518463ffffffff1660e01b8152600401611397939291906140de565b5f604051808303815f87803b1580156113ae575f5ffd5b505af11580156113c0573d5f5f3e3d5ffd5b5050604051631487591760e31b81526001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016925063a43ac8b89150611413906002903390600401613f12565b5f604051808303815f87803b15801561142a575f5ffd5b505af115801561143c573d5f5f3e3d5ffd5b50505050505050505050505050565b5f5f7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663a9e175f16040518163ffffffff1660e01b81526004016020604051808303815f875af11580156114aa573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906114ce9190613e56565b5f8054919250906004906114ee90600160201b900463ffffffff16613d47565b825463ffffffff8083166101009490940a848102910219909116179092555f90815260016020526040902090925061152a633b9aca0083613ec2565b611532611752565b8254600160f01b64ffffffffff60d01b19909116600160d01b63ffffffff93841602171769ffffffffffff000000001916600160201b65ffffffffffff9390931692909202919091178255604051838152908416907f1abb119b5a984d4ec63137a1525e1efdd7729298a1913974a27f4932c29e0b169060200160405180910390a260405163e230492560e01b815263ffffffff841660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b03169063e2304925906024015f604051808303815f87803b158015611618575f5ffd5b505af115801561162a573d5f5f3e3d5ffd5b50505050505090565b61163b613990565b63ffffffff8281165f9081526001602090815260409182902082516101208101845281548086168252600160201b810465ffffffffffff1693820193909352600160501b8304851693810193909352600160701b820484166060840152600160901b820484166080840152600160b01b8204841660a0840152600160d01b820490931660c083015290919060e0830190600160f01b900460ff1660078111156116e6576116e6613a49565b60078111156116f7576116f7613a49565b81529054600160f81b900460ff161515602090910152905060018160e00151600781111561172757611727613a49565b1461174d57604051638b2f3ed360e01b815263ffffffff8316600482015260240161022d565b919050565b5f7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663900cf0cf6040518163ffffffff1660e01b8152600401602060405180830381865afa1580156117af573d5f5f3e3d5ffd5b505050506040513d601f19601f820116820180604052508101906117d39190613e56565b905090565b5f815160301461180857815160405163b863f04160e01b815260306004820152602481019190915260440161022d565b60405160029061181e9084905f9060200161412a565b60408051601f19818403018152908290526118389161414e565b602060405180830381855afa158015611853573d5f5f3e3d5ffd5b5050506040513d601f19601f820116820180604052508101906118769190613e56565b92915050565b5f5f61189e604080516060810182525f80825260208201819052909182015290565b6118b584356118b06020870187614159565b612254565b925090506118cf816118ca6040870187613e37565b6122ec565b611900816118e06040870187613e37565b6118ee906020810190613e95565b6118fb606088018861416d565b612344565b925050915091565b5f8161191b610100860160e08701613e95565b6001600160401b03161115801561193e5750633b9aca006001600160401b038416105b1561194b575060066119be565b61195b6080850160608601613e7a565b8061197e57508161197260e0860160c08701613e95565b6001600160401b031611155b1561198b575060056119be565b6001600160401b036119a360e0860160c08701613e95565b6001600160401b0316146119b85760046119bb565b60035b90505b9392505050565b5f63ffffffff8211156119f5576040516306dfcc6560e41b8152602060048201526024810183905260440161022d565b5090565b6004846007811115611a0d57611a0d613a49565b1015611a8e57604051631f34788560e01b815263ffffffff871660048201527f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031690631f347885906024015f604051808303815f87803b158015611a77575f5ffd5b505af1158015611a89573d5f5f3e3d5ffd5b505050505b5f6001600160a01b037f000000000000000000000000000000000000000000000000000000000000000016632f52bf6988611ad0610100880160e08901613e95565b60068a60e001516007811115611ae857611ae8613a49565b6040516001600160e01b031960e087901b16815263ffffffff9490941660048501526001600160401b0390921660248401521460448201526064016020604051808303815f875af1158015611b3f573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190611b639190614181565b90505f611b766080860160608701613e7a565b80611ba6575081158015611ba657506403b9aca000611b9b6060870160408801613e95565b6001600160401b0316115b9050808015611bb85750866101000151155b15611d085760016101008801526040516335b4980960e01b815263ffffffff891660048201526001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000811691631284b6b2917f000000000000000000000000000000000000000000000000000000000000000016906335b49809906024015f60405180830381865afa158015611c56573d5f5f3e3d5ffd5b505050506040513d5f823e601f3d908101601f19168201604052611c7d919081019061419c565b7f0000000000000000000000000000000000000000000000000000000000000000611cae60808a0160608b01613e7a565b611cb9576003611cbc565b60025b6040518463ffffffff1660e01b8152600401611cda9392919061424e565b5f604051808303815f87803b158015611cf1575f5ffd5b505af1158015611d03573d5f5f3e3d5ffd5b505050505b6005866007811115611d1c57611d1c613a49565b101580611d3e575060058760e001516007811115611d3c57611d3c613a49565b105b15611d4a575050611e35565b5f828015611d715750611d64610100870160e08801613e95565b6001600160401b03168410155b604080516080810182526001600160401b038816815260208101879052821515818301526101008b015115156060820152905163c120394160e01b81529192506001600160a01b037f0000000000000000000000000000000000000000000000000000000000000000169163c120394191611413918d91906004015f60a08201905063ffffffff841682526001600160401b038351166020830152602083015160408301526040830151151560608301526060830151151560808301529392505050565b505050505050565b5f60c0611e49836123c9565b6001600160401b0316901b92915050565b63ffffffff84165f908152600260209081526040918290208054600182015493516060949293611ea19360801b91019182526001600160801b031916602082015260300190565b60405160208183030381529060405280519060200120611ed086803603810190611ecb91906142b7565b61242c565b8051906020012014611efd57604051636b021adf60e11b815263ffffffff8716600482015260240161022d565b611fa186611f10368890038801886142b7565b611f1b600143613ed5565b407f00000000000000000000000000000000000000000000000000000000000000006001600160a01b031663c5f2892f6040518163ffffffff1660e01b8152600401602060405180830381865afa158015611f78573d5f5f3e3d5ffd5b505050506040513d601f19601f82011682018060405250810190611f9c9190613e56565b6124aa565b60038201555f611fc3611fb9368890038801886142b7565b836003015461253a565b9050611fce8161242c565b92505f612084611fdd856117d8565b7f00000000000000000000000000000000000000000000000000000000000000006001600160a01b0316634cd79e0a6040518163ffffffff1660e01b8152600401602060405180830381865afa158015612039573d5f5f3e3d5ffd5b505050506040513d601f19601f8201168201806040525081019061205d9190613e56565b887f00000000000000000000000000000000000000000000000000000000000000006125cf565b905061209f828261209a36899003890189614070565b6125f5565b6120bc5760405163505cdf2560e01b815260040160405180910390fd5b6040516120cf9085905f9060200161412a565b6040516020818303038152906040528060200190518101906120f19190614319565b60018501805460809290921c600160801b026fffffffffffffffffffffffffffffffff909216919091179055600290930192909255509095945050505050565b606061213c826126c1565b1561219b57600360fe1b605f5b6040519080825280601f01601f191660200182016040528015612173576020820181803683370190505b50604051602001612185929190614354565b6040516020818303038152906040529050919050565b60e082015160c083015117155f816121c4576121bf8460c001518560e00151612700565b6121d6565b6121d684608001518560a00151612700565b90505f816121e8576001607f1b6121ee565b6005607d1b5b60408681015160608089015189516020808c01519551948717608090811b6001600160801b031990811692870192909252603086019390935290821b16605084015290820192909252919250016040516020818303038152906040529350505050919050565b612274604080516060810182525f80825260208201819052909182015290565b5f6122a88361228286612760565b7f00000000000000000000000000000000000000000000000000000000000000006127a5565b91507f000000000000000000000000000000000000000000000000000000000000000082602001516001600160401b03166122e39190613ec2565b90509250929050565b60408201515f9061231990600b6123066020860186613e95565b6001600160401b0316600160281b6128f1565b905061233f8361232b84602001612974565b8361233a61012087018761436f565b612a47565b505050565b6040805160018082528183019092525f918291906020808301908036833701905050905083815f8151811061237b5761237b613e23565b60200260200101906001600160401b031690816001600160401b0316815250506123a6858285612a7d565b5f815181106123b7576123b7613e23565b60200260200101519150509392505050565b65ff000000ff00600882811b91821664ff000000ff9390911c92831617601090811b67ff000000ff0000009290921666ff000000ff0000939093169290921790911c17602081811b6bffffffffffffffff000000001691901c63ffffffff161790565b60608181015160408301516020840151845117171761245157600360fe1b602f612149565b5f61246483604001518460600151612700565b612472576001607f1b612478565b6005607d1b5b835160208086015160405192841760801b6001600160801b03191691830191909152603082015290915060500161050d565b5f5f7fb1c7058814e640cfa29cedcfa11eded647c3e783aaa8e77acb277c7225600bef4630888888886040516020016124e997969594939291906143bb565b60408051601f198184030181529190528051602082012090915061252e907f73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff000000019061442a565b9150505b949350505050565b61256160405180608001604052805f81526020015f81526020015f81526020015f81525090565b6125738361256e84612c1b565b612c7f565b9050612595836060810151604082015160208301519251909217909117171590565b806125b157506060810151604082015160208301518351171717155b1561187657604051634ddaa5e560e01b815260040160405180910390fd5b5f6125ec6125de868686612ceb565b6125e784612d0b565b612d31565b95945050505050565b60608301516040840151602085015185515f93911790911717158061261e575061261e826126c1565b1561263c57604051634ddaa5e560e01b815260040160405180910390fd5b6040805161030080825261032082019092525f916020820181803683370190505090505f61267061266b612d68565b612e14565b905060208201608082825e61010085608083015e60808761018083015e6126a28661269d83610200613d6b565b612efe565b6126b3600f82610300846020612f7c565b516001149695505050505050565b60608101516040820151602083015183515f93911790911717158015611876575060e082015160c083015160a084015160808501511717171592915050565b5f82826f0d0088f51cbff34d258dd3db21a5d66b8211806125ec57506f0d0088f51cbff34d258dd3db21a5d66b821480156125ec57507fb23ba5c279c2895fb39869507b587b120f55ffff58a9ffffdcff7fffffffd55510949350505050565b5f5f5f612780720f3df6d732807ef1319fb7b8bb8522d0beac0285612fb2565b91509150816119be57604051636f3b445760e11b81526004810185905260240161022d565b6127c5604080516060810182525f80825260208201819052909182015290565b5f6127cf85612fdd565b90508381146127fb5760405163b8fdbaa360e01b8152600481018590526024810182905260440161022d565b6060850135825261280f6020860186613e95565b6001600160401b031660208301525f61282b60a087018761436f565b9050905080600503612859576040830160025b9081600281111561285157612851613a49565b90525061289a565b8060060361286b57604083015f61283e565b8060070361287e5760408301600161283e565b60405163b4fd2b3760e01b81526004810182905260240161022d565b5f6128aa84604001516001613064565b84519091506128c686836128c160a08c018c61436f565b6130c0565b146128e75760405163b4fd2b3760e01b81526004810183905260240161022d565b5050509392505050565b5f5f6128fd8686613064565b612908906002613d7e565b9050600286600281111561291e5761291e613a49565b036129355761292d8185613158565b915050612532565b82841061295f576040516327ca4e0560e11b8152600481018590526024810184905260440161022d565b8361296a8483613d7e565b61252e9190613d6b565b5f8061298583356020850135612d31565b90505f6129cb6129a361299e6060870160408801613e95565b611e3d565b6125e76129b66080880160608901613e7a565b6129c0575f6129c3565b60015b60ff16611e3d565b90505f6129f76129e461299e60a0880160808901613e95565b6125e761299e60c0890160a08a01613e95565b90505f612a24612a1061299e60e0890160c08a01613e95565b6125e761299e6101008a0160e08b01613e95565b9050612a3d612a338585612d31565b6125e78484612d31565b9695505050505050565b8451612a55858585856130c0565b14612a765760405163b0168c6360e01b81526004810184905260240161022d565b5050505050565b60605f612a89846131ba565b90505f612a9a866040015183613252565b805190915080612aaa868061436f565b905014612adf5780612abc868061436f565b6040516338b9751960e01b8152600481019390935260248301525060440161022d565b825115612baa575f60408460018651612af89190613ed5565b81518110612b0857612b08613e23565b6020026020010151901c90505f612b1e8761341a565b9050600160281b826001600160401b031610612b62576040516327ca4e0560e11b81526001600160401b0383166004820152600160281b602482015260440161022d565b806001600160401b0316826001600160401b031610612ba7576040516301bd146560e61b81526001600160401b0380841660048301528216602482015260440161022d565b50505b5f612bcb83612bb9888061436f565b612bc660208b018b61436f565b61348f565b88519091508114612bfc57875160405163656d510160e01b815260048101919091526024810182905260440161022d565b612c0f84612c0a888061436f565b61364c565b98975050505050505050565b612c4260405180608001604052805f81526020015f81526020015f81526020015f81525090565b612c4a612d68565b90505f5f604051915060a08201604052608083835e836080830152829050612c78600c8360a0846080612f7c565b5050919050565b612ca660405180608001604052805f81526020015f81526020015f81526020015f81525090565b5f8383604051602001612cba92919061443d565b60408051601f1981840301815291905290506020810182612ce2600b83610100846080612f7c565b50505092915050565b5f6119bb612cf98585612d31565b6125e7612d0585611e3d565b5f612d31565b5f80612d216001600160e01b0319841682612d31565b60201c600360f81b179392505050565b5f5f835f528260205260205f60405f60025afa90505f519150806107435760405163832d990560e01b815260040160405180910390fd5b612d8f60405180608001604052805f81526020015f81526020015f81526020015f81525090565b50604080516080810182526f17f1d3a73197d7942695638c4fa9ac0f81527fc3688c4f9774b905a14e3a3f171bac586c55e83ff97a1aeffb3af00adb22c6bb60208201526f08b3f481e3aaa0f1a09e30ed741d8ae4918101919091527ffcf5e095d5d00af600db18cb2c04b3edd03cc744a2888ae40caa232946c5e7e1606082015290565b612e3b60405180608001604052805f81526020015f81526020015f81526020015f81525090565b6060820151604083015160208401518451171717612e57575090565b604082015160608301515f7f64774b84f38512bf6730d2a0f6b0f6241eabfffeb153ffffb9feffffffffaaab8211612e8f575f612e92565b60015b60408051608081018252875181526020978801519781019790975260ff91909116939093016f1a0111ea397fe69a4b1ba7b6434bacd703928501929092527f64774b84f38512bf6730d2a0f6b0f6241eabfffeb153ffffb9feffffffffaaab0360608401525090919050565b5f612f0883613741565b6040805161020080825261022082019092529192505f91906020820181803683370190505090506020828101908201612f48601183608084610100612f7c565b612f6e6011612f58846080613d6b565b6080612f6685610100613d6b565b610100612f7c565b611e35600d82610200886101005b612f8a855a86868686613811565b612a76576040516375c6821d60e11b81526001600160a01b038616600482015260240161022d565b5f5f825f5260205f60205f875afa3d6020141691508115612fd157505f515b80151591509250929050565b5f80613005612ff261299e6020860186613e95565b6125e761299e6040870160208801613e95565b90505f61301a84604001358560600135612d31565b90505f61302b608086013582612d31565b90506125ec61303a8484612d31565b6125e7837ff5a5fd42d16a20302798ef6ed309979b43003d2320d9f0e8ea9831a92759fb4b612d31565b5f600283600281111561307957613079613a49565b0361309057613089600283613158565b9050611876565b815f8460028111156130a4576130a4613a49565b146130b05760806130b3565b60405b60ff166119be9190613d6b565b5f600184831c146130ee57604051637b3271e960e11b8152600481018590526024810183905260440161022d565b50836001835b6001861115613130576001861660051b838152813560208218525060205f60405f60025afa5f5160019790971c969350909116906020016130f4565b508061314f5760405163832d990560e01b815260040160405180910390fd5b50949350505050565b5f60015b8083106131995761316d8184613ed5565b925061317a600482613d7e565b9050613187846002613d7e565b613192906001613d6b565b935061315c565b82816131a6866002613d7e565b6131b09190613d7e565b6125329190613d6b565b606081516001600160401b038111156131d5576131d5613e0f565b6040519080825280602002602001820160405280156131fe578160200160208202803683370190505b5090505f8152815160051b60205b81811161324757808185015160401b178184015b602081035182811015613233575061323e565b8152601f1901613220565b5260200161320c565b5060051c8152919050565b6060815160016132629190613d6b565b6001600160401b0381111561327957613279613e0f565b6040519080825280602002602001820160405280156132a2578160200160208202803683370190505b5090505f6132b184600c613064565b6132bc906002613d7e565b90505f60028560028111156132d3576132d3613a49565b146132ec576132e76004600160281b613ec2565b6132ef565b60015b90505f600286600281111561330657613306613a49565b1461331a576133158284613d7e565b613325565b613325836002613d7e565b855190915085855f1980865b851561339f57602085019450845160401c83810361334f575061339f565b9250600283901c8281036133635750613394565b8092505b818110613388578182890160031b0397508860021b98508882019150613367565b87016020949094019384525b600186039550613331565b505050600186810160208301529087900360051c018652508015613410576040868288516133cd9190613ed5565b815181106133dd576133dd613e23565b6020026020010151901c6040516365469a1760e11b815260040161022d91906001600160401b0391909116815260200190565b5050505092915050565b5f613425828061436f565b90505f0361344f576040516338b9751960e01b8152600160048201525f602482015260440161022d565b61187661345c838061436f565b6001613468868061436f565b613473929150613ed5565b81811061348257613482613e23565b905060200201355f613860565b5f5f5f613500565b5f5b50808218818110838210166134c95782821180156134bc578260011c92506134c3565b8360011c93505b50613499565b600181811c909117600281901c17600481901c17600881901c17601081901c17602081901c17604081901c17810191901b04919050565b8490506040515f8152885160051b89015b808a10156135e65760208a01995089516001828c101561353c5761353960208d015183613497565b90505b8160051b91508a35602083165260208b019a505b6001845101818110156135605750805b60051b601f175b80831115613596578535602080851618526020860195508260011c9250602080841660405f60025afa50613567565b818160051c036135a657506135cc565b5060208401515f526040840393508160011c9150602080831660405f60025afa50613550565b604084019350808452506020811651602084015250613511565b5060209081015193503d14915084900360051c816136175760405163832d990560e01b815260040160405180910390fd5b80841461364157604051631a22a0df60e01b8152600481018290526024810185905260440161022d565b505095945050505050565b606083516001600160401b0381111561366757613667613e0f565b604051908082528060200260200182016040528015613690578160200160208202803683370190505b5090505f195f85515b80156128e75760208701965086518060401c6001600160401b0382169150848160021c18156136d2576020880197600282901c95503593505b836003821660061b60c0031c905066ff00ff00ff00ff811660081b66ff00ff00ff00ff8260081c1617905065ffff0000ffff811660101b65ffff0000ffff8260101c1617905063ffffffff811660201b63ffffffff8260201c1617905080828701525050600181039050613699565b606061374c82613882565b604080518181526060810182529192505f9160019082908160208201818036833750506040516137ba9594939291506001906f1a0111ea397fe69a4b1ba7b6434bacd7907f64774b84f38512bf6730d2a0f6b0f6241eabfffeb153ffffb9feffffffffaaab90602001614489565b60408051601f19818403018152919052905060208082019083015f5b600481101561380857604082606085015e6137f383855184613960565b6137fe604083613d6b565b91506001016137d6565b50505050919050565b5f5f828486888b8bfa91503d905081801561382c5750828114155b1561385557604051634a1585f560e11b81526001600160a01b038916600482015260240161022d565b509695505050505050565b5f6119be61386f836040613d7e565b61387a9060c0613ed5565b84901c6123c9565b60605f6040518060600160405280602c81526020016144d3602c91396040805161010080825261012082019092529192506020820181803683370190505091505f6040515f81525f60208201528460408201526201000060e81b6060820152602c60208401606383015e60205f608f8360025afa91505f51602c60208501602184015e5f8560015b600981101561393d576020820191508284188552806020860153602082604d8760025afa8251961695925060010161390a565b505050505080612c785760405163e9d2171f60e01b815260040160405180910390fd5b5f604082848660055afa90508061398a5760405163e9d2171f60e01b815260040160405180910390fd5b50505050565b60408051610120810182525f80825260208201819052918101829052606081018290526080810182905260a0810182905260c081018290529060e082019081525f60209091015290565b63ffffffff811681146139eb575f5ffd5b50565b5f602082840312156139fe575f5ffd5b81356119be816139da565b5f81518084528060208401602086015e5f602082860101526020601f19601f83011685010191505092915050565b602081525f6119be6020830184613a09565b634e487b7160e01b5f52602160045260245ffd5b60088110613a6d57613a6d613a49565b9052565b5f6101208201905063ffffffff835116825265ffffffffffff60208401511660208301526040830151613aac604084018263ffffffff169052565b506060830151613ac4606084018263ffffffff169052565b506080830151613adc608084018263ffffffff169052565b5060a0830151613af460a084018263ffffffff169052565b5060c0830151613b0c60c084018263ffffffff169052565b5060e0830151613b1f60e0840182613a5d565b5061010083015161074361010084018215159052565b5f5f5f60408486031215613b47575f5ffd5b8335613b52816139da565b925060208401356001600160401b03811115613b6c575f5ffd5b8401601f81018613613b7c575f5ffd5b80356001600160401b03811115613b91575f5ffd5b866020828401011115613ba2575f5ffd5b939660209190910195509293505050565b5f5f60408385031215613bc4575f5ffd5b50508035926020909101359150565b602080825282518282018190525f918401906040840190835b81811015613c0a578351835260209384019390920191600101613bec565b509095945050505050565b5f60808284031215610e9d575f5ffd5b5f5f60408385031215613c36575f5ffd5b8235613c41816139da565b915060208301356001600160401b03811115613c5b575f5ffd5b613c6785828601613c15565b9150509250929050565b602081525f825160606020840152613c8c6080840182613a09565b9050602084015160408401526040840151601f198483030160608501526125ec8282613a09565b80356001600160401b038116811461174d575f5ffd5b5f5f5f5f5f8587036101e0811215613cdf575f5ffd5b8635613cea816139da565b9550613cf98860208901613c15565b945060a08701359350613d0e60c08801613cb3565b925061010060df1982011215613d22575f5ffd5b5060e0860190509295509295909350565b634e487b7160e01b5f52601160045260245ffd5b5f63ffffffff821663ffffffff8103613d6257613d62613d33565b60010192915050565b8082018082111561187657611876613d33565b808202811582820484141761187657611876613d33565b5f5f85851115613da3575f5ffd5b83861115613daf575f5ffd5b5050820193919092039150565b80356020831015611876575f19602084900360031b1b1692915050565b80356001600160801b03198116906010841015610743576001600160801b031960109490940360031b84901b1690921692915050565b634e487b7160e01b5f52604160045260245ffd5b634e487b7160e01b5f52603260045260245ffd5b5f823561013e19833603018112613e4c575f5ffd5b9190910192915050565b5f60208284031215613e66575f5ffd5b5051919050565b80151581146139eb575f5ffd5b5f60208284031215613e8a575f5ffd5b81356119be81613e6d565b5f60208284031215613ea5575f5ffd5b6119be82613cb3565b634e487b7160e01b5f52601260045260245ffd5b5f82613ed057613ed0613eae565b500490565b8181038181111561187657611876613d33565b60608101613ef68286613a5d565b63ffffffff841660208301528215156040830152949350505050565b6040810160068410613f2657613f26613a49565b9281526001600160a01b039190911660209091015290565b60405161010081016001600160401b0381118282101715613f6157613f61613e0f565b60405290565b604051601f8201601f191681016001600160401b0381118282101715613f8f57613f8f613e0f565b604052919050565b5f60208284031215613fa7575f5ffd5b81516001600160401b03811115613fbc575f5ffd5b8201601f81018413613fcc575f5ffd5b80516001600160401b03811115613fe557613fe5613e0f565b613ff8601f8201601f1916602001613f67565b81815285602083850101111561400c575f5ffd5b8160208401602083015e5f91810160200191909152949350505050565b80516020808301519190811015610e9d575f1960209190910360031b1b16919050565b606081525f61405e6060830186613a09565b60208301949094525060400152919050565b5f610100828403128015614082575f5ffd5b5061408b613f3e565b823581526020808401359082015260408084013590820152606080840135908201526080808401359082015260a0808401359082015260c0808401359082015260e0928301359281019290925250919050565b606081525f6140f06060830186613a09565b82810360208401526141028186613a09565b915050826040830152949350505050565b5f81518060208401855e5f93019283525090919050565b5f6141358285614113565b6001600160801b03199390931683525050601001919050565b5f6119be8284614113565b5f823560be19833603018112613e4c575f5ffd5b5f8235603e19833603018112613e4c575f5ffd5b5f60208284031215614191575f5ffd5b81516119be81613e6d565b5f602082840312156141ac575f5ffd5b81516001600160401b038111156141c1575f5ffd5b8201601f810184136141d1575f5ffd5b80516001600160401b038111156141ea576141ea613e0f565b8060051b6141fa60208201613f67565b91825260208184018101929081019087841115614215575f5ffd5b6020850194505b838510156142435784519250614231836139da565b8282526020948501949091019061421c565b979650505050505050565b606080825284519082018190525f9060208601906080840190835b8181101561428d57835163ffffffff16835260209384019390920191600101614269565b505060208401869052915050600583106142a9576142a9613a49565b826040830152949350505050565b5f60808284031280156142c8575f5ffd5b50604051608081016001600160401b03811182821017156142eb576142eb613e0f565b6040908152833582526020808501359083015283810135908201526060928301359281019290925250919050565b5f5f6040838503121561432a575f5ffd5b825160208401519092506001600160801b031981168114614349575f5ffd5b809150509250929050565b6001600160f81b0319831681525f6119bb6001830184614113565b5f5f8335601e19843603018112614384575f5ffd5b8301803591506001600160401b0382111561439d575f5ffd5b6020019150600581901b36038213156143b4575f5ffd5b9250929050565b878152602081018790526001600160a01b038616604082015263ffffffff8516606082015261014081016144136080830186805182526020810151602083015260408101516040830152606081015160608301525050565b610100820193909352610120015295945050505050565b5f8261443857614438613eae565b500690565b82518152602080840151818301526040808501518184015260608086015181850152845160808501529184015160a084015283015160c083015282015160e082015261010081016119be565b8781528660208201528560408201525f6144a66060830187614113565b60f89590951b6001600160f81b031916855250506001830191909152602182015260410194935050505056fe424c535f5349475f424c53313233383147325f584d443a5348412d3235365f535357555f524f5f504f505f2ba164736f6c6343000825000a";
 
   
       type PoolsConstructorParams = [signer?: Signer] | ConstructorParameters<typeof ContractFactory>;

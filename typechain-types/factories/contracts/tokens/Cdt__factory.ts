@@ -19,6 +19,11 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "address",
+            "name": "clock",
+            "type": "address"
+          },
+          {
+            "internalType": "address",
             "name": "stakingPool",
             "type": "address"
           },
@@ -54,12 +59,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "address",
-            "name": "keyGeneration",
-            "type": "address"
-          },
-          {
-            "internalType": "address",
-            "name": "rotations",
+            "name": "ceremonies",
             "type": "address"
           },
           {

@@ -3,61 +3,29 @@
 /* eslint-disable */
 
   import { Contract, Interface, type ContractRunner } from "ethers";
-  import type { IPaySheets, IPaySheetsInterface } from "../../../contracts/interfaces/IPaySheets.ts";
+  import type { ITermPay, ITermPayInterface } from "../../../contracts/interfaces/ITermPay.ts";
 
   const _abi = [
   {
     "inputs": [
       {
-        "internalType": "uint256",
-        "name": "before",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "balance",
-        "type": "uint256"
-      }
-    ],
-    "name": "BalanceNotGrown",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
         "internalType": "PoolId",
         "name": "poolId",
         "type": "uint32"
       }
     ],
-    "name": "HasMembers",
+    "name": "NoLastPay",
     "type": "error"
   },
   {
     "inputs": [
       {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
+        "internalType": "address",
+        "name": "caller",
+        "type": "address"
       }
     ],
-    "name": "NothingEarned",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "dueEpoch",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "until",
-        "type": "uint256"
-      }
-    ],
-    "name": "SheetNotDue",
+    "name": "NotAllowed",
     "type": "error"
   },
   {
@@ -170,13 +138,44 @@
       {
         "indexed": false,
         "internalType": "uint256",
-        "name": "since",
+        "name": "before",
         "type": "uint256"
       },
       {
         "indexed": false,
         "internalType": "uint256",
-        "name": "until",
+        "name": "balance",
+        "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "shares",
+        "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "cdt",
+        "type": "uint256"
+      }
+    ],
+    "name": "TermMeasured",
+    "type": "event"
+  },
+  {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "termStart",
         "type": "uint256"
       },
       {
@@ -204,8 +203,44 @@
         "type": "uint256"
       }
     ],
-    "name": "SheetPaid",
+    "name": "TermPaid",
     "type": "event"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      }
+    ],
+    "name": "baselineOf",
+    "outputs": [
+      {
+        "components": [
+          {
+            "internalType": "uint64",
+            "name": "balance",
+            "type": "uint64"
+          },
+          {
+            "internalType": "uint32",
+            "name": "epoch",
+            "type": "uint32"
+          },
+          {
+            "internalType": "uint32",
+            "name": "stopped",
+            "type": "uint32"
+          }
+        ],
+        "internalType": "struct ITermPay.Baseline",
+        "name": "",
+        "type": "tuple"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
   },
   {
     "inputs": [
@@ -237,14 +272,33 @@
         "internalType": "PoolId",
         "name": "poolId",
         "type": "uint32"
+      }
+    ],
+    "name": "earned",
+    "outputs": [
+      {
+        "internalType": "uint256",
+        "name": "shares",
+        "type": "uint256"
+      },
+      {
+        "internalType": "uint256",
+        "name": "cdt",
+        "type": "uint256"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
       },
       {
         "components": [
-          {
-            "internalType": "uint32",
-            "name": "until",
-            "type": "uint32"
-          },
           {
             "internalType": "uint16[]",
             "name": "attendance",
@@ -273,85 +327,12 @@
             "type": "tuple[]"
           }
         ],
-        "internalType": "struct IPaySheets.Sheet",
-        "name": "sheet",
-        "type": "tuple"
-      },
-      {
-        "components": [
-          {
-            "internalType": "uint256",
-            "name": "timestamp",
-            "type": "uint256"
-          },
-          {
-            "components": [
-              {
-                "components": [
-                  {
-                    "internalType": "uint64",
-                    "name": "slot",
-                    "type": "uint64"
-                  },
-                  {
-                    "internalType": "uint64",
-                    "name": "proposerIndex",
-                    "type": "uint64"
-                  },
-                  {
-                    "internalType": "bytes32",
-                    "name": "parentRoot",
-                    "type": "bytes32"
-                  },
-                  {
-                    "internalType": "bytes32",
-                    "name": "stateRoot",
-                    "type": "bytes32"
-                  },
-                  {
-                    "internalType": "bytes32",
-                    "name": "bodyRoot",
-                    "type": "bytes32"
-                  }
-                ],
-                "internalType": "struct BeaconHeader",
-                "name": "header",
-                "type": "tuple"
-              },
-              {
-                "internalType": "bytes32[]",
-                "name": "genesisBranch",
-                "type": "bytes32[]"
-              }
-            ],
-            "internalType": "struct StateProof",
-            "name": "state",
-            "type": "tuple"
-          },
-          {
-            "components": [
-              {
-                "internalType": "bytes32[]",
-                "name": "leaves",
-                "type": "bytes32[]"
-              },
-              {
-                "internalType": "bytes32[]",
-                "name": "siblings",
-                "type": "bytes32[]"
-              }
-            ],
-            "internalType": "struct BalancesProof",
-            "name": "proof",
-            "type": "tuple"
-          }
-        ],
-        "internalType": "struct IPaySheets.Balance",
-        "name": "balance",
+        "internalType": "struct ITermPay.Attendance",
+        "name": "attendance",
         "type": "tuple"
       }
     ],
-    "name": "payBySheet",
+    "name": "endLastTerm",
     "outputs": [],
     "stateMutability": "nonpayable",
     "type": "function"
@@ -366,6 +347,40 @@
       {
         "components": [
           {
+            "internalType": "uint16[]",
+            "name": "attendance",
+            "type": "uint16[]"
+          },
+          {
+            "internalType": "uint256",
+            "name": "signers",
+            "type": "uint256"
+          },
+          {
+            "components": [
+              {
+                "internalType": "bytes32",
+                "name": "r",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "vs",
+                "type": "bytes32"
+              }
+            ],
+            "internalType": "struct OperatorSignature[]",
+            "name": "signatures",
+            "type": "tuple[]"
+          }
+        ],
+        "internalType": "struct ITermPay.Attendance",
+        "name": "attendance",
+        "type": "tuple"
+      },
+      {
+        "components": [
+          {
             "internalType": "uint256",
             "name": "timestamp",
             "type": "uint256"
@@ -432,12 +447,35 @@
             "type": "tuple"
           }
         ],
-        "internalType": "struct IPaySheets.Balance",
+        "internalType": "struct ITermPay.Balance",
         "name": "balance",
         "type": "tuple"
       }
     ],
-    "name": "payHalf",
+    "name": "endTerm",
+    "outputs": [],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "internalType": "uint64",
+        "name": "balance",
+        "type": "uint64"
+      },
+      {
+        "internalType": "uint256",
+        "name": "epoch",
+        "type": "uint256"
+      }
+    ],
+    "name": "forfeit",
     "outputs": [],
     "stateMutability": "nonpayable",
     "type": "function"
@@ -485,33 +523,67 @@
         "internalType": "PoolId",
         "name": "poolId",
         "type": "uint32"
-      }
-    ],
-    "name": "sheetDue",
-    "outputs": [
-      {
-        "internalType": "uint256",
-        "name": "since",
-        "type": "uint256"
       },
       {
-        "internalType": "uint256",
-        "name": "dueEpoch",
-        "type": "uint256"
+        "internalType": "uint64",
+        "name": "sent",
+        "type": "uint64"
       }
     ],
-    "stateMutability": "view",
+    "name": "start",
+    "outputs": [],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "components": [
+          {
+            "internalType": "uint64",
+            "name": "balance",
+            "type": "uint64"
+          },
+          {
+            "internalType": "uint256",
+            "name": "epoch",
+            "type": "uint256"
+          },
+          {
+            "internalType": "bool",
+            "name": "mayHaveLeft",
+            "type": "bool"
+          },
+          {
+            "internalType": "bool",
+            "name": "isCharged",
+            "type": "bool"
+          }
+        ],
+        "internalType": "struct ITermPay.Reading",
+        "name": "reading",
+        "type": "tuple"
+      }
+    ],
+    "name": "stop",
+    "outputs": [],
+    "stateMutability": "nonpayable",
     "type": "function"
   }
 ] as const;
 
-  export class IPaySheets__factory {
+  export class ITermPay__factory {
     static readonly abi = _abi;
-    static createInterface(): IPaySheetsInterface {
-      return new Interface(_abi) as IPaySheetsInterface;
+    static createInterface(): ITermPayInterface {
+      return new Interface(_abi) as ITermPayInterface;
     }
-    static connect(address: string, runner?: ContractRunner | null): IPaySheets {
-      return new Contract(address, _abi, runner) as unknown as IPaySheets;
+    static connect(address: string, runner?: ContractRunner | null): ITermPay {
+      return new Contract(address, _abi, runner) as unknown as ITermPay;
     }
   }
   

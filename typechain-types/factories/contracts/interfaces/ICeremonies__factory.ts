@@ -3,28 +3,12 @@
 /* eslint-disable */
 
   import { Contract, Interface, type ContractRunner } from "ethers";
-  import type { IRotations, IRotationsInterface } from "../../../contracts/interfaces/IRotations.ts";
+  import type { ICeremonies, ICeremoniesInterface } from "../../../contracts/interfaces/ICeremonies.ts";
 
   const _abi = [
   {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "present",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "next",
-        "type": "uint256"
-      }
-    ],
-    "name": "AbsentSigner",
-    "type": "error"
-  },
-  {
     "inputs": [],
-    "name": "InvalidSignature",
+    "name": "InvalidGroupKey",
     "type": "error"
   },
   {
@@ -35,12 +19,7 @@
         "type": "uint32"
       }
     ],
-    "name": "NoRotation",
-    "type": "error"
-  },
-  {
-    "inputs": [],
-    "name": "NobodyNamed",
+    "name": "NoCeremony",
     "type": "error"
   },
   {
@@ -63,23 +42,7 @@
     "inputs": [
       {
         "internalType": "uint256",
-        "name": "fromEpoch",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "currentEpoch",
-        "type": "uint256"
-      }
-    ],
-    "name": "TooEarly",
-    "type": "error"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "uint256",
-        "name": "atMost",
+        "name": "expected",
         "type": "uint256"
       },
       {
@@ -88,39 +51,8 @@
         "type": "uint256"
       }
     ],
-    "name": "TooManyNamed",
+    "name": "WrongAttempt",
     "type": "error"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "indexed": true,
-        "internalType": "uint256",
-        "name": "round",
-        "type": "uint256"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "absentPresent",
-        "type": "uint256"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "absentNext",
-        "type": "uint256"
-      }
-    ],
-    "name": "AbsentNamed",
-    "type": "event"
   },
   {
     "anonymous": false,
@@ -142,31 +74,6 @@
         "internalType": "uint256",
         "name": "attempt",
         "type": "uint256"
-      }
-    ],
-    "name": "AttemptFailed",
-    "type": "event"
-  },
-  {
-    "anonymous": false,
-    "inputs": [
-      {
-        "indexed": true,
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "indexed": true,
-        "internalType": "uint256",
-        "name": "round",
-        "type": "uint256"
-      },
-      {
-        "indexed": false,
-        "internalType": "uint256",
-        "name": "takeover",
-        "type": "uint256"
       },
       {
         "indexed": false,
@@ -181,7 +88,7 @@
         "type": "bytes32"
       }
     ],
-    "name": "RotationCompleted",
+    "name": "CeremonyCompleted",
     "type": "event"
   },
   {
@@ -190,209 +97,59 @@
         "internalType": "PoolId",
         "name": "poolId",
         "type": "uint32"
-      }
-    ],
-    "name": "attemptOf",
-    "outputs": [
-      {
-        "components": [
-          {
-            "internalType": "uint32",
-            "name": "round",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "number",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "since",
-            "type": "uint32"
-          }
-        ],
-        "internalType": "struct IRotations.Attempt",
-        "name": "",
-        "type": "tuple"
-      }
-    ],
-    "stateMutability": "view",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "internalType": "bytes",
-        "name": "publicShares",
-        "type": "bytes"
-      },
-      {
-        "internalType": "bytes32",
-        "name": "transcriptRoot",
-        "type": "bytes32"
       },
       {
         "components": [
           {
-            "internalType": "uint256",
-            "name": "present",
-            "type": "uint256"
-          },
-          {
-            "internalType": "uint256",
-            "name": "next",
-            "type": "uint256"
-          },
-          {
-            "components": [
-              {
-                "internalType": "bytes32",
-                "name": "xc0Hi",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "xc0Lo",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "xc1Hi",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "xc1Lo",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "yc0Hi",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "yc0Lo",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "yc1Hi",
-                "type": "bytes32"
-              },
-              {
-                "internalType": "bytes32",
-                "name": "yc1Lo",
-                "type": "bytes32"
-              }
-            ],
-            "internalType": "struct G2Point",
-            "name": "signature",
-            "type": "tuple"
-          }
-        ],
-        "internalType": "struct IRotations.Signed",
-        "name": "signed",
-        "type": "tuple"
-      }
-    ],
-    "name": "completeRotation",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "failRotation",
-    "outputs": [],
-    "stateMutability": "nonpayable",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      }
-    ],
-    "name": "lastTakeover",
-    "outputs": [
-      {
-        "components": [
-          {
-            "internalType": "uint32",
-            "name": "round",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "epoch",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "roundBefore",
-            "type": "uint32"
-          },
-          {
-            "internalType": "uint32",
-            "name": "epochBefore",
-            "type": "uint32"
+            "internalType": "bytes32",
+            "name": "xHi",
+            "type": "bytes32"
           },
           {
             "internalType": "bytes32",
-            "name": "publicSharesHash",
+            "name": "xLo",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yHi",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "yLo",
             "type": "bytes32"
           }
         ],
-        "internalType": "struct IRotations.Takeover",
-        "name": "",
+        "internalType": "struct G1Point",
+        "name": "groupKey",
         "type": "tuple"
-      }
-    ],
-    "stateMutability": "view",
-    "type": "function"
-  },
-  {
-    "inputs": [
-      {
-        "internalType": "PoolId",
-        "name": "poolId",
-        "type": "uint32"
-      },
-      {
-        "internalType": "uint256",
-        "name": "absentPresent",
-        "type": "uint256"
-      },
-      {
-        "internalType": "uint256",
-        "name": "absentNext",
-        "type": "uint256"
       },
       {
         "components": [
           {
+            "internalType": "uint32",
+            "name": "attempt",
+            "type": "uint32"
+          },
+          {
+            "internalType": "bytes",
+            "name": "publicShares",
+            "type": "bytes"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "transcriptRoot",
+            "type": "bytes32"
+          },
+          {
             "internalType": "uint256",
-            "name": "present",
+            "name": "members",
             "type": "uint256"
           },
           {
             "internalType": "uint256",
-            "name": "next",
+            "name": "dealers",
             "type": "uint256"
           },
           {
@@ -443,25 +200,224 @@
             "type": "tuple"
           }
         ],
-        "internalType": "struct IRotations.Signed",
-        "name": "signed",
+        "internalType": "struct ICeremonies.Result",
+        "name": "result",
         "type": "tuple"
       }
     ],
-    "name": "nameAbsent",
+    "name": "completeDkg",
+    "outputs": [],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "PoolId",
+        "name": "poolId",
+        "type": "uint32"
+      },
+      {
+        "components": [
+          {
+            "internalType": "uint32",
+            "name": "attempt",
+            "type": "uint32"
+          },
+          {
+            "internalType": "bytes",
+            "name": "publicShares",
+            "type": "bytes"
+          },
+          {
+            "internalType": "bytes32",
+            "name": "transcriptRoot",
+            "type": "bytes32"
+          },
+          {
+            "internalType": "uint256",
+            "name": "members",
+            "type": "uint256"
+          },
+          {
+            "internalType": "uint256",
+            "name": "dealers",
+            "type": "uint256"
+          },
+          {
+            "components": [
+              {
+                "internalType": "bytes32",
+                "name": "xc0Hi",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "xc0Lo",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "xc1Hi",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "xc1Lo",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "yc0Hi",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "yc0Lo",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "yc1Hi",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "yc1Lo",
+                "type": "bytes32"
+              }
+            ],
+            "internalType": "struct G2Point",
+            "name": "signature",
+            "type": "tuple"
+          }
+        ],
+        "internalType": "struct ICeremonies.Result",
+        "name": "result",
+        "type": "tuple"
+      },
+      {
+        "components": [
+          {
+            "internalType": "uint16[]",
+            "name": "attendance",
+            "type": "uint16[]"
+          },
+          {
+            "internalType": "uint256",
+            "name": "signers",
+            "type": "uint256"
+          },
+          {
+            "components": [
+              {
+                "internalType": "bytes32",
+                "name": "r",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "vs",
+                "type": "bytes32"
+              }
+            ],
+            "internalType": "struct OperatorSignature[]",
+            "name": "signatures",
+            "type": "tuple[]"
+          }
+        ],
+        "internalType": "struct ITermPay.Attendance",
+        "name": "attendance",
+        "type": "tuple"
+      },
+      {
+        "components": [
+          {
+            "internalType": "uint256",
+            "name": "timestamp",
+            "type": "uint256"
+          },
+          {
+            "components": [
+              {
+                "components": [
+                  {
+                    "internalType": "uint64",
+                    "name": "slot",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "uint64",
+                    "name": "proposerIndex",
+                    "type": "uint64"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "parentRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "stateRoot",
+                    "type": "bytes32"
+                  },
+                  {
+                    "internalType": "bytes32",
+                    "name": "bodyRoot",
+                    "type": "bytes32"
+                  }
+                ],
+                "internalType": "struct BeaconHeader",
+                "name": "header",
+                "type": "tuple"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "genesisBranch",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct StateProof",
+            "name": "state",
+            "type": "tuple"
+          },
+          {
+            "components": [
+              {
+                "internalType": "bytes32[]",
+                "name": "leaves",
+                "type": "bytes32[]"
+              },
+              {
+                "internalType": "bytes32[]",
+                "name": "siblings",
+                "type": "bytes32[]"
+              }
+            ],
+            "internalType": "struct BalancesProof",
+            "name": "proof",
+            "type": "tuple"
+          }
+        ],
+        "internalType": "struct ITermPay.Balance",
+        "name": "balance",
+        "type": "tuple"
+      }
+    ],
+    "name": "endTerm",
     "outputs": [],
     "stateMutability": "nonpayable",
     "type": "function"
   }
 ] as const;
 
-  export class IRotations__factory {
+  export class ICeremonies__factory {
     static readonly abi = _abi;
-    static createInterface(): IRotationsInterface {
-      return new Interface(_abi) as IRotationsInterface;
+    static createInterface(): ICeremoniesInterface {
+      return new Interface(_abi) as ICeremoniesInterface;
     }
-    static connect(address: string, runner?: ContractRunner | null): IRotations {
-      return new Contract(address, _abi, runner) as unknown as IRotations;
+    static connect(address: string, runner?: ContractRunner | null): ICeremonies {
+      return new Contract(address, _abi, runner) as unknown as ICeremonies;
     }
   }
   
