@@ -1,20 +1,19 @@
-import { Interface } from 'ethers'
+import type { Interface } from 'ethers'
 // Imported one by one, because the index would load all bytecode.
 import { ICdt__factory } from '../../typechain-types/factories/contracts/interfaces/ICdt__factory.ts'
 import { ICdtStaking__factory } from '../../typechain-types/factories/contracts/interfaces/ICdtStaking__factory.ts'
-import { IClusterRegistry__factory } from '../../typechain-types/factories/contracts/interfaces/IClusterRegistry__factory.ts'
+import { ICeremonies__factory } from '../../typechain-types/factories/contracts/interfaces/ICeremonies__factory.ts'
+import { IClock__factory } from '../../typechain-types/factories/contracts/interfaces/IClock__factory.ts'
+import { IClusters__factory } from '../../typechain-types/factories/contracts/interfaces/IClusters__factory.ts'
 import { ICounts__factory } from '../../typechain-types/factories/contracts/interfaces/ICounts__factory.ts'
 import { IDirectory__factory } from '../../typechain-types/factories/contracts/interfaces/IDirectory__factory.ts'
 import { IDkgDisputes__factory } from '../../typechain-types/factories/contracts/interfaces/IDkgDisputes__factory.ts'
-import { IKeyGeneration__factory } from '../../typechain-types/factories/contracts/interfaces/IKeyGeneration__factory.ts'
 import { INetworkViews__factory } from '../../typechain-types/factories/contracts/interfaces/INetworkViews__factory.ts'
 import { IPayroll__factory } from '../../typechain-types/factories/contracts/interfaces/IPayroll__factory.ts'
-import { IPaySheets__factory } from '../../typechain-types/factories/contracts/interfaces/IPaySheets__factory.ts'
 import { IPools__factory } from '../../typechain-types/factories/contracts/interfaces/IPools__factory.ts'
 import { IPoolWithdrawals__factory } from '../../typechain-types/factories/contracts/interfaces/IPoolWithdrawals__factory.ts'
-import { IProducerRegistry__factory } from '../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
+import { IProducers__factory } from '../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
 import { IRateAdapter__factory } from '../../typechain-types/factories/contracts/interfaces/IRateAdapter__factory.ts'
-import { IRotations__factory } from '../../typechain-types/factories/contracts/interfaces/IRotations__factory.ts'
 import { IStakingPool__factory } from '../../typechain-types/factories/contracts/interfaces/IStakingPool__factory.ts'
 import { IWindDown__factory } from '../../typechain-types/factories/contracts/interfaces/IWindDown__factory.ts'
 import { IWithdrawalQueue__factory } from '../../typechain-types/factories/contracts/interfaces/IWithdrawalQueue__factory.ts'
@@ -24,17 +23,17 @@ import type { ContractName } from '../core/ports/chain.ts'
 /** The ABI of each contract. */
 export const INTERFACES: Readonly<Record<ContractName, Interface>> = {
   directory: IDirectory__factory.createInterface(),
+  clock: IClock__factory.createInterface(),
   stakingPool: IStakingPool__factory.createInterface(),
   withdrawalQueue: IWithdrawalQueue__factory.createInterface(),
   pools: IPools__factory.createInterface(),
   counts: ICounts__factory.createInterface(),
   poolWithdrawals: IPoolWithdrawals__factory.createInterface(),
-  producers: IProducerRegistry__factory.createInterface(),
-  clusters: IClusterRegistry__factory.createInterface(),
-  keyGeneration: IKeyGeneration__factory.createInterface(),
-  rotations: IRotations__factory.createInterface(),
+  producers: IProducers__factory.createInterface(),
+  clusters: IClusters__factory.createInterface(),
+  ceremonies: ICeremonies__factory.createInterface(),
   dkgDisputes: IDkgDisputes__factory.createInterface(),
-  payroll: new Interface([...IPayroll__factory.abi, ...IPaySheets__factory.abi]),
+  payroll: IPayroll__factory.createInterface(),
   cdt: ICdt__factory.createInterface(),
   cdtStaking: ICdtStaking__factory.createInterface(),
   wrappedBondEther: IWrappedBondEther__factory.createInterface(),

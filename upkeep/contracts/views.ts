@@ -1,6 +1,7 @@
-import { placesIn } from '../../client/cluster.ts'
-import type { Epoch, Hex, PoolId, ProducerId } from '../../client/ids.ts'
+import { toBeHex } from 'ethers'
+import type { Epoch, Gwei, Hex, PoolId, ProducerId } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
+import { CLUSTER_STAGES, POOL_STAGES, stageOf } from '../../client/stages.ts'
 import type { BlockId } from '../../ethereum/core/block-id.ts'
 import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toRoot, toValidatorIndex } from '../../ethereum/core/parse.ts'
 import { publicKeyFromEip2537 } from '../../ethereum/keys/eip2537.ts'
@@ -15,9 +16,6 @@ const IDS_A_CALL = 10
 
 /** More producers or pools than any network has. Memory is set aside for so many. */
 const MOST_IDS = 10_000_000
-
-/** The value of `leaving` for a producer that has not left (contracts/producers/Producers.sol). */
-export const STAYS = 2 ** 32 - 1
 
 export type Ids = { readonly producers: readonly ProducerId[]; readonly pools: readonly PoolId[] }
 
@@ -66,7 +64,12 @@ type RawProducer = {
   readonly owner: string
   readonly operator: string
   readonly registered: bigint
-  readonly leaving: bigint
+  readonly checkedIn: bigint
+  readonly eligibleFrom: bigint
+  readonly eligibleUntil: bigint
+  readonly leftAt: bigint
+  readonly bondFreeAt: bigint
+  readonly charged: bigint
   readonly isGone: boolean
   readonly signingKey: Readonly<Record<'xHi' | 'xLo' | 'yHi' | 'yLo', string>>
   readonly peerAddress: string
@@ -81,73 +84,53 @@ function producerOf(raw: RawProducer, id: number): Producer {
     operator: toAddress(raw.operator),
     signingKey: publicKeyFromEip2537(point),
     peerAddress: raw.peerAddress,
-    registered: toEpoch(raw.registered),
-    leaving: Number(raw.leaving) === STAYS ? undefined : toEpoch(raw.leaving),
+    registered: Number(raw.registered),
+    checkedIn: raw.checkedIn === 0n ? undefined : Number(raw.checkedIn),
+    eligible: { from: Number(raw.eligibleFrom), until: Number(raw.eligibleUntil) },
+    left: raw.leftAt === 0n ? undefined : { at: Number(raw.leftAt), bondFreeAt: Number(raw.bondFreeAt) },
+    charged: raw.charged,
     isGone: raw.isGone,
   }
 }
 
 type RawPool = {
-  readonly publicKey: string
-  readonly pool: {
-    readonly validator: bigint
-    readonly created: bigint
-    readonly filled: bigint
-    readonly closed: bigint
-    readonly isProven: boolean
-    readonly isEnding: boolean
-    readonly isSlashed: boolean
-  }
-  readonly cluster: {
-    readonly members: readonly bigint[]
-    readonly next: readonly bigint[]
-    readonly wholeSince: bigint
-    readonly retryEpoch: bigint
-    readonly outSince: bigint
-    readonly out: bigint
-    readonly lastDraw: bigint
-    readonly isClosed: boolean
-  }
-  readonly ceremony: { readonly round: bigint; readonly attempt: bigint; readonly since: bigint }
-  readonly keyRound: bigint
-  readonly takeover: Readonly<Record<'round' | 'epoch' | 'roundBefore' | 'epochBefore', bigint>>
-  readonly publicSharesHash: string
+  readonly pool: Readonly<Record<'validator' | 'sent' | 'deposited' | 'penaltyEpoch' | 'requested' | 'stage', bigint>>
+  readonly keys: { readonly groupKey: string; readonly tweak: bigint; readonly publicKey: string }
+  readonly cluster: Readonly<
+    Record<'stage' | 'round' | 'takeover' | 'roundBefore' | 'takeoverBefore' | 'termStart' | 'drawnRound' | 'drawnEpoch', bigint>
+  > & { readonly members: readonly bigint[]; readonly next: readonly bigint[]; readonly publicSharesHash: string }
 }
 
-function poolOf(raw: RawPool, id: number): Pool {
-  const { pool, cluster, ceremony } = raw
-  const hasKey = pool.created !== 0n
+function poolOf({ pool, keys, cluster }: RawPool, id: number): Pool {
+  const [stage, clusterStage] = [stageOf(POOL_STAGES, pool.stage), stageOf(CLUSTER_STAGES, cluster.stage)]
+  const [hasKey, hasDeposited] = [cluster.round !== 0n, pool.deposited !== 0n]
   return {
     id: toPoolId(id),
+    stage,
+    clusterStage,
+    requested: toEpoch(pool.requested),
+    amount: pool.sent as Gwei,
     members: cluster.members.map(toProducerId),
-    publicKey: hasKey ? toPublicKey(raw.publicKey) : undefined,
-    publicSharesHash: hasKey ? toRoot(raw.publicSharesHash) : undefined,
-    terms: hasKey ? termsOf(raw) : [],
-    ceremony: ceremony.round === 0n ? undefined : ceremonyOf(raw),
-    replacement: {
-      wholeSince: toEpoch(cluster.wholeSince),
-      retryFrom: toEpoch(cluster.retryEpoch),
-      outSince: toEpoch(cluster.outSince),
-      out: placesIn(cluster.out),
-      lastDraw: Number(cluster.lastDraw),
-    },
-    validatorIndex: pool.isProven ? toValidatorIndex(pool.validator) : undefined,
-    isFilled: pool.filled !== 0n,
-    isEnding: pool.isEnding,
-    isSlashed: pool.isSlashed,
-    isClosed: cluster.isClosed,
+    groupKey: hasKey ? toPublicKey(keys.groupKey) : undefined,
+    tweak: hasDeposited ? (toBeHex(keys.tweak, 32) as Hex) : undefined,
+    publicKey: hasDeposited ? toPublicKey(keys.publicKey) : undefined,
+    publicSharesHash: hasKey ? toRoot(cluster.publicSharesHash) : undefined,
+    terms: hasKey ? termsOf(cluster) : [],
+    termStart: hasKey ? toEpoch(cluster.termStart) : undefined,
+    ceremony: clusterStage === 'ceremony' ? ceremonyOf(cluster) : undefined,
+    validatorIndex: hasDeposited && stage !== 'deposited' ? toValidatorIndex(pool.validator) : undefined,
+    isSlashed: pool.penaltyEpoch !== 0n,
   }
 }
 
-const ceremonyOf = ({ ceremony, cluster }: RawPool): OpenCeremony => ({
-  round: Number(ceremony.round),
-  attempt: Number(ceremony.attempt),
+const ceremonyOf = (cluster: RawPool['cluster']): OpenCeremony => ({
+  round: Number(cluster.drawnRound),
+  isRotation: cluster.round !== 0n,
   members: cluster.next.map(toProducerId),
-  since: toEpoch(ceremony.since),
+  since: toEpoch(cluster.drawnEpoch),
 })
 
-function termsOf({ keyRound, takeover }: RawPool): readonly Term[] {
-  const term = (round: bigint, from: bigint): Term => ({ round: Number(round), from: Number(from) as Epoch })
-  if (takeover.round === 0n) return [term(keyRound, 0n)]
-  return [term(takeover.roundBefore, takeover.epochBefore), term(takeover.round, takeover.epoch)]
+function termsOf({ round, takeover, roundBefore, takeoverBefore }: RawPool['cluster']): readonly Term[] {
+  const term = (number: bigint, from: bigint): Term => ({ round: Number(number), from: Number(from) as Epoch })
+  return roundBefore === 0n ? [term(round, takeover)] : [term(roundBefore, takeoverBefore), term(round, takeover)]
 }

@@ -1,17 +1,15 @@
-import type { Address, Epoch, Gwei, MemberIndex, PoolId, ProducerId, PublicKey, Root, ValidatorIndex } from '../../client/ids.ts'
+import type { Address, Epoch, Gwei, Hex, PoolId, ProducerId, PublicKey, Root, ValidatorIndex } from '../../client/ids.ts'
+import type { ClusterStage, PoolStage } from '../../client/stages.ts'
 
 /**
  * Epochs from the block with a rotation's result until the new shares sign
- * (contracts/pools/Rotations.sol).
+ * (contracts/pools/Clusters.sol).
  */
 export const TAKEOVER_DELAY = 4
-/**
- * Gwei of a pool's first deposit. A validator with less is empty: a sync committee may pay it for
- * some time after its exit.
- */
-export const FIRST_DEPOSIT = 1_000_000_000n as Gwei
+/** A validator with less (gwei) is empty: a sync committee may pay it for some time after its exit. */
+export const EMPTY_BALANCE = 1_000_000_000n as Gwei
 
-/** A block producer as the registry knows it. */
+/** A block producer as the registry knows it. Times are seconds since 1970. */
 export type Producer = {
   readonly id: ProducerId
   readonly owner: Address
@@ -19,9 +17,15 @@ export type Producer = {
   readonly operator: Address
   readonly signingKey: PublicKey
   readonly peerAddress: string
-  readonly registered: Epoch
-  /** Since when the producer has left the network. Undefined while it stays. */
-  readonly leaving: Epoch | undefined
+  readonly registered: number
+  /** The last check-in. Undefined before the first. */
+  readonly checkedIn: number | undefined
+  /** Draws that are requested from `from` on, and before `until`, can take the producer. */
+  readonly eligible: { readonly from: number; readonly until: number }
+  /** When the producer left, and when its bond is free. Undefined while it stays. */
+  readonly left: { readonly at: number; readonly bondFreeAt: number } | undefined
+  /** Wei: its own charges, less what it has added since. */
+  readonly charged: bigint
   /** The producer has taken its bond. */
   readonly isGone: boolean
 }
@@ -36,56 +40,59 @@ export type Term = { readonly round: number; readonly from: Epoch }
 export type OpenCeremony = {
   /** The number of the draw that completed the next cluster. */
   readonly round: number
-  /**
-   * 0: the cluster generates the key. From 1: the number of the try to rotate the key to this
-   * cluster.
-   */
-  readonly attempt: number
+  /** The pool's members give the key to the next cluster. Otherwise that cluster generates it. */
+  readonly isRotation: boolean
   /** The next cluster, in the order of its places. */
   readonly members: readonly ProducerId[]
+  /** The epoch of the draw. Attempts and the deadline count from it. */
   readonly since: Epoch
 }
 
-/** What decides when a pool's members are replaced (protocol, section 7). Epochs. */
-export type Replacement = {
-  /** The epoch in which the last cluster took over that was drawn as a whole. */
-  readonly wholeSince: Epoch
-  /** No new draw is requested before this epoch. */
-  readonly retryFrom: Epoch
-  /** The epoch since which a member waits to be replaced. */
-  readonly outSince: Epoch
-  /** Places of members that are to be replaced. */
-  readonly out: readonly MemberIndex[]
-  /** The number of the pool's last draw. */
-  readonly lastDraw: number
+/** A try at a ceremony. Its result counts from epoch `from` on, and before epoch `until`. */
+export type Attempt = { readonly number: number; readonly from: Epoch; readonly until: Epoch }
+
+/** Returns the attempt that goes on in an epoch. Numbers start at 1 (`Clusters.ceremonyOf`). */
+export function attemptAt({ since }: Pick<OpenCeremony, 'since'>, epoch: Epoch, ceremonyDeadline: number): Attempt {
+  const length = 2 * ceremonyDeadline
+  const past = Math.floor(Math.max(0, epoch - since) / length)
+  return { number: past + 1, from: (since + past * length) as Epoch, until: (since + (past + 1) * length) as Epoch }
 }
 
 /** A pool and its cluster. */
 export type Pool = {
   readonly id: PoolId
+  readonly stage: PoolStage
+  readonly clusterStage: ClusterStage
+  /** The epoch of the request. The pool lapses if it has not deposited `deadline` later. */
+  readonly requested: Epoch
+  /** The ETH that is set aside for the pool, or that it has deposited. */
+  readonly amount: Gwei
   /**
-   * The members that hold the key, in the order of their places. Empty before there is a key, and
-   * after the pool's end.
+   * The members that hold the key, in the order of their places. Empty before there is a key. The
+   * last members stay after the pool's end, because they may still have pay to share.
    */
   readonly members: readonly ProducerId[]
-  /** Undefined before there is a key. */
+  /** The key P, of which the members hold shares. Undefined before the key generation has ended. */
+  readonly groupKey: PublicKey | undefined
+  /** The tweak k, 32 bytes, big-endian. Undefined before the deposit. */
+  readonly tweak: Hex | undefined
+  /** The validator's key, P + k·G. Undefined before the deposit. */
   readonly publicKey: PublicKey | undefined
   /** keccak256 of the public shares of the last cluster that got the key. */
   readonly publicSharesHash: Root | undefined
   /** The last two terms, in their order. Empty before there is a key. */
   readonly terms: readonly Term[]
+  /** The epoch in which the members' term began. Undefined before there is a key. */
+  readonly termStart: Epoch | undefined
   /** Undefined if no ceremony goes on. */
   readonly ceremony: OpenCeremony | undefined
-  readonly replacement: Replacement
-  /** Undefined until a proof shows that the validator pays its withdrawals to the staking pool. */
+  /** Undefined until a proof shows the validator. */
   readonly validatorIndex: ValidatorIndex | undefined
-  readonly isFilled: boolean
-  /** Slashed or exiting. */
-  readonly isEnding: boolean
   readonly isSlashed: boolean
-  /** Nothing of the pool is left on the beacon chain, or it never got a key. */
-  readonly isClosed: boolean
 }
+
+/** Returns whether nothing of a pool is left on the beacon chain, or it never got there. */
+export const isClosed = ({ stage }: Pick<Pool, 'stage'>): boolean => stage === 'closed' || stage === 'lapsed'
 
 /** All producers and pools at one block. */
 export type NetworkState = {
@@ -95,7 +102,13 @@ export type NetworkState = {
 
 export const NO_NETWORK: NetworkState = { producers: new Map(), pools: new Map() }
 
+/** Returns whether a draw that is requested at this time (seconds) can take the producer. */
+export const isEligible = ({ eligible }: Pick<Producer, 'eligible'>, time: number): boolean =>
+  eligible.from <= time && time < eligible.until
+
 /** Returns the pools of which this producer holds a share, or will hold one. */
 export function poolsOf({ pools }: NetworkState, producer: ProducerId): readonly Pool[] {
-  return [...pools.values()].filter(({ members, ceremony }) => members.includes(producer) || ceremony?.members.includes(producer))
+  return [...pools.values()].filter(
+    (pool) => !isClosed(pool) && (pool.members.includes(producer) || pool.ceremony?.members.includes(producer)),
+  )
 }

@@ -9,6 +9,7 @@ export const isHeldBack = (error: unknown): boolean => error instanceof ChainErr
 /** The contracts of a deployment, named as in contracts/types/Parameters.sol. */
 export const CONTRACTS = [
   'directory',
+  'clock',
   'stakingPool',
   'withdrawalQueue',
   'pools',
@@ -16,8 +17,7 @@ export const CONTRACTS = [
   'poolWithdrawals',
   'producers',
   'clusters',
-  'keyGeneration',
-  'rotations',
+  'ceremonies',
   'dkgDisputes',
   'payroll',
   'cdt',
@@ -48,45 +48,43 @@ export type ChainFacts = {
 }
 
 /**
- * The parameters of a deployment. contracts/types/Parameters.sol explains them. Durations are in
- * epochs, amounts in wei.
+ * The parameters of a deployment. contracts/types/Parameters.sol explains them. Amounts are in
+ * wei. Durations are in epochs, and the contracts keep some of them as seconds (`toSeconds`).
  */
 export type Parameters = {
   readonly poolMax: bigint
   readonly bond: bigint
   readonly seatCharge: bigint
-  readonly maxIdle: bigint
+  readonly charge: bigint
   readonly minDeposit: bigint
   readonly minRequest: bigint
   readonly deadShares: bigint
   readonly cdtEmission: bigint
+  readonly term: number
+  readonly deadline: number
+  readonly ceremonyDeadline: number
+  readonly seedDelay: number
+  readonly showTime: number
+  readonly proofAge: number
+  readonly sweepTime: number
   readonly joinAge: number
-  readonly fillWait: number
+  readonly checkInLife: number
+  readonly bondWait: number
   readonly countInterval: number
   readonly releaseTime: number
-  readonly payPeriod: number
-  readonly rotationPeriod: number
-  readonly seatTail: number
-  readonly lostAfter: number
-  readonly seedDelay: number
-  readonly ceremonyDeadline: number
-  readonly replaceWait: number
-  readonly retryWait: number
-  readonly cdtMinLock: number
-  readonly windDownAfter: number
+  readonly requestAge: number
   readonly staleAfter: number
-  readonly showTime: number
-  readonly holdPause: number
+  readonly windDownAfter: number
+  readonly unpaidAfter: number
+  readonly cdtMinLock: number
   readonly fee: number
   readonly commission: number
   readonly maxUpkeep: number
-  readonly maxIdleShare: number
-  readonly meanSeats: number
+  readonly exitFee: number
   readonly maxGrowth: number
   readonly clusterSize: number
   readonly minProducers: number
-  readonly sparePools: number
-  readonly poolsPerSpare: number
+  readonly maxLeverage: number
   readonly nominalPools: number
 }
 

@@ -1,0 +1,14 @@
+/** How far a pool has come, in the order of `PoolStage` in contracts/types/Pool.sol. */
+export const POOL_STAGES = ['none', 'requested', 'deposited', 'indexed', 'exiting', 'stopped', 'closed', 'lapsed'] as const
+export type PoolStage = (typeof POOL_STAGES)[number]
+
+/** What a pool's cluster does, in the order of `Stage` in contracts/interfaces/IClusters.sol. */
+export const CLUSTER_STAGES = ['none', 'drawing', 'ceremony', 'serving', 'retired'] as const
+export type ClusterStage = (typeof CLUSTER_STAGES)[number]
+
+/** Returns the name of a stage that a contract gives as a number. Throws `RangeError`. */
+export function stageOf<Stage>(stages: readonly Stage[], number: bigint): Stage {
+  const stage = stages[Number(number)]
+  if (stage === undefined) throw new RangeError(`expected a stage below ${stages.length}, got ${number}`)
+  return stage
+}

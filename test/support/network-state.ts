@@ -1,0 +1,38 @@
+import type { Address, Epoch, Gwei, PoolId, ProducerId, PublicKey } from '../../client/ids.ts'
+import type { Pool, Producer } from '../../upkeep/core/network.ts'
+
+/** Returns a pool that was just requested, with these changes. */
+export const poolWith = (changes: Partial<Pool> = {}): Pool => ({
+  id: 1 as PoolId,
+  stage: 'requested',
+  clusterStage: 'drawing',
+  requested: 0 as Epoch,
+  amount: 32_000_000_000n as Gwei,
+  members: [],
+  groupKey: undefined,
+  tweak: undefined,
+  publicKey: undefined,
+  publicSharesHash: undefined,
+  terms: [],
+  termStart: undefined,
+  ceremony: undefined,
+  validatorIndex: undefined,
+  isSlashed: false,
+  ...changes,
+})
+
+/** Returns a producer that has just registered, with these changes. */
+export const producerWith = (changes: Partial<Producer> = {}): Producer => ({
+  id: 1 as ProducerId,
+  owner: `0x${'11'.repeat(20)}` as Address,
+  operator: `0x${'22'.repeat(20)}` as Address,
+  signingKey: `0x${'33'.repeat(48)}` as PublicKey,
+  peerAddress: '',
+  registered: 0,
+  checkedIn: undefined,
+  eligible: { from: 0, until: 0 },
+  left: undefined,
+  charged: 0n,
+  isGone: false,
+  ...changes,
+})
