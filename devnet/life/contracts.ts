@@ -7,7 +7,6 @@ import {
   Pools__factory,
   PoolWithdrawals__factory,
   Producers__factory,
-  Rotations__factory,
   StakingPool__factory,
   WithdrawalQueue__factory,
 } from '../../typechain-types/index.ts'
@@ -24,7 +23,6 @@ export function contractsAt(addresses: NetworkAddresses, provider: JsonRpcProvid
     poolWithdrawals: PoolWithdrawals__factory.connect(addresses.poolWithdrawals, provider),
     producers: Producers__factory.connect(addresses.producers, provider),
     clusters: Clusters__factory.connect(addresses.clusters, provider),
-    rotations: Rotations__factory.connect(addresses.rotations, provider),
     payroll: Payroll__factory.connect(addresses.payroll, provider),
   }
 }

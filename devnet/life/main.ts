@@ -14,20 +14,20 @@ import { tableOf } from './report/table.ts'
 import { LOCAL_EPOCH, measureSlowdown, measureVerification, slotSecondsFor, timeScaleOf } from './slot-time.ts'
 import { activationStage } from './stages/activation.ts'
 import { booksStage } from './stages/books.ts'
-import { departureStage } from './stages/departure.ts'
+import { bondStage, departureStage } from './stages/departure.ts'
 import { deployAndRegisterStage } from './stages/deploy-and-register.ts'
 import { depositsStage } from './stages/deposits.ts'
 import { dutiesStage } from './stages/duties.ts'
 import { joinChainStage } from './stages/join-chain.ts'
 import { keysStage } from './stages/keys.ts'
 import { rescueStage } from './stages/rescue.ts'
-import { rotationStage } from './stages/rotation.ts'
 import { startChainStage } from './stages/start-chain.ts'
+import { termStage } from './stages/term.ts'
 import { withdrawalsStage } from './stages/withdrawals.ts'
 import { loadPerCore, MachineWatch, ticksOfAllCores, usageOf } from './watch/machine.ts'
 import { MemoryWatch } from './watch/memory.ts'
 import { ProcessExits } from './watch/process-exits.ts'
-import type { AfterWithdrawals, Setup, Stage } from './world.ts'
+import type { AfterBond, Setup, Stage } from './world.ts'
 
 const SAMPLE_MS = 400
 const SAME_INTERRUPT_MS = 500
@@ -43,8 +43,8 @@ const program = new Command('npm start --')
   .showHelpAfterError('See npm start -- --help.')
   .description(
     [
-      'The life of a network, on a local Ethereum: clusters make keys that exist nowhere whole, strangers deposit, validators',
-      'earn, one operator is killed, stakers get their ETH back. Afterwards the network stays up until Ctrl-C. With --once',
+      'The life of a network, on a local Ethereum: strangers deposit, clusters make keys that exist nowhere whole, validators',
+      'earn, one operator is killed, a term ends, stakers get their ETH back. Afterwards the network stays up until Ctrl-C. With --once',
       'all operators stop in the end, and a staker gets its ETH out without them.',
       'With --rpc-url, --beacon-url and --key-file it runs on a private Ethereum that you have started yourself.',
     ].join(' '),
@@ -80,7 +80,7 @@ type Course = {
 }
 
 /** Runs the stages in their order. Each finds what the stages before it have added. */
-async function live({ setup, foreign, shutdown, onRunning }: Course): Promise<AfterWithdrawals> {
+async function live({ setup, foreign, shutdown, onRunning }: Course): Promise<AfterBond> {
   const then = <Found extends Setup, Added>(stage: Stage<Found, Added>, world: Found): Promise<Found & Added> =>
     runStage(stage, world, shutdown)
   const onEthereum = await then(foreign === undefined ? startChainStage : joinChainStage(foreign), setup)
@@ -93,18 +93,18 @@ async function live({ setup, foreign, shutdown, onRunning }: Course): Promise<Af
   const following = heads.follow(shutdown)
   setup.atEnd(() => following)
   const deployed = await then(deployAndRegisterStage, onEthereum)
-  const withKeys = await then(keysStage, deployed)
-  const funded = await then(depositsStage, withKeys)
-  onRunning(funded)
-  const active = await then(activationStage, funded)
-  const leaving = await then(departureStage, active)
-  const afterDuties = await then(dutiesStage, leaving)
-  const afterRotation = await then(rotationStage, afterDuties)
+  const funded = await then(depositsStage, deployed)
+  const withKeys = await then(keysStage, funded)
+  onRunning(withKeys)
+  const leaving = await then(departureStage, withKeys)
+  const active = await then(activationStage, leaving)
+  const afterDuties = await then(dutiesStage, active)
+  const afterRotation = await then(termStage, afterDuties)
   const { shardCommitteePeriod: firstEpochs } = afterRotation.chain
-  if (firstEpochs <= LONGEST_STAY) return then(withdrawalsStage, afterRotation)
+  if (firstEpochs <= LONGEST_STAY) return then(bondStage, await then(withdrawalsStage, afterRotation))
   const leftOut = [withdrawalsStage, rescueStage].map(({ name }) => `“${name}”`).join(' and ')
   setup.screen.note(`left out here: ${leftOut}; validators of this chain give back no ETH in their first ${firstEpochs} epochs`)
-  return { ...afterRotation, claimed: 0n, living: 0, exited: 0 }
+  return then(bondStage, { ...afterRotation, claimed: 0n, living: 0, exited: 0 })
 }
 
 /**

@@ -56,7 +56,7 @@ export type Ethereum = Watched & {
 
 export type Deployment = { readonly network: Endpoints; readonly contracts: Contracts; readonly counts: CountWatch }
 
-/** Pools that were filled, with their clusters as they are then. */
+/** Pools that are active, with their clusters as they are then. */
 export type Pools = { readonly pools: readonly PoolFacts[] }
 
 /** Wei. */
@@ -73,21 +73,22 @@ export type Rotations = Pools & { readonly rotated: readonly number[] }
 /** Wei that stakers claimed, pools that gave ETH and stayed, and pools that exited for it. */
 export type Withdrawals = { readonly claimed: bigint; readonly living: number; readonly exited: number }
 
+/** Wei that the bond of the leaver was worth when its owner got it. */
+export type BondBack = { readonly bondReturned: bigint }
+
 /** Wei that a staker got out with nobody's help. */
 export type Rescue = { readonly rescued: bigint }
 
 // What each stage finds, from the first to the last.
 export type OnEthereum = Setup & Ethereum
 export type Deployed = OnEthereum & Deployment
-export type WithKeys = Deployed
-export type Funded = WithKeys & Deposits
-export type WithPools = Funded & Pools
-export type WithLeaver = WithPools & Departure
-export type AfterDuties = WithLeaver & DutyFacts
+export type Funded = Deployed & Deposits
+export type WithLeaver = Funded & Departure
+export type WithPools = WithLeaver & Pools
+export type AfterDuties = WithPools & DutyFacts
 export type AfterRotation = AfterDuties & Rotations
 export type AfterWithdrawals = AfterRotation & Withdrawals
-/** Everything, once all stages are over. */
-export type World = AfterWithdrawals & Rescue
+export type AfterBond = AfterWithdrawals & BondBack
 
 /** What a stage adds for later stages, and a summary for people. */
 export type StageResult<Added> = { readonly added: Added; readonly summary: string }

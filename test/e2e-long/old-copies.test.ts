@@ -46,7 +46,7 @@ describe('copies of a member that cannot reach its own registered address', { ti
   }
 
   before(async () => {
-    await cluster.start({ choices: { rotationPeriod: 10_000n } })
+    await cluster.start()
     await cluster.attestOn()
     member = cluster.parts.operators[0] ?? assert.fail('no operator')
   })

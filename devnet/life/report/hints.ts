@@ -1,10 +1,10 @@
 import { dirname } from 'node:path'
 import { quoted } from '../../../cli/support/arguments.ts'
-import type { World } from '../world.ts'
+import type { Deployed } from '../world.ts'
 import { addressLines, watchedOf, watchLines } from './addresses.ts'
 
 /** A network that people can use. */
-export type RunningWorld = Pick<World, 'network' | 'stakers' | 'operators'>
+export type RunningWorld = Pick<Deployed, 'network' | 'stakers' | 'operators'>
 
 /** Returns how to use a network that stays up, for a person to copy. */
 export function hintsOf({ network, stakers, operators }: RunningWorld): readonly string[] {

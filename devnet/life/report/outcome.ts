@@ -4,7 +4,7 @@ import { until } from '../wait.ts'
 import { checkBooks } from '../watch/books.ts'
 import type { Count } from '../watch/duty-watch.ts'
 import { type ExplainedMiss, explainMissed, missedText } from '../watch/missed.ts'
-import type { AfterWithdrawals } from '../world.ts'
+import type { AfterBond } from '../world.ts'
 
 const LEAST_COUNTS = 3
 
@@ -21,7 +21,7 @@ function merged(statuses: readonly (OperatorStatus | undefined)[], pick: (status
  * Reads the outcome from the chain, the Beacon API and the operators' metrics. Goes on until there
  * is enough to judge by. Throws if the life was not good enough.
  */
-export async function readOutcome(world: AfterWithdrawals, signal: AbortSignal): Promise<Outcome> {
+export async function readOutcome(world: AfterBond, signal: AbortSignal): Promise<Outcome> {
   const { contracts, pools, provider, memory } = world
   const { head, all, keptUp, broken } = await until(() => dutiesIfEnough(world), signal, world.slotSeconds * 1000)
   const { attestations, proposals, syncMessages } = all
@@ -30,7 +30,7 @@ export async function readOutcome(world: AfterWithdrawals, signal: AbortSignal):
   // late.
   const block = (await provider.getBlockNumber()) - 1
   const books = await checkBooks(world, block)
-  const paid = await contracts.payroll.queryFilter(contracts.payroll.filters.SheetPaid(), 0, block)
+  const paid = await contracts.payroll.queryFilter(contracts.payroll.filters.TermPaid(), 0, block)
   const statuses = await Promise.all(world.operators.map(statusOf))
   const dkg = merged(statuses, ({ dkgMs }) => dkgMs)
   const consensus = merged(statuses, ({ consensusMs }) => consensusMs)
@@ -55,8 +55,10 @@ export async function readOutcome(world: AfterWithdrawals, signal: AbortSignal):
     operatorKilled: world.operatorKilled,
     operatorLeaving: world.leaver.name,
     rotations: world.rotated,
-    paySheets: paid.length,
+    termsPaid: paid.filter(({ args }) => args.shares > 0n).length,
+    bondReturned: world.bondReturned.toString(),
     counts: books.counts,
+    countsWithQueue: books.countsWithQueue,
     profit: books.profit.toString(),
     growthPpm: books.growth,
     deposited: world.deposited.toString(),
@@ -77,7 +79,7 @@ export async function readOutcome(world: AfterWithdrawals, signal: AbortSignal):
 /**
  * Returns the duties so far with their verdict. Undefined while a busy machine has left too few.
  */
-async function dutiesIfEnough({ beacon, duties, counts, machine, chain, slotSeconds, screen }: AfterWithdrawals) {
+async function dutiesIfEnough({ beacon, duties, counts, machine, chain, slotSeconds, screen }: AfterBond) {
   const head = (await beacon.header('head'))?.slot ?? 0
   await duties.catchUp(head)
   const startOf = (slot: number): number => (Number(chain.genesisTime) + slot * slotSeconds) * 1000
@@ -94,15 +96,17 @@ async function dutiesIfEnough({ beacon, duties, counts, machine, chain, slotSeco
 type Judged = {
   readonly roundChangesWhileKilled: number
   readonly growthPpm: number
-  readonly paySheets: number
+  readonly termsPaid: number
+  readonly countsWithQueue: number
   readonly missed: readonly ExplainedMiss[]
 }
 
-function judge({ roundChangesWhileKilled, growthPpm, paySheets, missed }: Judged, ofDuties: readonly string[]): void {
+function judge({ roundChangesWhileKilled, growthPpm, termsPaid, countsWithQueue, missed }: Judged, ofDuties: readonly string[]): void {
   const rules: readonly (readonly [good: boolean, rule: string])[] = [
     [roundChangesWhileKilled >= 1, 'at least 1 duty decided by round change while a member was dead, got none'],
     [growthPpm > 0, `bETH to grow, got ${growthPpm} ppm`],
-    [paySheets >= 1, 'at least 1 pay sheet, got none'],
+    [termsPaid >= 1, 'at least 1 term that paid its members, got none'],
+    [countsWithQueue >= 1, 'at least 1 count that proved a pool in the entry queue, got none'],
   ]
   const broken = [...ofDuties, ...rules.filter(([good]) => !good).map(([, rule]) => rule)]
   const notIncluded = missed.length === 0 ? '' : `; not included: ${missedText(missed)}`

@@ -29,22 +29,21 @@ export function tableOf(outcome: Outcome): string {
   const notJudged = ['not judged', `${taken}, missed while this machine was busy with other work`] as const
   // The clients of another Ethereum are not measured.
   const peaks = Object.entries(peakRssMb).flatMap(([name, mb]) => (mb > 0 ? [`${name} ${mb} MB`] : []))
+  const rotated = [...new Set(outcome.rotations as readonly number[])].map((id) => `pool ${id}`)
   const rows: readonly (readonly [string, string])[] = [
     ['deposited by stakers', eth(outcome.deposited)],
     ['claimed back', eth(outcome.claimed)],
     ['still held as bETH', eth(outcome.stakersStillHold)],
     ['rewards', `bETH grew by ${Number(outcome.growthPpm).toFixed(2)} ppm; ${outcome.counts} counts, each checked by own account`],
-    ['pay sheets', String(outcome.paySheets)],
+    ['entry queue', `counts that proved a pool in it: ${outcome.countsWithQueue}`],
+    ['terms', `${outcome.termsPaid} paid; new clusters for ${rotated.join(', ')}`],
     ['attestations', `${attestations.included} of ${attestations.due}`],
     ['proposals', `${proposals.included} of ${proposals.due}`],
     ['sync messages', `${syncMessages.included} of ${syncMessages.due}`],
     ...(missed.length > 0 ? [['missed', missedText(missed)] as const] : []),
     ...(excused.attestations + excused.proposals + excused.syncMessages > 0 ? [notJudged] : []),
     ['killed', `${outcome.operatorKilled}; duties decided by round change meanwhile: ${outcome.roundChangesWhileKilled}`],
-    [
-      'leaving',
-      `${outcome.operatorLeaving}; its seats rotated in ${(outcome.rotations as readonly number[]).map((id) => `pool ${id}`).join(', ')}`,
-    ],
+    ['left', `${outcome.operatorLeaving}; its bond came back as ${eth(outcome.bondReturned)}`],
     ['key generation', `${outcome.dkgMs} ms (median)`],
     ['consensus', `p50 ${consensusMs.p50.toFixed(1)} ms, p95 ${consensusMs.p95.toFixed(1)} ms`],
     ['slots', String(outcome.slots)],

@@ -1,8 +1,8 @@
 import { type Outcome, readOutcome } from '../report/outcome.ts'
-import type { AfterWithdrawals, Stage } from '../world.ts'
+import type { AfterBond, Stage } from '../world.ts'
 
 /** Everything is read back, recomputed and judged, while the network goes on. */
-export const booksStage: Stage<AfterWithdrawals, { readonly outcome: Outcome }> = {
+export const booksStage: Stage<AfterBond, { readonly outcome: Outcome }> = {
   name: 'the books are checked',
   // After a busy time the life goes on here, until enough duties can be judged.
   seconds: 600,

@@ -1,6 +1,9 @@
+import { formatEther } from 'ethers'
 import { leave, type Operator } from '../operators.ts'
 import { watchedOf } from '../report/addresses.ts'
-import type { Departure, PoolFacts, Stage, WithPools } from '../world.ts'
+import { until } from '../wait.ts'
+import type { AfterWithdrawals, BondBack, Departure, Funded, PoolFacts, Stage } from '../world.ts'
+import { POOL_IDS } from './keys.ts'
 
 /**
  * Returns the operator that leaves, and how many seats it has. These are the fewest, so that the
@@ -22,16 +25,35 @@ export function leaverOf({
   return first
 }
 
-/**
- * A block producer leaves. Its seats rotate to others while duties go on and another operator is
- * killed.
- */
-export const departureStage: Stage<WithPools, Departure> = {
+/** A block producer leaves. It serves its terms to their ends, and is not drawn again. */
+export const departureStage: Stage<Funded, Departure> = {
   name: 'a block producer leaves',
   seconds: 90,
   async run(world) {
-    const { leaver, held } = leaverOf(world)
+    const { operators, contracts } = world
+    const pools = await Promise.all(POOL_IDS.map(async (id) => ({ members: (await contracts.clusters.clusterOf(id)).map(Number) })))
+    const { leaver, held } = leaverOf({ operators, pools })
     await leave(leaver, world.network, world.processes)
-    return { added: { leaver }, summary: `${leaver.name} leaves; it has ${held} ${held === 1 ? 'seat' : 'seats'}` }
+    return { added: { leaver }, summary: `${leaver.name} leaves; it still serves ${held} ${held === 1 ? 'term' : 'terms'}` }
+  },
+}
+
+/** The bond of the producer that has left is free by its date, whatever its pools do. */
+export const bondStage: Stage<AfterWithdrawals, BondBack> = {
+  name: 'the leaver gets its bond',
+  seconds: 200,
+  async run(world, signal) {
+    const { leaver, contracts, provider, screen } = world
+    const { producers, stakingPool } = contracts
+    const { bondFreeAt } = await producers.producer(leaver.producerId)
+    await until(async () => {
+      const left = Number(bondFreeAt) - ((await provider.getBlock('latest'))?.timestamp ?? 0)
+      screen.status(`the bond of ${leaver.name} is free in ${Math.max(0, left)} s`)
+      return left <= 0 ? true : undefined
+    }, signal)
+    if (!(await producers.producer(leaver.producerId)).isGone) await leave(leaver, world.network, world.processes)
+    const taken = await until(async () => (await producers.queryFilter(producers.filters.BondTaken(leaver.producerId), 0))[0], signal)
+    const bondReturned = await stakingPool.getPooledEthByShares(taken.args.shares)
+    return { added: { bondReturned }, summary: `${leaver.owner.name} has ${Number(formatEther(bondReturned)).toFixed(4)} bETH back` }
   },
 }

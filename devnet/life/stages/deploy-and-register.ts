@@ -4,13 +4,13 @@ import { servePage } from '../../../dapp/server/serve.ts'
 import { deployNetwork } from '../../../deploy/deploy.ts'
 import { readParameters } from '../../../deploy/parameters.ts'
 import { contractsAt } from '../contracts.ts'
-import { registerOperator, startOperator } from '../operators.ts'
+import { registerOperator } from '../operators.ts'
 import { addressLines } from '../report/addresses.ts'
 import { eachCounted, until } from '../wait.ts'
 import { CountWatch } from '../watch/count-watch.ts'
 import type { Deployment, OnEthereum, Stage } from '../world.ts'
 
-/** Contracts, bonds, and the seven operator processes. */
+/** Contracts, and the bonds of seven producers. */
 export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
   name: 'contracts and block producers',
   seconds: 120,
@@ -35,9 +35,8 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
       tell: (done) => screen.status(`block producers that have bonded their ETH: ${done} of ${world.operators.length}`),
     })
     world.operators.sort((a, b) => a.producerId - b.producerId)
-    for (const operator of world.operators) startOperator(operator, network, world)
     const gas = deployed.reduce((sum, { gasUsed }) => sum + gasUsed, 0n)
-    const summary = `${deployed.length} contracts (${gas} gas), ${world.operators.length} operators start`
+    const summary = `${deployed.length} contracts (${gas} gas), ${world.operators.length} producers have bonded`
     return { added: { network, contracts, counts }, summary }
   },
 }

@@ -1,12 +1,12 @@
 import { formatEther } from 'ethers'
 import { eachCounted } from '../wait.ts'
-import type { Deposits, Stage, WithKeys } from '../world.ts'
+import type { Deployed, Deposits, Stage } from '../world.ts'
 
 /** ETH of each staker: odd amounts, enough for one full pool and a second one. */
 export const STAKES = ['40.37', '37.5', '35.013', '28.25'] as const
 
 /** People deposit by the stakers' script, all at the same time. */
-export const depositsStage: Stage<WithKeys, Deposits> = {
+export const depositsStage: Stage<Deployed, Deposits> = {
   name: 'people deposit',
   seconds: 60,
   async run(world) {

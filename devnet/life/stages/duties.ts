@@ -1,7 +1,7 @@
 import { type Operator, startOperator, statusOf } from '../operators.ts'
 import { until } from '../wait.ts'
 import { leadersOfBlocks } from '../watch/leaders.ts'
-import type { DutyFacts, OnEthereum, Stage, WithLeaver, WithPools } from '../world.ts'
+import type { DutyFacts, OnEthereum, Stage, WithPools } from '../world.ts'
 
 /** Attestations of every pool before a member is killed, and before the life goes on. */
 const KILL_AFTER = 3
@@ -32,7 +32,7 @@ function mostSince(before: ReadonlyMap<string, number>, now: ReadonlyMap<string,
  * Returns the operator that leads the agreement on our next block. Undefined if no such block is
  * near.
  */
-async function nextToLead({ beacon, pools, operators, slotsPerEpoch, leaver }: WithLeaver): Promise<Operator | undefined> {
+async function nextToLead({ beacon, pools, operators, slotsPerEpoch, leaver }: WithPools): Promise<Operator | undefined> {
   const head = (await beacon.header('head'))?.slot ?? 0
   // The duties of later epochs are not known yet.
   const epoch = Math.floor(head / slotsPerEpoch)
@@ -53,7 +53,7 @@ async function leastAttestations(world: WithPools): Promise<{ readonly head: num
 }
 
 /** Duties under load, while a member is killed and brought back. */
-export const dutiesStage: Stage<WithLeaver, DutyFacts> = {
+export const dutiesStage: Stage<WithPools, DutyFacts> = {
   name: 'duties, one operator killed',
   seconds: 220,
   async run(world, signal) {

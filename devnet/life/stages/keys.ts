@@ -1,17 +1,23 @@
-import { statusOf } from '../operators.ts'
+import { formatEther } from 'ethers'
+import { startOperator, statusOf } from '../operators.ts'
 import { watchedOf, watchLines } from '../report/addresses.ts'
 import { until } from '../wait.ts'
-import type { Deployed, Stage } from '../world.ts'
+import type { Funded, Stage } from '../world.ts'
 
-/** Pools that the network keeps ready to be filled (`sparePools` of the devnet). */
-export const SPARES = 2
+/** The pools that the stakes and bonds of a life are enough for. */
+export const POOL_IDS = [1, 2] as const
+const WEI_PER_GWEI = 10n ** 9n
 
-/** Operators find each other. Clusters are drawn for the first pools, and make their keys. */
-export const keysStage: Stage<Deployed, object> = {
-  name: 'clusters are drawn and make keys',
-  seconds: 200,
+/**
+ * Operators start and check in. Clusters are drawn for the first pools, make their keys, and
+ * deposit all ETH of each pool at once.
+ */
+export const keysStage: Stage<Funded, object> = {
+  name: 'clusters make keys and deposit',
+  seconds: 240,
   async run(world, signal) {
-    const { operators, screen, contracts } = world
+    const { operators, screen, contracts, network } = world
+    for (const operator of operators) startOperator(operator, network, world)
     await until(async () => {
       const statuses = await Promise.all(operators.map(statusOf))
       const ready = statuses.filter((status) => status?.ready && status.peersConnected === operators.length - 1).length
@@ -19,16 +25,23 @@ export const keysStage: Stage<Deployed, object> = {
       return ready === operators.length ? true : undefined
     }, signal)
     for (const line of watchLines(watchedOf(operators))) screen.note(line)
-    await until(async () => {
-      const [requested, made] = [await contracts.clusters.lastPoolId(), await contracts.pools.lastPoolId()]
-      const ids = Array.from({ length: Number(made) }, (_, at) => at + 1)
-      const proven = (await Promise.all(ids.map((id) => contracts.pools.pool(id)))).filter(({ isProven }) => isProven).length
-      screen.status(`pools requested ${requested}, with a key ${made}, proven to pay the stakers ${proven} of ${SPARES}`)
-      return proven >= SPARES ? true : undefined
+    const sent = await until(async () => {
+      const pools = await Promise.all(POOL_IDS.map((id) => contracts.pools.pool(id)))
+      const clusters = await Promise.all(POOL_IDS.map((id) => contracts.clusters.cluster(id)))
+      const deposited = pools.filter((pool) => pool.deposited > 0n)
+      const steps = [
+        `requested ${pools.filter((pool) => pool.sent > 0n).length}`,
+        `drawn ${clusters.filter(({ drawnRound }) => drawnRound > 0n).length}`,
+        `with a key ${clusters.filter(({ round }) => round > 0n).length}`,
+        `deposited ${deposited.length} of ${POOL_IDS.length}`,
+      ]
+      screen.status(`pools ${steps.join(', ')}`)
+      return deposited.length === POOL_IDS.length ? deposited.map((pool) => pool.sent) : undefined
     }, signal)
     const statuses = await Promise.all(operators.map(statusOf))
     const times = statuses.flatMap((status) => status?.dkgMs ?? []).sort((a, b) => a - b)
     const median = times[Math.floor(times.length / 2)] ?? 0
-    return { added: {}, summary: `${SPARES} pools wait for ETH; key generation ${Math.round(median)} ms` }
+    const sizes = sent.map((gwei) => `${Number(formatEther(gwei * WEI_PER_GWEI)).toFixed(2)} ETH`)
+    return { added: {}, summary: `${sizes.join(' and ')}, one deposit each; key generation ${Math.round(median)} ms` }
   },
 }

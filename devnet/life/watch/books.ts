@@ -5,6 +5,8 @@ const ROUNDING_WEI = 1_000n
 
 export type Books = {
   readonly counts: number
+  /** Counts whose state had a deposit of a pool in its entry queue. */
+  readonly countsWithQueue: number
   /** Wei that the network earned, less the fee. */
   readonly profit: bigint
   /** Parts per million by which the price of a share has grown. */
@@ -35,5 +37,10 @@ export async function checkBooks({ contracts, counts }: AfterWithdrawals, block:
   if (difference < 0n || difference > 10n ** 9n + ROUNDING_WEI) {
     throw new Error(`the pot and the reserve hold ${pot + reserve} wei, own account says ${expected}`)
   }
-  return { counts: checked.length, profit, growth: Number(((pot - shares) * 1_000_000_000n) / shares) / 1_000 }
+  return {
+    counts: checked.length,
+    countsWithQueue: checked.filter(({ queued }) => queued > 0n).length,
+    profit,
+    growth: Number(((pot - shares) * 1_000_000_000n) / shares) / 1_000,
+  }
 }

@@ -1,18 +1,18 @@
 import type { JsonRpcProvider } from 'ethers'
+import { POOL_STAGES } from '../../../client/stages.ts'
 import type { Contracts } from '../contracts.ts'
 import type { BeaconApi, Header } from './beacon-api.ts'
 import { eventsSoFar } from './events.ts'
 
 const WEI_PER_GWEI = 10n ** 9n
-const FIRST_DEPOSIT = 10n ** 18n
 /** Slots for which the local beacon node keeps states, with some to spare. */
 const MOST_BEHIND = 24
 
 /** What the beacon chain said about our validators before a snapshot. Wei. */
-type Reference = { readonly validators: bigint; readonly coming: bigint }
+type Reference = { readonly validators: bigint; readonly queued: bigint; readonly justSent: bigint }
 
 /** A count as the contracts have booked it, and all that the network had by own account. Wei. */
-export type CheckedCount = { readonly snapshotId: number; readonly assets: bigint; readonly own: bigint }
+export type CheckedCount = { readonly snapshotId: number; readonly assets: bigint; readonly own: bigint; readonly queued: bigint }
 
 /** An event, with its place on the chain. */
 type Logged<Args> = { readonly blockNumber: number; readonly index: number; readonly args: Args }
@@ -34,18 +34,16 @@ export class CountWatch {
   readonly #sources: Sources
   readonly #references = new Map<number, Reference>()
   readonly #snapshots: Events<{ readonly snapshotId: bigint; readonly timestamp: bigint }>
-  readonly #created: Events<{ readonly poolId: bigint; readonly publicKey: string }>
-  readonly #filled: Events<{ readonly amount: bigint }>
-  readonly #closed: Events<{ readonly poolId: bigint }>
+  readonly #deposits: Events<{ readonly poolId: bigint; readonly publicKey: string; readonly amount: bigint }>
+  readonly #reports: Events<{ readonly poolId: bigint; readonly stage: bigint }>
 
   constructor(sources: Sources) {
     this.#sources = sources
     const { provider, contracts } = sources
     const { counts, pools } = contracts
     this.#snapshots = eventsSoFar(provider, (from) => counts.queryFilter(counts.filters.SnapshotTaken(), from))
-    this.#created = eventsSoFar(provider, (from) => pools.queryFilter(pools.filters.PoolCreated(), from))
-    this.#filled = eventsSoFar(provider, (from) => pools.queryFilter(pools.filters.PoolFilled(), from))
-    this.#closed = eventsSoFar(provider, (from) => pools.queryFilter(pools.filters.PoolClosed(), from))
+    this.#deposits = eventsSoFar(provider, (from) => pools.queryFilter(pools.filters.PoolDeposited(), from))
+    this.#reports = eventsSoFar(provider, (from) => pools.queryFilter(pools.filters.PoolReported(), from))
   }
 
   /** Reads the states before new snapshots. */
@@ -60,22 +58,20 @@ export class CountWatch {
       if (parent === undefined) continue
       const isJustBefore = (event: Logged<unknown>): boolean => event.blockNumber === blockNumber && event.index < index
       const isBefore = (event: Logged<unknown>): boolean => event.blockNumber < blockNumber || isJustBefore(event)
-      const [created, filled, closed] = await Promise.all([this.#created(), this.#filled(), this.#closed()])
+      const [deposits, reports] = await Promise.all([this.#deposits(), this.#reports()])
       // A sync committee may still pay the validator of a closed pool. That counts when it arrives.
-      const gone = new Set(closed.filter(isBefore).map((event) => event.args.poolId))
-      const keys = new Set(created.flatMap((event) => (gone.has(event.args.poolId) ? [] : [event.args.publicKey])))
-      // These deposits have left the contracts, and the state before the block does not know them.
-      const sent = [
-        ...created.filter(isJustBefore).map(() => FIRST_DEPOSIT),
-        ...filled.filter(isJustBefore).map((event) => event.args.amount),
-      ]
+      const closed = reports.filter((event) => isBefore(event) && POOL_STAGES[Number(event.args.stage)] === 'closed')
+      const gone = new Set(closed.map((event) => event.args.poolId))
+      const keys = new Set(deposits.flatMap((event) => (gone.has(event.args.poolId) ? [] : [event.args.publicKey])))
       const validators = await beacon.validators(parent.stateRoot, [...keys])
       const pending = await beacon.pendingDeposits(parent.stateRoot)
-      const coming = [...pending].reduce((sum, [key, amount]) => (keys.has(key) ? sum + amount : sum), 0n)
+      const queued = [...pending].reduce((sum, [key, amount]) => (keys.has(key) ? sum + amount : sum), 0n)
       const balances = validators.reduce((sum, { balance }) => sum + balance, 0n)
       this.#references.set(id, {
         validators: balances * WEI_PER_GWEI,
-        coming: sent.reduce((sum, amount) => sum + amount, coming * WEI_PER_GWEI),
+        queued: queued * WEI_PER_GWEI,
+        // These deposits have left the contracts, and the state before the block does not know them.
+        justSent: deposits.filter(isJustBefore).reduce((sum, event) => sum + event.args.amount, 0n),
       })
     }
   }
@@ -91,7 +87,8 @@ export class CountWatch {
       const reference = this.#references.get(Number(args.snapshotId))
       if (reference === undefined) continue
       const { balance } = await counts.snapshotOf(args.snapshotId)
-      const count = { snapshotId: Number(args.snapshotId), assets: args.assets, own: balance + reference.validators + reference.coming }
+      const { validators, queued, justSent } = reference
+      const count = { snapshotId: Number(args.snapshotId), assets: args.assets, own: balance + validators + queued + justSent, queued }
       if (count.assets !== count.own) throw new Error(`count ${count.snapshotId} found ${count.assets} wei, own account says ${count.own}`)
       checked.push(count)
     }

@@ -10,12 +10,10 @@ import { couldQuorum, type Trouble, troublesIn } from './plan.ts'
 import { SignatureReader } from './signatures.ts'
 import { attestationOf, blockOf, Tap } from './tap.ts'
 
-/** Whole ETH of each pool: two pools have more duties than one. */
-const STAKES = [96, 64]
+/** Two pools have more duties than one. */
+const POOLS = 2
 /** A cluster that takes longer to start never will. */
 const STARTS_MS = 2_400_000
-/** Epochs. The duties are judged here; `npm run simulate -- --rotation` breaks rotations. */
-const NO_ROTATION = 10_000n
 /** Stays well below the 5 s that `MachineWatch` takes for a pause. */
 const SAMPLE_MS = 2_000
 const LEAST_DONE = 0.99
@@ -54,11 +52,10 @@ export async function runTroubles({ troubles, random, lengthMs, slotSeconds, fak
   process.on('SIGTERM', interrupt)
   const starting = setTimeout(() => cluster.end(new Error(`the cluster did not start within ${STARTS_MS / 60_000} minutes`)), STARTS_MS)
   try {
-    console.log('A cluster starts, and its pools are filled. This takes some minutes.')
+    console.log('A cluster starts, and its pools deposit. This takes some minutes.')
     await cluster.start({
-      stakes: STAKES,
+      pools: POOLS,
       slotSeconds,
-      choices: { rotationPeriod: NO_ROTATION },
       async clientsOf({ beaconUrl, executionUrl }) {
         tap = await new Tap(beaconUrl, reader).open()
         return { beaconUrl: tap.url, executionUrl }

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { JsonRpcProvider, parseEther } from 'ethers'
+import { formatEther, JsonRpcProvider, parseEther } from 'ethers'
 import { readChainFacts } from '../../../deploy/chain.ts'
 import { deployNetwork } from '../../../deploy/deploy.ts'
 import { type ProtocolParameters, readParameters } from '../../../deploy/parameters.ts'
@@ -21,6 +21,8 @@ import type { OperatorStatus } from '../../../operator/app/status.ts'
 
 /** A busy machine needs longer to make a key. */
 const CEREMONY_EPOCHS = 40n
+/** Longer than any test. So the first clusters keep their pools, and nobody drops out of draws. */
+const LONG_EPOCHS = 10_000n
 /** Producers of each operator. */
 const PRODUCERS = [1, 1, 1, 1]
 /** Attestations on chain that show that duties go on. */
@@ -30,8 +32,8 @@ type Clients = Pick<Endpoints, 'executionUrl' | 'beaconUrl'>
 type Options = {
   /** How many producers each operator serves: four together. */
   readonly producers?: readonly number[]
-  /** Whole ETH that are deposited for each pool. */
-  readonly stakes?: readonly number[]
+  /** How many pools of `poolMax` there are. */
+  readonly pools?: number
   readonly slotSeconds?: number
   /** Parameters of the protocol that differ from those of the devnet. */
   readonly choices?: Partial<ProtocolParameters>
@@ -115,7 +117,7 @@ export class RunningCluster {
 
   async #begin({
     producers = PRODUCERS,
-    stakes = [40],
+    pools: poolCount = 1,
     slotSeconds,
     choices = {},
     clientsOf = async (chain) => chain,
@@ -138,13 +140,12 @@ export class RunningCluster {
     const provider = new JsonRpcProvider(chain.executionUrl, undefined, { pollingInterval: 250, cacheTimeout: -1 })
     this.#provider = provider
     const facts = await readChainFacts(chain.beaconUrl)
-    const whole = stakes.reduce((sum, stake) => sum + stake, 0)
     const parameters = {
       ...readParameters('devnet'),
       ...{
         minProducers: BigInt(producers.reduce((sum, count) => sum + count, 0)),
-        sparePools: BigInt(stakes.length),
-        maxIdle: parseEther(String(2 * whole)),
+        ...{ poolMax: parseEther('56'), maxLeverage: 1_000n },
+        ...{ term: LONG_EPOCHS, deadline: LONG_EPOCHS, checkInLife: LONG_EPOCHS, bondWait: LONG_EPOCHS },
         ceremonyDeadline: CEREMONY_EPOCHS,
       },
       ...choices,
@@ -160,15 +161,16 @@ export class RunningCluster {
     )
     await Promise.all(operators.map((operator) => registerOperator(operator, network, processes)))
     operators.sort((a, b) => a.producerId - b.producerId)
+    const staker = await person('staker', 20)
+    const stake = parameters.poolMax * BigInt(poolCount) - parameters.bond * parameters.minProducers
+    await processes.run('cli/main.ts', [
+      ...['stake', '--amount', formatEther(stake), '--rpc-url', network.executionUrl, '--directory', network.directory],
+      ...['--key-file', staker.keyFile, '--yes', '--key-password-file', staker.passwordFile],
+    ])
     for (const operator of operators) {
       if (start === undefined) startOperator(operator, network, watchers)
       else await start(operator, network)
     }
-    const staker = await person('staker', 20)
-    await processes.run('cli/main.ts', [
-      ...['stake', '--amount', String(whole), '--rpc-url', network.executionUrl, '--directory', network.directory],
-      ...['--key-file', staker.keyFile, '--yes', '--key-password-file', staker.passwordFile],
-    ])
 
     const beacon = new BeaconApi(chain.beaconUrl)
     const slotsPerEpoch = Number(facts.slotsPerEpoch)
@@ -177,11 +179,10 @@ export class RunningCluster {
     heads.each(({ slot }) => duties.catchUp(slot))
     void heads.follow(signal)
     const { pools } = contractsAt(addresses, provider)
-    const filled = await this.eventually(async () => {
-      const [found] = await pools.filledPools(0, stakes.length)
-      return found.length === stakes.length ? [...found] : undefined
+    const keys = await this.eventually(async () => {
+      const found = await Promise.all(Array.from({ length: poolCount }, async (_, at) => (await pools.keys(at + 1)).publicKey))
+      return found.includes('0x') ? undefined : found
     })
-    const keys = await Promise.all(filled.map((pool) => pools.publicKey(pool)))
     const validators = await this.eventually(async () => {
       const active = (await beacon.validators('head', keys)).filter(({ status }) => status === 'active_ongoing')
       return active.length === keys.length ? active.map(({ index }) => index) : undefined

@@ -1,0 +1,54 @@
+import { until } from '../wait.ts'
+import { eventsSoFar } from '../watch/events.ts'
+import type { AfterDuties, Rotations, Stage } from '../world.ts'
+
+/** Attestations of a pool by its new cluster that show that this one carries on. */
+const ATTESTATIONS_AFTER = 2
+
+/**
+ * A term ends: one call pays the cluster, and gives its key to a new one. Duties go on meanwhile.
+ */
+export const termStage: Stage<AfterDuties, Rotations> = {
+  name: 'a term ends, members are paid',
+  seconds: 260,
+  async run(world, signal) {
+    const { contracts, leaver, slotsPerEpoch, screen, provider } = world
+    const { payroll, clusters } = contracts
+    const terms = eventsSoFar(provider, (from) => clusters.queryFilter(clusters.filters.TermBegun(), from))
+    const payments = eventsSoFar(provider, (from) => payroll.queryFilter(payroll.filters.TermPaid(), from))
+    const rotated = async () =>
+      (await terms()).flatMap(({ args }) => {
+        const pool = world.pools.find(({ poolId }) => poolId === Number(args.poolId))
+        const next = { takeover: Number(args.takeover), members: args.members.map(Number) }
+        // The first term of a pool has no takeover.
+        return pool === undefined || next.takeover === 0 ? [] : [{ ...pool, ...next }]
+      })
+    const carriesOn = await until(async () => {
+      const [[first], paid] = [await rotated(), (await payments()).length]
+      if (first === undefined) {
+        const next = await Promise.all(world.pools.map(async ({ poolId }) => (await clusters.cluster(poolId)).next))
+        screen.status(`pools whose next cluster is drawn: ${next.filter((members) => members.length > 0).length} of ${next.length}`)
+        return undefined
+      }
+      const head = (await world.beacon.header('head'))?.slot ?? 0
+      const epoch = Math.floor(head / slotsPerEpoch)
+      const since = world.duties.attestationsSince({ validator: first.validatorIndex, epoch: first.takeover, head })
+      const when = epoch < first.takeover ? `from epoch ${first.takeover} on` : `${since.included} of ${since.due} attestations since`
+      screen.status(`pool ${first.poolId} has a new cluster, ${when}; terms paid: ${paid}`)
+      return since.included >= ATTESTATIONS_AFTER && paid > 0 ? { ...first, ...since, paid } : undefined
+    }, signal)
+
+    const done = await rotated()
+    for (const { poolId, publicKey, members } of done) {
+      const now = await contracts.pools.publicKey(poolId)
+      if (publicKey !== now) throw new Error(`expected pool ${poolId} to keep its key ${publicKey}, got ${now}`)
+      if (members.includes(leaver.producerId)) throw new Error(`expected pool ${poolId} to have a cluster without ${leaver.name}`)
+    }
+    const pools = await Promise.all(
+      world.pools.map(async (pool) => ({ ...pool, members: (await clusters.clusterOf(pool.poolId)).map(Number) })),
+    )
+    const { poolId, takeover, due, included, paid } = carriesOn
+    const summary = `pool ${poolId} has a new cluster since epoch ${takeover}: ${included} of ${due} attestations; terms paid: ${paid}`
+    return { added: { pools, rotated: done.map((one) => one.poolId) }, summary }
+  },
+}
