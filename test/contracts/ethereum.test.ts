@@ -7,9 +7,9 @@ import { ssz } from '../../ethereum/ssz.ts'
 import { at } from '../support/at.ts'
 import { compressed, depositSigningRoot } from '../support/contracts/deposits.ts'
 import { newKey } from '../support/contracts/signatures.ts'
-import { BeaconChain } from '../support/network/lives/beacon-chain.ts'
-import { type BeaconRules, GWEI_PER_ETH as ETH, mainnetRules, NEVER, secondsAt, slotAt } from '../support/network/lives/beacon-rules.ts'
-import { Ethereum } from '../support/network/lives/ethereum.ts'
+import { BeaconChain } from '../support/ethereum/beacon-chain.ts'
+import { type BeaconRules, GWEI_PER_ETH as ETH, mainnetRules, NEVER, secondsAt, slotAt } from '../support/ethereum/beacon-rules.ts'
+import { Ethereum } from '../support/ethereum/ethereum.ts'
 
 const OWNER = `0x${'ab'.repeat(20)}`
 const credentialsOf = (address: string) => `0x02${'00'.repeat(11)}${address.slice(2).toLowerCase()}`

@@ -16,9 +16,9 @@ import { ForkingChain } from '../support/chain/forking-chain.ts'
 import { slashProposer } from '../support/chain/slashings.ts'
 import { StateRecord } from '../support/chain/state-record.ts'
 import { newKey } from '../support/contracts/signatures.ts'
-import type { Member } from '../support/network/chain.ts'
 import { deployLive } from '../support/network/live-network.ts'
 import { resultOf } from '../support/network/network.ts'
+import type { Member } from '../support/network/signing.ts'
 import { startOperators } from '../support/network/upkeep-operators.ts'
 
 const PRODUCERS = 7

@@ -40,25 +40,3 @@ function registrationDigest(judge: Judge, { owner, operator, key }: Registration
   }
   return digestOf(judge, types, { owner, operator, signingKey: g1Bytes(g1(key.toPublicKey())) })
 }
-
-export type DkgOutcome = {
-  readonly poolId: number
-  readonly round: number
-  readonly groupKey: G1Words
-  readonly publicSharesHash: string
-  readonly transcriptRoot: string
-}
-
-/** What the cluster's members sign of a ceremony. */
-export function dkgDigest(judge: Judge, { groupKey, ...rest }: DkgOutcome): Uint8Array {
-  const types = {
-    DkgResult: [
-      { name: 'poolId', type: 'uint32' },
-      { name: 'round', type: 'uint32' },
-      { name: 'groupKey', type: 'bytes' },
-      { name: 'publicSharesHash', type: 'bytes32' },
-      { name: 'transcriptRoot', type: 'bytes32' },
-    ],
-  }
-  return digestOf(judge, types, { ...rest, groupKey: g1Bytes(groupKey) })
-}

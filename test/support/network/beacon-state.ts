@@ -88,6 +88,9 @@ export type ProvableState = {
     }
     readonly branch: string[]
   }
+  /** Returns what the state was made with for this index, with the balance in gwei. Proves nothing. */
+  recordOf(index: number): (ValidatorContent & { readonly balance: number }) | undefined
+  readonly registryLength: number
   /** Proves the balances of these validators together. */
   balances(indices: readonly number[]): NodesProof
   finalizedEpoch(): { readonly epoch: bigint; readonly branch: string[] }
@@ -257,6 +260,11 @@ export function beaconState(content: StateContent): ProvableState {
         branch: branchOf('validators', index),
       }
     },
+    recordOf(index) {
+      const record = validators[index]
+      return record && { ...record, balance: balances[index] ?? 0 }
+    },
+    registryLength: balances.length,
     balances(indices) {
       return proveNodes(tree.rootNode, [...new Set(indices.map((index) => gindexOf('balances', index))), lengthOf('balances')])
     },

@@ -1,15 +1,19 @@
+import type { SecretKey } from '@chainsafe/blst'
 import {
   type BaseContract,
   type ContractTransactionReceipt,
   type ContractTransactionResponse,
+  getBytes,
+  isError,
   type JsonRpcProvider,
   NonceManager,
 } from 'ethers'
 import { readChainFacts } from '../../../deploy/chain.ts'
 import { deployNetwork } from '../../../deploy/deploy.ts'
 import { type ProtocolParameters, readParameters } from '../../../deploy/parameters.ts'
+import { IDepositContract__factory } from '../../../typechain-types/factories/contracts/interfaces/IDepositContract__factory.ts'
+import { Ceremonies__factory } from '../../../typechain-types/factories/contracts/pools/Ceremonies__factory.ts'
 import { Clusters__factory } from '../../../typechain-types/factories/contracts/pools/Clusters__factory.ts'
-import { KeyGeneration__factory } from '../../../typechain-types/factories/contracts/pools/KeyGeneration__factory.ts'
 import { Pools__factory } from '../../../typechain-types/factories/contracts/pools/Pools__factory.ts'
 import { PoolWithdrawals__factory } from '../../../typechain-types/factories/contracts/pools/PoolWithdrawals__factory.ts'
 import { Producers__factory } from '../../../typechain-types/factories/contracts/producers/Producers__factory.ts'
@@ -17,13 +21,15 @@ import { Counts__factory } from '../../../typechain-types/factories/contracts/st
 import { StakingPool__factory } from '../../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
 import { WindDown__factory } from '../../../typechain-types/factories/contracts/staking/WindDown__factory.ts'
 import { WithdrawalQueue__factory } from '../../../typechain-types/factories/contracts/staking/WithdrawalQueue__factory.ts'
+import { at } from '../at.ts'
 import { deployerOn } from '../contracts/deployer.ts'
-import { g1, newKey, operatorSignature, proofOfPossession } from '../contracts/signatures.ts'
-import { randomWallet } from '../randomness.ts'
-import type { Member } from './chain.ts'
+import { compressed } from '../contracts/deposits.ts'
+import { g1, g2, newKey } from '../contracts/signatures.ts'
+import { boundSecret, type Member, newProducer, randomShares, signCheckIn, signDeposit, signResult } from './signing.ts'
 
 /** Enough for each call. This client's estimates are too low for some. */
 const GAS_LIMIT = 8_000_000n
+const DEPOSIT_TRIES = 10
 
 /** Deploys all contracts on a chain that runs. One account sends everything: it is staker and owner of all producers too. */
 export async function deployLive({
@@ -49,7 +55,7 @@ export async function deployLive({
     windDown: WindDown__factory.connect(addresses.windDown, signer),
     producers: Producers__factory.connect(addresses.producers, signer),
     clusters: Clusters__factory.connect(addresses.clusters, signer),
-    keyGeneration: KeyGeneration__factory.connect(addresses.keyGeneration, signer),
+    ceremonies: Ceremonies__factory.connect(addresses.ceremonies, signer),
   }
   const { chainId } = await provider.getNetwork()
 
@@ -63,20 +69,55 @@ export async function deployLive({
     return receipt
   }
 
-  async function register(): Promise<Member> {
-    const { producers } = contracts
-    const [key, { address: operator, privateKey: operatorKey }] = [newKey(), randomWallet()]
-    const owner = deployer.address
-    const [judge, registration] = [
-      { chainId, verifyingContract: addresses.producers },
-      { owner, operator, key },
-    ]
-    const signature = operatorSignature(judge, registration, operatorKey)
-    const possession = proofOfPossession(judge, registration)
-    const args = [owner, operator, signature, g1(key.toPublicKey()), possession, '/ip4/127.0.0.1/tcp/9000']
-    await send(producers, 'register', args, parameters.bond)
-    return { id: await producers.producerOf(operator), owner, operator, operatorKey, key }
+  const judge = (verifyingContract: string) => ({ chainId, verifyingContract })
+  /** All producers that `register` has made, in the order of their ids. */
+  const members: Member[] = []
+
+  async function checkIn(chosen: readonly Member[] = members): Promise<void> {
+    const timestamp = (await provider.getBlock('latest'))?.timestamp ?? 0
+    await send(contracts.producers, 'checkIn', signCheckIn(judge(addresses.producers), chosen, timestamp))
   }
 
-  return { ...contracts, addresses, parameters, facts: chain, chainId, staker: deployer.address, send, register }
+  /** Registers a producer. It can be drawn only after `checkIn`. */
+  async function register(): Promise<Member> {
+    const { keys, registration } = newProducer(judge(addresses.producers), deployer.address)
+    await send(contracts.producers, 'register', registration, parameters.bond)
+    members.push({ id: await contracts.producers.producerOf(keys.operator), ...keys })
+    return at(members, members.length - 1)
+  }
+
+  /** Ends the key generation of a pool whose cluster is drawn. Returns the secret of its group key. */
+  async function completeDkg(poolId: number): Promise<SecretKey> {
+    const [secret, { round, attempt, members: drawn }] = [newKey(), await contracts.clusters.ceremonyOf(poolId)]
+    const cluster = drawn.map((id) => at(members, Number(id) - 1))
+    const outcome = { poolId, round, attempt, groupKey: compressed(secret), publicShares: randomShares(drawn.length) }
+    const signers = { cluster, places: [...cluster.keys()] }
+    const result = signResult(judge(addresses.ceremonies), outcome, signers, { cluster: [], places: [] })
+    await send(contracts.ceremonies, 'completeDkg', [poolId, g1(secret.toPublicKey()), result])
+    return secret
+  }
+
+  /** Signs a pool's deposit for the next block, until one is in time. Returns the secret of the validator's key. */
+  async function deposit(poolId: number, groupSecret: SecretKey): Promise<SecretKey> {
+    const { pools, stakingPool } = contracts
+    const depositContract = IDepositContract__factory.connect(chain.depositContract, provider)
+    const [credentials, { sent }] = [await stakingPool.withdrawalCredentials(), await pools.pool(poolId)]
+    for (let tries = 1; ; tries++) {
+      const parent = await provider.send('eth_getBlockByNumber', ['latest', false])
+      const history = { poolId, parentHash: parent.hash, depositRoot: await depositContract.get_deposit_root() }
+      const secret = boundSecret(judge(addresses.pools), groupSecret, history)
+      const signature = g2(signDeposit(secret, { credentials, gwei: sent, genesisForkVersion: chain.genesisForkVersion }))
+      const count = Buffer.from(getBytes(await depositContract.get_deposit_count())).readBigUInt64LE()
+      try {
+        // A call on the last block would be refused: the signature is for the next one.
+        await (await pools.deposit(poolId, g1(groupSecret.toPublicKey()), parent.number, count, signature, { gasLimit: GAS_LIMIT })).wait()
+        return secret
+      } catch (error) {
+        if (!isError(error, 'CALL_EXCEPTION') || tries === DEPOSIT_TRIES) throw error
+      }
+    }
+  }
+
+  const steps = { send, register, checkIn, completeDkg, deposit }
+  return { ...contracts, ...steps, addresses, parameters, facts: chain, chainId, staker: deployer.address }
 }

@@ -1,140 +1,115 @@
-import type { SecretKey } from '@chainsafe/blst'
-import { concat, keccak256 } from 'ethers'
+// All real contracts on the simulated Ethereum, and the steps that tests take with them.
+//
+//   const net = await startNetwork(await network.create(), { parameters: SMALL, rules: NO_QUEUE })
+//   await net.launch({ pools: 2 })       // producers, a staker's ETH, active pools, a count
+//   const restore = await net.save()     // beforeEach(restore)
+//   await net.live({ days: 56 })         // time passes, with counts and check-ins. `wait` has none
+//   await net.rotate(1)
+//
+// Without choices it is mainnet.json after Gloas, behind an entry queue of 51 days.
+// - Contracts have the names of deploy/plan.ts. Call them as they are: each transaction of `deployer`, `staker`,
+//   `stranger`, `thief`, `signers` and `as(address)` gets a slot, and reaches `beacon`. Move time only by the steps here.
+// - steps/producers.ts: register, checkIn, members, memberOf, absent.
+// - steps/pools.ts: requestPool, draw, completeDkg, deposit (all four: makePools), report, reportAll, endTerm (with its
+//   draw: rotate), exitPool, toEpoch, clusterOf, validatorOf.
+// - steps/money.ts: stake, tip, snapshot, count, request, ask, show. A count pays requests.
+// - `dkgOf`, `resultOf`, `depositOf`, `termEndOf`, `attendanceOf`, `balanceOf`, `proofOf`, `seedProof`, `countOf`, `askOf`
+//   and `showOf` return arguments, so that a test can spoil them.
+// - `beacon` slashes, exits and stalls. `(await validatorOf(1)).isOffline = true` makes a pool idle.
+// Pool ids are numbers, producer ids are bigints, and amounts are wei. The beacon chain counts in gwei.
 import type { NetworkConnection } from 'hardhat/types/network'
-import type { ProtocolParameters } from '../../../deploy/parameters.ts'
-import { planCreations, predictAddresses } from '../../../deploy/plan.ts'
-import systemContracts from '../../../devnet/chain/execution/system-contracts.json' with { type: 'json' }
-import { Directory__factory } from '../../../typechain-types/factories/contracts/Directory__factory.ts'
-import { Clusters__factory } from '../../../typechain-types/factories/contracts/pools/Clusters__factory.ts'
-import { DkgDisputes__factory } from '../../../typechain-types/factories/contracts/pools/DkgDisputes__factory.ts'
-import { KeyGeneration__factory } from '../../../typechain-types/factories/contracts/pools/KeyGeneration__factory.ts'
-import { Pools__factory } from '../../../typechain-types/factories/contracts/pools/Pools__factory.ts'
-import { Rotations__factory } from '../../../typechain-types/factories/contracts/pools/Rotations__factory.ts'
-import { Producers__factory } from '../../../typechain-types/factories/contracts/producers/Producers__factory.ts'
-import { Counts__factory } from '../../../typechain-types/factories/contracts/staking/Counts__factory.ts'
-import { Payroll__factory } from '../../../typechain-types/factories/contracts/staking/Payroll__factory.ts'
-import { StakingPool__factory } from '../../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
-import { WindDown__factory } from '../../../typechain-types/factories/contracts/staking/WindDown__factory.ts'
-import { WithdrawalQueue__factory } from '../../../typechain-types/factories/contracts/staking/WithdrawalQueue__factory.ts'
-import { at } from '../at.ts'
-import { compressed, depositSigningRoot, randomRoot } from '../contracts/deposits.ts'
-import { aggregateG2, digestOf, dkgDigest, g1, g2, newKey } from '../contracts/signatures.ts'
-import { randomBytes } from '../randomness.ts'
-import { type Member, servantsOf, startChain } from './chain.ts'
+import { DAY, secondsAt } from '../ethereum/beacon-rules.ts'
+import { deploy, type NetworkChoices } from './deployment.ts'
+import { moneySteps } from './steps/money.ts'
+import { poolSteps } from './steps/pools.ts'
+import { producerSteps } from './steps/producers.ts'
+
+export { eventsOf, type NetworkChoices, receiptOf } from './deployment.ts'
+export { bitsOf, type Member } from './signing.ts'
+export { NO_ATTENDANCE, NO_BALANCE, NO_SEED, REQUEST_FEE, STAGE } from './steps/pools.ts'
+
+/** Parameters for tests in which the size of clusters does not matter. */
+export const SMALL = { clusterSize: 4n, minProducers: 6n } as const
+/** Rules for tests in which the entry queue does not matter. */
+export const NO_QUEUE = { entryQueueDays: 0 } as const
 
 export type Network = Awaited<ReturnType<typeof startNetwork>>
+export type Period = { readonly days?: number; readonly seconds?: number; readonly epochs?: number | bigint }
 
-/**
- * All contracts of a deployment, on a chain whose time and beacon states the test moves. `ceremonies` and `judge` send what only the
- * contracts may send that end key generations and judge dealings.
- */
-export async function startNetwork(connection: NetworkConnection, choices: Partial<ProtocolParameters> = {}) {
-  const { ethers, networkHelpers } = connection
-  const [deployer, staker, stranger] = await ethers.getSigners()
-  if (!deployer || !staker || !stranger) throw new Error('expected three signers')
-  // Nobody counts balances here.
-  const chain = await startChain(connection, { staleAfter: 1_000_000n, ...choices })
-  for (const { address, code } of [systemContracts.depositContract, systemContracts.withdrawalRequests]) {
-    await networkHelpers.setCode(address, code)
+export async function startNetwork(connection: NetworkConnection, choices: NetworkChoices = {}) {
+  const deployment = await deploy(connection, choices)
+  const { ethereum, beacon, parameters, stakingPool, pools } = deployment
+  const ofProducers = producerSteps(deployment)
+  const ofPools = poolSteps(deployment, ofProducers.memberOf)
+  const ofMoney = moneySteps(deployment, ofPools)
+  const { members, absent, checkIn, register } = ofProducers
+  /** Returns the seconds of a parameter of the group `genesisEpochs`. */
+  const secondsOf = (epochs: bigint) => secondsAt(beacon.rules, 1) * beacon.rules.preset.slotsPerEpoch * Number(epochs)
+  let checkedIn = ethereum.now
+
+  /** Lets time pass in which nobody does anything. */
+  const wait = ({ epochs = 0, ...rest }: Period) => ethereum.wait({ epochs: Number(epochs), ...rest })
+
+  /** Lets time pass. Counts and checks in as seldom as keeps the price current and producers eligible. Ends with a count. */
+  async function live({ days = 0, seconds = 0, epochs = 0 }: Period, { counts = true } = {}): Promise<void> {
+    const end = ethereum.timeOf(beacon.slot + Number(epochs) * beacon.rules.preset.slotsPerEpoch) + days * DAY + seconds
+    const checkInLife = secondsOf(parameters.checkInLife)
+    const step = Math.min(checkInLife / 2, counts ? secondsOf(parameters.staleAfter) * 0.9 : Infinity)
+    while (ethereum.now < end) {
+      await wait({ seconds: Math.min(step, end - ethereum.now) })
+      if (ethereum.now + step > checkedIn + checkInLife * 0.9) {
+        checkedIn = ethereum.now
+        await checkIn()
+      }
+      if (counts) await ofMoney.count()
+    }
   }
 
-  const addresses = predictAddresses(deployer.address, await deployer.getNonce())
-  const creations = planCreations({ addresses, chain: chain.facts, parameters: chain.parameters })
-  await chain.begin()
-  for (const creation of Object.values(creations)) await deployer.sendTransaction(creation)
-  const contracts = {
-    directory: Directory__factory.connect(addresses.directory, deployer),
-    stakingPool: StakingPool__factory.connect(addresses.stakingPool, deployer),
-    withdrawalQueue: WithdrawalQueue__factory.connect(addresses.withdrawalQueue, deployer),
-    pools: Pools__factory.connect(addresses.pools, deployer),
-    counts: Counts__factory.connect(addresses.counts, deployer),
-    producers: Producers__factory.connect(addresses.producers, deployer),
-    clusters: Clusters__factory.connect(addresses.clusters, deployer),
-    keyGeneration: KeyGeneration__factory.connect(addresses.keyGeneration, deployer),
-    rotations: Rotations__factory.connect(addresses.rotations, deployer),
-    dkgDisputes: DkgDisputes__factory.connect(addresses.dkgDisputes, deployer),
-    payroll: Payroll__factory.connect(addresses.payroll, deployer),
-    windDown: WindDown__factory.connect(addresses.windDown, deployer),
+  /** Waits until these pools have validators that are old enough to exit. Reports them, and counts. */
+  async function activate(poolIds: readonly number[]): Promise<void> {
+    const { entryQueueDays, shardCommitteePeriod } = beacon.rules
+    await live({ days: entryQueueDays }, { counts: entryQueueDays > 20 })
+    for (const poolId of poolIds) {
+      const key = await pools.publicKey(poolId)
+      while ((beacon.validators.get(key)?.active ?? Infinity) === Infinity) await wait({ epochs: 12 })
+      await ofPools.toEpoch((await ofPools.validatorOf(poolId)).active)
+    }
+    await wait({ epochs: shardCommitteePeriod })
+    await ofPools.reportAll()
+    await ofMoney.count()
   }
-  const { producers, clusters, keyGeneration, dkgDisputes, stakingPool } = contracts
-  const people = { deployer, staker, stranger, ceremonies: await chain.as(keyGeneration), judge: await chain.as(dkgDisputes) }
 
-  /** Books a gain (wei), as a count does, and waits until it is in the price. */
-  const gain = async (amount: bigint) => {
-    const epoch = await chain.epochNow()
-    await stakingPool.connect(await chain.as(addresses.counts)).book(amount, 0n, epoch)
-    await chain.toEpoch(BigInt(epoch) + chain.parameters.releaseTime + 1n)
+  /**
+   * Registers producers, at least as many as the pools need, and waits `joinAge`. Then `staker` deposits what fills the pools
+   * exactly, beside the bonds. The pools deposit, and become active unless `isActive` is false. Returns their ids.
+   */
+  async function launch({ pools: count = 0, producers = 0, isActive = true } = {}): Promise<number[]> {
+    const needed = BigInt(count) * parameters.poolMax
+    const forRoom = Number(needed / (parameters.bond * parameters.maxLeverage)) + 1
+    await register(Math.max(producers, Number(parameters.minProducers), forRoom) - members.length)
+    await wait({ seconds: secondsOf(parameters.joinAge) })
+    checkedIn = ethereum.now
+    await checkIn()
+    await ofMoney.count()
+    if (count === 0) return []
+    const missing = needed - (await stakingPool.freeEther())
+    if (missing >= parameters.minDeposit) await ofMoney.stake(missing)
+    const poolIds = await ofPools.makePools(count)
+    if (isActive) await activate(poolIds)
+    return poolIds
   }
-  return { ...chain, ...servantsOf(chain, producers, clusters), ...contracts, ...people, connection, addresses, gain }
-}
 
-export type ResultChoices = {
-  readonly groupSecret?: SecretKey
-  /** Places of the members that sign, from 0. */
-  readonly signers?: readonly number[]
-  readonly credentials?: string
-  readonly gwei?: bigint
-  readonly round?: number
-  readonly pool?: number
-  /** Compressed. */
-  readonly publicShares?: string
-}
-
-export const bitsOf = (places: readonly number[]) => places.reduce((bits, place) => bits | (1n << BigInt(place)), 0n)
-export const keysOf = (members: readonly Member[], cluster: readonly bigint[], places: readonly number[]) =>
-  places.map((place) => at(members, Number(at(cluster, place)) - 1).key)
-
-type KeyMakers = Pick<Network, 'clusters' | 'keyGeneration' | 'stakingPool' | 'chainId'> & {
-  readonly facts: { readonly genesisForkVersion: string }
-}
-
-/** A result as a pool's cluster would sign it. The key is whole in the test's hand; the chain cannot tell. */
-export async function resultOf(
-  { clusters, keyGeneration, stakingPool, chainId, facts }: KeyMakers,
-  { members, poolId }: { readonly members: readonly Member[]; readonly poolId: number },
-  choices: ResultChoices = {},
-) {
-  const { groupSecret = newKey(), signers = [0, 1, 2, 3], gwei = 1_000_000_000n } = choices
-  const { members: cluster, round } = await clusters.ceremonyOf(poolId)
-  const publicShares = choices.publicShares ?? concat(cluster.map(() => randomBytes(48)))
-  const [transcriptRoot, groupKey] = [randomRoot(), g1(groupSecret.toPublicKey())]
-  const outcome = {
-    poolId: choices.pool ?? poolId,
-    round: choices.round ?? Number(round),
-    groupKey,
-    publicSharesHash: keccak256(publicShares),
-    transcriptRoot,
+  /** Returns a function that takes both chains and the producers back to this moment, as often as wanted. */
+  async function save(): Promise<() => Promise<void>> {
+    const [restore, saved] = [await ethereum.save(), { members: [...members], absent: [...absent], checkedIn }]
+    return async () => {
+      await restore()
+      members.splice(0, members.length, ...saved.members)
+      absent.clear()
+      for (const id of saved.absent) absent.add(id)
+      checkedIn = saved.checkedIn
+    }
   }
-  const digest = dkgDigest({ chainId, verifyingContract: String(keyGeneration.target) }, outcome)
-  const credentials = choices.credentials ?? (await stakingPool.withdrawalCredentials())
-  const deposit = { publicKey: compressed(groupSecret), credentials, gwei, genesisForkVersion: facts.genesisForkVersion }
-  const result = {
-    groupKey,
-    depositSignature: g2(groupSecret.sign(depositSigningRoot(deposit))),
-    publicShares,
-    transcriptRoot,
-    signers: bitsOf(signers),
-    signature: aggregateG2(keysOf(members, cluster, signers).map((key) => key.sign(digest))),
-  }
-  return { result, publicKey: deposit.publicKey }
-}
 
-/** The arguments of `nameAbsent`, signed by the members at `signers`. */
-export async function absenceOf(
-  { clusters, keyGeneration, chainId }: Network,
-  { members, poolId }: { readonly members: readonly Member[]; readonly poolId: number },
-  { absent, signers }: { readonly absent: readonly number[]; readonly signers: readonly number[] },
-) {
-  const { members: cluster, round } = await clusters.ceremonyOf(poolId)
-  const types = {
-    DkgFailure: [
-      { name: 'poolId', type: 'uint32' },
-      { name: 'round', type: 'uint32' },
-      { name: 'absent', type: 'uint256' },
-    ],
-  }
-  const judge = { chainId, verifyingContract: String(keyGeneration.target) }
-  const digest = digestOf(judge, types, { poolId, round, absent: bitsOf(absent) })
-  const signature = aggregateG2(keysOf(members, cluster, signers).map((key) => key.sign(digest)))
-  return [poolId, bitsOf(absent), bitsOf(signers), signature] as const
+  return { ...deployment, ...ofProducers, ...ofPools, ...ofMoney, secondsOf, wait, live, activate, launch, save }
 }

@@ -18,7 +18,7 @@ import { createProofs, proveInThread } from '../../../upkeep/proofs/prover.ts'
 import { startUpkeep } from '../../../upkeep/service.ts'
 import { GasBudget } from '../../../upkeep/transactions/gas-budget.ts'
 import { TransactionSender } from '../../../upkeep/transactions/sender.ts'
-import type { Member } from './chain.ts'
+import type { Member } from './signing.ts'
 
 type Source = {
   readonly executionUrl: string

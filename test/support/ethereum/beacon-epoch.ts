@@ -1,6 +1,6 @@
 import { getBytes } from 'ethers'
-import { blst } from '../../../../operator/protocol/bls/backend.ts'
-import { depositSigningRoot } from '../../contracts/deposits.ts'
+import { blst } from '../../../operator/protocol/bls/backend.ts'
+import { depositSigningRoot } from '../contracts/deposits.ts'
 import { type BeaconRules, DAY, GWEI_PER_ETH as ETH, NEVER, paceOf } from './beacon-rules.ts'
 
 // The data of the simulated beacon chain, and the consensus spec's process_epoch (Electra, Gloas). Amounts are in gwei.

@@ -1,5 +1,5 @@
-import { at } from '../../at.ts'
-import { MAINNET, type Preset, type StateLayout } from '../beacon-state.ts'
+import { at } from '../at.ts'
+import { MAINNET, type Preset, type StateLayout } from '../network/beacon-state.ts'
 
 /** An epoch that never comes. */
 export const NEVER = Number.POSITIVE_INFINITY

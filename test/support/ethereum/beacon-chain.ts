@@ -1,5 +1,5 @@
 import { id, ZeroHash } from 'ethers'
-import { beaconState, type DepositContent, type ProvableState, type ValidatorContent } from '../beacon-state.ts'
+import { beaconState, type DepositContent, type ProvableState, type ValidatorContent } from '../network/beacon-state.ts'
 import {
   type ChainState,
   type Deposit,

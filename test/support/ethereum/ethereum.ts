@@ -9,15 +9,17 @@ import {
   ZeroHash,
 } from 'ethers'
 import type { NetworkConnection } from 'hardhat/types/network'
-import systemContracts from '../../../../devnet/chain/execution/system-contracts.json' with { type: 'json' }
-import type { ProvableState } from '../beacon-state.ts'
+import systemContracts from '../../../devnet/chain/execution/system-contracts.json' with { type: 'json' }
+import type { ProvableState } from '../network/beacon-state.ts'
 import { BeaconChain, type WithdrawalRequest } from './beacon-chain.ts'
 import type { Deposit } from './beacon-epoch.ts'
 import { type BeaconRules, DAY, mainnetRules, secondsAt, slotAt } from './beacon-rules.ts'
 
 const { depositContract, withdrawalRequests, beaconRoots, history } = systemContracts
 /** Returns the word that its storage has under the given key. EDR writes its own roots into the real ring, at each block. */
-export const KEY_VALUE_CODE = '0x5f35545f5260205ff3'
+const KEY_VALUE_CODE = '0x5f35545f5260205ff3'
+/** Returns the first word of its storage. */
+const STORED_WORD_CODE = '0x5f545f5260205ff3'
 /** Slots for which EIP-4788 knows a root. */
 const RING = 8_191
 const GWEI = 10n ** 9n
@@ -38,6 +40,11 @@ export class Ethereum {
   #parents = new Map<number, Parent>()
   /** The last execution block that the beacon chain has seen. */
   #seen: { readonly number: number; readonly timestamp: number }
+
+  /** The time of the block that is being made. */
+  #open: number | undefined
+  /** The contract that stands for SLOTNUM. */
+  #probe: string | undefined
 
   private constructor(connection: NetworkConnection, rules: BeaconRules, genesis: { number: number; timestamp: number }) {
     this.connection = connection
@@ -72,6 +79,11 @@ export class Ethereum {
     }
   }
 
+  /** The time of the last block, in seconds since 1970. */
+  get now(): number {
+    return this.#seen.timestamp
+  }
+
   /** Returns the time of a slot's block, in seconds since 1970. */
   timeOf(slot: number): number {
     return this.genesisTime + secondsAt(this.beacon.rules, slot)
@@ -85,12 +97,20 @@ export class Ethereum {
   send(transaction: (timestamp: number) => Promise<ContractTransactionResponse>): Promise<ContractTransactionReceipt>
   send(transaction: (timestamp: number) => Promise<TransactionResponse>): Promise<TransactionReceipt>
   async send(transaction: (timestamp: number) => Promise<TransactionResponse>): Promise<TransactionReceipt> {
+    const receipt = await (await this.inSlot(transaction)).wait()
+    if (receipt === null) throw new Error('expected a receipt')
+    return receipt
+  }
+
+  /** Does the same for anything that mines at most one block. Inside another such call it takes no slot of its own. */
+  async inSlot<T>(work: (timestamp: number) => Promise<T>): Promise<T> {
+    if (this.#open !== undefined) return work(this.#open)
     const timestamp = await this.#beginBlock()
+    this.#open = timestamp
     try {
-      const receipt = await (await transaction(timestamp)).wait()
-      if (receipt === null) throw new Error('expected a receipt')
-      return receipt
+      return await work(timestamp)
     } finally {
+      this.#open = undefined
       await this.#endBlock(timestamp)
     }
   }
@@ -114,6 +134,13 @@ export class Ethereum {
     this.beacon.block(await this.#nextSlot())
   }
 
+  /** Makes the code at `address` return the slot, as SLOTNUM does (EIP-7843). Hardhat's chain knows nothing of these slots. */
+  async tellSlotAt(address: string): Promise<void> {
+    await this.connection.networkHelpers.setCode(address, STORED_WORD_CODE)
+    this.#probe = address
+    await this.mine()
+  }
+
   /** Returns the state before the block of this time, or before the last block. EIP-4788 then knows it, as long as the real one would. */
   async stateAt(time: number | bigint = this.#seen.timestamp): Promise<Anchored> {
     const timestamp = Number(time)
@@ -128,12 +155,13 @@ export class Ethereum {
   /** Returns a function that takes both layers back to this moment, as often as wanted. */
   async save(): Promise<() => Promise<void>> {
     const snapshot = await this.connection.networkHelpers.takeSnapshot()
-    const [restoreBeacon, parents, seen] = [this.beacon.save(), new Map(this.#parents), this.#seen]
+    const [restoreBeacon, parents, seen, probe] = [this.beacon.save(), new Map(this.#parents), this.#seen, this.#probe]
     return async () => {
       await snapshot.restore()
       restoreBeacon()
       this.#parents = new Map(parents)
       this.#seen = seen
+      this.#probe = probe
     }
   }
 
@@ -152,6 +180,7 @@ export class Ethereum {
     }
     this.#parents.set(timestamp, { slot, open: this.beacon.capture(), isPublished: false })
     this.beacon.block(slot)
+    if (this.#probe !== undefined) await this.connection.networkHelpers.setStorageAt(this.#probe, 0, slot)
     await this.connection.networkHelpers.time.setNextBlockTimestamp(timestamp)
     return timestamp
   }

@@ -1,0 +1,101 @@
+import { SecretKey } from '@chainsafe/blst'
+import { AbiCoder, concat, getBytes, hexlify, id, keccak256, SigningKey, toBeHex } from 'ethers'
+import { compressed, depositSigningRoot, randomRoot } from '../contracts/deposits.ts'
+import { digestOf, g1, g2, type Judge, newKey, operatorSignature, proofOfPossession } from '../contracts/signatures.ts'
+import { randomBytes, randomWallet } from '../randomness.ts'
+
+// What producers and clusters sign, for any chain. The test has all keys whole: a contract cannot tell.
+// These functions share no code with the operator, so that each checks the other.
+
+/** The order of the BLS12-381 groups. */
+export const ORDER = 0x73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff00000001n
+
+export type Member = {
+  readonly id: bigint
+  readonly owner: string
+  readonly operator: string
+  /** The private key of `operator`. */
+  readonly operatorKey: string
+  readonly key: SecretKey
+}
+
+export const bitsOf = (places: readonly number[]): bigint => places.reduce((bits, place) => bits | (1n << BigInt(place)), 0n)
+export const scalarOf = (key: SecretKey): bigint => BigInt(hexlify(key.toBytes()))
+export const secretOf = (scalar: bigint): SecretKey => SecretKey.fromBytes(getBytes(toBeHex(scalar % ORDER, 32)))
+/** Returns the key whose signature is the sum of these keys' signatures. */
+export const sumOf = (keys: readonly SecretKey[]): SecretKey => secretOf(keys.reduce((sum, key) => sum + scalarOf(key), 0n))
+const fields = (list: string) => list.split(',').map((field) => ({ type: field.split(' ')[0] ?? '', name: field.split(' ')[1] ?? '' }))
+
+/** Makes the keys of a producer, and the arguments of `Producers.register`. */
+export function newProducer(judge: Judge, owner: string) {
+  const [key, { address: operator, privateKey: operatorKey }] = [newKey(), randomWallet()]
+  const signature = operatorSignature(judge, { owner, operator, key }, operatorKey)
+  const possession = proofOfPossession(judge, { owner, operator, key })
+  const registration = [owner, operator, signature, g1(key.toPublicKey()), possession, '/ip4/127.0.0.1/tcp/9000'] as const
+  return { keys: { owner, operator, operatorKey, key }, registration }
+}
+
+/** Signs with each member's operator key (EIP-2098). */
+export function signEach(members: readonly Member[], digest: Uint8Array): { r: string; vs: string }[] {
+  return members.map(({ operatorKey }) => {
+    const { r, yParityAndS: vs } = new SigningKey(operatorKey).sign(digest)
+    return { r, vs }
+  })
+}
+
+/** Returns the arguments of `Producers.checkIn`. */
+export const signCheckIn = (judge: Judge, members: readonly Member[], timestamp: number) =>
+  [timestamp, signEach(members, digestOf(judge, { CheckIn: fields('uint256 timestamp') }, { timestamp }))] as const
+
+export type Outcome = {
+  readonly poolId: number
+  readonly round: bigint
+  readonly attempt: bigint
+  /** Compressed, like the public shares. */
+  readonly groupKey: string
+  readonly publicShares: string
+}
+/** A cluster, and the places of the members that sign, from 0. */
+export type Signers = { readonly cluster: readonly Member[]; readonly places: readonly number[] }
+
+export const membersAt = ({ cluster, places }: Signers): Member[] => cluster.filter((_, place) => places.includes(place))
+export const randomShares = (members: number): string => concat([randomBytes(48 * members)])
+
+/** Returns a ceremony's result, signed by the drawn members and the dealers. */
+export function signResult(judge: Judge, { publicShares, ...outcome }: Outcome, members: Signers, dealers: Signers) {
+  const transcriptRoot = randomRoot()
+  const CeremonyResult = fields('uint32 poolId,uint32 round,uint32 attempt,bytes groupKey,bytes32 publicSharesHash,bytes32 transcriptRoot')
+  const digest = digestOf(judge, { CeremonyResult }, { ...outcome, publicSharesHash: keccak256(publicShares), transcriptRoot })
+  const signature = g2(sumOf([...membersAt(members), ...membersAt(dealers)].map(({ key }) => key)).sign(digest))
+  return {
+    attempt: outcome.attempt,
+    publicShares,
+    transcriptRoot,
+    members: bitsOf(members.places),
+    dealers: bitsOf(dealers.places),
+    signature,
+  }
+}
+
+type Sheet = { readonly poolId: number; readonly termStart: bigint; readonly attendance: readonly number[] }
+
+/** Returns a term's attendance, signed by the members. The judge is the payroll. */
+export function signAttendance(judge: Judge, sheet: Sheet, signers: Signers) {
+  const digest = digestOf(judge, { Attendance: fields('uint32 poolId,uint32 termStart,uint16[] attendance') }, sheet)
+  return { attendance: [...sheet.attendance], signers: bitsOf(signers.places), signatures: signEach(membersAt(signers), digest) }
+}
+
+export type History = { readonly poolId: number; readonly parentHash: string; readonly depositRoot: string }
+
+/** Returns the secret of the pool's key, P + k·G. The judge is `Pools`. */
+export function boundSecret({ chainId, verifyingContract }: Judge, groupSecret: SecretKey, history: History): SecretKey {
+  const types = ['bytes32', 'uint256', 'address', 'uint32', 'bytes32[4]', 'bytes32', 'bytes32']
+  const point = Object.values(g1(groupSecret.toPublicKey()))
+  const values = [id('Open Pools bound key'), chainId, verifyingContract, history.poolId, point, history.parentHash, history.depositRoot]
+  return secretOf(scalarOf(groupSecret) + BigInt(keccak256(AbiCoder.defaultAbiCoder().encode(types, values))))
+}
+
+export type DepositTerms = { readonly credentials: string; readonly gwei: bigint; readonly genesisForkVersion: string }
+
+export const signDeposit = (secret: SecretKey, terms: DepositTerms) =>
+  secret.sign(depositSigningRoot({ publicKey: compressed(secret), ...terms }))

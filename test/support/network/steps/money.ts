@@ -1,0 +1,74 @@
+import type { Signer } from 'ethers'
+import { at } from '../../at.ts'
+import { type Deployment, eventsOf } from '../deployment.ts'
+import { type poolSteps, REQUEST_FEE } from './pools.ts'
+
+/** Steps of stakers, counts and withdrawals. */
+export function moneySteps(deployment: Deployment, { report, validatorOf }: ReturnType<typeof poolSteps>) {
+  const { ethereum, beacon, ethers, networkHelpers, addresses, stakingPool, withdrawalQueue, pools, counts, poolWithdrawals } = deployment
+
+  /** Deposits wei. */
+  const stake = (amount: bigint, staker: Signer = deployment.staker) => stakingPool.connect(staker).deposit({ value: amount })
+  /** Gives the staking pool wei without a call, as a block's tips come. */
+  async function tip(amount: bigint): Promise<void> {
+    await networkHelpers.setBalance(addresses.stakingPool, (await ethers.provider.getBalance(addresses.stakingPool)) + amount)
+  }
+
+  /** Returns the snapshot's id. */
+  const snapshot = async (): Promise<bigint> => at(await eventsOf(counts.snapshot(), counts, 'SnapshotTaken'), 0)[0]
+
+  /** Returns the arguments of `Counts.count`. First reports each pool that has left the entry queue unreported. */
+  async function countOf(snapshotId: bigint, first = 1, length = 1_000_000) {
+    const { state } = await ethereum.stateAt((await counts.snapshotOf(snapshotId)).timestamp)
+    const provable = () => counts.provable(snapshotId, first, length, state.registryLength)
+    let { validators, queued } = await provable()
+    const places: { poolId: bigint; position: number }[] = []
+    for (const poolId of queued) {
+      const [publicKey, withdrawalCredentials] = [await pools.publicKey(poolId), await stakingPool.withdrawalCredentials()]
+      const position = state.positionOf({ publicKey, withdrawalCredentials, amount: (await pools.pool(poolId)).sent })
+      if (position === undefined) await report(Number(poolId))
+      else places.push({ poolId, position })
+    }
+    if (places.length < queued.length) ({ validators } = await provable())
+    places.sort((a, b) => a.position - b.position)
+    const proof = {
+      state: state.state,
+      balances: state.balances(validators.map(Number)),
+      queued: places.map(({ poolId }) => poolId),
+      deposits: state.pendingDeposits(places.map(({ position }) => position)),
+      payload: beacon.rules.layout === 'progressive' ? [state.latestBlockHash()] : [],
+    }
+    return [snapshotId, first, length, proof] as const
+  }
+
+  /** Takes a snapshot, and proves all pools in one call. */
+  const count = async (prover: Signer = deployment.deployer) => counts.connect(prover).count(...(await countOf(await snapshot())))
+
+  /** Requests a withdrawal of wei, or of all that the staker has. Returns the request's id. */
+  async function request(amount?: bigint, staker: Signer = deployment.staker): Promise<bigint> {
+    const sent = withdrawalQueue.connect(staker).requestWithdrawal(amount ?? (await stakingPool.balanceOf(staker)) * 2n)
+    return at(await eventsOf(sent, withdrawalQueue, 'WithdrawalRequested'), 0)[0]
+  }
+
+  /** Returns the arguments of `withdrawFromPools`, for so many of the next pools. */
+  async function askOf(most = 8) {
+    const { timestamp, state } = await ethereum.stateAt()
+    const indices: number[] = []
+    for (const poolId of await poolWithdrawals.candidates(most)) indices.push(Number((await pools.pool(poolId)).validator))
+    const fees = { value: REQUEST_FEE * BigInt(most) }
+    return [timestamp, state.state, indices.map((index) => state.validator(index)), state.balances(indices), fees] as const
+  }
+  /** Asks pools for what open requests lack. */
+  const ask = async (most?: number) => poolWithdrawals.withdrawFromPools(...(await askOf(most)))
+
+  /** Waits for the next epoch, and returns the arguments of `showWithdrawal`. */
+  async function showOf(poolId: number) {
+    await ethereum.wait({ epochs: 1 })
+    const [{ timestamp, state }, { publicKey }] = [await ethereum.stateAt(), await validatorOf(poolId)]
+    const position = beacon.pendingPartials.findLastIndex((partial) => partial.publicKey === publicKey)
+    return [poolId, timestamp, state.state, state.pendingWithdrawal(position)] as const
+  }
+  const show = async (poolId: number) => poolWithdrawals.showWithdrawal(...(await showOf(poolId)))
+
+  return { stake, tip, snapshot, countOf, count, request, askOf, ask, showOf, show }
+}
