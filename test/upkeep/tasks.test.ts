@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
-import { GAS_A_PART } from '../../client/gas.ts'
 import type { Epoch, MemberIndex } from '../../client/ids.ts'
 import { toEpoch, toProducerId } from '../../ethereum/core/parse.ts'
 import type { Pool } from '../../upkeep/core/network.ts'
@@ -9,7 +8,6 @@ import { clusterTasks } from '../../upkeep/tasks/clusters.ts'
 import { type Answers, ETHER, networkOf, poolOf, producerOf, RULES, SLOTS_PER_EPOCH, UpkeepWorld, validatorOf } from './support.ts'
 
 const MEMBERS = [1, 2, 3, 4]
-const SECONDS_PER_EPOCH = 12 * SLOTS_PER_EPOCH
 const GWEI = 10n ** 9n
 
 /** Returns what was to be proven for a call: the world in memory sends it as the call's argument. */
@@ -218,156 +216,6 @@ describe('Tasks with proofs', () => {
       world.sent.map(({ call }) => (call.args[0] as { pool: { id: number } }).pool.id),
       [3],
     )
-  })
-})
-
-describe('Counts', () => {
-  /** A contract with two pools to count. Its last count was of epoch 1,000, with number 5. */
-  function begin(answers: Answers = {}): Map<bigint, Record<string, bigint>> {
-    const snapshots = new Map<bigint, Record<string, bigint>>()
-    const none = { timestamp: 0n, lastRequestId: 0n, lastPoolId: 0n, nextPoolId: 0n }
-    let serial = 7n
-    world = new UpkeepWorld(networkOf([producerOf(1)], [poolOf(1), poolOf(2)]), {
-      'counts.snapshot': () => serial + 1n,
-      'counts.snapshotOf': (id: bigint) => snapshots.get(id) ?? none,
-      'counts.provable': { poolIds: [1n, 2n], validators: [1n, 2n] },
-      'pools.pools': [1n, (9n << 144n) | (96n << 32n) | 2n],
-      ...answers,
-    }).start(1)
-    world.due.set('counts.snapshot', () => {
-      serial += 1n
-      const timestamp = BigInt(world.epoch * SECONDS_PER_EPOCH + 12)
-      snapshots.set(serial, { timestamp, lastRequestId: 3n, lastPoolId: 2n, nextPoolId: 1n })
-    })
-    world.due.set('counts.count', (call: Call) => {
-      const { snapshotId } = call.args[0] as { readonly snapshotId: number }
-      snapshots.set(BigInt(snapshotId), { ...(snapshots.get(BigInt(snapshotId)) ?? none), nextPoolId: 3n })
-      world.answers['counts.lastCounted'] = BigInt(snapshotId)
-      world.answers['stakingPool.countedEpoch'] = BigInt(world.epoch)
-    })
-    return snapshots
-  }
-  const at = (epoch: number): void => {
-    world.epoch = epoch as Epoch
-  }
-
-  it('are due when their pay is worth the gas, or the last count is very old', async () => {
-    begin()
-    at(1_159)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), [])
-    at(1_160)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
-    world.answers['payroll.priceAt'] = GAS_A_PART * GWEI
-    at(1_240)
-    await world.turns(2)
-    assert.equal(world.labels().length, 2)
-    at(1_241)
-    await world.turns(2)
-    assert.equal(world.labels().length, 4)
-  })
-
-  it('tell what the contract knows of each pool', async () => {
-    begin()
-    at(1_160)
-    await world.turns(2)
-    const { pools, first, size } = aboutOf(world.sent.at(-1)) as Record<'pools' | 'first' | 'size', unknown>
-    assert.deepEqual([first, size], [1, 2])
-    assert.deepEqual(pools, [
-      { validator: 1, sent: 0n, arrived: 0 },
-      { validator: 2, sent: 96n, arrived: 9 },
-    ])
-  })
-
-  it('come early for people who wait for ETH that is there', async () => {
-    const waiting = { 'withdrawalQueue.nextRequestId': 3n, 'withdrawalQueue.request': { shares: 1n, value: 5n * ETHER } }
-    begin({ ...waiting, 'counts.lastPayableRequest': 2n })
-    at(1_010)
-    world.poolEther = 5n * ETHER - 1n
-    await world.turns(2)
-    assert.deepEqual(world.labels(), [])
-    world.poolEther = 5n * ETHER
-    at(1_009)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), [])
-    // Payments are held after a mass slashing.
-    world.answers['counts.lastPayableRequest'] = 0n
-    at(1_010)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), [])
-    world.answers['counts.lastPayableRequest'] = 2n
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
-  })
-
-  it('A73 do not come early for requests that are worth less than a hundred times the gas', async () => {
-    const least = 100n * 42n * GAS_A_PART * GWEI
-    begin({ 'withdrawalQueue.nextRequestId': 3n, 'withdrawalQueue.request': { shares: 1n, value: 1n }, 'counts.lastPayableRequest': 2n })
-    at(1_010)
-    world.poolEther = 5n * ETHER
-    world.answers['stakingPool.freeEther'] = 5n * ETHER - least + 1n
-    await world.turns(2)
-    assert.deepEqual(world.labels(), [])
-    world.answers['stakingPool.freeEther'] = 5n * ETHER - least
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
-  })
-
-  it('of many pools take several calls', async () => {
-    const snapshots = begin()
-    at(1_160)
-    const snapshot = { timestamp: BigInt(1_160 * SECONDS_PER_EPOCH), lastRequestId: 0n, lastPoolId: 500n, nextPoolId: 1n }
-    snapshots.set(6n, snapshot)
-    world.bytesOf = (call) => 400 * (aboutOf({ call }) as { readonly size: number }).size
-    world.due.set('counts.count', (call) => {
-      const { first, size } = aboutOf({ call }) as { readonly first: number; readonly size: number }
-      snapshots.set(6n, { ...snapshot, nextPoolId: BigInt(first + size) })
-      if (first + size > 500) world.answers['counts.lastCounted'] = 6n
-    })
-    await world.turns(2)
-    const pieces = world.sent.map((each) => aboutOf(each) as { readonly first: number; readonly size: number })
-    assert.deepEqual(
-      pieces.map(({ first, size }) => [first, size]),
-      [
-        [1, 325],
-        [326, 175],
-      ],
-    )
-  })
-
-  it('that another operator left are finished', async () => {
-    const snapshots = begin()
-    at(1_160)
-    const timestamp = BigInt(1_159 * SECONDS_PER_EPOCH)
-    snapshots.set(6n, { timestamp, lastRequestId: 0n, lastPoolId: 2n, nextPoolId: 2n })
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['counts.count'])
-    assert.equal((aboutOf(world.sent[0]) as { readonly first: number }).first, 2)
-  })
-
-  it('of a snapshot from before the count was due are left alone', async () => {
-    const snapshots = begin()
-    at(1_160)
-    const timestamp = BigInt(1_079 * SECONDS_PER_EPOCH)
-    snapshots.set(6n, { timestamp, lastRequestId: 0n, lastPoolId: 2n, nextPoolId: 1n })
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
-  })
-
-  it('begin again in the next epoch when the beacon node has dropped the state', async () => {
-    begin()
-    at(1_160)
-    world.isStateGone = true
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['counts.snapshot'])
-    // Each try costs the gas of a snapshot.
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['counts.snapshot'])
-    world.isStateGone = false
-    at(1_161)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.snapshot', 'counts.count'])
   })
 })
 

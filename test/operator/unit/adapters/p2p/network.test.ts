@@ -1,84 +1,27 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { once } from 'node:events'
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
-import { afterEach, describe, it } from 'node:test'
+import { describe, it } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
-import { createLibp2p, type Libp2p } from 'libp2p'
+import { createLibp2p } from 'libp2p'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import type { RegisteredPeer } from '../../../../../operator/adapters/p2p/address-book.ts'
 import { headerOf } from '../../../../../operator/adapters/p2p/envelopes.ts'
 import { frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import type { Network } from '../../../../../operator/core/ports/network.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
 import { operatorOf, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
+import { placeOf, testNodes } from './test-nodes.ts'
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 const bytes = (message: string): Uint8Array => new Uint8Array(Buffer.from(message))
 
-/** A node of one producer. */
-type TestNode = P2pNetwork & Network
-
-/** Where a node listens, without its peer id. */
-const placeOf = (network: P2pNetwork): string => (network.addresses()[0] ?? '').replace(/\/p2p\/.*/, '')
-
 describe('Network over libp2p', () => {
-  const networks = new Set<P2pNetwork>()
-  const raw = new Set<Libp2p>()
-
-  async function startNode(producers: readonly number[], listen = '/ip4/127.0.0.1/tcp/0'): Promise<P2pNetwork> {
-    const selves = producers.map(toProducerId)
-    const network = await startNetwork({ selves, seed: seedOf(producers[0] ?? 0), listen: [listen], log: recordingLog() })
-    networks.add(network)
-    return network
-  }
-
-  async function start(producer: number, listen?: string): Promise<TestNode> {
-    const node = await startNode([producer], listen)
-    return Object.assign(node, node.of(toProducerId(producer)))
-  }
-
-  const addressOf = (network: TestNode): Promise<RegisteredPeer> => registeredAt(network.self, placeOf(network))
-
-  async function mesh(size: number): Promise<TestNode[]> {
-    const members = await Promise.all(Array.from({ length: size }, (_, at) => start(at + 1)))
-    const registered = await Promise.all(members.map(addressOf))
-    for (const member of members) member.setPeers(registered)
-    await until('mesh', () => members.every((member) => member.status().every(({ connected }) => connected)))
-    return members
-  }
-
-  /** A host with a registered producer's key that speaks libp2p but not our rules. */
-  async function rogue(producer: number): Promise<Libp2p> {
-    const node = await createLibp2p({
-      privateKey: await privateKeyFromSeed(seedOf(producer)),
-      transports: [tcp()],
-      connectionEncrypters: [noise()],
-      streamMuxers: [yamux()],
-    })
-    raw.add(node)
-    return node
-  }
-
-  afterEach(async () => {
-    await Promise.all([...networks].map((network) => network.close()))
-    await Promise.all([...raw].map((node) => node.stop()))
-    networks.clear()
-    raw.clear()
-  })
-
-  const pair = async (): Promise<[TestNode, TestNode]> => {
-    const [a, b] = await mesh(2)
-    assert(a !== undefined && b !== undefined)
-    return [a, b]
-  }
+  const { networks, raw, startNode, start, addressOf, rogue, pair } = testNodes()
 
   it('carries messages between the producers of two nodes, and of one', async () => {
     const [one, two] = await Promise.all([startNode([1, 2]), startNode([3, 4])])
@@ -342,49 +285,6 @@ describe('Network over libp2p', () => {
     const status = a.status().find(({ producers }) => producers[0] === 3)
     assert.ok((status?.dropped ?? 0) > 400, `dropped ${status?.dropped}`)
     assert.ok(process.memoryUsage().rss - before < 100 << 20)
-  })
-
-  describe('among strangers that keep silent', () => {
-    const sockets = new Set<Socket>()
-    const hold = (socket: Socket): void => {
-      sockets.add(socket.on('error', () => undefined))
-      socket.on('close', () => sockets.delete(socket))
-    }
-    afterEach(() => {
-      for (const socket of sockets) socket.destroy()
-    })
-    it('lets a registered producer in, though they hold more connections open than there are places', async () => {
-      const a = await start(1)
-      a.setPeers([await registeredAt(2)])
-      const port = Number(/tcp\/(\d+)/.exec(a.addresses()[0] ?? '')?.[1])
-      // Not more in a second than libp2p takes of one host.
-      for (let batch = 0; batch < 2; batch++) {
-        for (let at = 0; at < 40; at++) hold(connect(port, '127.0.0.1'))
-        await delay(1_050)
-      }
-      const restarted = await start(2)
-      restarted.setPeers([await addressOf(a)])
-      await until('connected', () => a.status().every(({ connected }) => connected), 5_000)
-    })
-
-    it('gives up a handshake that does not come', async () => {
-      const a = await start(1)
-      const socket = connect(Number(/tcp\/(\d+)/.exec(a.addresses()[0] ?? '')?.[1]), '127.0.0.1')
-      hold(socket)
-      await until('closed', () => socket.destroyed, 5_000)
-    })
-
-    it('reaches a producer behind many registered addresses that never answer', async (test) => {
-      const silent = createServer(hold).listen(0, '127.0.0.1')
-      test.after(() => silent.close())
-      await once(silent, 'listening')
-      const { port } = silent.address() as AddressInfo
-      const [a, b] = [await start(1), await start(2)]
-      b.setPeers([await registeredAt(1)])
-      const others = await Promise.all(Array.from({ length: 120 }, (_, at) => registeredAt(100 + at)))
-      a.setPeers([...others.map((one) => ({ ...one, address: one.address.replace('/tcp/1/', `/tcp/${port}/`) })), await addressOf(b)])
-      await until('connected', () => a.status().some(({ connected }) => connected), 4_000)
-    })
   })
 
   it('finds its peer again after that was gone', async () => {

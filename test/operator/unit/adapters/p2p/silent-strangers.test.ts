@@ -1,0 +1,51 @@
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { afterEach, describe, it } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
+import { registeredAt } from '../../../../support/adapters/peers.ts'
+import { until } from '../../../../support/adapters/wait.ts'
+import { testNodes } from './test-nodes.ts'
+
+describe('Network among strangers that keep silent', () => {
+  const { start, addressOf } = testNodes()
+  const sockets = new Set<Socket>()
+  const hold = (socket: Socket): void => {
+    sockets.add(socket.on('error', () => undefined))
+    socket.on('close', () => sockets.delete(socket))
+  }
+  afterEach(() => {
+    for (const socket of sockets) socket.destroy()
+  })
+  it('lets a registered producer in, though they hold more connections open than there are places', async () => {
+    const a = await start(1)
+    a.setPeers([await registeredAt(2)])
+    const port = Number(/tcp\/(\d+)/.exec(a.addresses()[0] ?? '')?.[1])
+    // Not more in a second than libp2p takes of one host.
+    for (let batch = 0; batch < 2; batch++) {
+      for (let at = 0; at < 40; at++) hold(connect(port, '127.0.0.1'))
+      await delay(1_050)
+    }
+    const restarted = await start(2)
+    restarted.setPeers([await addressOf(a)])
+    await until('connected', () => a.status().every(({ connected }) => connected), 5_000)
+  })
+
+  it('gives up a handshake that does not come', async () => {
+    const a = await start(1)
+    const socket = connect(Number(/tcp\/(\d+)/.exec(a.addresses()[0] ?? '')?.[1]), '127.0.0.1')
+    hold(socket)
+    await until('closed', () => socket.destroyed, 5_000)
+  })
+
+  it('reaches a producer behind many registered addresses that never answer', async (test) => {
+    const silent = createServer(hold).listen(0, '127.0.0.1')
+    test.after(() => silent.close())
+    await once(silent, 'listening')
+    const { port } = silent.address() as AddressInfo
+    const [a, b] = [await start(1), await start(2)]
+    b.setPeers([await registeredAt(1)])
+    const others = await Promise.all(Array.from({ length: 120 }, (_, at) => registeredAt(100 + at)))
+    a.setPeers([...others.map((one) => ({ ...one, address: one.address.replace('/tcp/1/', `/tcp/${port}/`) })), await addressOf(b)])
+    await until('connected', () => a.status().some(({ connected }) => connected), 4_000)
+  })
+})

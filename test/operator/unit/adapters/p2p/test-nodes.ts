@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict'
+import { afterEach } from 'node:test'
+import { noise } from '@libp2p/noise'
+import { tcp } from '@libp2p/tcp'
+import { yamux } from '@libp2p/yamux'
+import { createLibp2p, type Libp2p } from 'libp2p'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
+import type { RegisteredPeer } from '../../../../../operator/adapters/p2p/address-book.ts'
+import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
+import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
+import type { Network } from '../../../../../operator/core/ports/network.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { until } from '../../../../support/adapters/wait.ts'
+
+/** A node of one producer. */
+export type TestNode = P2pNetwork & Network
+
+/** Where a node listens, without its peer id. */
+export const placeOf = (network: P2pNetwork): string => (network.addresses()[0] ?? '').replace(/\/p2p\/.*/, '')
+
+/** Returns what starts nodes for the tests of one `describe`. They are stopped after each test. */
+export function testNodes() {
+  const networks = new Set<P2pNetwork>()
+  const raw = new Set<Libp2p>()
+
+  async function startNode(producers: readonly number[], listen = '/ip4/127.0.0.1/tcp/0'): Promise<P2pNetwork> {
+    const selves = producers.map(toProducerId)
+    const network = await startNetwork({ selves, seed: seedOf(producers[0] ?? 0), listen: [listen], log: recordingLog() })
+    networks.add(network)
+    return network
+  }
+
+  async function start(producer: number, listen?: string): Promise<TestNode> {
+    const node = await startNode([producer], listen)
+    return Object.assign(node, node.of(toProducerId(producer)))
+  }
+
+  const addressOf = (network: TestNode): Promise<RegisteredPeer> => registeredAt(network.self, placeOf(network))
+
+  async function mesh(size: number): Promise<TestNode[]> {
+    const members = await Promise.all(Array.from({ length: size }, (_, at) => start(at + 1)))
+    const registered = await Promise.all(members.map(addressOf))
+    for (const member of members) member.setPeers(registered)
+    await until('mesh', () => members.every((member) => member.status().every(({ connected }) => connected)))
+    return members
+  }
+
+  /** A host with a registered producer's key that speaks libp2p but not our rules. */
+  async function rogue(producer: number): Promise<Libp2p> {
+    const node = await createLibp2p({
+      privateKey: await privateKeyFromSeed(seedOf(producer)),
+      transports: [tcp()],
+      connectionEncrypters: [noise()],
+      streamMuxers: [yamux()],
+    })
+    raw.add(node)
+    return node
+  }
+
+  afterEach(async () => {
+    await Promise.all([...networks].map((network) => network.close()))
+    await Promise.all([...raw].map((node) => node.stop()))
+    networks.clear()
+    raw.clear()
+  })
+
+  const pair = async (): Promise<[TestNode, TestNode]> => {
+    const [a, b] = await mesh(2)
+    assert(a !== undefined && b !== undefined)
+    return [a, b]
+  }
+
+  return { networks, raw, startNode, start, addressOf, mesh, rogue, pair }
+}
