@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BaseWallet, type JsonRpcProvider, Transaction, type TransactionRequest } from 'ethers'
 import { answerBehind } from '../../client/rpc/revert.ts'
+import { keccak256 } from '../core/keccak.ts'
 import { stuckError } from '../execution/provider.ts'
 import { isOutbid } from './fees.ts'
 
@@ -18,8 +19,7 @@ export async function sign(wallet: BaseWallet, request: TransactionRequest): Pro
  * transaction of the same nonce.
  */
 export async function broadcast(provider: JsonRpcProvider, signed: string): Promise<string> {
-  const hash = String(Transaction.from(signed).hash)
-  const { from, nonce } = Transaction.from(signed)
+  const hash = keccak256(signed)
   let isRefused = true
   for (let attempt = 1; ; attempt++) {
     try {
@@ -30,7 +30,10 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
       if (await isKnown(provider, hash)) return hash
       // Without an answer the client may have taken it.
       isRefused &&= answerBehind(error) !== undefined
-      if (isRefused && isOutbid(String(error))) throw stuckError(String(from), nonce)
+      if (isRefused && isOutbid(String(error))) {
+        const { from, nonce } = Transaction.from(signed)
+        throw stuckError(String(from), nonce)
+      }
       if (attempt === ATTEMPTS && isRefused) throw error
       if (attempt === ATTEMPTS) return hash
     }
