@@ -20,6 +20,7 @@ export type ExecutionClient = {
 /** Modules, each of which says at its top what it changes in the client. */
 const PRELOADED = [
   './exit-with-parent.mjs',
+  './keep-compiled.mjs',
   './open-connections.mjs',
   './rpc/like-geth.mjs',
   './quick-parameters.mjs',
@@ -108,6 +109,8 @@ export async function startExecutionClient(options: {
     }
     await Promise.race([sleep(POLL_MS), ended])
   }
+  // If the client has ended just now, `ended` tells it.
+  child.send('ready', () => {})
   return { executionUrl, engineUrl, pid: child.pid ?? 0, ended, stop }
 }
 
