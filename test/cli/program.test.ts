@@ -197,7 +197,7 @@ describe('openpools', { concurrency: 2 }, () => {
     const refused = await openpools(['init', '--data-dir', join(folder, 'c'), '--password-file', short.passwordFile])
     assert.match(refused.stderr, /expected a password of at least 8 characters in the first line of .*, got 5/)
     rmSync(short.folder, { recursive: true })
-    await openpools(['init', ...keysOf('d')])
+    await openpools(['init', ...keysOf('d'), '--light-kdf'])
     const other = folderWithPassword('another password')
     const flags = ['--data-dir', join(folder, 'd'), '--password-file', other.passwordFile, ...network]
     const wrong = await openpools(['run', ...flags, '--beacon-url', NOWHERE])
@@ -210,7 +210,7 @@ describe('openpools', { concurrency: 2 }, () => {
     const none = await openpools(['run', ...keysOf('e'), ...network, '--beacon-url', NOWHERE])
     assert.equal(none.status, 1)
     assert.match(none.stderr, /^openpools: expected keys in .*, found none: make them with "openpools init"/)
-    await openpools(['init', ...keysOf('f')])
+    await openpools(['init', ...keysOf('f'), '--light-kdf'])
     const owner = ['--owner-key-file', join(folder, 'none'), '--owner-password-file', passwordFile]
     const nobody = await openpools(['register', ...keysOf('f'), ...network, ...owner, ...ADDRESS])
     assert.equal(nobody.status, 1)

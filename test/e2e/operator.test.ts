@@ -60,7 +60,9 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   before(async () => {
     writeFileSync(passwordFile, `${PASSWORD}\n`)
     ports = await freePorts({ host: '127.0.0.1', count: 20 })
-    const made = Promise.all(['first', 'second', 'printed', 'stranger'].map((name) => openpools(['init', ...keys(name)])))
+    // The first has keys as people make them, so its memory includes that of scrypt.
+    const light = ['second', 'printed', 'stranger'].map((name) => [...keys(name), '--light-kdf'])
+    const made = Promise.all([keys('first'), ...light].map((flags) => openpools(['init', ...flags])))
     chain = await startChain()
     ;[beacon, execution] = [new TcpProxy(chain.beaconUrl), new TcpProxy(chain.executionUrl)]
     await Promise.all([beacon.plugIn(), execution.plugIn()])

@@ -3,26 +3,33 @@ import { describe, it } from 'node:test'
 import { faultsOf } from '../../../../client/cluster.ts'
 import { LIE_NAMES } from './attacks.ts'
 import { type Fate, firstLeaderOf, runCeremonySeed } from './run.ts'
-import { describeCeremonyFailure, deviation, runCeremonySeeds } from './seeds.ts'
+import { type CeremonySeeds, describeCeremonyFailure, deviation, runCeremonySeeds } from './seeds.ts'
 
 const rushed = { keys: 0, ones: 0 }
 
+/** Runs some schedules, and counts their rushed keys. `npm run simulate` runs thousands. */
+async function assertSound(seeds: CeremonySeeds): Promise<void> {
+  const { failures, rushed: bits } = await runCeremonySeeds(seeds)
+  rushed.keys += bits.keys
+  rushed.ones += bits.ones
+  assert.deepEqual(failures.map(describeCeremonyFailure), [])
+}
+
 describe('key generations with up to f malicious members under simulation', () => {
   for (const { size, from, to } of [
-    { size: 4, from: 1, to: 100 },
-    { size: 7, from: 1, to: 25 },
+    { size: 4, from: 1, to: 30 },
+    { size: 7, from: 1, to: 9 },
     // A schedule of few rounds: others take minutes.
-    { size: 24, from: 4, to: 4 },
+    { size: 16, from: 4, to: 4 },
   ]) {
     it(`of ${size} members end with one key of the same dealers, that honest shares sign with, and blame nobody honest, on ${to - from + 1} schedules`, async () => {
-      const { failures, rushed: bits } = await runCeremonySeeds({ size, from, to })
-      rushed.keys += bits.keys
-      rushed.ones += bits.ones
-      assert.deepEqual(failures.map(describeCeremonyFailure), [])
+      await assertSound({ size, from, to })
     })
   }
 
-  it('A32 an attempt to bias the key’s last bit stays within chance', () => {
+  it('A32 an attempt to bias the key’s last bit stays within chance', async () => {
+    // Every third schedule has a member that rushes.
+    for (let seed = 33; seed <= 150 && rushed.keys < 35; seed += 3) await assertSound({ size: 4, from: seed, to: seed })
     assert.ok(rushed.keys >= 35, `${rushed.keys} keys that somebody rushed to bias`)
     assert.ok(deviation(rushed) < 4, `${rushed.ones} of ${rushed.keys} end in a 1`)
   })
