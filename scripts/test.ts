@@ -1,5 +1,6 @@
 import { globSync, rmSync } from 'node:fs'
 import { LINT_STEPS } from './lint/steps.ts'
+import { bundle } from './support/bundles.ts'
 import { readFlags } from './support/flags.ts'
 import { runSideBySide } from './support/parts.ts'
 import type { Step } from './support/steps.ts'
@@ -15,11 +16,30 @@ It shows one line for each part, and the errors of tests that fail. The full out
 /** Returns the tests of some folders in `test`, in this order. */
 const testsIn = (...folders: string[]): readonly string[] => folders.flatMap((folder) => globSync(`test/${folder}/**/*.test.ts`).sort())
 
+/** Folders whose files of tests share a process, as far as they can. */
+const BUNDLED = [
+  ...['app', 'duties', 'protocol', 'signer', 'ceremonies', 'pay', 'rotation'].map((name) => `operator/unit/${name}`),
+  ...['client', 'devnet', 'docs', 'ethereum', 'upkeep', 'scripts/economics'],
+].map((folder) => `test/${folder}`)
+
+/** The files that take longest, as parts of their paths. They begin first, so none ends alone. */
+const LONGEST = ['e2e/operator', 'staker/stake', 'dapp/page', 'dapp/wallets', 'verify/verify', 'e2e/', 'simulation/', 'cli/'] as const
+
+function rankOf(file: string): number {
+  const rank = LONGEST.findIndex((part) => file.includes(part))
+  return rank === -1 ? LONGEST.length : rank
+}
+
 /** Returns the step that runs some files of tests. */
 function nodeTests(name: string, files: readonly string[]): Step {
   const flags = ['--disable-warning=ExperimentalWarning', '--import=./test/support/untracked.ts']
-  return { name, command: [process.execPath, ...flags, 'scripts/support/run-tests.ts', ...files] }
+  const sorted = files.toSorted((a, b) => rankOf(a) - rankOf(b))
+  return { name, command: [process.execPath, ...flags, 'scripts/support/run-tests.ts', ...bundle(sorted, BUNDLED, 'cache/bundles')] }
 }
+
+/** Returns a step that gives way to others when the processor is busy. */
+const yielding = ({ name, command }: Step): Step => ({ name, command: ['nice', '-n', '4', ...command] })
+
 const waiting = testsIn(
   'e2e',
   'dapp',
@@ -43,14 +63,17 @@ const bindings = 'cache/bindings'
 rmSync(bindings, { recursive: true, force: true })
 process.env.BINDINGS_FOLDER = bindings
 
-// Tests on real chains and sockets mostly wait. Beside them run the ones that compute.
+const contracts: readonly Step[] = [
+  { name: 'contracts compile', command: ['hardhat', 'build'] },
+  { name: 'bindings are fresh', command: [process.execPath, 'scripts/check-bindings.ts', bindings] },
+  { name: 'contracts', command: ['hardhat', 'test', 'mocha', '--no-compile', ...testsIn('contracts')] },
+]
+
+// Tests on real chains and sockets often wait, and a chain needs the processor as long as it runs.
+// So they go first, and the tests that only compute fill the gaps.
 await runSideBySide(
   'cache/test',
-  [...LINT_STEPS, nodeTests('real chains, programs and docs', waiting)],
-  [
-    { name: 'contracts compile', command: ['hardhat', 'build'] },
-    { name: 'bindings are fresh', command: [process.execPath, 'scripts/check-bindings.ts', bindings] },
-    { name: 'contracts', command: ['hardhat', 'test', 'mocha', '--no-compile', ...testsIn('contracts')] },
-    nodeTests('operator', computing),
-  ],
+  [nodeTests('real chains, programs and docs', waiting)],
+  contracts.map(yielding),
+  [...LINT_STEPS, nodeTests('operator', computing)].map(yielding),
 )
