@@ -31,6 +31,8 @@ const nothing = (): void => {}
 
 /** Whom the pools' blocks pay. */
 export const FEES = wide(20, 'fees') as DutyPool['feeRecipient']
+/** The relay that the members know. */
+export const RELAY = wide(48, 'relay') as PublicKey
 
 // Signatures that anyone could make, of the right size: no key, no record, nothing kept.
 const operatorOf = (member: number): Address => wide(20, 'operator', member) as Address
@@ -102,6 +104,6 @@ export function startKeyless(
       ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, chainSplit: nothing, completed: () => onDone?.() },
       ...metrics,
     },
-    settings: { domainSeparator: sha('domain') as Root, firstRoundMs },
+    settings: { domainSeparator: sha('domain') as Root, firstRoundMs, relays: new Set([RELAY]) },
   }).start(signal)
 }

@@ -21,6 +21,7 @@ import { withFallback } from './api/client.ts'
 import { follow } from './api/follow.ts'
 import { BeaconSession } from './api/session.ts'
 import { attestationDataFromSsz, attestationDataToSsz } from './attestations.ts'
+import { isBidValid } from './blocks/bid-check.ts'
 import { signBlinded, signContents, withBid } from './blocks/blocks.ts'
 import { BlockReader } from './blocks/cache.ts'
 import { detachBlobs } from './blocks/contents.ts'
@@ -138,7 +139,7 @@ export function createBeaconNode({ url, spec, log, reading = readBlocksInThread(
     },
 
     async produceBlock(slot, randaoReveal, fromBuilders = false, signal) {
-      if (hasSeparatePayloads(slot)) return produceSeparate({ session, reading }, { slot, randaoReveal }, signal)
+      if (hasSeparatePayloads(slot)) return produceSeparate({ session, reading }, { slot, randaoReveal, fromBuilders }, signal)
       const mayBlind = fromBuilders && relay !== undefined
       const encoded = await session.call({
         name: 'produce block',
@@ -165,6 +166,8 @@ export function createBeaconNode({ url, spec, log, reading = readBlocksInThread(
       const { ssz, blobs } = detachBlobs(encoded.ssz)
       return { ...(await reading.readBlock({ ...encoded, ssz })), value: encoded.value, ...(blobs !== undefined && { blobs }) }
     },
+
+    isBidValid: (block) => isBidValid({ session, blocks, spec }, block),
 
     async registerWithBuilders(signed, signal) {
       if (relay === undefined) return
@@ -203,7 +206,7 @@ export function createBeaconNode({ url, spec, log, reading = readBlocksInThread(
     },
 
     publishBlock(block, signature, signal) {
-      if (block.blinded) {
+      if (block.blinded && !isSeparate(block.fork)) {
         const signedBlindedBlock = signBlinded(block, signature)
         return session.send(
           'publish blinded block',

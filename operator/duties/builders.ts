@@ -1,20 +1,17 @@
 import { reasonOf } from '../../client/errors.ts'
-import type { BlsSignature, Epoch, PoolId, PublicKey, Slot } from '../../client/ids.ts'
-import type { BeaconNode, Bid, BuilderRegistration, ProducedBlock } from '../../ethereum/core/ports/beacon.ts'
+import type { BlsSignature, Epoch, PoolId, ProducerId, PublicKey, Slot } from '../../client/ids.ts'
+import type { BeaconNode, BuilderRegistration } from '../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { SlotClock } from './time.ts'
-import type { DutyPool, ProposalDuty, RegistrationDuty } from './types.ts'
+import type { DutyPool, RegistrationDuty } from './types.ts'
 
 /** Epochs after which a pool signs its registration with builders again. */
 const REGISTRATION_EPOCHS = 8
 
 /** Epochs without builders after a builder's block was missed. That is a day on mainnet. */
 export const LOCAL_EPOCHS = 225
-/**
- * A bid has to promise at least this part of what the member's own block would pay. Nodes do not
- * know the same transactions.
- */
-const LEAST_PART = { of: 1n, parts: 2n }
+/** Epochs for which a member's bids do not count after its block did not come: 18 days. */
+export const DISTRUST_EPOCHS = 4096
 
 export type SignedRegistration = BuilderRegistration & { readonly signature: BlsSignature }
 
@@ -27,14 +24,13 @@ type Ports = {
 }
 
 /**
- * Says when to ask builders for blocks, and judges what they promise
+ * Says when to ask builders for blocks, and whose word counts
  * (docs/decisions/0037-blocks-of-builders.md).
  */
 export class Builders {
   readonly #ports: Ports
-  /** Wei that this node's own blocks would pay. */
-  readonly #own = new WeakMap<ProposalDuty, bigint>()
-  readonly #listeners = new Set<() => void>()
+  /** The slots from which the bids of these producers count again. */
+  readonly #distrusted = new Map<ProducerId, number>()
   readonly #registrations = new Map<PoolId, SignedRegistration>()
   #localUntil = 0
 
@@ -78,43 +74,29 @@ export class Builders {
     return slot >= this.#localUntil
   }
 
-  /** Has this node build its own blocks for a while: a builder's block of this slot was missed. */
-  failed(slot: number): void {
+  /** Has this node ask no builders for a while: the block that it bought for a slot was missed. */
+  pause(slot: number): void {
     this.#localUntil = slot + LOCAL_EPOCHS * this.#ports.time.slotsPerEpoch
   }
 
-  /** Returns whether a bid may come. None does without known relays, and none from Gloas on. */
+  /** Ignores a producer's bids for a while: the block that it passed on for a slot was missed. */
+  distrust(producer: ProducerId, slot: number): void {
+    for (const [other, until] of this.#distrusted) if (until <= slot) this.#distrusted.delete(other)
+    this.#distrusted.set(producer, slot + DISTRUST_EPOCHS * this.#ports.time.slotsPerEpoch)
+  }
+
+  /** Returns whether the bids that a producer passes on count in a slot. */
+  trusts(producer: ProducerId | undefined, slot: number): boolean {
+    return producer !== undefined && slot >= (this.#distrusted.get(producer) ?? 0)
+  }
+
+  /** Returns whether a bid may come: from a known relay, or from Gloas on from the protocol. */
   mayBid(slot: Slot): boolean {
-    return this.#ports.relays.size > 0 && !this.#ports.beacon.hasSeparatePayloads(slot)
+    return this.#ports.relays.size > 0 || this.#ports.beacon.hasSeparatePayloads(slot)
   }
 
-  /** Returns whether the promise is that of a known relay. */
-  knows(bid: Bid | undefined): boolean {
-    return bid !== undefined && this.#ports.relays.has(bid.relay)
-  }
-
-  /** Takes in what this node's own block would pay, to compare bids with it. */
-  compare(duty: ProposalDuty, building: Promise<Pick<ProducedBlock, 'value'>>): void {
-    const learn = (value: bigint): void => {
-      this.#own.set(duty, value)
-      for (const listener of [...this.#listeners]) listener()
-    }
-    // Without a block of its own this member has nothing to compare.
-    building.then(({ value = 0n }) => learn(value)).catch(() => learn(0n))
-  }
-
-  /**
-   * Returns whether a bid promises enough. A leader could choose a poor one that pays the leader in
-   * secret. False until this node knows what its own block would pay.
-   */
-  isEnough(duty: ProposalDuty, { value }: Bid): boolean {
-    const own = this.#own.get(duty)
-    return own !== undefined && value * LEAST_PART.parts >= own * LEAST_PART.of
-  }
-
-  /** Calls the listener when a bid may have become enough. Returns a function that stops it. */
-  onChange(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+  /** Returns whether a relay's promise counts. */
+  knows(relay: PublicKey): boolean {
+    return this.#ports.relays.has(relay)
   }
 }

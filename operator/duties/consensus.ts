@@ -54,20 +54,15 @@ const EARLY_BYTES_OF_ATTESTATIONS = 2 * EARLY_SLACK_BYTES
 const RETRY = { first: 1 / 8, longest: 4 } as const
 
 /**
- * Longest first round of a block, ms. The next leader has a block by then
- * (docs/decisions/0031-blocks-in-time.md).
+ * Longest first round of a block, ms. The members have a bid already, while a leader's own block is
+ * twenty times as large, and still has to travel (docs/decisions/0050-blobs-stay-at-home.md).
  */
-const BLOCK_ROUND_MS = 700
+const BLOCK_ROUND_MS = { bid: 700, own: 2_000 } as const
 /**
  * Rounds that last as long as the first. By then the third leader has a block. And an attestation
  * is decided before aggregators need it, though the second leader lacked a late block.
  */
 const EVEN_ROUNDS: Partial<Record<ConsensusType, number>> = { proposal: 2, attestation: 3 }
-/**
- * Leaders of the first rounds, which all build a block at once: a block takes long to build, and
- * the first leader may be away. Leaders that have been away for long do not count.
- */
-const LEADERS_AHEAD = 3
 
 /** Bytes that an early message takes in memory beside its content, at most. */
 const EARLY_FRAME_BYTES = 1024
@@ -92,14 +87,14 @@ export type AgreeQuestion = {
   readonly isValid: (value: Uint8Array, vouched: boolean) => boolean
   /**
    * Returns this member's own value. Called in each round if `always` is set, and otherwise when
-   * this member leads a round or soon will.
+   * this member leads a round.
    */
   readonly input: () => Promise<Uint8Array>
   readonly always: boolean
+  /** Returns whether a member has missed a step before the agreement. Its rounds end at once. */
+  readonly isSilent?: (member: MemberIndex) => boolean
   /** Called with each message of a member, also after the decision. */
   readonly onMessage?: (from: MemberIndex, message: QbftMessage) => void
-  /** Called when this member proposes a value to the others. */
-  readonly onProposed?: (value: Uint8Array) => void
   /**
    * Calls back when a refused value may have become acceptable. Returns a function that stops it.
    */
@@ -189,19 +184,8 @@ export class Consensus {
       )
     }
     const lead = leaderOf(instanceOf(duty), duty.pool.members.length)
-    const isHere = (round: number): boolean => !this.#isAway(duty.pool.members[lead(round) - 1])
-    const roundsAhead = duty.pool.members
-      .map((_, at) => at + 1)
-      .filter(isHere)
-      .slice(0, LEADERS_AHEAD)
-    const leadsSoon = roundsAhead.some((round) => lead(round) === duty.pool.self)
     const onRound = (round: number): void => {
-      const own = progress.input
-      if (always || (asked === 0 && leadsSoon)) propose()
-      else if (lead(round) !== duty.pool.self) return
-      else if (asked === 0 || !roundsAhead.includes(round)) propose()
-      // Otherwise it is still under way, and proposed when it comes.
-      else if (own !== undefined) queueMicrotask(() => session.propose(own))
+      if (always || lead(round) === duty.pool.self) propose()
     }
     const isValid = (value: Uint8Array, vouched: boolean): boolean => {
       const valid = question.isValid(value, vouched)
@@ -215,7 +199,9 @@ export class Consensus {
       this.#ports.log[level]('the operator key’s gate refused a consensus message', { duty: dutyId(duty), reason: reasonOf(refusal) })
       progress.silenced = refusal
     }
-    const session = this.#openSession(duty, { isValid, onDecided: resolve, onRound, onRefused, onProposed: question.onProposed })
+    const isAway = (member: MemberIndex): boolean =>
+      this.#isAway(duty.pool.members[member - 1]) || (!progress.heard.has(member) && question.isSilent?.(member) === true)
+    const session = this.#openSession(duty, { isValid, isAway, onDecided: resolve, onRound, onRefused, always })
     const stop = onChange(() => session.reconsider())
     instance.receive = (from, body) => {
       progress.heard.add(from)
@@ -270,7 +256,8 @@ export class Consensus {
       readonly onDecided: (decision: Decision) => void
       readonly onRound: (round: number) => void
       readonly onRefused: (refusal: unknown) => void
-      readonly onProposed: AgreeQuestion['onProposed']
+      readonly isAway: (member: MemberIndex) => boolean
+      readonly always: boolean
     },
   ): QbftSession {
     const { clock, network, operatorKey, verifyEcdsa, log, settings } = this.#ports
@@ -298,18 +285,20 @@ export class Consensus {
       quorum: pool.quorum,
       self: pool.self,
       leaderOf: leaderOf(instance, size),
-      isAway: (member) => this.#isAway(pool.members[member - 1]),
-      firstRoundMs: duty.type === 'proposal' ? Math.min(settings.firstRoundMs, BLOCK_ROUND_MS) : settings.firstRoundMs,
+      isAway: callbacks.isAway,
+      firstRoundMs:
+        duty.type === 'proposal'
+          ? Math.min(settings.firstRoundMs, BLOCK_ROUND_MS[callbacks.always ? 'bid' : 'own'])
+          : settings.firstRoundMs,
       evenRounds: EVEN_ROUNDS[duty.type] ?? 1,
-      allPropose: duty.type === 'attestation' || duty.type === 'payload-attestation',
+      allPropose: duty.type === 'attestation' || duty.type === 'payload-attestation' || duty.type === 'proposal',
+      followsLeader: !callbacks.always,
       isValid: callbacks.isValid,
       identity,
       clock,
       broadcast: (message) => {
         const frame = encodeQbftFrame(place, message)
         for (let to = 1; to <= size; to++) sendFrame(to as MemberIndex, frame)
-        if (message.kind === 'statement' && message.signed.type === 'prepare' && message.value !== undefined)
-          callbacks.onProposed?.(message.value)
       },
       send: (to: MemberIndex, message: QbftMessage) => sendFrame(to, encodeQbftFrame(place, message)),
       onDecided: callbacks.onDecided,

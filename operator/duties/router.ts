@@ -1,8 +1,8 @@
 import type { Epoch, ProducerId, Slot } from '../../client/ids.ts'
 import { CodecError } from '../protocol/messages/bytes.ts'
 import type { DutyFrame } from '../protocol/messages/duty.ts'
-import { openDutyFrame, readBlobsBody, readPartialBody } from '../protocol/messages/duty.ts'
-import type { Blobs } from './blobs.ts'
+import { openDutyFrame, readPartialBody } from '../protocol/messages/duty.ts'
+import type { Auctions } from './auction.ts'
 import type { Consensus, ConsensusType } from './consensus.ts'
 import { MAX_VALUE_BYTES } from './consensus.ts'
 import type { DroppedMessages } from './dropped-messages.ts'
@@ -20,7 +20,7 @@ export type RouterPorts = {
   readonly pools: DutyPools
   readonly consensus: Consensus
   readonly partials: Partials
-  readonly blobs: Blobs
+  readonly auctions: Auctions
   readonly heads: HeadChoice
   readonly unused: DroppedMessages
   /** Returns whether any member can be at work on a duty of this slot now. */
@@ -32,7 +32,7 @@ export type RouterPorts = {
  * Returns the handler of the duty channel. It passes on what members of a pool's cluster say about
  * present duties. It drops everything else, and throws nothing.
  */
-export function dutyRouter({ pools, consensus, partials, heads, blobs, unused, isCurrent, epochOf }: RouterPorts) {
+export function dutyRouter({ pools, consensus, partials, heads, auctions, unused, isCurrent, epochOf }: RouterPorts) {
   return (from: ProducerId, bytes: Uint8Array): void => {
     try {
       const dropped = deliver(from, openDutyFrame(bytes))
@@ -57,7 +57,7 @@ export function dutyRouter({ pools, consensus, partials, heads, blobs, unused, i
     const member = index as DutyPool['self']
     const signatures = type === 'sync-message' ? heads : partials
     if (kind === 'partial') signatures.receive({ type, pool, slot }, member, readPartialBody(body))
-    else if (kind === 'blobs') blobs.receive({ type, pool, slot }, member, readBlobsBody(body))
+    else if (kind === 'bid') auctions.receive({ type, pool, slot }, member, body)
     else if (isAgreed(type)) consensus.receive({ type, pool, slot }, member, body)
     else return 'malformed'
     return undefined

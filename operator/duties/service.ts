@@ -8,8 +8,8 @@ import type { Network } from '../core/ports/network.ts'
 import type { OperatorKey, ShareSigner } from '../core/ports/signer.ts'
 import type { DutyWitness } from '../core/ports/witness.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
+import { Auctions } from './auction.ts'
 import { BeaconView } from './beacon-view.ts'
-import { Blobs } from './blobs.ts'
 import { Builders } from './builders.ts'
 import { ChainSplits } from './chain-split.ts'
 import { Consensus } from './consensus.ts'
@@ -89,7 +89,7 @@ export class DutyService {
   readonly #syncPeriods: SyncPeriods
   readonly #consensus: Consensus
   readonly #partials: Partials
-  readonly #blobs: Blobs
+  readonly #auctions: Auctions
   readonly #builders: Builders
   readonly #heads: HeadChoice
   readonly #tracker: DutyTracker
@@ -111,10 +111,10 @@ export class DutyService {
     this.#table = new DutyTable(ports)
     this.#syncPeriods = new SyncPeriods(ports)
     this.#consensus = new Consensus({ ...ports, awayAfterMs: AWAY_EPOCHS * this.#time.slotsPerEpoch * this.#time.slotMs })
-    this.#blobs = new Blobs(network)
     const pauses = { resendMs: settings.firstRoundMs, longestPauseMs: this.#time.slotMs, graceMs: this.#time.slotMs }
     this.#partials = new Partials({ clock, network, scheme: ports.scheme, witness: ports.witness, log, ...pauses })
     this.#builders = new Builders({ beacon, time: this.#time, relays: settings.relays ?? new Set(), log })
+    this.#auctions = new Auctions({ beacon, network, builders: this.#builders, view: this.#view, time: this.#time })
     const { signer } = ports
     this.#heads = new HeadChoice({ beacon, signer, partials: this.#partials, view: this.#view, time: this.#time })
     this.#tracker = new DutyTracker(ports)
@@ -132,7 +132,7 @@ export class DutyService {
     this.#firstSlot = this.#time.now()
     signal.addEventListener('abort', () => this.#end.abort(), { once: true })
     const epochOf = (slot: Slot): Epoch => this.#time.epochOf(slot)
-    const rooms = { consensus: this.#consensus, partials: this.#partials, heads: this.#heads, blobs: this.#blobs }
+    const rooms = { consensus: this.#consensus, partials: this.#partials, heads: this.#heads, auctions: this.#auctions }
     const router = dutyRouter({
       pools,
       unused: this.#unused,
@@ -349,7 +349,7 @@ export class DutyService {
     const before = (type: DutyType): number => (lastsLong(type) ? now - slotsPerEpoch : now - 1)
     for (const producer of this.#consensus.prune(before)) this.#unused.note(producer, 'no-such-duty')
     this.#partials.prune(before)
-    this.#blobs.prune(before('proposal'))
+    this.#auctions.prune(before('proposal'))
     this.#heads.prune(before('sync-message'))
     this.#view.prune(now - slotsPerEpoch)
     this.#table.prune((this.#time.epochOf(now) - 1) as Epoch)
@@ -361,7 +361,7 @@ export class DutyService {
     const { beacon, signer } = this.#ports
     const ports = {
       ...{ beacon, signer, view: this.#view, consensus: this.#consensus, time: this.#time },
-      ...{ partials: this.#partials, heads: this.#heads, blobs: this.#blobs, builders: this.#builders },
+      ...{ partials: this.#partials, heads: this.#heads, auctions: this.#auctions, builders: this.#builders },
       splits: new ChainSplits({ ...this.#ports, view: this.#view, time: this.#time }),
     }
     const measured = <D extends Duty, V>(type: DutyType, stages: DutyStages<D, V>): Perform<D> => {

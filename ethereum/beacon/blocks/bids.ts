@@ -1,8 +1,8 @@
 // Blocks are read in a thread. It starts faster without the other library of `protocol/bls`.
 import blst from '@chainsafe/blst'
 import type { electra } from '@lodestar/types'
-import { bytesToHex, hexToBytes, toPublicKey } from '../../core/parse.ts'
-import type { Bid, ChainSpec } from '../../core/ports/beacon.ts'
+import { bytesToHex, hexToBytes, toPublicKey, toRoot } from '../../core/parse.ts'
+import type { ChainSpec, RelayBid } from '../../core/ports/beacon.ts'
 import { ssz } from '../../ssz.ts'
 import { isJson } from '../api/rest.ts'
 import { builderDomain, signingRoot } from '../signing-roots.ts'
@@ -26,7 +26,7 @@ export function attachBid(block: Uint8Array, { message, signature }: electra.Sig
 export const blockBehind = (bytes: Uint8Array): Uint8Array => bytes.subarray(HEAD_BYTES)
 
 /** Reads the bid in front of a blinded block. Throws if the relay has not signed it. */
-export function readBid(bytes: Uint8Array, { body }: electra.BlindedBeaconBlock, spec: Pick<ChainSpec, 'genesisForkVersion'>): Bid {
+export function readBid(bytes: Uint8Array, { body }: electra.BlindedBeaconBlock, spec: Pick<ChainSpec, 'genesisForkVersion'>): RelayBid {
   const value = ssz.UintBn256.deserialize(bytes.subarray(0, VALUE_BYTES))
   const pubkey = bytes.subarray(VALUE_BYTES, VALUE_BYTES + KEY_BYTES)
   const signature = blst.Signature.fromBytes(bytes.subarray(VALUE_BYTES + KEY_BYTES, HEAD_BYTES), true)
@@ -35,7 +35,7 @@ export function readBid(bytes: Uint8Array, { body }: electra.BlindedBeaconBlock,
   const relay = toPublicKey(bytesToHex(pubkey))
   const signed = hexToBytes(signingRoot(root, builderDomain(spec)))
   if (!blst.verify(signed, blst.PublicKey.fromBytes(pubkey, true), signature)) throw new Error(`relay ${relay} has not signed the bid`)
-  return { relay, value }
+  return { relay, value, parentHash: toRoot(bytesToHex(header.parentHash)), timestamp: header.timestamp }
 }
 
 /** Returns the bid for a payload among a relay's answers. Undefined if there is none. */

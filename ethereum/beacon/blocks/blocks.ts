@@ -9,7 +9,7 @@ import { assertBounded, parse } from './block-bytes.ts'
 import { attachBlobs } from './contents.ts'
 import type { EncodedBlock } from './read-block.ts'
 import type { Relay } from './relay.ts'
-import { decodeSeparate, isSeparate } from './separate-payloads.ts'
+import { decodeBought, decodeSeparate, isSeparate } from './separate-payloads.ts'
 
 /** Each costs some 30 hashes, however short it is. No block before Gloas has a tenth of them. */
 const MOST_TRANSACTIONS = 50_000
@@ -53,7 +53,7 @@ export function withBid(encoded: EncodedBlock, relay: Pick<Relay, 'bids'>): Enco
  * Throws `BeaconError` MALFORMED, also if no relay has signed for a blinded one.
  */
 export function decodeBlock(encoded: EncodedBlock, spec: Pick<ChainSpec, 'genesisForkVersion'>): ProducedBlock {
-  if (isSeparate(encoded.fork) && !encoded.blinded) return { ...encoded, ...decodeSeparate(encoded.ssz) }
+  if (isSeparate(encoded.fork)) return { ...encoded, ...(encoded.blinded ? decodeBought : decodeSeparate)(encoded.ssz) }
   const types = typesOf(encoded.fork)
   const { block, root, ...facts } = encoded.blinded ? blindedFacts(types, encoded, spec) : fullFacts(types, encoded)
   return {

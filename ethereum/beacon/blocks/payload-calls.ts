@@ -3,7 +3,7 @@ import type { BeaconConfig } from '@lodestar/config'
 import type { gloas } from '@lodestar/types'
 import type { BlsSignature, Slot } from '../../../client/ids.ts'
 import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
-import { BeaconError, type BeaconNode, type PayloadStatus, type ProducedBlock, type ProposerPreferences } from '../../core/ports/beacon.ts'
+import type { BeaconNode, PayloadStatus, ProducedBlock, ProposerPreferences } from '../../core/ports/beacon.ts'
 import { type Route, withFallback } from '../api/client.ts'
 import type { BeaconSession } from '../api/session.ts'
 import { detachBlobs } from './contents.ts'
@@ -26,16 +26,20 @@ export function preferencesToSsz({ dependentRoot, slot, validatorIndex, feeRecip
 
 type Produce = Endpoints['validator']['produceBlockV4']
 
-/** The `BuilderConfig` of a proposer that names no builder, and prefers its own payload. */
-const OWN_PAYLOAD = { min_bid: '0', builder_boost_factor: '0', builders: [] }
-
 /**
  * Asks for a block by POST, as the Beacon API wants it. Lodestar 1.46 has only the draft, which
  * asks by GET (docs/decisions/0035-payloads-apart-from-blocks.md).
  */
-function postForBlock({ httpClient }: ApiClient, config: BeaconConfig, wish: Produce['args'], init: ApiRequestInit) {
+function postForBlock(
+  { httpClient }: ApiClient,
+  config: BeaconConfig,
+  { builderBoostFactor, ...wish }: Produce['args'],
+  init: ApiRequestInit,
+) {
+  // This `BuilderConfig` names no builder. So the node takes the bids that come by gossip.
+  const body = { min_bid: '0', builder_boost_factor: String(builderBoostFactor), builders: [] }
   const draft = routes.validator.getDefinitions(config).produceBlockV4
-  const request = { ...draft.req.writeReq(wish), body: OWN_PAYLOAD, headers: { 'Eth-Consensus-Version': config.getForkName(wish.slot) } }
+  const request = { ...draft.req.writeReq(wish), body, headers: { 'Eth-Consensus-Version': config.getForkName(wish.slot) } }
   const route = {
     ...{ ...draft, method: 'POST', operationId: 'produceBlockV4', req: { writeReqJson: () => request, schema: { body: 'object' } } },
     urlFormatter: () => `/eth/v4/validator/blocks/${wish.slot}`,
@@ -43,29 +47,29 @@ function postForBlock({ httpClient }: ApiClient, config: BeaconConfig, wish: Pro
   return httpClient.request(route as unknown as Route<Produce>, wish, init)
 }
 
-/** Has the node build a block and its payload, from Gloas on. Throws `BeaconError`. */
+/** Has the node build a block with its payload or a builder's bid, from Gloas on. Throws `BeaconError`. */
 export async function produceSeparate(
   { session, reading }: { readonly session: BeaconSession; readonly reading: BlockReading },
-  { slot, randaoReveal }: { readonly slot: Slot; readonly randaoReveal: BlsSignature },
+  { slot, randaoReveal, fromBuilders }: { readonly slot: Slot; readonly randaoReveal: BlsSignature; readonly fromBuilders: boolean },
   signal?: AbortSignal,
 ): Promise<ProducedBlock> {
-  // Other members' nodes publish the payload too, so it has to come with the block.
-  const wish = { slot, randaoReveal: hexToBytes(randaoReveal), graffiti: 'Open Pools', includePayload: true }
-  const { blobs, ...encoded } = await session.call({
+  const builderBoostFactor = fromBuilders ? 100n : 0n
+  // The other members check the payload, so it has to come with the block.
+  const wish = { slot, randaoReveal: hexToBytes(randaoReveal), graffiti: 'Open Pools', includePayload: true, builderBoostFactor }
+  const { blobs, value, ...encoded } = await session.call({
     name: 'produce block',
     request: (client, init) =>
       withFallback(
         () => postForBlock(client, session.config, wish, init),
-        () => client.validator.produceBlockV4({ ...wish, builderBoostFactor: 0n }, init),
+        () => client.validator.produceBlockV4(wish, init),
       ),
     read(answer) {
-      const { version: fork, executionPayloadIncluded } = answer.meta()
-      if (!executionPayloadIncluded) throw new BeaconError('MALFORMED', 'expected a block with its payload, got a block without it')
-      return { fork, blinded: false, ...detachBlobs(answer.ssz()) }
+      const { version: fork, executionPayloadIncluded: isOwn, executionPayloadValue: value } = answer.meta()
+      return { fork, value, blinded: !isOwn, ...(isOwn ? detachBlobs(answer.ssz()) : { ssz: answer.ssz(), blobs: undefined }) }
     },
     signal,
   })
-  return { ...(await reading.readBlock(encoded)), ...(blobs !== undefined && { blobs }) }
+  return { ...(await reading.readBlock(encoded)), value, ...(blobs !== undefined && { blobs }) }
 }
 
 /** Returns what a beacon node does about payloads that come apart from blocks (EIP-7732). */

@@ -1,5 +1,6 @@
 import { BUILDER_INDEX_SELF_BUILD, ForkName } from '@lodestar/params'
 import type { gloas } from '@lodestar/types'
+import { WEI_PER_GWEI } from '../../../client/amounts.ts'
 import type { BlsSignature } from '../../../client/ids.ts'
 import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
 import type { ProducedBlock } from '../../core/ports/beacon.ts'
@@ -8,8 +9,10 @@ import { assertBounded, parse } from './block-bytes.ts'
 import { attachBlobs } from './contents.ts'
 
 // From Gloas on a block has a bid for its payload alone (EIP-7732). The payload is signed and
-// published on its own, in an envelope. This pool's proposer builds both.
-const { BeaconBlock, BlockContents, ExecutionPayload, ExecutionPayloadEnvelope, ExecutionRequests } = ssz.gloas
+// published on its own, in an envelope. A builder does that for the payload that it has sold.
+const { BeaconBlock, BlockContents, ExecutionPayload, ExecutionPayloadBid, ExecutionPayloadEnvelope, ExecutionRequests } = ssz.gloas
+
+type Facts = Omit<ProducedBlock, 'fork' | 'blinded' | 'ssz'>
 
 const PAYLOAD = {
   path: [
@@ -35,19 +38,42 @@ function readContents(bytes: Uint8Array): gloas.BlockContents {
  * Reads the facts of a block with its payload that a peer may have chosen. Throws `BeaconError`
  * MALFORMED, also if the payload is not the one that the block names.
  */
-export function decodeSeparate(bytes: Uint8Array): Omit<ProducedBlock, 'fork' | 'blinded' | 'ssz'> {
+export function decodeSeparate(bytes: Uint8Array): Facts {
   const { block, executionPayloadEnvelope: envelope } = readContents(bytes)
-  const blockRoot = toRoot(bytesToHex(BeaconBlock.hashTreeRoot(block)))
-  parse(() => assertOwn(block, blockRoot, envelope))
+  const facts = factsOf(block)
+  parse(() => assertOwn(block, facts.blockRoot, envelope))
   return {
-    slot: parse(() => toSlot(block.slot)),
-    proposerIndex: parse(() => toValidatorIndex(block.proposerIndex)),
-    parentRoot: toRoot(bytesToHex(block.parentRoot)),
-    blockRoot,
+    ...facts,
     payloadRoot: toRoot(bytesToHex(ExecutionPayloadEnvelope.hashTreeRoot(envelope))),
     // The bid names an address too. It gets what builders pay, and here nobody pays anything.
     feeRecipient: bytesToHex(envelope.payload.feeRecipient),
     hasBlobs: block.body.signedExecutionPayloadBid.message.blobKzgCommitments.length > 0,
+  }
+}
+
+/**
+ * Reads the facts of a block whose payload a builder has. Only the part of the bid that the chain
+ * enforces counts as its value. Throws `BeaconError` MALFORMED.
+ */
+export function decodeBought(bytes: Uint8Array): Facts {
+  return parse(() => {
+    const block = BeaconBlock.deserialize(bytes)
+    const { message, signature } = block.body.signedExecutionPayloadBid
+    const { builderIndex, slot, parentBlockRoot } = message
+    if (builderIndex === BUILDER_INDEX_SELF_BUILD) throw new Error("expected a builder's bid or a payload, got neither")
+    if (slot !== block.slot || Buffer.compare(parentBlockRoot, block.parentRoot) !== 0) throw new Error('the bid is for another block')
+    const signed = { builderIndex, root: toRoot(bytesToHex(ExecutionPayloadBid.hashTreeRoot(message))), signature: bytesToHex(signature) }
+    const bid = { ...signed, value: BigInt(message.value) * WEI_PER_GWEI, parentHash: toRoot(bytesToHex(message.parentBlockHash)) }
+    return { ...factsOf(block), bid, feeRecipient: bytesToHex(message.feeRecipient), hasBlobs: false }
+  })
+}
+
+function factsOf(block: gloas.BeaconBlock): Pick<Facts, 'slot' | 'proposerIndex' | 'parentRoot' | 'blockRoot'> {
+  return {
+    slot: parse(() => toSlot(block.slot)),
+    proposerIndex: parse(() => toValidatorIndex(block.proposerIndex)),
+    parentRoot: toRoot(bytesToHex(block.parentRoot)),
+    blockRoot: toRoot(bytesToHex(BeaconBlock.hashTreeRoot(block))),
   }
 }
 
@@ -78,7 +104,8 @@ function assertOwn(block: gloas.BeaconBlock, blockRoot: string, envelope: gloas.
 
 /** Returns a block with its signature, as the Beacon API publishes it. */
 export function signSeparate(block: ProducedBlock, signature: BlsSignature): { readonly signedBlock: gloas.SignedBeaconBlock } {
-  return { signedBlock: { message: readContents(block.ssz).block, signature: hexToBytes(signature) } }
+  const message = block.blinded ? parse(() => BeaconBlock.deserialize(block.ssz)) : readContents(block.ssz).block
+  return { signedBlock: { message, signature: hexToBytes(signature) } }
 }
 
 /** Returns the payload of a block with its signature and blobs, as the Beacon API takes it. */

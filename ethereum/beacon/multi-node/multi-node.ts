@@ -32,6 +32,7 @@ const WAYS: Readonly<Record<Asking, Way>> = {
   payloadStatus: 'first',
   publishPayloadAttestation: 'all',
   produceBlock: 'first',
+  isBidValid: 'first',
   registerWithBuilders: 'all',
   hasParentPayload: 'any',
   gasLimit: 'any',

@@ -86,11 +86,21 @@ export type AttestationDataValue = {
   readonly beaconBlockRoot: Root
 }
 
+/** A promise to pay `value` wei for a payload that follows the payload `parentHash`. */
+type Promised = { readonly value: bigint; readonly parentHash: Root }
 /**
- * A relay's promise about a builder's payload: it pays `value` wei to the fee recipient that the
- * validator has registered. The relay has signed it.
+ * A relay has signed that the payload pays the fee recipient that the validator has registered.
+ * `timestamp` is the payload's, in Unix seconds.
  */
-export type Bid = { readonly relay: PublicKey; readonly value: bigint }
+export type RelayBid = Promised & { readonly relay: PublicKey; readonly timestamp: number }
+/** A builder has signed the ExecutionPayloadBid `root`. The chain takes the payment (EIP-7732). */
+export type BuilderBid = Promised & {
+  readonly relay?: undefined
+  readonly builderIndex: number
+  readonly root: Root
+  readonly signature: Hex
+}
+export type Bid = RelayBid | BuilderBid
 
 /** Tells builders whom their payloads have to pay. */
 export type BuilderRegistration = {
@@ -104,7 +114,7 @@ export type BuilderRegistration = {
 /**
  * A block to agree on. `ssz` holds the BlockContents without blobs. If the block is blinded, `ssz`
  * holds a relay's bid and the BlindedBeaconBlock. From Gloas on, BlockContents have the payload
- * beside the block.
+ * beside the block, and a blinded block is the BeaconBlock alone, with a builder's bid in it.
  */
 export type ProducedBlock = {
   readonly fork: string
@@ -214,10 +224,12 @@ export type BeaconNode = {
     signal?: AbortSignal,
   ): Promise<void>
   /**
-   * Has the node build a block. With `fromBuilders` it may return a blinded one, if the node is
-   * connected to a relay and a builder pays more.
+   * Has the node build a block. With `fromBuilders` it may return a blinded one, if a builder
+   * pays more. Before Gloas the node needs a relay for that.
    */
   produceBlock(slot: Slot, randaoReveal: BlsSignature, fromBuilders?: boolean, signal?: AbortSignal): Promise<ProducedBlock>
+  /** Returns whether a peer's block has a bid for its slot and parent, and one that can be paid. */
+  isBidValid(block: ProducedBlock): Promise<boolean>
   /** Passes registrations on to builders, if the node is connected to a relay. */
   registerWithBuilders(
     registrations: readonly (BuilderRegistration & { readonly signature: BlsSignature })[],

@@ -18,7 +18,7 @@ export type ChannelLimits = {
 
 /**
  * The limits of each channel, for each peer.
- * - duty: a block (`MAX_VALUE_BYTES`) with the signatures that justify it, or its blobs
+ * - duty: a block (`MAX_VALUE_BYTES`) with the signatures that justify it
  * - ceremony: the transcript of 24 dealings
  * - pay: what 24 members say about each other
  */

@@ -3,8 +3,8 @@ import type { PartialSignature, Root, Slot } from '../../../client/ids.ts'
 import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
 import { BeaconError } from '../../../ethereum/core/ports/beacon.ts'
 import type { ShareSigner } from '../../core/ports/signer.ts'
+import type { Auctions } from '../auction.ts'
 import type { BeaconView } from '../beacon-view.ts'
-import type { Blobs } from '../blobs.ts'
 import type { Builders } from '../builders.ts'
 import type { ChainSplits } from '../chain-split.ts'
 import type { Consensus } from '../consensus.ts'
@@ -21,7 +21,7 @@ export type StagePorts = {
   readonly view: BeaconView
   readonly consensus: Consensus
   readonly partials: Partials
-  readonly blobs: Blobs
+  readonly auctions: Auctions
   readonly builders: Builders
   readonly splits: ChainSplits
   readonly time: SlotClock

@@ -1,35 +1,17 @@
 import { reasonOf } from '../../../client/errors.ts'
-import type { BeaconNode, ProducedBlock } from '../../../ethereum/core/ports/beacon.ts'
+import type { ProducedBlock } from '../../../ethereum/core/ports/beacon.ts'
 import type { BlockToSign } from '../../core/ports/signer.ts'
-import { anyBytes, bool, container, decode, encode } from '../../protocol/messages/ssz.ts'
+import type { AgreeQuestion } from '../consensus.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { PayloadDuty, ProposalDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
 import { signing } from './ports.ts'
-import { formsOf, hasBlock, publishBlinded, publishStaggered } from './publishing.ts'
-
-const blockValue = container({ fork: anyBytes, blinded: bool, ssz: anyBytes })
-/** Bytes of a fork's name that are read. No known name is as long. */
-const LONGEST_NAME = 32
+import { hasBlobsOf, hasBlock, publishOrWait, waitFor } from './publishing.ts'
 
 /**
- * Returns a block as the cluster agrees on it: the name of its fork, whether it is blinded, and its
- * SSZ.
- */
-export function encodeBlock({ fork, blinded, ssz }: Pick<ProducedBlock, 'fork' | 'blinded' | 'ssz'>): Uint8Array {
-  return encode(blockValue, { fork: new TextEncoder().encode(fork), blinded, ssz })
-}
-
-/** Reverses `encodeBlock`. Throws `CodecError`. */
-export function decodeBlockValue(value: Uint8Array): Pick<ProducedBlock, 'fork' | 'blinded' | 'ssz'> {
-  const block = decode(blockValue, value)
-  return { ...block, fork: new TextDecoder().decode(block.fork.subarray(0, LONGEST_NAME)) }
-}
-
-/**
- * Returns the stages of a proposal. The leader has its beacon node build a block, and the others
- * check its facts.
+ * Returns the stages of a proposal. Each member has its beacon node build a block. The best bid
+ * among these blocks wins. Without a bid the members take the leader's block.
  */
 export function proposalStages(
   ports: StagePorts & {
@@ -37,8 +19,9 @@ export function proposalStages(
     readonly onSigned: (duty: PayloadDuty) => void
   },
 ): DutyStages<ProposalDuty, ProducedBlock> {
-  const { beacon, signer, view, consensus, partials, blobs, builders, time } = ports
-  const blocks = new BlocksRead(beacon)
+  const { beacon, signer, view, consensus, partials, auctions, builders, time } = ports
+  /** The blocks that were begun with their slots, until this member leads. */
+  const begun = new WeakMap<ProposalDuty, Promise<ProducedBlock>>()
 
   const toSign = ({ pool }: ProposalDuty, { slot, blockRoot }: ProducedBlock): BlockToSign => ({
     poolId: pool.poolId,
@@ -48,83 +31,68 @@ export function proposalStages(
     signingRoot: beacon.signingRoots.block(slot, blockRoot),
   })
 
-  /** Checks the facts that are the same for all members. */
-  function fits({ pool, slot }: ProposalDuty, block: ProducedBlock): boolean {
-    // A builder's payload is hidden. Its last transaction pays us, if a known relay says so.
-    const paysUs = block.blinded ? builders.knows(block.bid) : block.feeRecipient.toLowerCase() === pool.feeRecipient
-    return block.slot === slot && block.proposerIndex === pool.validatorIndex && paysUs
-  }
-
-  /** Checks what only this member can know. A block of this node's own has passed already. */
-  function isGood(duty: ProposalDuty, { parentRoot, bid, value }: ProducedBlock): boolean {
-    return view.knows(parentRoot) && (bid === undefined || value !== undefined || builders.isEnough(duty, bid))
-  }
-
-  function isValid(duty: ProposalDuty, value: Uint8Array, vouched: boolean): boolean {
-    const block = blocks.known(value)
-    if (block === undefined || !fits(duty, block) || (!vouched && !isGood(duty, block))) return false
-    return signer.checkBlock(toSign(duty, block)) === undefined
-  }
-
   /** Has the beacon node build a block. Throws `DutyError`. */
-  async function build({ pool, slot }: ProposalDuty, fromBuilders: boolean, signal: AbortSignal): Promise<ProducedBlock> {
+  async function build(duty: ProposalDuty, signal: AbortSignal): Promise<ProducedBlock> {
+    const { pool, slot } = duty
+    const auction = auctions.of(duty)
     const randao = { type: 'randao', pool, slot } as const
     partials.hurry(randao)
     const reveal = await partials.aggregate(randao, signal).catch((cause) => {
       throw new DutyError('NO_RANDAO', reasonOf(cause), { cause })
     })
-    try {
-      return await beacon.produceBlock(slot, reveal, fromBuilders, signal)
-    } catch (cause) {
-      throw new DutyError('NO_BEACON_DATA', reasonOf(cause), { cause })
-    }
-  }
-
-  /** Returns this node's own block as a value, and remembers its facts. */
-  function propose(block: ProducedBlock): Uint8Array {
-    const value = encodeBlock(block)
-    blocks.keep(value, block)
-    return value
+    const produce = (fromBuilders: boolean): Promise<ProducedBlock> =>
+      beacon.produceBlock(slot, reveal, fromBuilders, signal).catch((cause) => {
+        throw new DutyError('NO_BEACON_DATA', reasonOf(cause), { cause })
+      })
+    const first = await produce(builders.mayBid(slot) && builders.isWanted(slot))
+    // Nobody would sign for an unknown relay. This node has to have another block when it leads.
+    const block = first.bid === undefined || auction.fits(first) ? first : await produce(false)
+    auction.keep(block)
+    return block
   }
 
   return {
-    async wait(_, signal) {
+    wait(duty, signal) {
       // A block is judged by its parent. The event of the last head may still be on its way, so the
       // beacon node is asked. Nothing waits for it.
       void view.refreshHead(signal).catch(() => undefined)
+      const building = build(duty, signal)
+      building.catch(() => undefined)
+      begun.set(duty, building)
+      return auctions.of(duty).run(building, signal)
     },
-    async fetch(duty, signal) {
-      const building = build(duty, builders.isWanted(duty.slot), signal)
-      builders.compare(duty, building)
-      const block = await building
-      await view.refreshHead(signal).catch(() => undefined)
-      return block
+    fetch(duty, signal) {
+      const building = begun.get(duty) ?? build(duty, signal)
+      begun.delete(duty)
+      return building
     },
     async agree(duty, fetch, signal) {
-      blobs.expect(duty)
-      let isBuilding = false
-      const question = {
+      const auction = auctions.of(duty)
+      const question: AgreeQuestion = {
         duty,
-        isValid: (value: Uint8Array, vouched: boolean) => isValid(duty, value, vouched),
-        input: async () => {
-          isBuilding = true
-          return propose(await fetch())
+        isValid(value, vouched) {
+          const block = auction.accepted(value, vouched)
+          return block !== undefined && signer.checkBlock(toSign(duty, block)) === undefined
         },
-        always: false,
-        onProposed: (value: Uint8Array) => sendBlobs(duty, blocks.known(value)),
-        onChange(listener: () => void) {
-          const stops = [view.onChange(listener), blocks.onRead(listener), builders.onChange(listener)]
+        input: async () => auction.best() ?? auction.keep(await fetch()),
+        always: auction.isWon,
+        isSilent: (member) => auction.isSilent(member),
+        onMessage(from, { value }) {
+          // A liar may have shown its bid to some members alone. The next leader has to know it.
+          if (value !== undefined) auction.receive(from, value, 'prepare')
+        },
+        onChange(listener) {
+          const stops = [view.onChange(listener), auction.onChange(listener)]
           return () => {
             for (const stop of stops) stop()
           }
         },
       }
-      const agreeing = consensus.agree(question, signal)
-      // A member that does not lead soon has to know what a block is worth, too.
-      if (!isBuilding && builders.mayBid(duty.slot)) builders.compare(duty, build(duty, false, signal))
-      const { value, round } = await agreeing
-      const block = await readDecided(value)
-      if (!fits(duty, block)) throw new DutyError('VALUE_REFUSED', 'a quorum decided on a block that is not ours')
+      const { value, round } = await consensus.agree(question, signal)
+      const block = await auction.read(value).catch((cause) => {
+        throw new DutyError('VALUE_REFUSED', `a quorum decided on something that is no block: ${reasonOf(cause)}`, { cause })
+      })
+      if (!auction.fits(block)) throw new DutyError('VALUE_REFUSED', 'a quorum decided on a block that is not ours')
       return { value: block, round }
     },
     sign(duty, block) {
@@ -136,72 +104,22 @@ export function proposalStages(
     share: (duty, signed, signal) => partials.share(duty, signed, signal),
     aggregate: (duty, signal) => partials.aggregate(duty, signal),
     broadcast(duty, block, signature, signal) {
-      if (block.blinded) return publishBlinded(ports, { duty, block, signature }, signal)
-      const publication = {
-        // A separate payload takes the blobs with it.
-        forms: () => (block.payloadRoot === undefined ? formsOf(ports, duty, block) : [block]),
-        publish: (form: ProducedBlock) => beacon.publishBlock(form, signature, signal),
-        isThere: () => hasBlock(ports, block, signal),
-        missing: 'nobody has published the block, and its blobs are not here',
+      const publish = (): Promise<void> => beacon.publishBlock(block, signature, signal)
+      const isThere = (): Promise<boolean> => hasBlock(ports, block, signal)
+      // A separate payload takes the blobs with it.
+      const isWhole = block.payloadRoot !== undefined || hasBlobsOf(block)
+      if (!block.blinded) return publishOrWait(time, { what: 'block', isWhole, publish, isThere }, signal)
+      // The relays of some members may not know a builder's block. So a refusal is no failure yet.
+      const auction = auctions.of(duty)
+      let refusal: string | undefined
+      publish().catch((cause: unknown) => {
+        refusal = reasonOf(cause)
+      })
+      const missing = (): DutyError => {
+        auction.failed(block)
+        return new DutyError('NO_PAYLOAD', refusal)
       }
-      return publishStaggered(ports, duty, publication, signal)
+      return waitFor(time, { isThere, missing }, signal)
     },
-  }
-
-  function sendBlobs(duty: ProposalDuty, block: ProducedBlock | undefined): void {
-    if (block?.blobs !== undefined) blobs.send(duty, { blockRoot: block.blockRoot, blobs: block.blobs })
-  }
-
-  async function readDecided(value: Uint8Array): Promise<ProducedBlock> {
-    try {
-      return await blocks.read(value)
-    } catch (cause) {
-      throw new DutyError('VALUE_REFUSED', `a quorum decided on something that is no block: ${reasonOf(cause)}`, { cause })
-    }
-  }
-}
-
-/** Reads blocks that members proposed, each once. Other duties go on meanwhile. */
-class BlocksRead {
-  readonly #beacon: Pick<BeaconNode, 'readBlock'>
-  readonly #reading = new WeakMap<Uint8Array, Promise<ProducedBlock>>()
-  readonly #known = new WeakMap<Uint8Array, ProducedBlock>()
-  readonly #listeners = new Set<() => void>()
-
-  constructor(beacon: Pick<BeaconNode, 'readBlock'>) {
-    this.#beacon = beacon
-  }
-
-  /** Calls the listener when a block has been read. Returns a function that stops it. */
-  onRead(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
-  }
-
-  /**
-   * Returns a block that has been read. Undefined while it is being read, and if it is no block.
-   */
-  known(value: Uint8Array): ProducedBlock | undefined {
-    const block = this.#known.get(value)
-    if (block === undefined) this.read(value).catch(() => undefined)
-    return block
-  }
-
-  read(value: Uint8Array): Promise<ProducedBlock> {
-    const reading = this.#reading.get(value) ?? this.#begin(value)
-    this.#reading.set(value, reading)
-    return reading
-  }
-
-  keep(value: Uint8Array, block: ProducedBlock): void {
-    this.#known.set(value, block)
-    this.#reading.set(value, Promise.resolve(block))
-  }
-
-  async #begin(value: Uint8Array): Promise<ProducedBlock> {
-    const block = await this.#beacon.readBlock(decodeBlockValue(value))
-    this.#known.set(value, block)
-    for (const listener of [...this.#listeners]) listener()
-    return block
   }
 }

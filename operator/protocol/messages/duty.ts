@@ -1,7 +1,7 @@
 import type { PartialSignature, Root } from '../../../client/ids.ts'
 import type { QbftInstance, QbftMessage } from '../qbft/types.ts'
 import { type QbftLimits, qbftMessage } from './qbft-codec.ts'
-import { anyBytes, bool, container, decode, encode, expect, framed, hex, root, uint, unframed } from './ssz.ts'
+import { bool, container, decode, encode, expect, framed, hex, root, uint, unframed } from './ssz.ts'
 
 /** A partial signature of a duty. `wanted`: the sender asks for the receiver's own. */
 export type PartialMessage = {
@@ -10,15 +10,12 @@ export type PartialMessage = {
   readonly wanted: boolean
 }
 
-const KINDS = ['qbft', 'partial', 'blobs'] as const
+const KINDS = ['qbft', 'partial', 'bid'] as const
 /** First bytes that each protocol has for its kinds. */
 const KINDS_A_PROTOCOL = 16
 
 /** Where a message belongs, and the protocol in which it is written (`protocolAt`). */
 export type DutyPlace = QbftInstance & { readonly protocol: number }
-
-/** Blobs with their proofs, and the root of the block that names them. */
-export type BlobsMessage = { readonly blockRoot: Root; readonly blobs: Uint8Array }
 
 /** A message on the duty channel. The first 14 bytes say where it belongs. */
 export type DutyFrame = { readonly kind: (typeof KINDS)[number]; readonly instance: DutyPlace; readonly body: Uint8Array }
@@ -26,7 +23,6 @@ export type DutyFrame = { readonly kind: (typeof KINDS)[number]; readonly instan
 /** `code` is from 1 to 16 in protocol 1, from 17 to 32 in protocol 2, and so on. */
 const header = container({ code: uint(1), poolId: uint(4), height: uint(8), duty: uint(1) })
 const partial = container({ wanted: bool, root, signature: hex<PartialSignature>(192) })
-const blobs = container({ blockRoot: root, blobs: anyBytes })
 
 const frame = (place: DutyPlace, kind: DutyFrame['kind'], body: Uint8Array): Uint8Array =>
   framed(encode(header, { ...place, code: (place.protocol - 1) * KINDS_A_PROTOCOL + KINDS.indexOf(kind) + 1 }), body)
@@ -34,7 +30,8 @@ const frame = (place: DutyPlace, kind: DutyFrame['kind'], body: Uint8Array): Uin
 export const encodeQbftFrame = (place: DutyPlace, message: QbftMessage): Uint8Array => frame(place, 'qbft', encode(qbftMessage, message))
 export const encodePartialFrame = (place: DutyPlace, message: PartialMessage): Uint8Array =>
   frame(place, 'partial', encode(partial, message))
-export const encodeBlobsFrame = (place: DutyPlace, message: BlobsMessage): Uint8Array => frame(place, 'blobs', encode(blobs, message))
+/** `value` is a builder's block (`encodeBlock`). It is empty if the sender has no bid. */
+export const encodeBidFrame = (place: DutyPlace, value: Uint8Array): Uint8Array => frame(place, 'bid', value)
 
 /** Reads the beginning of a message. Throws `CodecError`, as the readers of its body do. */
 export function openDutyFrame(bytes: Uint8Array): DutyFrame {
@@ -46,4 +43,3 @@ export function openDutyFrame(bytes: Uint8Array): DutyFrame {
 
 export const readQbftBody = (body: Uint8Array, limits: QbftLimits): QbftMessage => decode(qbftMessage, body, limits)
 export const readPartialBody = (body: Uint8Array): PartialMessage => decode(partial, body)
-export const readBlobsBody = (body: Uint8Array): BlobsMessage => decode(blobs, body)

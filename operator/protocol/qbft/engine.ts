@@ -297,7 +297,7 @@ export class QbftEngine {
     this.#committed = false
     this.#messages.prepares.dropBelow(round)
     // Everybody is in round 1. A later round waits for a quorum first.
-    if (round === 1 && !this.#first.isOpen(round)) this.#effects.askForTimerOfLeader(round)
+    if (round === 1 && (!this.#first.isOpen(round) || this.#settings.followsLeader)) this.#effects.askForTimerOfLeader(round)
     else this.#effects.askForTimer(round)
   }
 

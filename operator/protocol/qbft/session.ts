@@ -7,7 +7,7 @@ import type { Decision, QbftEffect, QbftFault, QbftMessage, QbftSettings } from 
 
 export type QbftSessionOptions = Pick<
   QbftSettings,
-  'size' | 'quorum' | 'self' | 'leaderOf' | 'isAway' | 'firstRoundMs' | 'evenRounds' | 'allPropose' | 'isValid'
+  'size' | 'quorum' | 'self' | 'leaderOf' | 'isAway' | 'firstRoundMs' | 'evenRounds' | 'allPropose' | 'followsLeader' | 'isValid'
 > & {
   readonly identity: QbftIdentity
   readonly clock: Clock

@@ -126,6 +126,8 @@ export type QbftSettings = {
    * need the same setting.
    */
   readonly allPropose?: boolean
+  /** If set, this member proposes only when it leads. So it needs the leader in round 1 too. */
+  readonly followsLeader?: boolean
   rootOf(value: Uint8Array): Root
   /**
    * Returns whether this member would sign the value. `vouched`: a quorum has prepared it, so it

@@ -8,7 +8,7 @@ import { createRelay, type Relay } from '../../../ethereum/beacon/blocks/relay.t
 import type { BeaconNodeClient } from '../../../ethereum/beacon/node.ts'
 import { bytesToHex, hexToBytes, toBlsSignature, toPublicKey, toSlot } from '../../../ethereum/core/parse.ts'
 import { sendJson, TestServer } from '../../support/adapters/http.ts'
-import { ServedNode } from '../../support/adapters/served-node.ts'
+import { root, ServedNode } from '../../support/adapters/served-node.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 const SLOT = 13
@@ -82,7 +82,8 @@ describe('blocks of builders', () => {
       assert.equal(asked.at(-1), `GET /token${BID_PATH} `)
       const produced = await node.produceBlock(toSlot(SLOT), SIGNATURE, true)
       assert.deepEqual([produced.blinded, produced.value], [true, 300n])
-      assert.deepEqual(produced.bid, { relay: toPublicKey(bytesToHex(RELAY_KEY.toPublicKey().toBytes())), value: VALUE })
+      const key = toPublicKey(bytesToHex(RELAY_KEY.toPublicKey().toBytes()))
+      assert.deepEqual(produced.bid, { relay: key, value: VALUE, parentHash: root('00'), timestamp: 0 })
       assert.equal(produced.blockRoot, bytesToHex(ssz.fulu.BlindedBeaconBlock.hashTreeRoot(block)))
       let published: unknown
       routes.set('POST /eth/v2/beacon/blinded_blocks', (response, body) => {
@@ -100,6 +101,21 @@ describe('blocks of builders', () => {
         await assert.rejects(node.readBlock({ ...produced, ssz: forged }), { code: 'MALFORMED' })
       }
     }
+  })
+
+  it('count only if the relay has signed for this slot and this parent', async () => {
+    const { ssz } = await import('@lodestar/types')
+    const parent = ssz.fulu.SignedBeaconBlock.defaultValue()
+    parent.message.body.executionPayload.blockHash = hexToBytes(root('12'))
+    routes.set(`GET /eth/v2/beacon/blocks/${root('77')}`, (response) =>
+      sendJson(response, { version: 'fulu', data: ssz.fulu.SignedBeaconBlock.toJson(parent) }),
+    )
+    const timestamp = (node.spec.genesisTimeMs + SLOT * node.spec.slotDurationMs) / 1000
+    const check = (change: object) => {
+      const bid = { relay: '0x', value: VALUE, parentHash: root('12'), timestamp, ...change }
+      return node.isBidValid({ slot: SLOT, parentRoot: root('77'), bid } as Parameters<typeof node.isBidValid>[0])
+    }
+    assert.deepEqual(await Promise.all([{}, { timestamp: timestamp - 12 }, { parentHash: root('13') }].map(check)), [true, false, false])
   })
 
   it('give way to the node’s own block when nobody has signed for them, or builders are not wanted', async () => {

@@ -5,8 +5,8 @@ import { type Envelope, headerOf, readEnvelope } from '../../../operator/adapter
 import { FrameError, FrameReader, frameHeader } from '../../../operator/adapters/p2p/frames.ts'
 import { decodeAttestationData, encodeAttestationData } from '../../../operator/duties/stages/attestation.ts'
 import { decodePayloadStatus, encodePayloadStatus } from '../../../operator/duties/stages/payload-attestation.ts'
-import { decodeBlockValue, encodeBlock } from '../../../operator/duties/stages/proposal.ts'
 import { decodeTranscript, encodeTranscript, transcriptOf } from '../../../operator/protocol/dkg/transcript.ts'
+import { decodeBlockValue, encodeBlock } from '../../../operator/protocol/messages/block.ts'
 import { CodecError } from '../../../operator/protocol/messages/bytes.ts'
 import {
   type CeremonyMessage,
@@ -18,11 +18,9 @@ import {
   type SignedJoin,
 } from '../../../operator/protocol/messages/ceremony-codec.ts'
 import {
-  encodeBlobsFrame,
   encodePartialFrame,
   encodeQbftFrame,
   openDutyFrame,
-  readBlobsBody,
   readPartialBody,
   readQbftBody,
 } from '../../../operator/protocol/messages/duty.ts'
@@ -145,17 +143,6 @@ export const DECODERS: readonly Decoder[] = [
     },
     encode: (read: { readonly instance: typeof instance; readonly message: Parameters<typeof encodePartialFrame>[1] }) =>
       encodePartialFrame(read.instance, read.message),
-    refusal: CodecError,
-  },
-  {
-    name: 'duties: blobs',
-    samples: [encodeBlobsFrame(instance, { blockRoot: root, blobs: randomBytes(500) })],
-    decode(bytes) {
-      const frame = openDutyFrame(bytes)
-      return frame.kind === 'blobs' ? { instance: frame.instance, message: readBlobsBody(frame.body) } : undefined
-    },
-    encode: (read: { readonly instance: typeof instance; readonly message: Parameters<typeof encodeBlobsFrame>[1] }) =>
-      encodeBlobsFrame(read.instance, read.message),
     refusal: CodecError,
   },
   {

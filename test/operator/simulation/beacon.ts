@@ -190,6 +190,7 @@ export function simBeacon(options: SimBeaconOptions): BeaconNode {
         chain.published.blocks.push({ validator: proposerIndex, slot, blockRoot, root: signingRoots.block(slot, blockRoot), signature })
       }),
     readBlock: async (block) => decodeBlock(block),
+    isBidValid: () => answer(() => true),
     expectBlock: () => {},
     header: (id) =>
       answer(() => {
@@ -236,7 +237,7 @@ function decodeBlock({ fork, blinded, ssz }: Pick<ProducedBlock, 'fork' | 'blind
     blinded,
     ssz,
     ...facts,
-    ...(relay && { bid: { relay, value: VALUE } }),
+    ...(relay && { bid: { relay, value: VALUE, parentHash: facts.parentRoot, timestamp: 0 } }),
     hasBlobs: false,
     blockRoot,
     ...(fork === 'gloas' && { payloadRoot: sha('payload root', blockRoot) as Root }),

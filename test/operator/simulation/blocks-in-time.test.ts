@@ -1,10 +1,16 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { publishing } from '../../../bench/proposals.ts'
+import { DUE_MS, GOOD_LINES, HOME_LINES, propose, type Setting } from '../../../bench/cluster/proposing.ts'
 
 // All clocks and lines are simulated, so the machine does not matter.
-it('a cluster of 16 publishes 95 of 100 blocks within 2.5 s of mainnet’s time, though the first leader is away', async () => {
-  const times = await publishing({ size: 16, absent: 1, isKnown: false, slots: 60 })
-  const late = times.filter((ms) => ms > 2_500)
-  assert.ok(late.length <= 0.05 * times.length, `late: ${late}`)
+const timesOf = async (setting: Omit<Setting, 'size' | 'slots'>) => (await propose({ size: 16, slots: 8, ...setting })).map(({ ms }) => ms)
+
+it('a cluster of 16 on home lines publishes a builder’s block within 2.5 s, though the first two leaders are away', async () => {
+  const times = await timesOf({ lines: HOME_LINES, hasBids: true, absent: 2 })
+  assert.ok(Math.max(...times) < 2_500, `${times}`)
+})
+
+it('a cluster of 16 on 25 Mbit/s publishes a member’s block with blobs in time, though the first leader is away', async () => {
+  const times = await timesOf({ lines: { ...GOOD_LINES, uplinkMbit: 25 }, hasBids: false, absent: 1 })
+  assert.ok(Math.max(...times) < DUE_MS, `${times}`)
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
+import { SecretKey } from '@chainsafe/blst'
 import type { BeaconNodeClient } from '../../../../ethereum/beacon/node.ts'
 import { bytesToHex, hexToBytes, toBlsSignature, toEpoch, toRoot, toSlot, toValidatorIndex } from '../../../../ethereum/core/parse.ts'
 import { sendJson } from '../../../support/adapters/http.ts'
@@ -8,6 +9,13 @@ import { GENESIS, root, ServedNode, SPEC } from '../../../support/adapters/serve
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 /** The first slot of Gloas on the served chain. */
 const SLOT = toSlot(Number(SPEC.GLOAS_FORK_EPOCH) * Number(SPEC.SLOTS_PER_EPOCH))
+const BUILDER_KEY = SecretKey.fromKeygen(new Uint8Array(32).fill(7))
+
+async function configOf() {
+  const { createBeaconConfig, chainConfigFromJson } = await import('@lodestar/config')
+  const { BLOB_SCHEDULE: _, SOME_CLIENTS_OWN_KEY: __, ...plain } = SPEC
+  return createBeaconConfig(chainConfigFromJson(plain), hexToBytes(GENESIS.genesis_validators_root))
+}
 
 describe('payloads that come apart from blocks', () => {
   const served = new ServedNode()
@@ -54,7 +62,8 @@ describe('payloads that come apart from blocks', () => {
     assert.equal(block.feeRecipient, `0x${'fe'.repeat(20)}`)
     assert.ok(block.hasBlobs && block.blobs !== undefined && block.ssz.length < block.blobs.length)
     // Another member reads the same from what the cluster agrees on.
-    const { blobs: _, ...agreed } = block
+    const { blobs: _, value, ...agreed } = block
+    assert.equal(value, 12n)
     assert.deepEqual(await node.readBlock(block), agreed)
 
     const published = new Map<string, unknown>()
@@ -102,6 +111,62 @@ describe('payloads that come apart from blocks', () => {
     }
   })
 
+  /** Returns a block with a bid of 2 ETH, which a builder has signed as the state transition wants it. */
+  async function bought(change: object = {}) {
+    const { getExecutionPayloadBidSigningRoot } = await import('@lodestar/state-transition')
+    const { block } = contentsOf()
+    const signed = block.body.signedExecutionPayloadBid
+    const place = { slot: SLOT, parentBlockRoot: block.parentRoot, parentBlockHash: hexToBytes(root('11')) }
+    const payment = { value: 2e9, executionPayment: 50n * 10n ** 9n, feeRecipient: new Uint8Array(20).fill(0xfd) }
+    Object.assign(signed.message, { builderIndex: 3, ...place, ...payment, ...change })
+    signed.signature = BUILDER_KEY.sign(getExecutionPayloadBidSigningRoot(await configOf(), signed.message)).toBytes()
+    return block
+  }
+  const readBought = async (change: object = {}) =>
+    node.readBlock({ fork: 'gloas', blinded: true, ssz: ssz.gloas.BeaconBlock.serialize(await bought(change)) })
+
+  it('are bought from builders, and worth what the chain enforces', async () => {
+    const message = await bought()
+    routes.set(`POST /eth/v4/validator/blocks/${SLOT}`, (response, body) => {
+      assert.deepEqual(JSON.parse(body), { min_bid: '0', builder_boost_factor: '100', builders: [] })
+      sendJson(response, { version: 'gloas', execution_payload_included: false, data: ssz.gloas.BeaconBlock.toJson(message) })
+    })
+    const block = await node.produceBlock(SLOT, SIGNATURE, true)
+    assert.deepEqual([block.blinded, block.bid?.value, block.payloadRoot], [true, 2n * 10n ** 18n, undefined])
+    assert.equal(block.feeRecipient, `0x${'fd'.repeat(20)}`)
+    let published: unknown
+    routes.set('POST /eth/v2/beacon/blocks', (response, body) => {
+      if (!body.startsWith('{')) return sendJson(response, { code: 415, message: 'JSON only' }, 415)
+      published = JSON.parse(body)
+      response.writeHead(200).end()
+    })
+    await node.publishBlock(block, SIGNATURE)
+    assert.deepEqual(published, ssz.gloas.SignedBeaconBlock.toJson({ message, signature: hexToBytes(SIGNATURE) }))
+    for (const change of [{ builderIndex: Infinity }, { slot: SLOT + 1 }, { parentBlockRoot: hexToBytes(root('78')) }]) {
+      await assert.rejects(readBought(change), { code: 'MALFORMED' })
+    }
+  })
+
+  it('have a valid bid only if an active builder has signed it for this parent, and can pay', async () => {
+    const parent = ssz.gloas.SignedBeaconBlock.defaultValue()
+    parent.message.body.signedExecutionPayloadBid.message.blockHash = hexToBytes(root('11'))
+    routes.set(`GET /eth/v2/beacon/blocks/${root('77')}`, (response) =>
+      sendJson(response, { version: 'gloas', data: ssz.gloas.SignedBeaconBlock.toJson(parent) }),
+    )
+    async function check({ bid = {}, status = 'active', key = BUILDER_KEY }): Promise<boolean> {
+      const { PAYLOAD_BUILDER_VERSION: version } = await import('@lodestar/params')
+      const record = { ...ssz.gloas.Builder.defaultValue(), version, pubkey: key.toPublicKey().toBytes(), balance: 3e9 }
+      const data = [{ index: '3', status, builder: ssz.gloas.Builder.toJson(record) }]
+      routes.set('POST /eth/v1/beacon/states/head/builders', (response) => sendJson(response, { data }))
+      return node.isBidValid(await readBought(bid))
+    }
+    assert.ok(await check({}))
+    const bids = [{ value: 2e9 + 1 }, { builderIndex: 4 }, { parentBlockHash: hexToBytes(root('13')) }].map((bid) => ({ bid }))
+    for (const bad of [...bids, { status: 'exited' }, { key: SecretKey.fromKeygen(new Uint8Array(32).fill(8)) }]) {
+      assert.ok(!(await check(bad)), Object.keys(bad).join())
+    }
+  })
+
   it('may have many cheap transactions, but not more than gossip carries', async () => {
     const withTransactions = (length: number, bytes: number) => {
       const contents = contentsOf()
@@ -139,10 +204,8 @@ describe('payloads that come apart from blocks', () => {
   })
 
   it('are signed in domains of their own, as the state transition wants them', async () => {
-    const { createBeaconConfig, chainConfigFromJson } = await import('@lodestar/config')
     const { getExecutionPayloadEnvelopeSigningRoot, getPayloadAttestationDataSigningRoot } = await import('@lodestar/state-transition')
-    const { BLOB_SCHEDULE: _, SOME_CLIENTS_OWN_KEY: __, ...plain } = SPEC
-    const config = createBeaconConfig(chainConfigFromJson(plain), hexToBytes(GENESIS.genesis_validators_root))
+    const config = await configOf()
     const { executionPayloadEnvelope: envelope } = contentsOf()
     assert.equal(
       node.signingRoots.payload(SLOT, toRoot(bytesToHex(ssz.gloas.ExecutionPayloadEnvelope.hashTreeRoot(envelope)))),

@@ -3,8 +3,9 @@ import type { Address, Epoch, MemberIndex, PartialSignature, PoolId, ProducerId,
 import { bytesToHex, hexToBytes } from '../../../../ethereum/core/parse.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { OperatorKey, ShareSigner } from '../../../../operator/core/ports/signer.ts'
+import { Auctions } from '../../../../operator/duties/auction.ts'
 import { BeaconView } from '../../../../operator/duties/beacon-view.ts'
-import { Blobs } from '../../../../operator/duties/blobs.ts'
+import { Builders } from '../../../../operator/duties/builders.ts'
 import { Consensus } from '../../../../operator/duties/consensus.ts'
 import { DroppedMessages } from '../../../../operator/duties/dropped-messages.ts'
 import { HeadChoice } from '../../../../operator/duties/head-choice.ts'
@@ -91,7 +92,7 @@ export function openDuties() {
     pools: { at: () => pools },
     consensus,
     partials,
-    blobs: new Blobs(network),
+    auctions: new Auctions({ beacon, network, time, view, builders: new Builders({ beacon, log, time, relays: new Set() }) }),
     heads,
     unused: new DroppedMessages({ metrics, log }),
     epochOf: () => 3 as Epoch,

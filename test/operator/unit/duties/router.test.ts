@@ -2,14 +2,14 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
 import type { Epoch, MemberIndex, PartialSignature, ProducerId } from '../../../../client/ids.ts'
-import type { Blobs } from '../../../../operator/duties/blobs.ts'
+import type { Auctions } from '../../../../operator/duties/auction.ts'
 import type { Consensus } from '../../../../operator/duties/consensus.ts'
 import { DroppedMessages } from '../../../../operator/duties/dropped-messages.ts'
 import type { HeadChoice } from '../../../../operator/duties/head-choice.ts'
 import type { Partials } from '../../../../operator/duties/partials.ts'
 import { dutyRouter } from '../../../../operator/duties/router.ts'
 import { DUTY_CODES } from '../../../../operator/duties/types.ts'
-import { type DutyPlace, encodeBlobsFrame, encodePartialFrame, encodeQbftFrame } from '../../../../operator/protocol/messages/duty.ts'
+import { type DutyPlace, encodeBidFrame, encodePartialFrame, encodeQbftFrame } from '../../../../operator/protocol/messages/duty.ts'
 import type { QbftMessage } from '../../../../operator/protocol/qbft/types.ts'
 import { recordingLog, recordingMetrics, root, testPool } from './support.ts'
 
@@ -34,9 +34,9 @@ function setUp() {
   const partials = {
     receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`partial ${type} ${from}`),
   } as unknown as Partials
-  const blobs = {
-    receive: ({ slot }: { slot: number }, from: MemberIndex) => delivered.push(`blobs ${slot} ${from}`),
-  } as unknown as Blobs
+  const auctions = {
+    receive: ({ slot }: { slot: number }, from: MemberIndex) => delivered.push(`bid ${slot} ${from}`),
+  } as unknown as Auctions
   const heads = {
     receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`head ${type} ${from}`),
   } as unknown as HeadChoice
@@ -49,7 +49,7 @@ function setUp() {
     pools: { at },
     consensus,
     partials,
-    blobs,
+    auctions,
     heads,
     unused: new DroppedMessages({ metrics, log }),
     epochOf: (slot) => Math.floor(slot / 32) as Epoch,
@@ -59,13 +59,13 @@ function setUp() {
 }
 
 describe('the duty router', () => {
-  it('delivers members’ messages to consensus, to partials and to blobs', () => {
+  it('delivers members’ messages to consensus, to partials and to auctions', () => {
     const { receive, told, delivered } = setUp()
     receive(12, encodeQbftFrame(instance(), decided))
     receive(13, encodePartialFrame(instance({ duty: DUTY_CODES.randao }), { root: root('r'), signature, wanted: false }))
-    receive(14, encodeBlobsFrame(instance({ duty: DUTY_CODES.proposal }), { blockRoot: root('block'), blobs: new Uint8Array(9) }))
+    receive(14, encodeBidFrame(instance({ duty: DUTY_CODES.proposal }), new Uint8Array(9)))
     receive(12, encodePartialFrame(instance({ duty: DUTY_CODES['sync-message'] }), { root: root('r'), signature, wanted: false }))
-    assert.deepEqual(delivered, ['qbft 100 2', 'partial randao 3', 'blobs 100 4', 'head sync-message 2'])
+    assert.deepEqual(delivered, ['qbft 100 2', 'partial randao 3', 'bid 100 4', 'head sync-message 2'])
     assert.deepEqual(told, [])
   })
 

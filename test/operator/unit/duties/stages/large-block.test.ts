@@ -5,8 +5,8 @@ import type { EcdsaSignature, MemberIndex, Root } from '../../../../../client/id
 import { detachBlobs } from '../../../../../ethereum/beacon/blocks/contents.ts'
 import { CHANNEL_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
 import { MAX_VALUE_BYTES } from '../../../../../operator/duties/consensus.ts'
-import { encodeBlock } from '../../../../../operator/duties/stages/proposal.ts'
-import { encodeBlobsFrame, encodeQbftFrame, openDutyFrame, readQbftBody } from '../../../../../operator/protocol/messages/duty.ts'
+import { encodeBlock } from '../../../../../operator/protocol/messages/block.ts'
+import { encodeQbftFrame, openDutyFrame, readQbftBody } from '../../../../../operator/protocol/messages/duty.ts'
 import type { SignedStatement } from '../../../../../operator/protocol/qbft/types.ts'
 import { ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'
 
@@ -27,8 +27,8 @@ function contents(bytes: number) {
   return detachBlobs(ssz.fulu.BlockContents.serialize(made))
 }
 
-it('a block that strangers stuffed as far as the network takes it, is a value that a cluster can agree on, and all its blobs are one message', () => {
-  const { ssz: block, blobs = new Uint8Array(0) } = contents(LARGEST_BLOCK)
+it('a block that strangers stuffed as far as the network takes it, is a value that a cluster can agree on', () => {
+  const { ssz: block } = contents(LARGEST_BLOCK)
   const value = encodeBlock({ fork: 'fulu', blinded: false, ssz: block })
   const place = { poolId: 1, height: 1, duty: 2, protocol: 1 }
   const said = { sender: 1 as MemberIndex, signature: `0x${'11'.repeat(65)}` as EcdsaSignature, preparedRound: 1, preparedValue: ZERO_ROOT }
@@ -43,8 +43,7 @@ it('a block that strangers stuffed as far as the network takes it, is a value th
     value,
   } as const
   const frame = encodeQbftFrame(place, message)
-  const withBlobs = encodeBlobsFrame(place, { blockRoot: ZERO_ROOT, blobs })
-  for (const { length } of [frame, withBlobs]) assert.ok(length <= CHANNEL_LIMITS.duty.frame)
+  assert.ok(frame.length <= CHANNEL_LIMITS.duty.frame)
   const read = readQbftBody(openDutyFrame(frame).body, { size: SIZE, maxValueBytes: MAX_VALUE_BYTES.proposal })
   assert.ok(read.value !== undefined && Buffer.from(read.value).equals(value))
 })

@@ -1,23 +1,24 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Hex, PublicKey, Root, ValidatorIndex } from '../../../../../client/ids.ts'
-import type { ProducedBlock } from '../../../../../ethereum/core/ports/beacon.ts'
+import type { Hex, ProducerId, PublicKey, Root, ValidatorIndex } from '../../../../../client/ids.ts'
+import type { BeaconNode, ProducedBlock } from '../../../../../ethereum/core/ports/beacon.ts'
 import { BeaconError } from '../../../../../ethereum/core/ports/beacon.ts'
-import { Blobs } from '../../../../../operator/duties/blobs.ts'
-import { Builders, LOCAL_EPOCHS } from '../../../../../operator/duties/builders.ts'
+import { Auctions, MOST_BID_BYTES } from '../../../../../operator/duties/auction.ts'
+import { Builders, DISTRUST_EPOCHS, LOCAL_EPOCHS } from '../../../../../operator/duties/builders.ts'
 import type { AgreeQuestion } from '../../../../../operator/duties/consensus.ts'
-import { DutyError } from '../../../../../operator/duties/reasons.ts'
-import { decodeBlockValue, encodeBlock, proposalStages } from '../../../../../operator/duties/stages/proposal.ts'
+import { proposalStages } from '../../../../../operator/duties/stages/proposal.ts'
 import { SlotClock } from '../../../../../operator/duties/time.ts'
-import { FEE_RECIPIENT, proposalDuty, recordingLog, recordingNetwork, root, settle, slot, TestClock, testPool } from '../support.ts'
+import { decodeBlockValue, encodeBlock } from '../../../../../operator/protocol/messages/block.ts'
+import { openDutyFrame } from '../../../../../operator/protocol/messages/duty.ts'
+import type { QbftMessage } from '../../../../../operator/protocol/qbft/types.ts'
+import { FEE_RECIPIENT, member, proposalDuty, recordingLog, recordingNetwork, root, settle, slot, TestClock, testPool } from '../support.ts'
 
 const { pool } = testPool()
 const duty = proposalDuty(pool)
-const { signal } = new AbortController()
-const { network } = recordingNetwork()
-const clock = new TestClock()
-const time = new SlotClock(clock, { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 })
-const RELAY = `0x${'ac'.repeat(48)}` as PublicKey
+const START = 100 * 12_000
+const [CLOSED, DUE] = [START + 1_700, START + 4_000]
+const [RELAY, UNKNOWN_RELAY] = ['ac', 'bd'].map((byte) => `0x${byte.repeat(48)}`) as [PublicKey, PublicKey]
+const STRANGER = `0x${'ba'.repeat(20)}` as Hex
 /** What a block of this member's own would pay, in wei. */
 const OWN_VALUE = 100n
 
@@ -26,150 +27,236 @@ type Facts = {
   proposerIndex: number
   parentRoot: Root
   feeRecipient: Hex
-  blinded: boolean
-  bid?: { relay: PublicKey; wei: number }
+  hasBlobs: boolean
+  /** Without a relay it is a bid of Gloas. */
+  bid?: { relay?: PublicKey; wei: number; isForged?: boolean }
 }
-const good: Facts = { slot: 100, proposerIndex: 77, parentRoot: root('parent'), feeRecipient: FEE_RECIPIENT, blinded: false }
+const good: Facts = { slot: 100, proposerIndex: 77, parentRoot: root('parent'), feeRecipient: FEE_RECIPIENT, hasBlobs: false }
 
 /** A builder's block, which names the builder, with a relay's promise to pay us. */
-const built = (wei: number, relay = RELAY) => block({ blinded: true, feeRecipient: `0x${'b0'.repeat(20)}`, bid: { relay, wei } })
-
-function block(change: Partial<Facts> = {}): ProducedBlock {
-  const { bid: promised, ...facts } = { ...good, ...change }
-  const { blinded } = facts
-  const bid = promised && { bid: { relay: promised.relay, value: BigInt(promised.wei) } }
-  const ids = { slot: slot(facts.slot), proposerIndex: facts.proposerIndex as ValidatorIndex, blockRoot: root(JSON.stringify(facts)) }
-  return { ...facts, ...ids, ...bid, fork: 'fulu', blinded, hasBlobs: false, ssz: Buffer.from(JSON.stringify({ ...good, ...change })) }
-}
+const built = (wei: number, relay = RELAY) => block({ feeRecipient: STRANGER, bid: { relay, wei } })
 
 /** Blocks as JSON instead of SSZ: the adapter's tests read real ones. */
-const decodeBlock = ({ ssz }: Pick<ProducedBlock, 'ssz'>): ProducedBlock => block(JSON.parse(Buffer.from(ssz).toString()))
+function block(change: Partial<Facts> = {}): ProducedBlock {
+  const text = JSON.stringify({ ...good, ...change })
+  const { bid, ...facts } = { ...good, ...change }
+  const ids = { slot: slot(facts.slot), proposerIndex: facts.proposerIndex as ValidatorIndex, blockRoot: root(text) }
+  const promised = bid && { bid: { ...bid, value: BigInt(bid.wei) } as never }
+  return { ...facts, ...ids, ...promised, fork: 'fulu', blinded: bid !== undefined, ssz: Buffer.from(text) }
+}
+const factsOf = ({ ssz }: Pick<ProducedBlock, 'ssz'>): Facts => JSON.parse(Buffer.from(ssz).toString())
+const weiOf = (value: Uint8Array) => factsOf(decodeBlockValue(value)).bid?.wei
 
-function stagesWith(change: {
-  readonly agree?: unknown
-  readonly publish?: () => Promise<void>
-  readonly known?: boolean
+type Setting = {
+  /** What the members from the second on pass on. */
+  readonly bids?: readonly ProducedBlock[]
+  /** What this member's node builds if it may ask builders. */
+  readonly bought?: ProducedBlock
   readonly slashable?: boolean
-  readonly builders?: Builders
-}) {
-  return proposalStages({
-    builders: change.builders ?? newBuilders(),
-    partials: { hurry: () => {}, aggregate: async () => '0x' },
-    time,
-    view: { knows: (parent: Root) => parent === good.parentRoot, onChange: () => () => {}, refreshHead: async () => {} },
-    signer: { checkBlock: () => (change.slashable ? 'double proposal' : undefined) },
-    beacon: {
-      produceBlock: async () => ({ value: OWN_VALUE }),
-      readBlock: async (encoded: Pick<ProducedBlock, 'ssz'>) => decodeBlock(encoded),
-      signingRoots: { block: () => root('signing root') },
-      publishBlock: change.publish,
-      header: async () => (change.known ? {} : undefined),
+  readonly decided?: ProducedBlock
+}
+
+/** The first member of four, after the auction. */
+async function proposing({ bids = [], bought, slashable = false, decided = block() }: Setting = {}) {
+  const clock = new TestClock()
+  await clock.advanceTo(START)
+  const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} }
+  const time = new SlotClock(clock, spec)
+  const world = { isKnown: false, refusal: undefined as string | undefined, published: 0, read: 0 }
+  const beacon = {
+    spec,
+    hasSeparatePayloads: () => false,
+    produceBlock: async (...[, , fromBuilders]: readonly unknown[]) => (fromBuilders && bought) || { ...block(), value: OWN_VALUE },
+    async readBlock(encoded: ProducedBlock) {
+      world.read++
+      return block(factsOf(encoded))
     },
-    consensus: { agree: change.agree },
-    blobs: new Blobs(network),
-    onSigned: () => {},
-  } as unknown as Parameters<typeof proposalStages>[0])
-}
-
-const newBuilders = (): Builders =>
-  new Builders({
-    beacon: { hasSeparatePayloads: () => false },
-    log: recordingLog().log,
-    time,
-    relays: new Set([RELAY]),
-  } as unknown as ConstructorParameters<typeof Builders>[0])
-
-async function judge(proposed: ProducedBlock, { vouched = false, slashable = false } = {}): Promise<boolean> {
-  let verdict = false
-  const agree = async ({ isValid, onChange }: AgreeQuestion) => {
-    const value = encodeBlock(proposed)
-    onChange(() => {
-      verdict = isValid(value, vouched)
-    })
-    assert.ok(!isValid(value, vouched), 'nobody signs a block before it is read')
-    await settle()
-    await settle()
-    return { round: 1, root: root('value'), value: encodeBlock(block()), proof: [] }
+    isBidValid: async (one: ProducedBlock) => !factsOf(one).bid?.isForged,
+    signingRoots: { block: () => root('signing root') },
+    async publishBlock() {
+      if (world.refusal !== undefined) throw new BeaconError('REFUSED', world.refusal)
+      world.published++
+    },
+    header: async () => (world.isKnown ? {} : undefined),
+  } as unknown as BeaconNode
+  const view = {
+    latest: () => [{ root: good.parentRoot, slot: slot(99) }],
+    knows: (parent: Root) => parent !== root('unknown'),
+    onChange: () => () => {},
+    refreshHead: async () => {},
   }
-  await stagesWith({ agree, slashable }).agree(duty, async () => block(), signal)
-  return verdict
+  const { network, sent } = recordingNetwork()
+  const builders = new Builders({ beacon, log: recordingLog().log, time, relays: new Set([RELAY]) })
+  const auctions = new Auctions({ beacon, builders, network, time, view })
+  const asked = Promise.withResolvers<AgreeQuestion>()
+  const agree = async (question: AgreeQuestion) => {
+    asked.resolve(question)
+    return { round: 1, value: encodeBlock(decided) }
+  }
+  const stages = proposalStages({
+    ...{ beacon, builders, auctions, time, view, consensus: { agree }, onSigned: () => {} },
+    partials: { hurry: () => {}, aggregate: async () => '0x' },
+    signer: { checkBlock: () => (slashable ? 'double proposal' : undefined) },
+  } as unknown as Parameters<typeof proposalStages>[0])
+
+  const end = new AbortController()
+  const waiting = stages.wait(duty, end.signal)
+  const offer = (from: number, one: ProducedBlock): void => auctions.receive(duty, member(from), encodeBlock(one))
+  for (const [at, one] of bids.entries()) offer(at + 2, one)
+  await settle()
+  await clock.advanceTo(CLOSED)
+  await waiting
+  const agreed = stages.agree(duty, () => stages.fetch(duty, end.signal), end.signal)
+  agreed.catch(() => undefined)
+  const question = await asked.promise
+  return {
+    ...{ clock, world, sent, builders, question, agreed, offer },
+    async accepts(proposed: ProducedBlock, vouched = false): Promise<boolean> {
+      const value = encodeBlock(proposed)
+      question.isValid(value, vouched)
+      await settle()
+      return question.isValid(value, vouched)
+    },
+    /** Publishes until the slot is over. */
+    async publish(one: ProducedBlock): Promise<void> {
+      const done = stages.broadcast(duty, one, '0x' as never, end.signal)
+      done.catch(() => undefined)
+      await clock.advanceTo(START + 12_000)
+      end.abort()
+      return done
+    },
+  }
 }
 
-describe('the proposal stages', () => {
-  it('carry fork, blinding and SSZ', () => {
-    const { fork, blinded, ssz } = decodeBlockValue(encodeBlock(block({ blinded: true })))
-    assert.deepEqual([fork, blinded, Buffer.from(ssz).toString()], ['fulu', true, Buffer.from(block({ blinded: true }).ssz).toString()])
+describe('the auction of a block', () => {
+  it('passes on the bid of this node, or that it has none', async () => {
+    for (const bought of [built(150), undefined]) {
+      const { sent } = await proposing({ ...(bought && { bought }) })
+      const frames = sent.map(({ bytes }) => openDutyFrame(bytes)).map(({ kind, body }) => [kind, body.length && weiOf(body)])
+      assert.deepEqual(frames, Array(3).fill(['bid', bought ? 150 : 0]))
+    }
   })
 
-  it('prepare our block on a head that was seen', async () => assert.ok(await judge(block())))
+  it('has a member prepare the best bid without a leader, and nothing that pays less', async () => {
+    const { question, accepts } = await proposing({ bought: built(150), bids: [built(300), built(200)] })
+    assert.deepEqual([question.always, weiOf(await question.input())], [true, 300])
+    assert.deepEqual([await accepts(block()), await accepts(built(299)), await accepts(built(301))], [false, false, true])
+    assert.ok(await accepts(block(), true), 'a quorum may have known less')
+  })
 
-  it('never prepare a block that pays anyone but the withdrawal cluster, vouched for or not', async () => {
-    for (const vouched of [false, true]) assert.ok(!(await judge(block({ feeRecipient: `0x${'ba'.repeat(20)}` }), { vouched })))
-    assert.ok(await judge(block({ feeRecipient: FEE_RECIPIENT.toUpperCase().replace('0X', '0x') as Hex })))
+  it('counts no bid that is forged, of an unknown relay, on an old parent, for a stranger, or below the own block', async () => {
+    const [old, forged] = [{ parentRoot: root('old'), bid: { wei: 900 } }, { bid: { wei: 900, isForged: true } }]
+    const stolen = block({ feeRecipient: STRANGER, bid: { wei: 900 } })
+    for (const bad of [block(forged), built(900, UNKNOWN_RELAY), block(old), stolen, built(49)]) {
+      const { question, accepts } = await proposing({ bids: [bad] })
+      assert.deepEqual([question.always, await accepts(bad), await accepts(block())], [false, false, true])
+    }
+    assert.ok((await proposing({ bids: [block({ bid: { wei: 900 } })] })).question.always)
+  })
+
+  it('binds nobody by a bid that comes late, but the next leader proposes it', async () => {
+    const { question, accepts, offer } = await proposing({ bids: [built(200)] })
+    offer(3, built(300))
+    question.onMessage?.(member(4), { value: encodeBlock(built(400)) } as QbftMessage)
+    assert.deepEqual([await accepts(built(200)), weiOf(await question.input())], [true, 400])
+  })
+
+  it('takes any block on a known parent when attestations are due', async () => {
+    const { clock, accepts } = await proposing({ bids: [built(200)] })
+    await clock.advanceTo(DUE)
+    assert.deepEqual(
+      [await accepts(block({ parentRoot: root('old') })), await accepts(block({ parentRoot: root('unknown') }))],
+      [true, false],
+    )
+  })
+
+  it('reads one bid of each member, and none that is too large', async () => {
+    const { world, offer } = await proposing()
+    const before = world.read
+    for (let wei = 200; wei < 300; wei++) offer(2, built(wei))
+    offer(3, { ...built(400), ssz: new Uint8Array(MOST_BID_BYTES) })
+    await settle()
+    assert.equal(world.read - before, 1)
+  })
+
+  it('waits for no leader that has not answered, if a quorum has', async () => {
+    const silent = async (bids: readonly ProducedBlock[]) => (await proposing({ bids })).question.isSilent?.(member(4))
+    assert.deepEqual([await silent([built(200)]), await silent([built(200), built(200)])], [false, true])
+  })
+
+  it('has this node build a block itself if its relay is unknown', async () => {
+    const { question } = await proposing({ bought: built(900, UNKNOWN_RELAY) })
+    assert.equal(decodeBlockValue(await question.input()).blinded, false)
+  })
+})
+
+describe('the proposal stages', () => {
+  it('never prepare a block that pays anyone but the staking pool, vouched for or not', async () => {
+    const { accepts } = await proposing()
+    for (const bad of [block({ feeRecipient: STRANGER }), built(1_000, UNKNOWN_RELAY)]) {
+      assert.deepEqual([await accepts(bad), await accepts(bad, true)], [false, false])
+    }
+    assert.ok(await accepts(block({ feeRecipient: FEE_RECIPIENT.toUpperCase().replace('0X', '0x') as Hex })))
   })
 
   it('prepare a builder’s block if a known relay promises at least half of what our own would pay', async () => {
-    assert.deepEqual(await Promise.all([built(50), built(49), built(50, `0x${'bd'.repeat(48)}` as PublicKey)].map((one) => judge(one))), [
-      true,
-      false,
-      false,
-    ])
-    // A quorum has found it good, but a relay that nobody knows promises nothing.
-    assert.ok(await judge(built(49), { vouched: true }))
-    assert.ok(!(await judge(built(1_000, `0x${'bd'.repeat(48)}` as PublicKey), { vouched: true })))
-  })
-
-  it('never prepare a block with a hidden payload whose leader has signed the promise itself', async () => {
-    const hidden = block({ blinded: true, bid: { relay: `0x${'bd'.repeat(48)}` as PublicKey, wei: 1_000 } })
-    for (const vouched of [false, true]) assert.ok(!(await judge(hidden, { vouched })))
-  })
-
-  it('build at home for a day when a builder’s block does not come', async () => {
-    const builders = newBuilders()
-    const end = new AbortController()
-    const publish = (): Promise<void> => Promise.reject(new BeaconError('REFUSED', 'the relay has no payload'))
-    const broadcast = stagesWith({ publish, builders }).broadcast(duty, built(50), '0x' as never, end.signal)
-    await clock.advanceTo(clock.now() + 12_000)
-    assert.ok(builders.isWanted(101))
-    end.abort()
-    await assert.rejects(broadcast, { code: 'NO_PAYLOAD', message: /the relay has no payload/ })
-    assert.deepEqual(
-      [101, 100 + LOCAL_EPOCHS * 32].map((at) => builders.isWanted(at)),
-      [false, true],
-    )
-    await stagesWith({ publish, known: true }).broadcast(duty, built(50), '0x' as never, signal)
+    const { accepts } = await proposing()
+    assert.deepEqual([await accepts(built(50)), await accepts(built(49)), await accepts(built(49), true)], [true, false, true])
   })
 
   it('never prepare a block of another slot or proposer, or one that the own history forbids', async () => {
-    assert.ok(!(await judge(block({ slot: 101 }), { vouched: true })))
-    assert.ok(!(await judge(block({ proposerIndex: 78 }), { vouched: true })))
-    assert.ok(!(await judge(block(), { vouched: true, slashable: true })))
+    const { accepts } = await proposing()
+    assert.deepEqual([await accepts(block({ slot: 101 }), true), await accepts(block({ proposerIndex: 78 }), true)], [false, false])
+    assert.ok(!(await (await proposing({ slashable: true })).accepts(block(), true)))
   })
 
-  it('prepare a block on an unknown parent only when a quorum has', async () => {
-    assert.ok(!(await judge(block({ parentRoot: root('unknown') }))))
-    assert.ok(await judge(block({ parentRoot: root('unknown') }), { vouched: true }))
+  it('prepare a block that is not on the head only when a quorum has', async () => {
+    const { accepts } = await proposing()
+    const old = block({ parentRoot: root('old') })
+    assert.deepEqual([await accepts(old), await accepts(old, true)], [false, true])
   })
 
   it('prepare nothing that is no block', async () => {
-    assert.ok(!(await judge({ ...block(), ssz: Buffer.from('garbage') })))
+    assert.ok(!(await (await proposing()).accepts({ ...block(), ssz: Buffer.from('garbage') })))
   })
 
   it('refuse to sign a decision that is not ours, whoever made it', async () => {
-    const agree = async () => ({
-      round: 1,
-      root: root('v'),
-      value: encodeBlock(block({ feeRecipient: `0x${'ba'.repeat(20)}` })),
-      proof: [],
-    })
-    const refused = stagesWith({ agree }).agree(duty, async () => block(), signal)
-    await assert.rejects(refused, (failure) => failure instanceof DutyError && failure.code === 'VALUE_REFUSED')
+    await assert.rejects((await proposing({ decided: block({ feeRecipient: STRANGER }) })).agreed, { code: 'VALUE_REFUSED' })
+  })
+
+  it('build at home for a day when a builder’s block does not come', async () => {
+    const { builders, world, publish } = await proposing({ bought: built(150) })
+    world.refusal = 'the relay has no payload'
+    await assert.rejects(publish(built(150)), { code: 'NO_PAYLOAD', message: /the relay has no payload/ })
+    assert.deepEqual([builders.isWanted(101), builders.isWanted(100 + LOCAL_EPOCHS * 32)], [false, true])
+  })
+
+  it('ignore the bids of a member whose block did not come, and go on asking builders', async () => {
+    const { builders, publish } = await proposing({ bids: [built(150), built(200)] })
+    await assert.rejects(publish(built(200)), { code: 'NO_PAYLOAD' })
+    const trusted = (at: number) => pool.members.map((producer: ProducerId) => builders.trusts(producer, at))
+    assert.deepEqual([trusted(101), builders.isWanted(101)], [[true, true, false, true], true])
+    assert.ok(trusted(100 + DISTRUST_EPOCHS * 32).every(Boolean))
   })
 
   it('take a refusal for success when the node has the block from another member', async () => {
-    const publish = (): Promise<void> => Promise.reject(new BeaconError('REFUSED', 'already known'))
-    await stagesWith({ publish, known: true }).broadcast(duty, block(), '0x' as never, signal)
-    const refused = stagesWith({ publish, known: false }).broadcast(duty, block(), '0x' as never, signal)
-    await assert.rejects(refused, (failure) => failure instanceof DutyError && failure.code === 'BROADCAST_REFUSED')
+    for (const one of [block(), built(150)]) {
+      const { world, publish } = await proposing()
+      Object.assign(world, { refusal: 'no such block', isKnown: true })
+      await publish(one)
+    }
+    const { world, publish } = await proposing()
+    world.refusal = 'no such block'
+    await assert.rejects(publish(block()), { code: 'BROADCAST_REFUSED' })
+  })
+
+  it('leave a block with blobs to the member that has them', async () => {
+    const [holder, other, forsaken] = [await proposing(), await proposing(), await proposing()]
+    const withBlobs = block({ hasBlobs: true })
+    await holder.publish({ ...withBlobs, blobs: new Uint8Array(1) })
+    other.world.isKnown = true
+    await other.publish(withBlobs)
+    await assert.rejects(forsaken.publish(withBlobs), { code: 'BROADCAST_REFUSED', message: /the member that has the blobs/ })
+    assert.deepEqual([holder.world.published, other.world.published, forsaken.world.published], [1, 0, 0])
   })
 })

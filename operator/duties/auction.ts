@@ -1,0 +1,295 @@
+import type { MemberIndex, Milliseconds, Root, Slot } from '../../client/ids.ts'
+import type { BeaconNode, Bid, ProducedBlock } from '../../ethereum/core/ports/beacon.ts'
+import { orAbort } from '../../ethereum/core/time.ts'
+import type { Network } from '../core/ports/network.ts'
+import { decodeBlockValue, encodeBlock } from '../protocol/messages/block.ts'
+import { encodeBidFrame } from '../protocol/messages/duty.ts'
+import { valueRoot } from '../protocol/qbft/session.ts'
+import type { BeaconView } from './beacon-view.ts'
+import type { Builders } from './builders.ts'
+import { dueIn } from './deadlines.ts'
+import { DutyError } from './reasons.ts'
+import type { SlotClock } from './time.ts'
+import type { DutyKey, ProposalDuty } from './types.ts'
+import { DUTY_CODES, dutyId } from './types.ts'
+
+/** Bytes of the largest builder's block that members pass on. Full attestations take 130 kB. */
+export const MOST_BID_BYTES = 192 * 1024
+/**
+ * When members stop passing on bids, and when they choose, as parts of the time until attestations
+ * are due. The time in between is for the way. So honest members choose among the same bids.
+ */
+const LAST_CALL = 1 / 3
+const CLOSE = 5 / 12
+/** A bid must pay a part of what this node's own block would. Nodes know different transactions. */
+const LEAST_PART = 2n
+
+type Ports = {
+  readonly beacon: Pick<BeaconNode, 'spec' | 'hasSeparatePayloads' | 'readBlock' | 'isBidValid'>
+  readonly builders: Builders
+  readonly network: Network
+  readonly time: SlotClock
+  readonly view: Pick<BeaconView, 'latest' | 'knows'>
+}
+
+/** A value that may be a block. */
+type Entry = {
+  readonly root: Root
+  readonly value: Uint8Array
+  reading?: Promise<ProducedBlock>
+  checking?: Promise<void>
+  block?: ProducedBlock
+  /** This node's beacon node has made or checked the block's bid. */
+  isBidValid?: boolean
+  /** The member that passed it on first. Only such blocks take part in the auction. */
+  from?: MemberIndex
+  isOwn?: boolean
+}
+type Offer = Entry & { readonly block: ProducedBlock & { readonly bid: Bid } }
+
+/**
+ * Collects the blocks of one proposal, and says which of them this member would sign. The best bid
+ * for the head wins (docs/decisions/0049-the-best-bid-wins.md).
+ */
+export class Auction {
+  readonly duty: ProposalDuty
+  readonly #ports: Ports
+  readonly #byRoot = new Map<Root, Entry>()
+  readonly #byValue = new WeakMap<Uint8Array, Entry>()
+  readonly #heard = { bid: new Set<MemberIndex>(), prepare: new Set<MemberIndex>() }
+  readonly #listeners = new Set<() => void>()
+  readonly #closing = Promise.withResolvers<void>()
+  /** Members whose answer has not been judged yet, with this node. */
+  #missing: number
+  #own: ProducedBlock | undefined
+  /** The best bid at the close. Later bids bind nobody: other members may not have them. */
+  #winner: Offer | undefined
+
+  constructor(duty: ProposalDuty, ports: Ports) {
+    this.duty = duty
+    this.#ports = ports
+    this.#missing = duty.pool.members.length
+  }
+
+  /**
+   * Passes on the block of this node if it has a bid. Resolves when all members have answered, or
+   * when the time for bids is over. Rejects with `DutyError` when the signal aborts.
+   */
+  async run(building: Promise<ProducedBlock>, signal: AbortSignal): Promise<void> {
+    const { builders, time } = this.#ports
+    if (!builders.mayBid(this.duty.slot)) return
+    const cancels = [
+      time.clock.at(this.#timeOf(LAST_CALL), () => this.#answer(undefined)),
+      time.clock.at(this.#timeOf(CLOSE), this.#closing.resolve),
+    ]
+    void building.catch(() => undefined).then((block) => this.#answer(block))
+    await orAbort(this.#closing.promise, signal, () => new DutyError('LATE')).finally(() => {
+      for (const cancel of cancels) cancel()
+    })
+    this.#winner = this.#best()
+  }
+
+  /** Takes in a block of this node's beacon node. Returns it as a value to agree on. */
+  keep(block: ProducedBlock): Uint8Array {
+    const entry = this.#entryOf(encodeBlock(block))
+    Object.assign(entry, { block, reading: Promise.resolve(block), isBidValid: true, isOwn: true })
+    this.#own = block
+    this.#changed()
+    return entry.value
+  }
+
+  /**
+   * Takes a builder's block that a member passes on, or prepares. Empty bytes say that it has none.
+   * Looks at one of each kind for each member.
+   */
+  receive(from: MemberIndex, value: Uint8Array, kind: 'bid' | 'prepare'): void {
+    if (this.#heard[kind].has(from)) return
+    this.#heard[kind].add(from)
+    const { pool, slot } = this.duty
+    const counts = value.length > 0 && value.length <= MOST_BID_BYTES && this.#ports.builders.trusts(pool.members[from - 1], slot)
+    const entry = counts ? this.#entryOf(value) : undefined
+    if (entry !== undefined) entry.from ??= from
+    const judging = entry === undefined ? Promise.resolve() : this.#check(entry)
+    if (kind === 'bid') void judging.then(() => this.#answered())
+  }
+
+  /** Whether this member refuses all blocks that pay less than the best bid at the close. */
+  get isWon(): boolean {
+    return this.#floor() !== undefined
+  }
+
+  /** Returns whether a member has not answered, though a quorum has. */
+  isSilent(member: MemberIndex): boolean {
+    return this.#heard.bid.size >= this.duty.pool.quorum && !this.#heard.bid.has(member)
+  }
+
+  /** Returns the block with the best bid so far. Undefined if this node's own block is better. */
+  best(): Uint8Array | undefined {
+    const best = this.#best()
+    return best !== undefined && this.#beatsOwn(best) ? best.value : undefined
+  }
+
+  /**
+   * Returns the block of a value if this member would sign it. `vouched`: a quorum has prepared it.
+   * Undefined also while the block is being read.
+   */
+  accepted(value: Uint8Array, vouched: boolean): ProducedBlock | undefined {
+    const entry = this.#entryOf(value)
+    void this.#check(entry)
+    const { block } = entry
+    return block !== undefined && this.fits(block) && (vouched || this.#isGood(entry, block)) ? block : undefined
+  }
+
+  /** Checks the facts that are the same for all members. */
+  fits({ slot, proposerIndex, feeRecipient, bid }: ProducedBlock): boolean {
+    const { pool } = this.duty
+    // A relay's payload names its builder. Its last transaction pays us, if a known relay says so.
+    const paysUs = bid?.relay === undefined ? feeRecipient.toLowerCase() === pool.feeRecipient : this.#ports.builders.knows(bid.relay)
+    return slot === this.duty.slot && proposerIndex === pool.validatorIndex && paysUs
+  }
+
+  /** Reads a value once, however many members send it. Rejects if it is no block. */
+  read(value: Uint8Array): Promise<ProducedBlock> {
+    const entry = this.#entryOf(value)
+    const begin = async (): Promise<ProducedBlock> => {
+      const block = await this.#ports.beacon.readBlock(decodeBlockValue(value))
+      entry.block ??= block
+      this.#changed()
+      return entry.block
+    }
+    entry.reading ??= begin()
+    return entry.reading
+  }
+
+  /** Blames the source of a builder's block that the cluster has signed, and that did not come. */
+  failed(block: ProducedBlock): void {
+    const { pool, slot } = this.duty
+    const { from = pool.self, isOwn } = this.#entryOf(encodeBlock(block))
+    const source = pool.members[from - 1]
+    if (isOwn) this.#ports.builders.pause(slot)
+    if (from !== pool.self && source !== undefined) this.#ports.builders.distrust(source, slot)
+  }
+
+  /** Calls the listener when a refused block may be acceptable. Returns a function that stops it. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  /** Checks what only this member can know. */
+  #isGood({ isBidValid }: Entry, { parentRoot, bid }: ProducedBlock): boolean {
+    const { view, time } = this.#ports
+    if (bid !== undefined && !isBidValid) return false
+    // Members that see different heads or bids would refuse each other's blocks for ever.
+    if (time.clock.now() >= this.#timeOf(1)) return parentRoot === this.#own?.parentRoot || view.knows(parentRoot)
+    // A beacon node builds on the parent of a head that came too late.
+    if (parentRoot !== this.#head() && parentRoot !== this.#own?.parentRoot) return false
+    const floor = this.#floor()
+    if (bid === undefined) return floor === undefined
+    return bid.value >= (floor ?? 0n) && bid.value * LEAST_PART >= this.#ownWorth()
+  }
+
+  #floor(): bigint | undefined {
+    const winner = this.#winner
+    return winner !== undefined && this.#isOffer(winner) && this.#beatsOwn(winner) ? winner.block.bid.value : undefined
+  }
+
+  /** A bid that came to this node after the last call counts less: the others do not know it. */
+  #beatsOwn({ block }: Offer): boolean {
+    return block.bid.value * (this.#own?.bid === undefined ? 1n : LEAST_PART) >= this.#ownWorth()
+  }
+
+  #ownWorth(): bigint {
+    return this.#own?.bid?.value ?? this.#own?.value ?? 0n
+  }
+
+  /** Returns the highest bid. Among equal bids all members choose the lowest root. */
+  #best(): Offer | undefined {
+    const offers = [...this.#byRoot.values()].filter((entry) => this.#isOffer(entry))
+    return offers.sort((a, b) => Number(b.block.bid.value - a.block.bid.value) || (a.root < b.root ? -1 : 1))[0]
+  }
+
+  #isOffer(entry: Entry): entry is Offer {
+    const { block, from, isBidValid = false } = entry
+    return from !== undefined && isBidValid && block?.bid !== undefined && this.fits(block) && block.parentRoot === this.#head()
+  }
+
+  #head(): Root | undefined {
+    return this.#ports.view.latest((this.duty.slot - 1) as Slot)[0]?.root
+  }
+
+  /** Reads a block, and has the beacon node check its bid. Never rejects. */
+  #check(entry: Entry): Promise<void> {
+    const begin = async (): Promise<void> => {
+      const block = await this.read(entry.value)
+      if (entry.isOwn || block.bid === undefined || !this.fits(block) || !(await this.#ports.beacon.isBidValid(block))) return
+      entry.isBidValid = true
+      this.#changed()
+    }
+    entry.checking ??= begin().catch(() => undefined)
+    return entry.checking
+  }
+
+  /** Tells the members of this node's bid, or that it has none in time. Does so once. */
+  #answer(block: ProducedBlock | undefined): void {
+    const { network } = this.#ports
+    const { pool, slot } = this.duty
+    if (this.#heard.bid.has(pool.self)) return
+    const bid = block?.bid === undefined ? undefined : encodeBlock(block)
+    const value = bid !== undefined && bid.length <= MOST_BID_BYTES ? bid : new Uint8Array(0)
+    const frame = encodeBidFrame({ poolId: pool.poolId, height: slot, duty: DUTY_CODES.proposal, protocol: pool.protocol }, value)
+    for (const [at, producer] of pool.members.entries()) if (at + 1 !== pool.self) network.send(producer, 'duty', frame)
+    this.receive(pool.self, value, 'bid')
+  }
+
+  #answered(): void {
+    if (--this.#missing === 0) this.#closing.resolve()
+  }
+
+  /** Returns the time at which a part of the time until attestations are due has passed. */
+  #timeOf(part: number): Milliseconds {
+    const { slot } = this.duty
+    return this.#ports.time.startOf(slot + part * dueIn(this.#ports.beacon, slot).attestation)
+  }
+
+  #entryOf(value: Uint8Array): Entry {
+    const known = this.#byValue.get(value)
+    if (known !== undefined) return known
+    const root = valueRoot(value)
+    const entry = this.#byRoot.get(root) ?? { root, value }
+    this.#byRoot.set(root, entry)
+    this.#byValue.set(value, entry)
+    return entry
+  }
+
+  #changed(): void {
+    for (const listener of [...this.#listeners]) listener()
+  }
+}
+
+/** Keeps the auctions of the proposals at which this node is at work. */
+export class Auctions {
+  readonly #ports: Ports
+  readonly #open = new Map<string, Auction>()
+
+  constructor(ports: Ports) {
+    this.#ports = ports
+  }
+
+  /** Returns the auction of a proposal. The first call opens it. */
+  of(duty: ProposalDuty): Auction {
+    const auction = this.#open.get(dutyId(duty)) ?? new Auction(duty, this.#ports)
+    this.#open.set(dutyId(duty), auction)
+    return auction
+  }
+
+  /** Takes a member's bid. Drops it if this node knows of no such proposal. */
+  receive(key: DutyKey, from: MemberIndex, value: Uint8Array): void {
+    this.#open.get(dutyId(key))?.receive(from, value, 'bid')
+  }
+
+  /** Forgets the auctions of earlier slots. */
+  prune(before: number): void {
+    for (const [id, { duty }] of this.#open) if (duty.slot < before) this.#open.delete(id)
+  }
+}

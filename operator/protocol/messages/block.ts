@@ -1,0 +1,18 @@
+import { anyBytes, bool, container, decode, encode } from './ssz.ts'
+
+/** A block as a cluster agrees on it: the name of its fork, whether it is blinded, and its SSZ. */
+export type BlockValue = { readonly fork: string; readonly blinded: boolean; readonly ssz: Uint8Array }
+
+const blockValue = container({ fork: anyBytes, blinded: bool, ssz: anyBytes })
+/** Bytes of a fork's name that are read. No known name is as long. */
+const LONGEST_NAME = 32
+
+export function encodeBlock({ fork, blinded, ssz }: BlockValue): Uint8Array {
+  return encode(blockValue, { fork: new TextEncoder().encode(fork), blinded, ssz })
+}
+
+/** Reverses `encodeBlock`. Throws `CodecError`. */
+export function decodeBlockValue(value: Uint8Array): BlockValue {
+  const block = decode(blockValue, value)
+  return { ...block, fork: new TextDecoder().decode(block.fork.subarray(0, LONGEST_NAME)) }
+}
