@@ -31,7 +31,7 @@ const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Pro
   memory: ({ slots }) => [() => benchMemory({ slots })],
   // This starts a chain, and lives through two years on it.
   page: () => [async () => (await import('./page.ts')).benchPage()],
-  proposals: () => [16, 24].map((size) => () => benchProposals({ size, slots: 200 })),
+  proposals: () => [() => benchProposals({ size: 16, slots: 64 })],
   // This takes 8 minutes for each epoch, and 2 minutes to start.
   seats: ({ epochs }) => [async () => (await import('./seats.ts')).benchSeats({ epochs })],
   state: () => [() => benchState()],

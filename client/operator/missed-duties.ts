@@ -42,7 +42,7 @@ export const REASONS = {
   },
   NO_PAYLOAD: {
     short: 'builder kept its payload',
-    long: 'The cluster signed a builder’s block, and the relay did not publish it. For a day the cluster builds its own blocks.',
+    long: 'The cluster signed a builder’s block, and it did not come. The member that bought it asks no builder for a day. The others ignore its bids for 18 days.',
   },
   NOT_INCLUDED: {
     short: 'published but not on chain',

@@ -3,6 +3,7 @@ import { DOMAIN_BEACON_BUILDER, MIN_DEPOSIT_AMOUNT, PAYLOAD_BUILDER_VERSION } fr
 import { WEI_PER_GWEI } from '../../../client/amounts.ts'
 import { bytesToHex, hexToBytes } from '../../core/parse.ts'
 import type { BuilderBid, ChainSpec, ProducedBlock } from '../../core/ports/beacon.ts'
+import { timeOfSlot } from '../../core/slots.ts'
 import type { BeaconSession } from '../api/session.ts'
 import { signingRoot } from '../signing-roots.ts'
 import type { BlockReader } from './cache.ts'
@@ -20,7 +21,7 @@ export async function isBidValid({ session, blocks, spec }: Node, { slot, parent
   const named = 'executionPayload' in parent ? parent.executionPayload : parent.signedExecutionPayloadBid.message
   const hashes = [named.blockHash, ...('parentBlockHash' in named ? [named.parentBlockHash] : [])]
   if (!hashes.some((hash) => bytesToHex(hash) === bid.parentHash)) return false
-  if (bid.relay !== undefined) return bid.timestamp === Math.floor((spec.genesisTimeMs + slot * spec.slotDurationMs) / 1000)
+  if (bid.relay !== undefined) return bid.timestamp === Math.floor(timeOfSlot(spec, slot) / 1000)
   return isCovered(session, bid, session.config.getDomain(slot, DOMAIN_BEACON_BUILDER))
 }
 

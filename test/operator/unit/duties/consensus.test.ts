@@ -114,7 +114,7 @@ describe('consensus of duties', () => {
     assert.equal(asked, 3)
   })
 
-  it('has blocks of the next leaders ready when the first is away, each built once', async () => {
+  it('waits for no leader that has missed the auction, and asks only leaders for their blocks', async () => {
     const { clock, agree, deliver, duty } = setUp(proposalDuty)
     const lead = leaderOf({ poolId: duty(1).pool.poolId, height: duty(1).slot, duty: INSTANCE_CODES.proposal }, 4)
     const away = lead(1)
@@ -124,20 +124,17 @@ describe('consensus of duties', () => {
       return value(`block of ${self}`)
     }
     const others = [1, 2, 3, 4].filter((self) => self !== away)
-    const decisions = others.map((self) => agree(self, { always: false, input: blockOf(self) }))
+    const decisions = others.map((self) => agree(self, { always: false, input: blockOf(self), isSilent: (one) => one === away }))
     const passes = ({ to }: Frame): boolean => to !== away
-    await deliver(passes)
-    assert.deepEqual(built.sort(), [lead(2), lead(3)].sort())
-    // Less than an attestation's first round here, which lasts a second.
-    await clock.advanceTo(clock.now() + 700)
+    await clock.advanceTo(clock.now() + 1)
     await deliver(passes)
     for (const decision of await Promise.all(decisions)) {
       assert.deepEqual([new TextDecoder().decode(decision.value), decision.round], [`block of ${lead(2)}`, 2])
     }
-    assert.equal(built.length, 2)
+    assert.deepEqual(built, [lead(2)])
   })
 
-  it('waits for no leader that was not heard for long, and has blocks of those after it ready', async () => {
+  it('waits for no leader that was not heard for long', async () => {
     const { clock, agree, deliver, duty } = setUp(proposalDuty)
     const lead = leaderOf({ poolId: duty(1).pool.poolId, height: duty(1).slot, duty: INSTANCE_CODES.proposal }, 4)
     const away = lead(1)
@@ -148,7 +145,7 @@ describe('consensus of duties', () => {
       others.map((self) => agree(self, { duty: { ...duty(self), slot: at }, always: false, input: async () => value(`block of ${self}`) }))
     const first = proposeIn(duty(1).slot)
     await deliver(passes)
-    await clock.advanceTo(clock.now() + 700)
+    await clock.advanceTo(clock.now() + 1_000)
     await deliver(passes)
     await Promise.all(first)
     await clock.advanceTo(clock.now() + AWAY_MS)
