@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import type { Address, BlsSignature, EcdsaSignature, Hex, MemberIndex, PartialSignature, PublicKey, Root } from '../../../client/ids.ts'
 import type { ThresholdScheme } from '../../../operator/duties/types.ts'
 import type { EcdsaVerifier } from '../../../operator/protocol/messages/ecdsa.ts'
-import { addressOf, signEcdsa, verifyEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
+import { addressOf, signEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
 
 export function sha(...parts: readonly (string | number)[]): Hex {
   return `0x${hash('sha256', parts.join('|'))}`
@@ -94,27 +94,15 @@ export function hashCrypto(): SimCrypto {
 /** BLS12-381 and secp256k1 as shipped, with keys from a trusted dealer (the DKG has its own tests). */
 export async function realCrypto(): Promise<SimCrypto> {
   const { default: blst } = await import('@chainsafe/blst')
-  const { combinePartials } = await import('../../../operator/protocol/bls/threshold.ts')
-  const { verifySignature } = await import('../../../operator/protocol/bls/signatures.ts')
+  const { scheme, verdicts, verifyEcdsa } = await import('./verifiers.ts')
   const { GROUP_ORDER } = await import('../../../operator/protocol/bls/backend.ts')
-  const reallyVerifyEcdsa = verifyEcdsa
   const scalar = (...parts: readonly (string | number)[]): bigint => BigInt(sha(...parts)) % GROUP_ORDER
   const secretKey = (value: bigint) => blst.SecretKey.fromBytes(Buffer.from(value.toString(16).padStart(64, '0'), 'hex'))
   const hex = (bytes: Uint8Array): Hex => `0x${Buffer.from(bytes).toString('hex')}`
   const bytes = (text: Hex): Buffer => Buffer.from(text.slice(2), 'hex')
-  // All members verify the same few signatures; once is enough here, and none for what a share has just signed.
-  const verified = new Map<string, boolean>()
-  const once = (id: string, verify: () => boolean): boolean => {
-    const isValid = verified.get(id) ?? verify()
-    verified.set(id, isValid)
-    return isValid
-  }
   return {
-    scheme: {
-      combine: combinePartials,
-      verify: (publicKey, root, signature) => once(`${publicKey}${root}${signature}`, () => verifySignature(publicKey, root, signature)),
-    },
-    verifyEcdsa: (claim) => once(`${claim.address}${claim.digest}${claim.signature}`, () => reallyVerifyEcdsa(claim)),
+    scheme,
+    verifyEcdsa,
     poolKeys({ name, size, threshold }) {
       const coefficients = Array.from({ length: threshold }, (_, k) => scalar('coefficient', name, k))
       const at = (x: bigint): bigint => coefficients.reduceRight((sum, coefficient) => (sum * x + coefficient) % GROUP_ORDER, 0n)
@@ -128,7 +116,8 @@ export async function realCrypto(): Promise<SimCrypto> {
           const share = shares[member - 1]
           if (share === undefined) throw new Error(`no member ${member}`)
           const signature = hex(share.sign(bytes(root)).toBytes(false)) as PartialSignature
-          verified.set(`${publicShares[member - 1]}${root}${signature}`, true)
+          // What a share has just signed needs no verification.
+          verdicts.set(`${publicShares[member - 1]}${root}${signature}`, true)
           return signature
         },
       }

@@ -1,32 +1,24 @@
-import type { BlsSignature, ProducerId, PublicKey } from '../../../../client/ids.ts'
+import type { ProducerId } from '../../../../client/ids.ts'
 import type { CeremonyStage } from '../../../../client/operator/ceremony-stages.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../../ethereum/core/ports/log.ts'
 import type { CeremonyPorts, CeremonyProgress } from '../../../../operator/ceremonies/types.ts'
 import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
 import { startKeygen } from '../../../../operator/keygen/service.ts'
-import { aggregateSignatures, verifyEach, verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
-import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
-import { signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { createCeremonySecrets } from '../../../../operator/signer/ceremonies/ceremony-secrets.ts'
 import { GENESIS_MS, SLOT_MS, SLOTS_PER_EPOCH } from '../../unit/keygen/support/chain.ts'
 import { depositRoot } from '../../unit/keygen/support/deposits.ts'
 import { jobQueue } from '../../unit/keygen/support/queue.ts'
 import { ProcessClock } from '../scheduler.ts'
 import { gatedKey, newDisk } from '../signer.ts'
+import { scheme, verifyEcdsa } from '../verifiers.ts'
 import { newCeremonyDisk, seededDraw, sharesOn, statesOn } from './disk.ts'
 import type { Keys } from './keys.ts'
 import type { SimWorld } from './world.ts'
 
 /** What a malicious member does with its ports, and what it knows besides. */
 export type Lie = (ports: CeremonyPorts, member: SimMember) => Partial<CeremonyPorts>
-
-const scheme: CeremonyPorts['scheme'] = {
-  combine: combinePartials,
-  verify: (key, root, signature) => verifySignature(key as PublicKey, root, signature),
-  verifyEach,
-  aggregate: (signatures: readonly BlsSignature[]) => aggregateSignatures(signatures),
-}
 
 /** A member of a simulated ceremony: the shipped service on simulated ports, and its secrets on a disk in memory. */
 export class SimMember {

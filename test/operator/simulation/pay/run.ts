@@ -3,13 +3,14 @@ import type { ProducerId, Root, ValidatorIndex } from '../../../../client/ids.ts
 import type { Network } from '../../../../operator/core/ports/network.ts'
 import type { OperatorKey } from '../../../../operator/core/ports/signer.ts'
 import { startPay } from '../../../../operator/pay/service.ts'
-import { addressOf, signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { addressOf, signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { decodePayMessage, encodePayMessage, FULL } from '../../../../operator/protocol/messages/pay.ts'
 import type { Call, ChainFollower, ChainView, Contracts, TransactionOutcome } from '../../../../upkeep/core/ports/chain.ts'
 import { recordingLog } from '../../../support/adapters/log.ts'
 import { SimNetwork } from '../network.ts'
 import { Random } from '../random.ts'
 import { ProcessClock, Scheduler } from '../scheduler.ts'
+import { verifyEcdsa } from '../verifiers.ts'
 import { INCLUDED, modelPayroll, type Payroll, type Sheet } from './payroll.ts'
 
 /** How long the network may be bad, and how long members then have. Epochs. */

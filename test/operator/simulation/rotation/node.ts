@@ -5,9 +5,6 @@ import type { Log, LogData } from '../../../../ethereum/core/ports/log.ts'
 import { enforceShareTerms } from '../../../../operator/app/node/share-terms.ts'
 import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
 import type { ShareKeeper, ShareSigner } from '../../../../operator/core/ports/signer.ts'
-import { aggregateSignatures, verifyEach, verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
-import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
-import { verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { startRotations } from '../../../../operator/rotation/service.ts'
 import type { RotationPorts } from '../../../../operator/rotation/types.ts'
 import { createRotationSecrets } from '../../../../operator/signer/ceremonies/rotation-secrets.ts'
@@ -24,6 +21,7 @@ import { sha } from '../crypto.ts'
 import type { SimNetwork } from '../network.ts'
 import type { Random } from '../random.ts'
 import { ProcessClock, type Scheduler } from '../scheduler.ts'
+import { scheme, verifyEcdsa } from '../verifiers.ts'
 import { type RotationChain, SLOT_MS, SLOTS_PER_EPOCH, START } from './chain.ts'
 import { secretKey } from './crypto.ts'
 import { type Disk, newDisk, sealedStates, shareStore } from './disk.ts'
@@ -131,12 +129,7 @@ export class Node {
       },
       signingKey: createSigningKey(signingSecretOf(this.#seed, this.id)),
       verifyEcdsa,
-      scheme: {
-        combine: combinePartials,
-        verify: (key, root, signature) => verifySignature(key as Parameters<typeof verifySignature>[0], root, signature),
-        verifyEach,
-        aggregate: aggregateSignatures,
-      },
+      scheme,
       observer: { onProgress: () => {}, onRollCall: () => {}, onSigned: () => {}, onEnded: () => {} },
       disputes: { raise: async (dispute) => void this.disputes.push(dispute) },
       restoredIn: undefined,

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { thresholdOf } from '../../../../../client/cluster.ts'
 import type { EcdsaSignature, MemberIndex } from '../../../../../client/ids.ts'
 import { QbftEngine } from '../../../../../operator/protocol/qbft/engine.ts'
@@ -20,7 +20,7 @@ export const text = (value: Uint8Array | undefined): string | undefined => value
 
 function keyedHash(sender: number, statement: Statement): EcdsaSignature {
   const { type, round, value, preparedRound, preparedValue } = statement
-  const digest = createHash('sha256').update(`${sender}/${type}/${round}/${value}/${preparedRound}/${preparedValue}`).digest('hex')
+  const digest = hash('sha256', `${sender}/${type}/${round}/${value}/${preparedRound}/${preparedValue}`)
   return `0x${digest}${digest}1b` as EcdsaSignature
 }
 
