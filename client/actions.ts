@@ -108,7 +108,7 @@ export const redeem = (network: Network): Call => call(network, ['windDown', 're
 export const addBond = (network: Network, producerId: number, amount: bigint): Call =>
   call(network, ['producers', 'addBond', [producerId], amount])
 
-/** Leaves for ever. Rotations give the producer's seats to others. */
+/** Leaves for ever. The producer gets no new seats, and serves its terms to their ends. */
 export const leaveNetwork = (network: Network, producerId: number): Call => call(network, ['producers', 'leaveNetwork', [producerId]])
 
 /** Gives the bond of a producer that has left to its owner, as bETH. */

@@ -8,9 +8,26 @@ export type EpochAnchor = { readonly epoch: number; readonly time: number; reado
 export const dateOfEpoch = (anchor: EpochAnchor, epoch: number | bigint): number =>
   anchor.time + (Number(epoch) - anchor.epoch) * anchor.secondsPerEpoch
 
-/** Returns the anchor at a block's time, for contracts that compute the epoch from the time. */
-export function anchorAt(chain: { readonly genesisTime: number; readonly secondsPerEpoch: number }, timestamp: number): EpochAnchor {
-  const { genesisTime, secondsPerEpoch } = chain
-  const epoch = Math.floor((timestamp - genesisTime) / secondsPerEpoch)
-  return { epoch, time: genesisTime + epoch * secondsPerEpoch, secondsPerEpoch }
+/** A block's time in seconds since 1970, and the slot that the contract `Clock` tells in it. */
+export type Tick = { readonly time: number; readonly slot: number }
+
+/** The beacon chain as it began. Times are in seconds. */
+export type Genesis = { readonly genesisTime: number; readonly secondsPerEpoch: number; readonly slotsPerEpoch: number }
+
+/**
+ * Returns the anchor at a block. Once slots are shorter than at genesis, two blocks tell their
+ * length.
+ * @param parent Reads the block before. It is called only then
+ */
+export async function anchorAt(genesis: Genesis, { time, slot }: Tick, parent: () => Promise<Tick>): Promise<EpochAnchor> {
+  const { genesisTime, secondsPerEpoch, slotsPerEpoch } = genesis
+  const [epoch, firstLength] = [Math.floor(slot / slotsPerEpoch), secondsPerEpoch / slotsPerEpoch]
+  if (slot === Math.floor((time - genesisTime) / firstLength)) {
+    return { epoch, time: genesisTime + epoch * secondsPerEpoch, secondsPerEpoch }
+  }
+  const before = await parent()
+  const measured = (time - before.time) / (slot - before.slot)
+  // The clock jumps in the block in which it adopts SLOTNUM. That block tells no length.
+  const length = measured >= 1 && measured <= firstLength ? measured : firstLength
+  return { epoch, time: time - (slot % slotsPerEpoch) * length, secondsPerEpoch: length * slotsPerEpoch }
 }

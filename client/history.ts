@@ -1,5 +1,6 @@
 import { dataSlice, id, type Log, zeroPadValue } from 'ethers'
 import { countOf, type Moment, type Network, timeOfBlock } from './network.ts'
+import { exitFeeOf } from './queries.ts'
 import { logsOf } from './rpc/logs.ts'
 
 /** The price at a completed count: a share was worth `pooled / shares` wei. */
@@ -10,7 +11,7 @@ const PAGE = 1_000n
 /** A count every hour, for a hundred years. */
 const MOST_COUNTS = 876_000
 
-/** Returns the price at each completed count, the oldest first. */
+/** Returns the price at each completed count that was not in doubt, the oldest first. */
 export async function prices({ ask, askWords }: Pick<Moment, 'ask' | 'askWords'>): Promise<readonly PricePoint[]> {
   const length = countOf(await ask<bigint>('counts', 'historyLength'), MOST_COUNTS)
   const firsts: bigint[] = []
@@ -66,7 +67,13 @@ export const isYearly = ({ secondsPerEpoch }: Pick<Network, 'secondsPerEpoch'>, 
  * Stake that an account got, or gave away if negative, as bETH or as wbETH: both in shares, and in
  * wei at the price of that moment. A transfer of wbETH tells no price, so it has no `amount`.
  */
-export type Movement = { readonly time: number; readonly shares: bigint; readonly amount?: bigint | undefined }
+export type Movement = {
+  readonly time: number
+  readonly shares: bigint
+  readonly amount?: bigint | undefined
+  /** Wei of `amount` that a request pays. Negative if a request is taken back after the end. */
+  readonly exitFee?: bigint | undefined
+}
 
 const TRANSFER = id('Transfer(address,address,uint256)')
 const SHARES = id('SharesTransferred(address,address,uint256)')
@@ -91,24 +98,27 @@ export async function movements(network: Network, { block }: Moment, account: st
     times.set(number, time)
     return time
   }
+  const queue = zeroPadValue(addresses.withdrawalQueue, 32)
   // The event after a transfer has the other unit: the shares of bETH, or the wei of new wbETH.
   const read = (logs: readonly Log[], sign: bigint) =>
     logs.flatMap((log, place) => {
       if (log.topics[0] !== TRANSFER) return []
       const next = logs[place + 1]
       const other = next === undefined || next.topics[0] === TRANSFER ? undefined : sign * wordOf(next)
-      if (log.address === addresses.wrappedBondEther) return [{ log, shares: sign * wordOf(log), amount: other }]
-      return [{ log, shares: other ?? 0n, amount: sign * wordOf(log) }]
+      if (log.address === addresses.wrappedBondEther) return [{ log, shares: sign * wordOf(log), amount: other, exitFee: undefined }]
+      const exitFee = log.topics.includes(queue) ? -sign * exitFeeOf(network, wordOf(log)) : undefined
+      return [{ log, shares: other ?? 0n, amount: sign * wordOf(log), exitFee }]
     })
   const all = [...read(sent, -1n), ...read(received, 1n)].sort((a, b) => a.log.blockNumber - b.log.blockNumber || a.log.index - b.log.index)
   // Wrapping and unwrapping move the same shares out and in. The stake stays as it is.
   const kept: typeof all = []
   for (const each of all) {
     const last = kept.at(-1)
-    if (last?.log.transactionHash === each.log.transactionHash && last.shares === -each.shares) kept.pop()
+    const isUndone = last?.log.transactionHash === each.log.transactionHash && last.shares === -each.shares
+    if (isUndone && last.exitFee === undefined && each.exitFee === undefined) kept.pop()
     else kept.push(each)
   }
-  return Promise.all(kept.map(async ({ log, amount, shares }) => ({ time: await timeOf(log.blockNumber), amount, shares })))
+  return Promise.all(kept.map(async ({ log, ...moved }) => ({ time: await timeOf(log.blockNumber), ...moved })))
 }
 
 /**
@@ -127,6 +137,8 @@ export type Gain = {
   readonly time: number
   /** Wei. Negative is a loss. */
   readonly gain: bigint
+  /** Wei that requests have paid in this time. It is not taken off `gain`. */
+  readonly exitFee: bigint
   /** Wei, at `time`. */
   readonly balance: bigint
 }
@@ -142,16 +154,17 @@ export function gains(points: readonly PricePoint[], moved: readonly Movement[],
   // A share begins at one wei.
   let before: PricePoint = { time: moved[0]?.time ?? 0, pooled: 1n, shares: 1n }
   for (const point of [...points.filter(({ time }) => time < now.time), now]) {
-    let paidIn = 0n
+    let [paidIn, exitFee] = [0n, 0n]
     for (let next = moved[place]; next !== undefined && next.time <= point.time; next = moved[++place]) {
       shares += next.shares
+      exitFee += next.exitFee ?? 0n
       paidIn += next.amount ?? valueBetween(next, before, point)
     }
     const value = (shares * point.pooled) / point.shares
     const gain = value - balance - paidIn
     balance = value
     before = point
-    if (shares > 0n || paidIn !== 0n) found.push({ time: point.time, gain, balance })
+    if (shares > 0n || paidIn !== 0n || exitFee !== 0n) found.push({ time: point.time, gain, exitFee, balance })
   }
   return found
 }

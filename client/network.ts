@@ -1,36 +1,42 @@
 import { type AbstractProvider, type Block, isError, type Result } from 'ethers'
 import { type Ask, type AskWords, askAt, askWordsAt, type ContractName } from './contracts.ts'
 import { DIRECTORIES } from './directories.ts'
+import type { Genesis } from './epochs.ts'
 import { ClientError } from './errors.ts'
 import { isRevert } from './rpc/revert.ts'
 
 type Facts = Readonly<Record<string, bigint>>
 
 /** A deployment: everything that never changes. */
-export type Network = {
+export type Network = Genesis & {
   readonly provider: AbstractProvider
   readonly chainId: bigint
   readonly addresses: Readonly<Record<ContractName, string>>
   /** From this block on there are events. */
   readonly deploymentBlock: number
-  /** Seconds. */
-  readonly genesisTime: number
-  readonly secondsPerEpoch: number
   /** Wei. */
   readonly minDeposit: bigint
   readonly minRequest: bigint
   /** What each producer bonds. */
   readonly bond: bigint
-  /** Seconds. */
+  /** Seconds. They stay the same when slots get shorter. */
+  readonly requestAge: number
+  readonly bondWait: number
   readonly countInterval: number
   readonly staleAfter: number
+  /** Epochs for which a cluster holds a pool. */
+  readonly term: number
   /**
-   * What Ethereum takes at least to give back ETH of a validator: 256 epochs, the time before which
+   * Epochs that Ethereum takes at least to give back ETH of a validator: 256, the time before which
    * no validator may exit.
    */
   readonly exitDelay: number
   /** Basis points of the gains. */
   readonly fee: number
+  /** Basis points of a withdrawal. */
+  readonly exitFee: number
+  /** Deposits may make the pot this many times the bonds of producers that have not left. */
+  readonly maxLeverage: number
 }
 
 /** Answers of one block: they belong together. */
@@ -64,13 +70,19 @@ export async function openNetwork(provider: AbstractProvider, address?: string):
     deploymentBlock: Number(deploymentBlock),
     genesisTime: Number(chain.genesisTime),
     secondsPerEpoch,
+    slotsPerEpoch: Number(chain.slotsPerEpoch),
     minDeposit: parameters.minDeposit ?? 0n,
     minRequest: parameters.minRequest ?? 0n,
     bond: parameters.bond ?? 0n,
+    requestAge: Number(parameters.requestAge) * secondsPerEpoch,
+    bondWait: Number(parameters.bondWait) * secondsPerEpoch,
     countInterval: Number(parameters.countInterval) * secondsPerEpoch,
     staleAfter: Number(parameters.staleAfter) * secondsPerEpoch,
-    exitDelay: Number(chain.shardCommitteePeriod) * secondsPerEpoch,
+    term: Number(parameters.term),
+    exitDelay: Number(chain.shardCommitteePeriod),
     fee: Number(parameters.fee),
+    exitFee: Number(parameters.exitFee),
+    maxLeverage: Number(parameters.maxLeverage),
   }
 }
 

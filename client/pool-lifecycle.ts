@@ -1,26 +1,36 @@
 import type { Result } from 'ethers'
+import { WEI_PER_GWEI } from './amounts.ts'
 import { dateOfEpoch } from './epochs.ts'
-import { countOf, type Moment } from './network.ts'
+import { countOf, type Moment, type Network } from './network.ts'
 import { type Overview, valueOfShares } from './queries.ts'
+import { CLUSTER_STAGES, type ClusterStage, POOL_STAGES, type PoolStage, stageOf } from './stages.ts'
 
-/** The life of a pool, from its request to its end. */
-export const STAGES = ['draw', 'key', 'spare', 'filled', 'active', 'ending', 'closed'] as const
-export type PoolStage = (typeof STAGES)[number]
-
-export type Pool = {
+/** Where a pool's ETH is. */
+export type PoolState = {
   readonly id: number
   readonly stage: PoolStage
-  /** Wei that was sent to the validator. */
+  /** Wei that was set aside for the pool, and then deposited. */
   readonly sent: bigint
+}
+
+/** Times are in seconds since 1970. */
+export type Pool = PoolState & {
   /** Index of the validator. Undefined until it is proven. */
   readonly validator: number | undefined
-  /** Producers that hold the key, or will. */
+  readonly clusterStage: ClusterStage
+  /** Producers that hold the key, or held it last. Empty before there is a key. */
   readonly members: readonly number[]
-  /** The next cluster. Empty unless the key goes to other producers. */
+  /** The drawn cluster, while it makes the key or gets it. */
   readonly next: readonly number[]
+  /**
+   * From then on the next cluster can be drawn. Undefined without a key, and for a pool that its
+   * members serve to its end.
+   */
+  readonly termEnd: number | undefined
   readonly isSlashed: boolean
 }
 
+/** Times are in seconds since 1970. */
 export type Producer = {
   readonly id: number
   /** Gets the bond back. */
@@ -28,87 +38,113 @@ export type Producer = {
   /** Signs messages between members. */
   readonly operator: string
   readonly standing: 'active' | 'leaving' | 'gone'
-  /** Clusters that it is a member of, or will be. */
-  readonly seats: number
+  /** The pools that it serves, or is drawn for. */
+  readonly seats: readonly Pool[]
   /** Wei that the bond is worth. */
   readonly bond: bigint
+  /** Wei: its own charges, less what it has added since. */
+  readonly charged: bigint
   /** Where other members reach it. */
   readonly peerAddress: string
-  /** Seconds since 1970: until then the bond answers for former seats. */
-  readonly answersUntil: number
+  /** Undefined if it has never checked in. */
+  readonly checkedIn: number | undefined
+  /** Draws that are requested in this time can take it. */
+  readonly eligible: { readonly from: number; readonly until: number }
+  /** Undefined until it has left. A price in doubt holds the bond for longer. */
+  readonly bondFreeAt: number | undefined
 }
 
 /** What the views return of a pool, as far as it is read here. */
 type PoolView = {
   readonly poolId: bigint
-  readonly pool: Readonly<Record<'validator' | 'sent' | 'created' | 'filled' | 'arrived' | 'closed', bigint>> &
-    Readonly<Record<'isProven' | 'isEnding' | 'isSlashed', boolean>>
-  readonly cluster: { readonly members: readonly bigint[]; readonly next: readonly bigint[]; readonly isClosed: boolean }
-  readonly ceremony: { readonly round: bigint }
+  readonly pool: Readonly<Record<'validator' | 'sent' | 'deposited' | 'penaltyEpoch' | 'stage', bigint>>
+  readonly cluster: Readonly<Record<'members' | 'next', readonly bigint[]> & Record<'stage' | 'termStart', bigint>>
 }
 
-const GWEI = 10n ** 9n
 /** One pool costs the client some 100,000 gas, and clients execute 50 million for a question. */
 const IDS_A_CALL = 100
+/** A pool's state alone is one word of storage. */
+const STATES_A_CALL = 2_000
 /** There are not that many validators. */
 const MOST_IDS = 1_000_000
-/** `leaving` of a producer that has not left. */
-const STAYS = 2n ** 32n - 1n
+
+/** Returns the ids from 1 to `last`, in pages. */
+function pagesOf(last: bigint, size: number): readonly (readonly number[])[] {
+  const ids = Array.from({ length: countOf(last, MOST_IDS) }, (_, place) => place + 1)
+  return Array.from({ length: Math.ceil(ids.length / size) }, (_, page) => ids.slice(page * size, (page + 1) * size))
+}
 
 async function readAll({ ask }: Moment, method: 'pools' | 'producers', last: bigint): Promise<readonly Result[]> {
-  const ids = Array.from({ length: countOf(last, MOST_IDS) }, (_, place) => place + 1)
-  const pages = Array.from({ length: Math.ceil(ids.length / IDS_A_CALL) }, (_, page) =>
-    ids.slice(page * IDS_A_CALL, (page + 1) * IDS_A_CALL),
-  )
-  return (await Promise.all(pages.map((page) => ask<Result>('views', method, page)))).flatMap((page) => page.toArray() as Result[])
+  const pages = await Promise.all(pagesOf(last, IDS_A_CALL).map((page) => ask<Result>('views', method, page)))
+  return pages.flatMap((page) => page.toArray() as Result[])
 }
 
-function stageOf({ pool, cluster, ceremony }: PoolView): PoolStage {
-  if (pool.closed > 0n || (pool.created === 0n && cluster.isClosed)) return 'closed'
-  if (pool.created === 0n) return ceremony.round > 0n ? 'key' : 'draw'
-  if (pool.isEnding) return 'ending'
-  if (pool.filled === 0n) return 'spare'
-  return pool.arrived > 0n ? 'active' : 'filled'
+/** Returns where the ETH of each pool is. That is much less to read than `life`. */
+export async function poolStates({ ask, askWords }: Moment): Promise<readonly PoolState[]> {
+  const pages = pagesOf(await ask<bigint>('pools', 'lastPoolId'), STATES_A_CALL)
+  const words = await Promise.all(pages.map((page) => askWords('pools', 'pools', page[0], page.length)))
+  // The bits are those of `PackedPool` in contracts/types/Pool.sol.
+  return words.flat().map((word, place) => ({
+    id: place + 1,
+    stage: stageOf(POOL_STAGES, BigInt.asUintN(8, word >> 240n)),
+    sent: BigInt.asUintN(48, word >> 32n) * WEI_PER_GWEI,
+  }))
 }
 
-function poolOf(view: PoolView): Pool {
-  const { poolId, pool, cluster } = view
-  const stage = stageOf(view)
-  const hasKey = cluster.members.length > 0
+/** Returns the wei that were sent to the pools in a stage. */
+export const sentTo = (pools: readonly PoolState[], stage: PoolStage): bigint =>
+  pools.reduce((sum, pool) => sum + (pool.stage === stage ? pool.sent : 0n), 0n)
+
+function poolOf({ term }: Network, { anchor }: Overview, { poolId, pool, cluster }: PoolView): Pool {
+  const [stage, clusterStage] = [stageOf(POOL_STAGES, pool.stage), stageOf(CLUSTER_STAGES, cluster.stage)]
+  const hasTerm = cluster.members.length > 0 && clusterStage !== 'retired'
   return {
     id: Number(poolId),
     stage,
-    sent: pool.sent * GWEI,
-    validator: pool.isProven ? Number(pool.validator) : undefined,
-    members: (hasKey ? cluster.members : cluster.next).map(Number),
-    next: hasKey ? cluster.next.map(Number) : [],
-    isSlashed: pool.isSlashed,
+    sent: pool.sent * WEI_PER_GWEI,
+    validator: pool.deposited !== 0n && stage !== 'deposited' ? Number(pool.validator) : undefined,
+    clusterStage,
+    members: [...cluster.members].map(Number),
+    next: clusterStage === 'ceremony' ? [...cluster.next].map(Number) : [],
+    termEnd: hasTerm ? dateOfEpoch(anchor, Number(cluster.termStart) + term) : undefined,
+    isSlashed: pool.penaltyEpoch !== 0n,
   }
+}
+
+/** Returns the pools of each producer that still need it. */
+function seatsOf(pools: readonly Pool[]): ReadonlyMap<number, readonly Pool[]> {
+  const seats = new Map<number, Pool[]>()
+  for (const pool of pools.filter(({ stage }) => stage !== 'closed' && stage !== 'lapsed')) {
+    for (const id of new Set([...pool.members, ...pool.next])) seats.set(id, [...(seats.get(id) ?? []), pool])
+  }
+  return seats
 }
 
 /** Returns all pools and producers, in the order of their ids. */
 export async function life(
+  network: Network,
   moment: Moment,
   seen: Overview,
 ): Promise<{ readonly pools: readonly Pool[]; readonly producers: readonly Producer[] }> {
   const [lastProducer, lastPool] = await moment.ask<[bigint, bigint]>('views', 'lastIds')
-  const [pools, producers] = await Promise.all([readAll(moment, 'pools', lastPool), readAll(moment, 'producers', lastProducer)])
-  return {
-    pools: pools.map((view) => poolOf(view as unknown as PoolView)),
-    producers: producers.map((record, place) => {
-      const { owner, operator, leaving, seats, tailEnd, isGone, shares, peerAddress } = record.toObject()
-      const standing = isGone ? 'gone' : leaving === STAYS ? 'active' : 'leaving'
-      const answersUntil = dateOfEpoch(seen.anchor, tailEnd)
-      return {
-        id: place + 1,
-        owner,
-        operator,
-        standing,
-        seats: Number(seats),
-        bond: valueOfShares(seen, shares),
-        peerAddress,
-        answersUntil,
-      }
-    }),
-  }
+  const [views, records] = await Promise.all([readAll(moment, 'pools', lastPool), readAll(moment, 'producers', lastProducer)])
+  const pools = views.map((view) => poolOf(network, seen, view as unknown as PoolView))
+  const seats = seatsOf(pools)
+  const producers = records.map((record, place): Producer => {
+    const { owner, operator, checkedIn, eligibleFrom, eligibleUntil, bondFreeAt, isGone, shares, charged, peerAddress } = record.toObject()
+    return {
+      id: place + 1,
+      owner,
+      operator,
+      standing: isGone ? 'gone' : bondFreeAt === 0n ? 'active' : 'leaving',
+      seats: seats.get(place + 1) ?? [],
+      bond: valueOfShares(seen, shares),
+      charged,
+      peerAddress,
+      checkedIn: checkedIn === 0n ? undefined : Number(checkedIn),
+      eligible: { from: Number(eligibleFrom), until: Number(eligibleUntil) },
+      bondFreeAt: bondFreeAt === 0n ? undefined : Number(bondFreeAt),
+    }
+  })
+  return { pools, producers }
 }

@@ -1,8 +1,8 @@
-import type { Log, Result } from 'ethers'
+import type { Result } from 'ethers'
 import type { Call } from './actions.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
-import { dateOfEpoch } from './epochs.ts'
 import { type Moment, type Network, timeOfBlock } from './network.ts'
+import type { Producer } from './pool-lifecycle.ts'
 import { type Overview, valueOfShares } from './queries.ts'
 import { logsOf } from './rpc/logs.ts'
 
@@ -16,13 +16,11 @@ export async function payOf({ ask }: Moment, seen: Overview, producerId: number)
 
 /** Why bonds are charged, in the order of `IProducers.Fault`. */
 const FAULTS = [
-  'dealt badly in a key generation',
-  'complained falsely in a key generation',
-  'was absent from a ceremony',
-  'its cluster let a stranger deposit first',
+  'dealt badly in a ceremony',
+  'complained falsely in a ceremony',
   'a validator of its cluster was slashed',
   'a validator of its cluster exited unasked',
-  'its cluster did not serve its pool',
+  'the balance of its pool fell during a term',
 ] as const
 
 export type Charge = {
@@ -53,11 +51,11 @@ export async function charges(network: Network, at: Moment, seen: Overview, prod
   return (await Promise.all(found)).reverse()
 }
 
-/** What a pay sheet says of one producer. */
-export type PaySheet = {
+/** What a producer got for a term. */
+export type PaidTerm = {
   readonly poolId: number
-  /** The period ends here, in seconds since 1970. */
-  readonly until: number
+  /** When it was paid, in seconds since 1970. */
+  readonly time: number
   /** The part of the duties in which the producer took part: 0.98 is 98 %. */
   readonly attendance: number
   /** Wei that it has earned with them, at the price of today. */
@@ -65,38 +63,44 @@ export type PaySheet = {
 }
 
 const FULL = 10_000
+/** Each term costs a question for the time of its block. */
+const MOST_TERMS = 12
 
 /**
- * Returns the pay sheets of pools that name a producer, the oldest first. A sheet has the members'
- * attendance in the order of their places, and belongs to the cluster of its moment.
+ * Returns the last terms for which a producer was paid, the latest first. A payment has the
+ * members' attendance in the order of their places, and belongs to the cluster of its moment.
  */
-export async function paySheets(
-  network: Network,
-  at: Moment,
-  seen: Overview,
-  { producerId, pools }: { readonly producerId: number; readonly pools: readonly number[] },
-): Promise<readonly PaySheet[]> {
-  if (pools.length === 0) return []
-  const [sheets, clusters] = await Promise.all([
-    eventsOf(network, at, ['payroll', 'SheetPaid', [pools]]),
-    eventsOf(network, at, ['clusters', 'ClusterChanged', [pools]]),
+export async function paidTerms(network: Network, at: Moment, seen: Overview, producerId: number): Promise<readonly PaidTerm[]> {
+  const [paid, begun] = await Promise.all([
+    eventsOf(network, at, ['payroll', 'TermPaid', []]),
+    eventsOf(network, at, ['clusters', 'TermBegun', []]),
   ])
-  return sheets.flatMap(({ log, values: { poolId, until, attendance, shares } }) => {
-    const isBefore = (other: Log) =>
-      other.blockNumber < log.blockNumber || (other.blockNumber === log.blockNumber && other.index < log.index)
-    const cluster = clusters.findLast(({ log: other, values }) => values.poolId === poolId && isBefore(other))
-    const members: readonly bigint[] = cluster?.values.members.toArray() ?? []
-    const place = members.indexOf(BigInt(producerId))
-    if (place === -1) return []
-    const part = Number(attendance[place])
-    const sheet = {
-      poolId: Number(poolId),
-      until: dateOfEpoch(seen.anchor, until),
-      attendance: part / FULL,
-      ether: valueOfShares(seen, (shares * BigInt(part)) / BigInt(FULL * members.length)),
-    }
-    return [sheet]
+  const events = [...paid, ...begun].sort((a, b) => a.log.blockNumber - b.log.blockNumber || a.log.index - b.log.index)
+  const clusters = new Map<bigint, readonly bigint[]>()
+  const own = events.flatMap(({ log, values: { poolId, members, attendance, shares } }) => {
+    if (members !== undefined) clusters.set(poolId, members.toArray())
+    const place = clusters.get(poolId)?.indexOf(BigInt(producerId)) ?? -1
+    if (attendance === undefined || place === -1) return []
+    const ether = valueOfShares(seen, (shares * attendance[place]) / BigInt(FULL * attendance.length))
+    return [{ block: log.blockNumber, poolId: Number(poolId), attendance: Number(attendance[place]) / FULL, ether }]
   })
+  const last = own.slice(-MOST_TERMS).reverse()
+  return Promise.all(last.map(async ({ block, ...term }) => ({ ...term, time: await timeOfBlock(network, block) })))
+}
+
+/** Returns the wei that restore a producer's bond: up to `bond`, or by its own charges. */
+export const missingBond = (network: Pick<Network, 'bond'>, { bond, charged }: Pick<Producer, 'bond' | 'charged'>): bigint =>
+  network.bond - bond > charged ? network.bond - bond : charged
+
+/** Why no draw that is requested now can take a producer. */
+export type DrawObstacle = 'left' | 'charged' | 'noCheckIn' | 'young'
+
+/** Returns why a producer cannot be drawn at `time` (seconds since 1970), or undefined. */
+export function drawObstacle({ bond }: Pick<Network, 'bond'>, producer: Producer, time: number): DrawObstacle | undefined {
+  const { standing, eligible, charged } = producer
+  if (standing !== 'active') return 'left'
+  if (time >= eligible.until) return 2n * charged > bond ? 'charged' : 'noCheckIn'
+  return time < eligible.from ? 'young' : undefined
 }
 
 const TITLES = {

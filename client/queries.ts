@@ -1,7 +1,8 @@
 import type { Result } from 'ethers'
-import { anchorAt, dateOfEpoch, type EpochAnchor } from './epochs.ts'
+import { askAt } from './contracts.ts'
+import { anchorAt, type EpochAnchor } from './epochs.ts'
 import { ClientError } from './errors.ts'
-import { countOf, type Moment, type Network } from './network.ts'
+import { countOf, type Moment, type Network, timeOfBlock } from './network.ts'
 
 /** The network at one block. Amounts are in wei, times in seconds since 1970. */
 export type Overview = {
@@ -16,6 +17,12 @@ export type Overview = {
   readonly room: bigint
   /** Below 0: what pools have to give back for open requests. */
   readonly freeEther: bigint
+  /** ETH for pools that were requested. No withdrawal takes it. */
+  readonly setAside: bigint
+  /** Gains that are counted, and not in the price yet. */
+  readonly reserve: bigint
+  /** The value of all bonds. It is a part of `pooled`. */
+  readonly bonds: bigint
   /**
    * When all pools' balances were last proven: at the deployment, or by the last completed count.
    */
@@ -26,30 +33,45 @@ export type Overview = {
   readonly isStale: boolean
   readonly isEnded: boolean
   readonly lastRequestId: bigint
-  /** The last request that the last count covers. */
-  readonly lastCountedRequestId: bigint
-  /** Requests wait for the penalties of a mass slashing. */
-  readonly isHeld: boolean
+  /** The last count covers the requests that were made until then. 0 in doubt. */
+  readonly payableUntil: number
+  /** A mass slashing waits for its penalties. No request is paid, and no ETH or bond comes or goes. */
+  readonly isInDoubt: boolean
 }
 
 /** Returns what everybody may know. */
-export async function overview(network: Network, { block, ask }: Moment): Promise<Overview> {
-  const [pooled, shares, room, freeEther, countedEpoch, isEnded, moment, lastCounted, lastPayable] = await Promise.all([
-    ask<bigint>('stakingPool', 'totalSupply'),
-    ask<bigint>('stakingPool', 'totalShares'),
-    ask<bigint>('stakingPool', 'room'),
-    ask<bigint>('stakingPool', 'freeEther'),
-    ask<bigint>('stakingPool', 'countedEpoch'),
+export async function overview(network: Network, at: Moment): Promise<Overview> {
+  const { block, ask } = at
+  const number = (method: string) => ask<bigint>('stakingPool', method)
+  const [
+    [pooled, shares, room, freeEther, setAside, reserve],
+    [countedAt, lastRequestId, lastCount, payableUntil, bonds],
+    isEnded,
+    isInDoubt,
+    anchor,
+  ] = await Promise.all([
+    Promise.all([
+      number('totalSupply'),
+      number('totalShares'),
+      number('room'),
+      number('freeEther'),
+      number('setAsideEther'),
+      number('reserve'),
+    ]),
+    Promise.all([
+      number('countedAt'),
+      number('lastRequestId'),
+      ask<bigint>('counts', 'lastCounted'),
+      ask<bigint>('counts', 'payableUntil'),
+      ask<bigint>('producers', 'allBonds'),
+    ]),
     ask<boolean>('stakingPool', 'isEnded'),
-    ask<Result>('stakingPool', 'moment'),
-    ask<bigint>('counts', 'lastCounted'),
-    ask<bigint>('counts', 'lastPayableRequest'),
+    ask<boolean>('stakingPool', 'isInDoubt'),
+    anchorOf(network, at),
   ])
-  const { lastRequestId: lastCountedRequestId } = (await ask<Result>('counts', 'snapshotOf', lastCounted)).toObject()
-  countOf(moment.toObject().lastRequestId, MOST_REQUESTS)
+  countOf(lastRequestId, MOST_REQUESTS)
   // Some shares belong to nobody, for ever.
   if (shares === 0n) throw new ClientError('NO_ANSWER', { shares })
-  const anchor = anchorAt(network, block.timestamp)
   return {
     blockNumber: block.number,
     time: block.timestamp,
@@ -58,15 +80,40 @@ export async function overview(network: Network, { block, ask }: Moment): Promis
     shares,
     room,
     freeEther,
-    countedAt: dateOfEpoch(anchor, countedEpoch),
-    lastCount: lastCounted,
-    isStale: (anchor.epoch - Number(countedEpoch)) * network.secondsPerEpoch > network.staleAfter,
+    setAside,
+    reserve,
+    bonds: valueOfShares({ pooled, shares }, bonds),
+    countedAt: Number(countedAt),
+    lastCount,
+    isStale: block.timestamp > Number(countedAt) + network.staleAfter,
     isEnded,
-    lastRequestId: moment.toObject().lastRequestId,
-    lastCountedRequestId,
-    isHeld: lastPayable === 0n && lastCountedRequestId > 0n,
+    lastRequestId,
+    payableUntil: Number(payableUntil),
+    isInDoubt,
   }
 }
+
+/** Asks the contracts' clock, so dates agree with what the contracts will do. */
+async function anchorOf(network: Network, { block, ask }: Moment): Promise<EpochAnchor> {
+  const tick = { time: block.timestamp, slot: Number(await ask<bigint>('clock', 'slot')) }
+  return anchorAt(network, tick, async () => {
+    const askBefore = askAt(network.addresses, network.provider, block.number - 1)
+    const [time, slot] = await Promise.all([timeOfBlock(network, block.number - 1), askBefore<bigint>('clock', 'slot')])
+    return { time, slot: Number(slot) }
+  })
+}
+
+/**
+ * Returns the loss (wei) that the reserve and all bonds bear before any staker does. After the end,
+ * bonds bear no more than other shares.
+ */
+export const coverOf = ({ reserve, bonds, isEnded }: Overview): bigint => (isEnded ? 0n : reserve + bonds)
+
+const BASIS_POINTS = 10_000n
+
+/** Returns the exit fee (wei) of a request for `amount` (wei), rounded as the contracts round. */
+export const exitFeeOf = ({ exitFee }: Pick<Network, 'exitFee'>, amount: bigint): bigint =>
+  amount - (amount * (BASIS_POINTS - BigInt(exitFee))) / BASIS_POINTS
 
 /** What an account has. */
 export type Position = {
@@ -95,7 +142,7 @@ export const stakeOf = (seen: Overview, { shares, wrapped }: Position): bigint =
 
 /** Where a withdrawal request stands. */
 export type Stage =
-  /** It waits for the next count. */
+  /** It waits for a count that is `requestAge` younger, and not in doubt. */
   | 'asked'
   /** A count covers it. Its ETH comes back from the pools. */
   | 'counted'
@@ -105,7 +152,7 @@ export type Stage =
 export type WithdrawalRequest = {
   readonly id: bigint
   readonly stage: Stage
-  /** Wei: the most that is still to come, or the payment if it is ready. */
+  /** Wei after the exit fee: the most that is still to come, or the payment if it is ready. */
   readonly amount: bigint
   /** Wei that can be claimed now. */
   readonly claimable: bigint
@@ -122,7 +169,7 @@ const MOST_REQUESTS = 100_000_000
  */
 export async function requests(
   { ask, askWords }: Moment,
-  { lastRequestId, lastCountedRequestId }: Overview,
+  { lastRequestId, payableUntil }: Overview,
   owner: string,
   most = Number.POSITIVE_INFINITY,
 ): Promise<readonly WithdrawalRequest[]> {
@@ -137,7 +184,7 @@ export async function requests(
   return Promise.all(
     ids.map(async (id) => {
       const { value, requestedAt, claimable, isPaid } = (await ask<Result>('withdrawalQueue', 'request', id)).toObject()
-      const stage = isPaid ? 'ready' : id <= lastCountedRequestId ? 'counted' : 'asked'
+      const stage = isPaid ? 'ready' : requestedAt <= payableUntil ? 'counted' : 'asked'
       return { id, stage, amount: value, claimable, requestedAt: Number(requestedAt) }
     }),
   )

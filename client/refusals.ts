@@ -3,37 +3,42 @@ import { ethText, ethTexts, exactEth } from './amounts.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
 import { ClientError } from './errors.ts'
 import type { Network } from './network.ts'
-import type { Overview } from './queries.ts'
+import { DOUBT } from './notices.ts'
+import { exitFeeOf, type Overview } from './queries.ts'
 import { ChainError } from './rpc/errors.ts'
 import { answerBehind, isRevert, isTransient } from './rpc/revert.ts'
 
 const OUT_OF_DATE =
   'Balances have not been counted for too long, so nobody knows the price. Staking opens again after the next count. Anybody can make it: "openpools count".'
+const IN_DOUBT = `${DOUBT} Meanwhile nobody can stake or register, no request is paid, and no bond leaves.`
+const ROOM =
+  'Stakes are limited by the producers’ bonds, which bear losses first. Come back when producers have joined, or stakers have left.'
 const ENDED = 'This network has ended. It takes no deposits and no requests any more.'
 
 /** Room is told in steps of 0.01 ETH, rounded down. */
 const ROOM_STEP = 10n ** 16n
+
+const dateText = (seconds: bigint): string => new Date(Number(seconds) * 1_000).toISOString()
 
 type Args = Readonly<Record<string, bigint>>
 
 /** A sentence for each refusal of a contract that a staker may meet. */
 const SENTENCES: Readonly<Record<string, (args: Args) => string>> = {
   DepositTooSmall: ({ expectedAtLeast = 0n }) => `The smallest deposit is ${ethText(expectedAtLeast)}.`,
-  TooMuchIdle: ({ room = 0n }) =>
-    room < ROOM_STEP
-      ? 'The network is full for now: more ETH would lie idle. Come back when the next pool is open.'
-      : `Only ${ethText(room - (room % ROOM_STEP))} fit in now. Come back with the rest when the next pool is open.`,
+  NoRoom: ({ room = 0n }) =>
+    `${room < ROOM_STEP ? 'The network is full for now.' : `Only ${ethText(room - (room % ROOM_STEP))} fit in now.`} ${ROOM}`,
+  PriceInDoubt: () => IN_DOUBT,
   PriceOutOfDate: () => OUT_OF_DATE,
   SharesWorthless: () => 'This network has lost nearly all its ETH. It takes no deposits.',
   NotEnoughShares: () => 'You do not have that much.',
-  RequestTooSmall: ({ expectedAtLeast = 0n }) => `The smallest withdrawal is ${ethText(expectedAtLeast)}.`,
+  RequestTooSmall: ({ expectedAtLeast = 0n }) => `The smallest withdrawal is ${ethText(expectedAtLeast)}, after the exit fee.`,
   WoundDown: () => ENDED,
   NotRequestOwner: () => 'This request belongs to another account.',
   NothingToClaim: () => 'The ETH of this request is not here yet.',
   PaymentRefused: () => 'Your account is a contract that does not take ETH.',
   LockTooSmall: ({ expectedAtLeast = 0n }) => `The smallest amount to lock is ${exactEth(expectedAtLeast)} CDT.`,
   NotPositionOwner: () => 'This position belongs to another account.',
-  StillLocked: ({ until = 0n }) => `This CDT is locked until ${new Date(Number(until) * 1_000).toISOString()}.`,
+  StillLocked: ({ until = 0n }) => `This CDT is locked until ${dateText(until)}.`,
   NotOwner: () => 'This producer belongs to another account.',
   WrongBond: ({ expected = 0n }) => `The bond is ${ethText(expected)}, for everybody.`,
   BondTooLarge: ({ missing = 0n }) => (missing > 0n ? `Only ${ethText(missing)} are missing in this bond.` : 'This bond is whole.'),
@@ -43,35 +48,33 @@ const SENTENCES: Readonly<Record<string, (args: Args) => string>> = {
   InvalidOperatorSignature: () => 'The operator key did not sign this registration. Print it again.',
   HasLeft: () => 'This producer has left. Leaving is final.',
   HasNotLeft: () => 'This producer has to leave before it can take its bond.',
-  StillSeated: ({ seats = 0n }) =>
-    `It still has ${seats} ${seats === 1n ? 'seat' : 'seats'}. Rotations give them to others; keep its operator running.`,
-  StillAnswers: () => 'The bond still answers for former seats.',
-  StillDrawable: () => 'A draw is open that was requested before this producer left. The bond waits for it.',
+  BondNotFree: ({ freeAt = 0n }) => `This bond is free from ${dateText(freeAt)} on.`,
   AmountTooLarge: ({ locked = 0n }) => `Only ${exactEth(locked)} CDT are locked in this position.`,
 }
 
 /** Says why a deposit of `amount` (wei) would be refused, or returns undefined. */
-export function depositRefusal({ minDeposit }: Network, { room, isEnded, isStale }: Overview, amount: bigint): string | undefined {
+export function depositRefusal(
+  { minDeposit }: Network,
+  { room, isEnded, isInDoubt, isStale }: Overview,
+  amount: bigint,
+): string | undefined {
   if (isEnded) return ENDED
+  if (isInDoubt) return IN_DOUBT
   if (isStale) return OUT_OF_DATE
   if (amount < minDeposit) return SENTENCES.DepositTooSmall?.({ expectedAtLeast: minDeposit })
-  if (amount > room) return SENTENCES.TooMuchIdle?.({ room })
+  if (amount > room) return SENTENCES.NoRoom?.({ room })
   return undefined
 }
 
 /** Says why a request for `amount` (wei) of a balance would be refused, or returns undefined. */
-export function requestRefusal(
-  { minRequest }: Network,
-  { isEnded }: Overview,
-  request: { amount: bigint; balance: bigint },
-): string | undefined {
-  const { amount, balance } = request
+export function requestRefusal(network: Network, { isEnded }: Overview, request: { amount: bigint; balance: bigint }): string | undefined {
+  const [{ amount, balance }, { minRequest }] = [request, network]
   if (isEnded) return ENDED
   if (amount > balance) {
     const [held, asked] = ethTexts(balance, amount)
     return `You have ${held} staked, less than ${asked}.`
   }
-  if (amount < minRequest) return SENTENCES.RequestTooSmall?.({ expectedAtLeast: minRequest })
+  if (amount - exitFeeOf(network, amount) < minRequest) return SENTENCES.RequestTooSmall?.({ expectedAtLeast: minRequest })
   return undefined
 }
 

@@ -1,18 +1,22 @@
 import type { Result } from 'ethers'
+import { WEI_PER_GWEI } from './amounts.ts'
 import { dateOfEpoch } from './epochs.ts'
 import type { Moment, Network } from './network.ts'
-import { life } from './pool-lifecycle.ts'
+import { type PoolState, poolStates, sentTo } from './pool-lifecycle.ts'
 import type { Overview, WithdrawalRequest } from './queries.ts'
 
 /** Two times in seconds since 1970. `to` is undefined if the chain does not tell. */
 export type Period = { readonly from: number; readonly to: number | undefined }
 
-/** When something is expected, for requests that are made now or wait already. */
+/** When ETH is expected, for requests that are made now or wait already. */
 export type Waits = {
-  /** The next count of all balances. */
-  readonly count: Period
   /** ETH for the open requests. Undefined if it is there. */
   readonly ether: Period | undefined
+  /**
+   * Wei that further requests can get without ETH that is set aside or in Ethereum's entry queue.
+   * Nobody can ask for that ETH before its validator works. Undefined if there is none.
+   */
+  readonly reachable: bigint | undefined
 }
 
 /**
@@ -26,35 +30,61 @@ const HASTE = 8
  * comes, as soon as somebody has shown it.
  */
 export async function waits(network: Network, at: Moment, seen: Overview): Promise<Waits> {
-  const { countInterval, exitDelay } = network
-  const { countedAt, time, freeEther } = seen
-  const isThere = freeEther >= 0n
-  const count = {
-    from: Math.max(time, countedAt + (isThere ? countInterval / HASTE : countInterval)),
-    // Its pay rises until the last one is twice as old as the interval.
-    to: Math.max(time + countInterval / HASTE, countedAt + 2 * countInterval),
+  const [pools, { balance }] = await Promise.all([poolStates(at), at.ask<{ readonly balance: bigint }>('stakingPool', 'moment')])
+  const queued = sentTo(pools, 'deposited')
+  const working = seen.pooled + seen.reserve - balance - queued
+  return {
+    ether: seen.freeEther >= 0n ? undefined : await etherPeriod(network, at, seen, pools),
+    reachable: queued + seen.setAside > 0n ? seen.freeEther + (working > 0n ? working : 0n) : undefined,
   }
-  if (isThere) return { count, ether: undefined }
-  const { pools } = await life(at, seen)
+}
+
+async function etherPeriod(
+  network: Network,
+  at: Moment,
+  { anchor, time, freeEther }: Overview,
+  pools: readonly PoolState[],
+): Promise<Period> {
   const asked = await Promise.all(
     pools
-      .filter(({ stage }) => stage === 'active' || stage === 'ending')
+      .filter(({ stage }) => stage === 'indexed' || stage === 'exiting' || stage === 'stopped')
       .map(async ({ id }) => (await at.ask<Result>('poolWithdrawals', 'asked', id)).toObject()),
   )
   const coming = asked
-    .map(({ until, amount, isExit }) => ({ time: dateOfEpoch(seen.anchor, until), amount: amount * 10n ** 9n, isExit }))
+    .map(({ until, amount, isExit }) => ({ time: dateOfEpoch(anchor, until), amount: amount * WEI_PER_GWEI, isExit }))
     .filter((each) => each.time > time)
     .sort((one, other) => one.time - other.time)
   const sum = coming.reduce((total, { amount }) => total + amount, 0n)
   const [first, last] = [coming[0], coming.at(-1)]
   // Ethereum pays validators that have exited in their turn, and that may take days.
   const isKnown = last !== undefined && sum >= -freeEther && !coming.some(({ isExit }) => isExit)
-  return { count, ether: { from: first?.time ?? time + exitDelay, to: isKnown ? last.time + countInterval / HASTE : undefined } }
+  return {
+    from: first?.time ?? dateOfEpoch(anchor, anchor.epoch + network.exitDelay),
+    to: isKnown ? last.time + network.countInterval / HASTE : undefined,
+  }
+}
+
+/** Returns when a count is expected whose snapshot is `requestAge` younger than a request. */
+export function countPeriod({ countInterval, requestAge }: Network, seen: Overview, requestedAt: number): Period {
+  const { countedAt, time, freeEther, isInDoubt } = seen
+  const ripe = requestedAt + requestAge
+  const from = Math.max(time, ripe, countedAt + (freeEther >= 0n ? countInterval / HASTE : countInterval))
+  if (isInDoubt) return { from, to: undefined }
+  // A count may come just too early for a young request. The pay of the next one rises until the
+  // last is twice as old as the interval.
+  const last = ripe > time ? ripe : countedAt
+  return { from, to: Math.max(time + countInterval / HASTE, last + 2 * countInterval) }
 }
 
 /** Returns when a request can be claimed. */
-export function readyPeriod({ count, ether }: Waits, { stage }: Pick<WithdrawalRequest, 'stage'>): Period {
+export function readyPeriod(
+  network: Network,
+  seen: Overview,
+  { ether }: Waits,
+  { stage, requestedAt }: Pick<WithdrawalRequest, 'stage' | 'requestedAt'>,
+): Period {
+  const count = countPeriod(network, seen, requestedAt)
   if (ether === undefined) return count
   if (stage === 'counted') return ether
-  return { from: Math.max(count.from, ether.from), to: ether.to && Math.max(ether.to, count.to ?? 0) }
+  return { from: Math.max(count.from, ether.from), to: ether.to && count.to && Math.max(ether.to, count.to) }
 }

@@ -1,4 +1,5 @@
 import { connectChain } from '../../deploy/chain.ts'
+import { clockSourceOf, clockText } from '../../deploy/clock.ts'
 import { deployNetwork, prepareNetwork } from '../../deploy/deploy.ts'
 import { DeployError } from '../../deploy/errors.ts'
 import type { NetworkName } from '../../deploy/networks.ts'
@@ -42,6 +43,9 @@ export async function deploy(flags: Flags): Promise<void> {
     onDeployed: ({ name, address: at, gasUsed }) => console.error(`${name} ${at} (${gasUsed} gas)`),
   })
   const gas = contracts.reduce((sum, { gasUsed }) => sum + gasUsed, 0n)
+  // The deployment is done, whether the client still answers or not. "verify" tells the same.
+  const source = await clockSourceOf(provider, addresses.clock).catch(() => undefined)
+  if (source !== undefined) console.error(clockText(source, addresses.clock))
   const text = [`deployed with ${gas} gas; the directory, ${addresses.directory}, is all that others need to know (docs/network.md)`]
   print({ json: flags.json === true, text, data: addresses })
 }

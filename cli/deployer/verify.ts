@@ -1,5 +1,6 @@
 import { columns } from '../../client/text.ts'
 import { connectChain } from '../../deploy/chain.ts'
+import { clockSourceOf, clockText } from '../../deploy/clock.ts'
 import { DeployError } from '../../deploy/errors.ts'
 import { networksOn, readParameters, readParametersFile } from '../../deploy/parameters.ts'
 import { type Differences, differencesOf } from '../../deploy/verify/differences.ts'
@@ -26,10 +27,13 @@ export async function verify(flags: Flags): Promise<void> {
     const faults = [...verification.contracts.flatMap(faultsOf), ...faultsOfParameters(differences)]
     const origin = own === undefined ? '' : ': a set of its author, not of this project. Trust it as far as you trust who wrote that file'
     const verdict = `This is what this source deploys on this chain, with the parameters of ${differences.network}${origin}.`
+    const clock = verification.contracts.find(({ name }) => name === 'clock')?.address ?? ''
+    // A stranger's contract could answer anything.
+    const clockSource = faults.length === 0 ? await clockSourceOf(provider, clock) : undefined
     print({
       json: flags.json === true,
-      text: [...tableOf(verification, differences), ...(faults.length === 0 ? ['', verdict] : [])],
-      data: { ...verification, differences },
+      text: [...tableOf(verification, differences), ...(clockSource === undefined ? [] : ['', clockText(clockSource, clock), verdict])],
+      data: { ...verification, differences, clockSource },
     })
     if (faults.length > 0) throw new DeployError('NOT_VERIFIED', `this is not what this source deploys: ${faults.join('; ')}`)
   } finally {

@@ -1,7 +1,8 @@
 import { ethText, exactEth } from '../../client/amounts.ts'
 import { isYearly, netRate, prices, type Rate } from '../../client/history.ts'
 import { latest, type Network } from '../../client/network.ts'
-import { overview, type Position, position, requests, valueOfShares } from '../../client/queries.ts'
+import { DOUBT } from '../../client/notices.ts'
+import { coverOf, overview, type Position, position, requests, valueOfShares } from '../../client/queries.ts'
 import { span } from '../../client/text.ts'
 import { connect, type OwnerFlags, ownerOf, say } from './connection.ts'
 import { requestText } from './request-text.ts'
@@ -26,10 +27,12 @@ export async function showBalance(flags: OwnerFlags): Promise<void> {
     `${address} holds ${ethText(balance)} as bETH${wrappedText(held, wrapped)}`,
     rates.length === 0 ? `its yearly rate is known after two counts; ${counted}` : `${ratesText(network, rates)}; ${counted}`,
     ...(growth > 0n ? [`at this rate it grows by ${ethText(growth)} a day`] : []),
+    `the reserve and the producers’ bonds bear a loss of ${ethText(coverOf(seen))} before stakers do`,
+    ...(seen.isInDoubt ? [DOUBT] : []),
     ...open.map(requestText),
   ]
   const data = { address, balance, shares: held.shares, wrapped: held.wrapped, rates, dailyGrowth: growth }
-  say(flags, sentences, { ...data, countedAt: seen.countedAt, requests: open })
+  say(flags, sentences, { ...data, countedAt: seen.countedAt, cover: coverOf(seen), isInDoubt: seen.isInDoubt, requests: open })
 }
 
 const wrappedText = ({ wrapped }: Position, value: bigint): string =>

@@ -1,9 +1,10 @@
 import { ethText } from '../../client/amounts.ts'
+import type { Notice, Style } from '../../client/notices.ts'
 import type { WithdrawalRequest } from '../../client/queries.ts'
 import type { Period } from '../../client/wait-times.ts'
 
 const STAGES: Readonly<Record<WithdrawalRequest['stage'], string>> = {
-  asked: 'waits for the next count',
+  asked: 'waits for a count',
   counted: 'is counted, and its ETH comes back from the pools',
   ready: 'can be claimed',
 }
@@ -23,3 +24,7 @@ export const periodText = ({ from, to }: Period): string =>
     : timeText(from) === timeText(to)
       ? `at about ${timeText(to)}`
       : `between ${timeText(from)} and ${timeText(to)}`
+
+export const STYLE: Style = { ether: ethText, period: periodText }
+
+export const noticeText = ([name, text]: Notice): string => `${name}: ${text}`

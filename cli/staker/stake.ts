@@ -1,15 +1,19 @@
 import * as actions from '../../client/actions.ts'
 import { ethText, exactEth } from '../../client/amounts.ts'
-import { valueOfShares } from '../../client/queries.ts'
+import { latest } from '../../client/network.ts'
+import { depositNotices } from '../../client/notices.ts'
+import { overview, valueOfShares } from '../../client/queries.ts'
 import { StakerError } from '../../upkeep/rescue/account.ts'
 import { type Amount, holdingsOf } from '../../upkeep/rescue/requests.ts'
 import { connectAccount, transact, type WalletFlags } from './connection.ts'
+import { noticeText, STYLE } from './request-text.ts'
 
 export async function stake(flags: WalletFlags & { readonly amount: bigint }): Promise<void> {
   const account = await connectAccount(flags)
   const { network, address } = account
   const amount = ethText(flags.amount)
-  const summary = [`Stake ${amount}. You receive ${amount} as bETH. Getting it back can take days or weeks.`]
+  const notices = depositNotices(network, await overview(network, await latest(network)), STYLE)
+  const summary = [`Stake ${amount}. You receive ${amount} as bETH.`, ...notices.map(noticeText)]
   await transact(flags, account, { summary, transactions: [actions.deposit(network, flags.amount)] }, async () => {
     // The deposit is done, whether the client still answers or not.
     const { balance } = await holdingsOf(account).catch(() => ({ balance: null }))

@@ -1,12 +1,13 @@
 import { claims } from '../../client/actions.ts'
 import { ethText } from '../../client/amounts.ts'
 import { latest } from '../../client/network.ts'
+import { DOUBT, requestNotices } from '../../client/notices.ts'
 import { overview, requests } from '../../client/queries.ts'
 import { readyPeriod, waits } from '../../client/wait-times.ts'
 import { StakerError } from '../../upkeep/rescue/account.ts'
 import { type Amount, claimedIn, holdingsOf, requestCall, requestIn } from '../../upkeep/rescue/requests.ts'
 import { connect, connectAccount, type OwnerFlags, ownerOf, say, transact, type WalletFlags } from './connection.ts'
-import { periodText, requestText } from './request-text.ts'
+import { noticeText, periodText, requestText, STYLE } from './request-text.ts'
 
 export async function showRequests(flags: OwnerFlags): Promise<void> {
   const address = await ownerOf(flags)
@@ -14,22 +15,25 @@ export async function showRequests(flags: OwnerFlags): Promise<void> {
   const moment = await latest(network)
   const seen = await overview(network, moment)
   const [open, expected] = await Promise.all([requests(moment, seen, address), waits(network, moment, seen)])
-  const dated = open.map((each) => ({ ...each, ...(each.stage !== 'ready' && { ready: readyPeriod(expected, each) }) }))
+  const dated = open.map((each) => ({ ...each, ...(each.stage !== 'ready' && { ready: readyPeriod(network, seen, expected, each) }) }))
   const texts = dated.map((each) => `${requestText(each)}${each.ready === undefined ? '' : `, ready ${periodText(each.ready)}`}`)
-  say(flags, open.length === 0 ? `${address} has no open withdrawal requests` : texts, { address, requests: dated })
+  const doubt = seen.isInDoubt ? [`${DOUBT} No request is paid until then.`] : []
+  const data = { address, requests: dated, isInDoubt: seen.isInDoubt }
+  say(flags, open.length === 0 ? `${address} has no open withdrawal requests` : [...texts, ...doubt], data)
 }
 
 export async function withdraw(flags: WalletFlags & { readonly amount: Amount }): Promise<void> {
   const account = await connectAccount(flags)
   const holdings = await holdingsOf(account)
   const transactions = [requestCall(account, holdings, flags.amount)]
-  const amount = ethText(flags.amount === 'all' ? holdings.balance : flags.amount)
-  const summary = [
-    `Withdraw ${amount} of bETH. You can claim ${amount} once the request is paid, or less if bETH loses value before.`,
-    'That can take days or weeks. A request earns nothing, and cannot be taken back.',
-  ]
+  const { network } = account
+  const amount = flags.amount === 'all' ? holdings.balance : flags.amount
+  const moment = await latest(network)
+  const seen = await overview(network, moment)
+  const notices = requestNotices(network, seen, await waits(network, moment, seen), amount, STYLE)
+  const summary = [`Withdraw ${ethText(amount)} of bETH.`, ...notices.map(noticeText)]
   await transact(flags, account, { summary, transactions }, (receipt) => {
-    const data = requestIn(account.network, receipt)
+    const data = requestIn(network, receipt)
     const next = '"openpools requests" tells how far it is, and "openpools claim" gets its ETH'
     return { sentence: `request ${data.requestId} for ${ethText(data.amount)} is queued; ${next}`, data }
   })

@@ -1,4 +1,5 @@
 import { exactEth } from '../../client/amounts.ts'
+import { span } from '../../client/text.ts'
 import { type ProtocolParameters, UNITS, type Unit } from '../parameters.ts'
 import type { ChainFacts } from '../plan.ts'
 import type { Fixed } from './differences.ts'
@@ -6,9 +7,15 @@ import type { Fixed } from './differences.ts'
 /** Returns a percentage without trailing zeros. */
 const percent = (value: bigint, parts: number): string => `${Number(((Number(value) / parts) * 100).toFixed(6))} %`
 
-const TEXTS: Readonly<Record<Unit, (value: bigint) => string>> = {
+const epochs = (value: bigint): string => `${value} epochs`
+
+const TEXTS: Readonly<Record<Unit, (value: bigint, chain: ChainFacts) => string>> = {
   wei: (value) => `${exactEth(value)} ETH`,
-  epochs: (value) => `${value} epochs`,
+  epochs,
+  genesisEpochs: (value, { slotsPerEpoch, secondsPerSlot }) => {
+    const seconds = value * slotsPerEpoch * secondsPerSlot
+    return `${seconds} s (${span(Number(seconds))}; ${epochs(value)} at genesis)`
+  },
   basisPoints: (value) => percent(value, 10_000),
   partsPerMillion: (value) => `${percent(value, 1_000_000)} an epoch`,
   numbers: String,
@@ -19,16 +26,15 @@ type Texts<T> = { readonly [Name in keyof T]?: (value: T[Name]) => string }
 /** Parameters that read differently from the others of their unit. */
 const SPECIAL: Texts<ProtocolParameters> = {
   cdtEmission: (value) => `${exactEth(value)} CDT a year`,
-  meanSeats: (value) => `${Number(value) / 10_000} seats`,
 }
 
 const CHAIN: Texts<ChainFacts> = {
   genesisTime: (value) => `${value} (${new Date(Number(value) * 1_000).toISOString()})`,
   secondsPerSlot: (value) => `${value} s`,
   slotsPerEpoch: (value) => `${value} slots`,
-  epochsPerHistoricalVector: TEXTS.epochs,
-  epochsPerSlashingsVector: TEXTS.epochs,
-  shardCommitteePeriod: TEXTS.epochs,
+  epochsPerHistoricalVector: epochs,
+  epochsPerSlashingsVector: epochs,
+  shardCommitteePeriod: epochs,
 }
 
 /**
@@ -39,13 +45,13 @@ export function fixedRows(fixed: Fixed, expected: Partial<Fixed>): readonly (rea
   const rightValues = new Map<string, unknown>(Object.entries(expected))
   return Object.entries(fixed).map(([name, value]) => {
     const right = rightValues.get(name)
-    return [name, textOf(name, value), right === undefined ? '' : `expected ${textOf(name, right)}`]
+    return [name, textOf(name, value, fixed), right === undefined ? '' : `expected ${textOf(name, right, fixed)}`]
   })
 }
 
-function textOf(name: string, value: unknown): string {
+function textOf(name: string, value: unknown, chain: ChainFacts): string {
   const unit = UNITS.get(name as keyof ProtocolParameters)
   const special = { ...CHAIN, ...SPECIAL }[name as keyof Fixed] as ((value: unknown) => string) | undefined
   if (special !== undefined) return special(value)
-  return unit === undefined ? String(value) : TEXTS[unit](value as bigint)
+  return unit === undefined ? String(value) : TEXTS[unit](value as bigint, chain)
 }

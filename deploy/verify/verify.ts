@@ -2,6 +2,7 @@ import { getBytes, isError, type JsonRpcProvider, keccak256, type TransactionRes
 import { findCreations } from '../../client/creations.ts'
 import { isRevert } from '../../client/rpc/revert.ts'
 import { Directory__factory } from '../../typechain-types/factories/contracts/Directory__factory.ts'
+import { PROBE_CODE, probeOf } from '../clock.ts'
 import { DeployError } from '../errors.ts'
 import { CONTRACT_NAMES, type ContractName, type Creation, type NetworkPlan, planCreations } from '../plan.ts'
 import { isRuntimeOf } from './runtime.ts'
@@ -41,6 +42,9 @@ export async function verifyDeployment(provider: JsonRpcProvider, directory: str
     const code = await provider.getCode(address)
     const faults = faultsOf({ code, creation: creations[name], transaction: transactions.get(address.toLowerCase()) })
     if (name === 'directory' && address.toLowerCase() !== directory.toLowerCase()) faults.push(`it names ${address} as itself`)
+    if (name === 'clock' && code !== '0x' && (await provider.getCode(probeOf(address))) !== PROBE_CODE) {
+      faults.push('its probe is not this source’s')
+    }
     contracts.push({ name, address, codeHash: keccak256(code), faults })
   }
   const { chainId } = await provider.getNetwork()

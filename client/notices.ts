@@ -1,0 +1,55 @@
+import type { Network } from './network.ts'
+import { exitFeeOf, type Overview } from './queries.ts'
+import { span } from './text.ts'
+import { countPeriod, type Period, type Waits } from './wait-times.ts'
+
+// What a staker is told before it signs. The page and the commands say the same.
+
+/** How a page or a command writes amounts (wei) and periods. */
+export type Style = { readonly ether: (wei: bigint) => string; readonly period: (period: Period) => string }
+
+/** A name, and what there is to know about it. */
+export type Notice = readonly [name: string, text: string]
+
+export const DOUBT =
+  'The price is in doubt: many pools were slashed, and Ethereum has not fixed their penalties yet. That can last for months.'
+
+/** Says why deposits are limited. */
+export const roomReason = ({ maxLeverage }: Pick<Network, 'maxLeverage'>): string =>
+  `All stakes may be at most ${maxLeverage} times the producers’ bonds, which bear losses first.`
+
+/** Returns what to know before a deposit. */
+export function depositNotices(network: Network, { room }: Overview, { ether }: Style): readonly Notice[] {
+  return [
+    ['Fees', `${network.fee / 100} % of rewards, and ${network.exitFee / 100} % of what you withdraw.`],
+    ['Rewards', 'ETH earns nothing in Ethereum’s entry queue, which can take months. All stakers share that as a lower rate.'],
+    ['Getting it back', 'That takes hours if ETH is free. Otherwise it takes days, or months when Ethereum’s queues are long.'],
+    ['Room', `${ether(room)} fit in now. ${roomReason(network)}`],
+  ]
+}
+
+/** Returns what to know before a request for `amount` (wei) of a stake. */
+export function requestNotices(network: Network, seen: Overview, expected: Waits, amount: bigint, style: Style): readonly Notice[] {
+  const fee = exitFeeOf(network, amount)
+  return [
+    ['You receive', `${style.ether(amount - fee)}, or less if stakers bear a loss before it is paid.`],
+    ['Exit fee', `${style.ether(fee)} (${network.exitFee / 100} %). It goes to the stakers who stay.`],
+    ['Wait', waitText(network, seen, expected, amount - fee, style)],
+    ['Final', 'A request earns nothing, and cannot be taken back.'],
+  ]
+}
+
+function waitText(network: Network, seen: Overview, { reachable }: Waits, due: bigint, { ether, period }: Style): string {
+  if (seen.isInDoubt) return `${DOUBT} No request is paid until then.`
+  if (due <= seen.freeEther) {
+    const count = period(countPeriod(network, seen, seen.time))
+    return `The ETH is there. A count of all balances pays it, at least ${span(network.requestAge)} after the request: expected ${count}.`
+  }
+  const free = seen.freeEther > 0n ? `Only ${ether(seen.freeEther)} are free.` : 'No ETH is free.'
+  const aside = seen.setAside > 0n ? ` No withdrawal takes the ${ether(seen.setAside)} that are set aside for new pools.` : ''
+  const way =
+    reachable !== undefined && due > reachable
+      ? 'Some of your ETH has to pass Ethereum’s entry queue first, and then its exit queue. That can take months.'
+      : 'Validators give ETH back through Ethereum’s exit queue. That takes days, or months when many leave.'
+  return `${free}${aside} ${way} New deposits can pay you sooner.`
+}

@@ -1,0 +1,39 @@
+import { getCreateAddress, type Provider } from 'ethers'
+import { isRevert } from '../client/rpc/revert.ts'
+import { Clock__factory } from '../typechain-types/factories/contracts/Clock__factory.ts'
+
+/** `SLOTNUM PUSH0 MSTORE PUSH1 32 PUSH0 RETURN`. */
+export const PROBE_CODE = '0x4b5f5260205ff3'
+
+/** Returns where the clock's constructor creates its probe. A contract's first nonce is 1. */
+export const probeOf = (clock: string): string => getCreateAddress({ from: clock, nonce: 1 })
+
+/**
+ * Where a clock has the slot from.
+ * - slotNumber: from `SLOTNUM` (EIP-7843)
+ * - adoptable: from the time, although the chain has `SLOTNUM`
+ * - time: from the time, and the chain has no `SLOTNUM`
+ */
+export type ClockSource = 'slotNumber' | 'adoptable' | 'time'
+
+/** Asks a clock, and tries `adoptSlotNumber` without sending it. */
+export async function clockSourceOf(provider: Provider, address: string): Promise<ClockSource> {
+  const clock = Clock__factory.connect(address, provider)
+  if (await clock.usesSlotNumber()) return 'slotNumber'
+  try {
+    await clock.adoptSlotNumber.staticCall()
+    return 'adoptable'
+  } catch (error) {
+    if (isRevert(error)) return 'time'
+    throw error
+  }
+}
+
+/** Says where a clock has the slot from, and what is left to do. */
+export function clockText(source: ClockSource, address: string): string {
+  if (source === 'slotNumber') return 'The clock reads the slot with SLOTNUM (EIP-7843), so shorter slots do it no harm.'
+  const data = Clock__factory.createInterface().encodeFunctionData('adoptSlotNumber')
+  const chain = source === 'adoptable' ? 'This chain has SLOTNUM (EIP-7843).' : 'This chain has no SLOTNUM (EIP-7843) yet.'
+  const when = source === 'adoptable' ? 'Call' : 'Once it has, call'
+  return `${chain} The clock computes the slot from the time. ${when} adoptSlotNumber before slots get shorter: any account sends ${data} to ${address}.`
+}
