@@ -101,11 +101,11 @@ export async function movements(network: Network, { block }: Moment, account: st
   const queue = zeroPadValue(addresses.withdrawalQueue, 32)
   // The event after a transfer has the other unit: the shares of bETH, or the wei of new wbETH.
   const read = (logs: readonly Log[], sign: bigint) =>
-    logs.flatMap((log, place) => {
+    logs.flatMap((log, place): readonly (Omit<Movement, 'time'> & { readonly log: Log })[] => {
       if (log.topics[0] !== TRANSFER) return []
       const next = logs[place + 1]
       const other = next === undefined || next.topics[0] === TRANSFER ? undefined : sign * wordOf(next)
-      if (log.address === addresses.wrappedBondEther) return [{ log, shares: sign * wordOf(log), amount: other, exitFee: undefined }]
+      if (log.address === addresses.wrappedBondEther) return [{ log, shares: sign * wordOf(log), amount: other }]
       const exitFee = log.topics.includes(queue) ? -sign * exitFeeOf(network, wordOf(log)) : undefined
       return [{ log, shares: other ?? 0n, amount: sign * wordOf(log), exitFee }]
     })

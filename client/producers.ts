@@ -81,7 +81,7 @@ export async function paidTerms(network: Network, at: Moment, seen: Overview, pr
     if (members !== undefined) clusters.set(poolId, members.toArray())
     const place = clusters.get(poolId)?.indexOf(BigInt(producerId)) ?? -1
     if (attendance === undefined || place === -1) return []
-    const ether = valueOfShares(seen, (shares * attendance[place]) / BigInt(FULL * attendance.length))
+    const ether = valueOfShares(seen, (shares * BigInt(attendance[place])) / BigInt(FULL * attendance.length))
     return [{ block: log.blockNumber, poolId: Number(poolId), attendance: Number(attendance[place]) / FULL, ether }]
   })
   const last = own.slice(-MOST_TERMS).reverse()

@@ -52,6 +52,15 @@ describe('gains', () => {
     assert.equal(sum + paidIn, found.at(-1)?.balance)
   })
 
+  it('name the exit fee apart from the reward', () => {
+    const moved = [
+      { time: 0, shares: ETH, amount: ETH },
+      { time: 1.5 * DAY, shares: -ETH, amount: -ETH, exitFee: ETH / 2_000n },
+    ]
+    const last = gains(points, moved, now).at(-1)
+    assert.deepEqual(last, { time: 2 * DAY, gain: 0n, exitFee: ETH / 2_000n, balance: 0n })
+  })
+
   it('are losses too', () => {
     const found = gains([at(1, 1_000_000), at(2, 990_000)], [{ time: 0, shares: ETH, amount: ETH }], at(3, 990_000))
     assert.deepEqual(

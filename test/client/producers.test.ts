@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { Network } from '../../client/network.ts'
-import { readPrinted } from '../../client/producers.ts'
-import { IProducerRegistry__factory } from '../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
+import type { Producer } from '../../client/pool-lifecycle.ts'
+import { drawObstacle, missingBond, readPrinted } from '../../client/producers.ts'
+import { IProducers__factory } from '../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
 
 const [here, elsewhere] = [`0x${'ab'.repeat(20)}`, `0x${'cd'.repeat(20)}`]
 const network = { chainId: 1n, addresses: { producers: here } } as unknown as Network
-const contract = IProducerRegistry__factory.createInterface()
+const contract = IProducers__factory.createInterface()
 const leaving = contract.encodeFunctionData('leaveNetwork', [3])
 const moving = contract.encodeFunctionData('setPeerAddress', [3, '/ip4/203.0.113.9/tcp/9000/p2p/12D3#proof'])
 const offering = contract.encodeFunctionData('offerOwner', [3, elsewhere])
@@ -33,4 +34,24 @@ it('reads nothing of another network, nor what the command line never prints', (
     '',
   ]
   for (const text of refused) assert.equal(readPrinted(network, text), undefined, text)
+})
+
+it('says why a producer cannot be drawn', () => {
+  const obstacle = (time: number, changes: Partial<Producer> = {}) =>
+    drawObstacle({ bond: 400n }, { standing: 'active', eligible: { from: 10, until: 20 }, charged: 0n, ...changes } as Producer, time)
+  assert.deepEqual(
+    [9, 10, 19, 20].map((time) => obstacle(time)),
+    ['young', undefined, undefined, 'noCheckIn'],
+  )
+  assert.equal(obstacle(15, { standing: 'leaving' }), 'left')
+  // Charges stop the next check-in, and not the last one.
+  assert.deepEqual(
+    [obstacle(15, { charged: 201n }), obstacle(20, { charged: 201n }), obstacle(20, { charged: 200n })],
+    [undefined, 'charged', 'noCheckIn'],
+  )
+})
+
+it('misses in a bond what a loss took, or its own charges if rewards have hidden them', () => {
+  assert.equal(missingBond({ bond: 400n }, { bond: 300n, charged: 10n }), 100n)
+  assert.equal(missingBond({ bond: 400n }, { bond: 410n, charged: 10n }), 10n)
 })

@@ -4,7 +4,7 @@ import { makeError, parseEther } from 'ethers'
 import { ABIS, type ContractName, interfaceOf } from '../../client/contracts.ts'
 import type { Network } from '../../client/network.ts'
 import type { Overview } from '../../client/queries.ts'
-import { depositRefusal, explain } from '../../client/refusals.ts'
+import { depositRefusal, explain, requestRefusal } from '../../client/refusals.ts'
 
 /** A refusal as execution clients tell it. */
 const refused = (data: string): Error =>
@@ -40,10 +40,19 @@ it('says before a deposit why it would be refused', () => {
     depositRefusal(network, { room: parseEther('5'), isEnded: false, isStale: false, ...seen } as Overview, parseEther(amount))
   assert.equal(reason('5'), undefined)
   assert.match(reason('0.001') ?? '', /^The smallest deposit is 0\.01 ETH/)
-  assert.match(reason('5.1') ?? '', /^Only 5 ETH fit in now\. Come back with the rest when the next pool is open\.$/)
+  assert.match(reason('5.1') ?? '', /^Only 5 ETH fit in now\. Stakes are limited by the producers’ bonds/)
   assert.match(reason('1', { room: 0n }) ?? '', /^The network is full for now/)
   assert.match(reason('1', { isStale: true }) ?? '', /^Balances have not been counted for too long/)
+  // The contract tells a room of 0 in doubt. That is not the reason.
+  assert.match(reason('1', { isInDoubt: true, room: 0n }) ?? '', /^The price is in doubt.*for months/)
   assert.match(reason('1', { isEnded: true }) ?? '', /^This network has ended/)
+})
+
+it('compares the smallest request with what is left after the exit fee, as the contract does', () => {
+  const reason = (amount: bigint) =>
+    requestRefusal({ minRequest: 9_995n, exitFee: 5 } as Network, { isEnded: false } as Overview, { amount, balance: 10_000n })
+  assert.equal(reason(10_000n), undefined)
+  assert.match(reason(9_999n) ?? '', /^The smallest withdrawal/)
 })
 
 it('repeats what a wallet says, and none of the words around it', () => {

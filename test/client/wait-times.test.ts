@@ -1,73 +1,103 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { parseEther } from 'ethers'
+import { ethText } from '../../client/amounts.ts'
 import type { Moment, Network } from '../../client/network.ts'
+import { requestNotices } from '../../client/notices.ts'
 import type { Overview } from '../../client/queries.ts'
-import { readyPeriod, waits } from '../../client/wait-times.ts'
+import { POOL_STAGES, type PoolStage } from '../../client/stages.ts'
+import { countPeriod, readyPeriod, waits } from '../../client/wait-times.ts'
 
 const [HOUR, DAY, EPOCH] = [3_600, 86_400, 384]
 const NOW = 1_000 * EPOCH
-const network = { countInterval: DAY, exitDelay: 256 * EPOCH } as unknown as Network
+const network = { countInterval: DAY, requestAge: HOUR, exitDelay: 256, exitFee: 5 } as unknown as Network
 const anchor = { epoch: 1_000, time: NOW, secondsPerEpoch: EPOCH }
-const seenWith = (free: string): Overview =>
-  ({ time: NOW, anchor, countedAt: NOW - 6 * HOUR, freeEther: parseEther(free), pooled: 1n, shares: 1n }) as unknown as Overview
+const BASE = { time: NOW, anchor, countedAt: NOW - 6 * HOUR, pooled: parseEther('200'), reserve: 0n, setAside: 0n, isInDoubt: false }
+const seenWith = (free: string, more: Partial<Overview> = {}) => ({ ...BASE, freeEther: parseEther(free), ...more }) as Overview
 
-type Asked = { readonly until: number; readonly eth: number; readonly isExit?: true }
+/** A pool of 100 ETH, and what was asked of it. */
+type Entry = { readonly stage?: PoolStage; readonly until?: number; readonly eth?: number; readonly isExit?: true }
 
-/** A chain with an active pool for each entry, and what was asked of it. */
-function chainOf(asked: readonly Asked[]): Moment {
-  const pool = {
-    validator: 1n,
-    sent: 1n,
-    created: 1n,
-    filled: 2n,
-    arrived: 3n,
-    closed: 0n,
-    isProven: true,
-    isEnding: false,
-    isSlashed: false,
-  }
-  const cluster = { members: [1n], next: [], isClosed: false }
-  const pools = asked.map((_, place) => ({ poolId: BigInt(place + 1), pool, cluster, ceremony: { round: 0n } }))
+/** @param balance ETH in the staking pool */
+function chainOf(pools: readonly Entry[], balance = '0'): Moment {
   const ask = async (_: string, method: string, id: number) => {
-    if (method === 'lastIds') return [0n, BigInt(pools.length)]
-    if (method === 'pools') return { toArray: () => pools }
-    const { until, eth, isExit = false } = asked[id - 1] as Asked
+    if (method === 'lastPoolId') return BigInt(pools.length)
+    if (method === 'moment') return { balance: parseEther(balance) }
+    const { until = 0, eth = 0, isExit = false } = pools[id - 1] as Entry
     return { toObject: () => ({ until: BigInt(until), amount: BigInt(eth) * 10n ** 9n, isExit }) }
   }
-  return { ask } as unknown as Moment
+  const askWords = async () =>
+    pools.map(({ stage = 'indexed' }) => (BigInt(POOL_STAGES.indexOf(stage)) << 240n) | ((100n * 10n ** 9n) << 32n))
+  return { ask, askWords } as unknown as Moment
 }
 
 describe('how long a withdrawal takes', () => {
   it('is until the next count if the ETH is there', async () => {
-    const found = await waits(network, chainOf([]), seenWith('1'))
+    const seen = seenWith('1')
+    const found = await waits(network, chainOf([]), seen)
+    assert.deepEqual(found, { ether: undefined, reachable: undefined })
     // Operators count early for people who wait, and at the latest when the last count is two days old.
-    assert.deepEqual(found, { count: { from: NOW, to: NOW - 6 * HOUR + 2 * DAY }, ether: undefined })
-    assert.equal(readyPeriod(found, { stage: 'asked' }), found.count)
+    const ready = readyPeriod(network, seen, found, { stage: 'asked', requestedAt: NOW - 2 * HOUR })
+    assert.deepEqual(ready, { from: NOW, to: NOW - 6 * HOUR + 2 * DAY })
+  })
+
+  it('is at least requestAge, and a count that comes before then does not help', () => {
+    assert.deepEqual(countPeriod(network, seenWith('1'), NOW), { from: NOW + HOUR, to: NOW + HOUR + 2 * DAY })
   })
 
   it('is what the pools have told, if they were asked', async () => {
-    const found = await waits(
-      network,
-      chainOf([
-        { until: 1_300, eth: 20 },
-        { until: 1_200, eth: 40 },
-        { until: 900, eth: 99 },
-      ]),
-      seenWith('-50'),
-    )
+    const seen = seenWith('-50')
+    const pools = [
+      { until: 1_300, eth: 20 },
+      { until: 1_200, eth: 40 },
+      { until: 900, eth: 99 },
+    ]
+    const found = await waits(network, chainOf(pools), seen)
     assert.deepEqual(found.ether, { from: 1_200 * EPOCH, to: 1_300 * EPOCH + 3 * HOUR })
-    assert.deepEqual(readyPeriod(found, { stage: 'counted' }), found.ether)
+    assert.deepEqual(readyPeriod(network, seen, found, { stage: 'counted', requestedAt: 0 }), found.ether)
+    const doubted = readyPeriod(network, { ...seen, isInDoubt: true }, found, { stage: 'asked', requestedAt: 0 })
+    assert.equal(doubted.to, undefined)
   })
 
   it('has no end that anybody knows before pools have told enough, or when validators exit', async () => {
-    const open = { from: NOW + 256 * EPOCH, to: undefined }
-    assert.deepEqual((await waits(network, chainOf([{ until: 0, eth: 50 }]), seenWith('-50'))).ether, open)
+    const seen = seenWith('-50')
+    assert.deepEqual((await waits(network, chainOf([{ eth: 50 }]), seen)).ether, { from: NOW + 256 * EPOCH, to: undefined })
     for (const asked of [{ until: 1_200, eth: 40 }, { until: 1_200, eth: 60, isExit: true } as const]) {
-      const found = await waits(network, chainOf([asked]), seenWith('-50'))
-      assert.deepEqual(found.ether, { from: 1_200 * EPOCH, to: undefined })
-      // Nobody is paid before the next count.
-      assert.deepEqual(readyPeriod(found, { stage: 'asked' }), { from: Math.max(1_200 * EPOCH, found.count.from), to: undefined })
+      const found = await waits(network, chainOf([asked]), seen)
+      assert.deepEqual(readyPeriod(network, seen, found, { stage: 'asked', requestedAt: 0 }), { from: 1_200 * EPOCH, to: undefined })
     }
+  })
+})
+
+describe('before a request is signed', () => {
+  async function told(amount: string, seen: Overview, chain: Moment): Promise<Readonly<Record<string, string>>> {
+    const style = { ether: ethText, period: () => 'then' }
+    return Object.fromEntries(requestNotices(network, seen, await waits(network, chain, seen), parseEther(amount), style))
+  }
+
+  it('a staker learns the fee, what is left, and the least wait', async () => {
+    const said = await told('10', seenWith('100'), chainOf([{}], '100'))
+    assert.match(said['You receive'] ?? '', /^9\.995 ETH, or less/)
+    assert.match(said['Exit fee'] ?? '', /^0\.005 ETH \(0\.05 %\)/)
+    assert.match(said.Wait ?? '', /^The ETH is there\..* at least 1 hour after the request/)
+  })
+
+  it('it learns which of Ethereum’s queues its ETH has to pass', async () => {
+    const chain = chainOf([{}, { stage: 'deposited' }])
+    assert.match(
+      (await told('100', seenWith('0'), chain)).Wait ?? '',
+      /^No ETH is free\. Validators give ETH back through Ethereum’s exit queue/,
+    )
+    assert.match((await told('101', seenWith('0'), chain)).Wait ?? '', /entry queue first/)
+  })
+
+  it('it learns that ETH which is set aside is out of reach', async () => {
+    const said = await told('150', seenWith('0', { setAside: parseEther('100') }), chainOf([{}, { stage: 'requested' }], '100'))
+    assert.match(said.Wait ?? '', /No withdrawal takes the 100 ETH that are set aside.*entry queue first/)
+  })
+
+  it('it is promised no date while the price is in doubt, though the ETH is there', async () => {
+    const said = await told('1', seenWith('100', { isInDoubt: true }), chainOf([{}], '100'))
+    assert.match(said.Wait ?? '', /^The price is in doubt.*months\. No request is paid until then\.$/)
   })
 })

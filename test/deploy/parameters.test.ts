@@ -26,8 +26,8 @@ describe('parameters', () => {
   })
 
   it('are one list of whole numbers', () => {
-    const { poolMax, joinAge, meanSeats } = readParameters('mainnet')
-    assert.deepEqual([poolMax, joinAge, meanSeats], [480n * 10n ** 18n, 14n * 225n, 32_000n])
+    const { poolMax, joinAge, maxLeverage } = readParameters('mainnet')
+    assert.deepEqual([poolMax, joinAge, maxLeverage], [480n * 10n ** 18n, 14n * 225n, 24n])
   })
 
   it('have the same names on each network', () => {
@@ -42,7 +42,7 @@ describe('parameters', () => {
       ['wei', 'poolMax', '31000000000000000000'],
       ['wei', 'bond', '-4'],
       ['epochs', 'showTime', 256],
-      ['epochs', 'joinAge', 1.5],
+      ['genesisEpochs', 'joinAge', 1.5],
       ['numbers', 'clusterSize', undefined],
       ['basisPoints', 'fee', '1000'],
     ] as const) {
@@ -59,9 +59,14 @@ describe('parameters', () => {
       ['wei', 'seatCharge', '5000000000000000000', /bond/],
       ['numbers', 'minProducers', 15, /clusterSize/],
       ['basisPoints', 'commission', 900, /maxUpkeep/],
-      ['epochs', 'payPeriod', 18_901, /rotationPeriod/],
-      ['epochs', 'countInterval', 1_575, /staleAfter/],
-      ['epochs', 'windDownAfter', 1_575, /windDownAfter/],
+      ['wei', 'charge', '5000000000000000000', /^charge/],
+      ['epochs', 'term', 225, /proofAge/],
+      ['epochs', 'deadline', 47, /ceremonyDeadline/],
+      ['epochs', 'term', 17_326, /bondWait/],
+      ['genesisEpochs', 'checkInLife', 17_326, /bondWait/],
+      ['genesisEpochs', 'unpaidAfter', 10, /requestAge/],
+      ['genesisEpochs', 'countInterval', 1_575, /staleAfter/],
+      ['genesisEpochs', 'windDownAfter', 1_575, /windDownAfter/],
     ] as const) {
       const reasons = refusalOf(group, name, value)
       assert.equal(reasons.length, 1, name)
