@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals'
+import { DOUBT } from '../../client/notices.ts'
 import { chainName, shortAddress } from './format.ts'
 import { ErrorBoundary } from './parts/error-boundary.tsx'
 import { WalletButton } from './parts/wallet-button.tsx'
@@ -64,6 +65,11 @@ export function App() {
         <p class="trouble" role="status">
           {trouble.value}
         </p>
+        {now.value?.isInDoubt === true && (
+          <p class="card doubt" role="status">
+            {DOUBT} Balances may still fall. Meanwhile nobody can stake, no request is paid, and no bond leaves.
+          </p>
+        )}
         <ErrorBoundary key={`${title}${connection.value?.account}`}>
           <Content />
         </ErrorBoundary>

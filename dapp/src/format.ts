@@ -1,4 +1,5 @@
 import { formatEther } from 'ethers'
+import type { Pool } from '../../client/pool-lifecycle.ts'
 import type { Period } from '../../client/wait-times.ts'
 
 const GROUPS = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
@@ -39,6 +40,12 @@ export function period({ from, to }: Period): string {
   if (to === undefined) return `from ${SHORT_DAYS.format(from * 1_000)}`
   if (day(from) === day(to)) return TIMES.formatRange(from * 1_000, to * 1_000)
   return SHORT_DAYS.formatRange(from * 1_000, to * 1_000).replaceAll(/\s/g, '\u00a0')
+}
+
+/** Says when the term of a pool's members ends. `time` is the chain's, in seconds since 1970. */
+export function termText({ termEnd }: Pick<Pool, 'termEnd'>, time: number): string {
+  if (termEnd === undefined) return 'lasts until the pool ends'
+  return termEnd > time ? `ends ${moment(termEnd)}` : 'ends when the next cluster has the key'
 }
 
 /** Some nodes forget old events, or refuse to look for them. */

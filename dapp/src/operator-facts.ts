@@ -17,8 +17,8 @@ function serverFacts(kind: string, servers: readonly ServerSummary[]): Readonly<
   )
 }
 
-export const ceremonyName = ({ poolId, attempt }: CeremonySummary): string =>
-  `Pool ${poolId}, ${attempt === 0 ? 'new key' : 'new members for its key'}`
+export const ceremonyName = ({ poolId, oldMembers }: CeremonySummary): string =>
+  `Pool ${poolId}, ${oldMembers.length === 0 ? 'new key' : 'new members for its key'}`
 
 /** Says how far a ceremony is, and for which producers it waits. */
 export function ceremonyState({ stage, waitingFor, members, oldMembers, outcome }: CeremonySummary): string {

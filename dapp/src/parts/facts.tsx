@@ -1,7 +1,8 @@
 import { isYearly, netRate, type Rate } from '../../../client/history.ts'
 import type { Network } from '../../../client/network.ts'
+import { coverOf, type Overview } from '../../../client/queries.ts'
 import { span } from '../../../client/text.ts'
-import { percent } from '../format.ts'
+import { eth, percent } from '../format.ts'
 import { history, network, now } from '../state.ts'
 import { Fact } from './fact.tsx'
 
@@ -18,9 +19,19 @@ function Growth({ rate, network: known }: { readonly rate: Rate; readonly networ
   )
 }
 
+/** Shows how much of a loss the reserve and the bonds bear before stakers do. */
+export function Cover({ seen }: { readonly seen: Overview }) {
+  const cover = coverOf(seen)
+  return (
+    <Fact name="Loss covered before stakers">
+      {eth(cover, 2)} ETH{cover > 0n && `, ${percent(Number(cover) / Number(seen.pooled + seen.reserve))} of all`}
+    </Fact>
+  )
+}
+
 /**
- * Shows what a staker should know first: the rate with its period, the age of the last count, and
- * the fee.
+ * Shows what a staker should know first: the rate with its period, all stakes, their cover, and the
+ * age of the last count.
  */
 export function Facts() {
   const [known, seen] = [network.value, now.value]
@@ -30,6 +41,8 @@ export function Facts() {
     <dl class="facts">
       {week === undefined ? <Fact name="Yearly rate">known after two counts</Fact> : <Growth rate={week} network={known} />}
       {month !== undefined && week !== undefined && month.days > 1.5 * week.days && <Growth rate={month} network={known} />}
+      <Fact name="All stakes together">{eth(seen.pooled, 2)} ETH</Fact>
+      <Cover seen={seen} />
       <Fact name="Fee, already taken off">{known.fee / 100} % of rewards</Fact>
       <Fact name="Balances proven">{span(seen.time - seen.countedAt)} ago</Fact>
     </dl>

@@ -75,7 +75,7 @@ export function End() {
     <>
       <section class="hero">
         <h1>This network has ended</h1>
-        <p>Nobody has counted its balances for too long. Everybody takes their part of all ETH.</p>
+        <p>Nobody has counted its balances for too long, or a request was not paid in time. Everybody takes their part of all ETH.</p>
       </section>
       {held === undefined || left === undefined ? (
         <ConnectFirst>Connect a wallet to take its part.</ConnectFirst>

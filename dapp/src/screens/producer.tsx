@@ -4,75 +4,33 @@ import { life, type Producer } from '../../../client/pool-lifecycle.ts'
 import {
   type Charge,
   charges,
+  missingBond,
+  type PaidTerm,
   type Pay,
-  type PaySheet,
   type PrintedCall,
+  paidTerms,
   payOf,
-  paySheets,
   placeIn,
   readPrinted,
 } from '../../../client/producers.ts'
-import { day, eth, ethColumn, moment, NO_PAST, percent } from '../format.ts'
+import { span } from '../../../client/text.ts'
+import { day, eth, ethColumn, moment } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { ConnectFirst } from '../parts/connect-first.tsx'
 import { Fact } from '../parts/fact.tsx'
+import { PaidTerms, Seats, Standing } from '../parts/terms.tsx'
 import { chainTime, network, now, useReading } from '../state.ts'
 import { connection } from '../wallet.ts'
 
 type Mine = {
   readonly producer: Producer
-  /** Pools of which it is a member, or will be. */
-  readonly pools: readonly number[]
   readonly pay: Pay
   /** Undefined if the node tells no events of the past. */
   readonly charged: readonly Charge[] | undefined
-  readonly sheets: readonly PaySheet[] | undefined
+  readonly terms: readonly PaidTerm[] | undefined
 }
 
 const GWEI = 10n ** 9n
-/** Below this attendance twice in a row, a member loses its seat. */
-const HALF = 0.5
-
-/** Shows where a producer sits, and what the last pay sheet of each pool says of it. */
-function Seats({ pools, sheets }: Pick<Mine, 'pools' | 'sheets'>) {
-  if (pools.length === 0) {
-    return <p class="note">It has no seat yet. Chance gives it one when a new pool is made. Keep its operator running.</p>
-  }
-  const rows = pools.map((pool) => ({ pool, sheet: sheets?.findLast(({ poolId }) => poolId === pool) }))
-  return (
-    <>
-      <table>
-        <caption>Its seats</caption>
-        <thead>
-          <tr>
-            <th scope="col">Where</th>
-            <th scope="col">Attendance</th>
-            <th scope="col">Pay, ETH</th>
-          </tr>
-        </thead>
-        <tbody>
-          {rows.map(({ pool, sheet }) => (
-            <tr key={pool}>
-              <td>
-                Pool {pool}
-                <br />
-                <span class="note">{sheet === undefined ? 'not paid yet' : `paid until ${day(sheet.until)}`}</span>
-              </td>
-              <td class={sheet !== undefined && sheet.attendance < HALF ? 'refusal' : ''}>
-                {sheet === undefined ? '–' : percent(sheet.attendance)}
-              </td>
-              <td>{sheet === undefined ? '–' : ethColumn(sheet.ether)}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-      {rows.some(({ sheet }) => sheet !== undefined && sheet.attendance < HALF) && (
-        <p class="refusal">Below 50 % twice in a row, the seat goes to another producer. See in “This operator” why duties were missed.</p>
-      )}
-      {sheets === undefined && <p class="note">{NO_PAST}</p>}
-    </>
-  )
-}
 
 function Charges({ charged }: Pick<Mine, 'charged'>) {
   if (charged === undefined || charged.length === 0) return null
@@ -101,18 +59,25 @@ function Charges({ charged }: Pick<Mine, 'charged'>) {
   )
 }
 
+/** Says why the bond of a producer that has left cannot be taken yet, or returns undefined. */
+function bondWait(freeAt: number): string | undefined {
+  if (freeAt > chainTime())
+    return `Its bond is free on ${day(freeAt)}, unless the price is in doubt then. It bears losses until it is taken.`
+  return now.value?.isInDoubt === true ? 'Its bond stays while the price is in doubt.' : undefined
+}
+
 /** Shows how to leave, and how to get the bond back. */
 function Leaving({ producer }: { readonly producer: Producer }) {
   const [known, isSure] = [network.value, useSignal(false)]
   if (known === undefined) return null
-  const { id, standing, seats, answersUntil } = producer
+  const { id, standing, seats, bondFreeAt } = producer
   if (standing === 'active' && now.value?.isEnded !== true) {
     return (
       <details>
         <summary>Leave the network</summary>
         <p class="note">
-          This is final. Other producers take over your seats, so keep the operator running until it has none. Then your bond is yours
-          again.
+          This is final. The producer gets no new seats. Keep its operator running until its terms have ended. If it leaves now, its bond is
+          free on {day(chainTime() + known.bondWait)}, unless the price is in doubt then.
         </p>
         <label class="sure">
           <input
@@ -135,16 +100,10 @@ function Leaving({ producer }: { readonly producer: Producer }) {
       </details>
     )
   }
-  const waits =
-    now.value?.isEnded === true
-      ? undefined
-      : seats > 0
-        ? `It still has ${seats} ${seats === 1 ? 'seat' : 'seats'}. Keep its operator running until others have taken over.`
-        : answersUntil > chainTime()
-          ? `Its bond answers for former seats until ${moment(answersUntil)}.`
-          : undefined
+  const waits = now.value?.isEnded === true ? undefined : bondWait(bondFreeAt ?? 0)
   return (
     <>
+      {seats.length > 0 && <p class="note">Keep its operator running until its terms have ended.</p>}
       {waits !== undefined && <p class="note">{waits}</p>}
       <Action isWaiting={waits !== undefined} calls={() => [takeBond(known, id)]} onDone={() => 'Done. The bond is in your stake.'}>
         Take the bond
@@ -153,11 +112,11 @@ function Leaving({ producer }: { readonly producer: Producer }) {
   )
 }
 
-function MyProducer({ producer, pools, pay, charged, sheets }: Mine) {
+function MyProducer({ producer, pay, charged, terms }: Mine) {
   const known = network.value
   if (known === undefined) return null
   const { id, bond, standing, operator, peerAddress } = producer
-  const missing = known.bond - bond
+  const missing = missingBond(known, producer)
   const hasPay = pay.ether > 0n || pay.cdt > 0n
   return (
     <>
@@ -176,12 +135,19 @@ function MyProducer({ producer, pools, pay, charged, sheets }: Mine) {
         >
           {hasPay ? 'Claim the pay' : 'No pay to claim yet'}
         </Action>
-        <Seats pools={pools} sheets={sheets} />
+        <Standing producer={producer} />
+        <Seats producer={producer} />
+        <PaidTerms terms={terms} />
       </section>
       <section class="card">
         <h2 class="row">
           Its bond <span class="number">{eth(bond)} ETH</span>
         </h2>
+        {producer.charged > 0n && (
+          <dl class="facts inside">
+            <Fact name="Own charges, not topped up">{eth(producer.charged)} ETH</Fact>
+          </dl>
+        )}
         <Charges charged={charged} />
         <Action
           isSecond={true}
@@ -274,18 +240,17 @@ export function ProducerScreen() {
   const mine = useReading(async (known, at, seen): Promise<readonly Mine[] | undefined> => {
     const owner = connection.value?.account
     if (owner === undefined) return undefined
-    const { pools, producers } = await life(at, seen)
+    const { producers } = await life(known, at, seen)
     const own = producers.filter((producer) => producer.owner === owner && producer.standing !== 'gone')
     return Promise.all(
       own.map(async (producer) => {
-        const seats = pools.filter(({ members, stage }) => stage !== 'closed' && members.includes(producer.id)).map(({ id }) => id)
-        const [pay, charged, sheets] = await Promise.all([
+        const [pay, charged, terms] = await Promise.all([
           payOf(at, seen, producer.id),
           // Many nodes that wallets use keep no old events.
           charges(known, at, seen, producer.id).catch(() => undefined),
-          paySheets(known, at, seen, { producerId: producer.id, pools: seats }).catch(() => undefined),
+          paidTerms(known, at, seen, producer.id).catch(() => undefined),
         ])
-        return { producer, pools: seats, pay, charged, sheets }
+        return { producer, pay, charged, terms }
       }),
     )
   })
@@ -299,7 +264,8 @@ export function ProducerScreen() {
         {(isNone || mine === undefined) && known !== undefined && (
           <p>
             Bond {eth(known.bond)} ETH, keep a machine online, and earn a part of the rewards of every pool that you serve. No producer ever
-            holds a whole key. Others can have your bond charged, and it can be held for years.
+            holds a whole key. Bonds bear losses before stakers do. Yours is free {span(known.bondWait)} after you leave, unless the price
+            is in doubt.
           </p>
         )}
       </section>

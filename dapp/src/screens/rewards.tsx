@@ -15,10 +15,10 @@ const ROWS = 14
 
 /** One row for each gain, with all digits and times that any program reads. */
 function csvOf(gains: readonly Gain[]): string {
-  const rows = gains.map(({ time, gain, balance }) =>
-    [new Date(time * 1_000).toISOString(), formatEther(gain), formatEther(balance)].join(','),
+  const rows = gains.map(({ time, gain, exitFee, balance }) =>
+    [new Date(time * 1_000).toISOString(), formatEther(gain), formatEther(exitFee), formatEther(balance)].join(','),
   )
-  return ['time (UTC),reward (ETH),balance after it (ETH)', ...rows, ''].join('\r\n')
+  return ['time (UTC),reward (ETH),exit fee (ETH),balance after it (ETH)', ...rows, ''].join('\r\n')
 }
 
 let last: { readonly key: string; readonly moved: Promise<readonly Movement[]> } | undefined
@@ -83,7 +83,8 @@ export function Rewards() {
       </>
     )
   }
-  const sum = rows.reduce((total, { gain }) => total + gain, 0n)
+  const exitFees = rows.reduce((total, { exitFee }) => total + exitFee, 0n)
+  const sum = rows.reduce((total, { gain }) => total + gain, -exitFees)
   const last = rows.at(-1)
   // The table leaves out rows that round to zero. The file has them.
   const shown = rows.filter(({ gain }) => gain >= SHOWN || gain <= -SHOWN).reverse()
@@ -94,7 +95,9 @@ export function Rewards() {
         <p class="growing">
           {eth(sum < 0n && sum > -1_000n ? 0n : sum, 6)} <span class="unit">ETH</span>
         </p>
-        <p>since {day(rows[0]?.time ?? 0)}, after all fees</p>
+        <p>
+          since {day(rows[0]?.time ?? 0)}, after all fees but gas{exitFees > 0n && `, with ${eth(exitFees, 6)} ETH of exit fees taken off`}
+        </p>
       </section>
       <section class="card">
         {shown.length === 0 && (
@@ -102,7 +105,7 @@ export function Rewards() {
         )}
         <Chart gains={rows} />
         <table hidden={shown.length === 0}>
-          <caption>Every reward, in ETH</caption>
+          <caption>Every reward, in ETH{exitFees > 0n && ', before exit fees'}</caption>
           <thead>
             <tr>
               <th scope="col">Until</th>

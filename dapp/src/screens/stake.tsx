@@ -1,15 +1,20 @@
 import { useSignal } from '@preact/signals'
 import { deposit, depositWrapped } from '../../../client/actions.ts'
 import { GAS_KEPT } from '../../../client/gas.ts'
-import { valueOfShares } from '../../../client/queries.ts'
+import { isYearly, netRate } from '../../../client/history.ts'
+import { depositNotices } from '../../../client/notices.ts'
+import { type Overview, valueOfShares } from '../../../client/queries.ts'
 import { depositRefusal } from '../../../client/refusals.ts'
-import { eth } from '../format.ts'
+import { span } from '../../../client/text.ts'
+import { eth, percent } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { Amount } from '../parts/amount.tsx'
 import { Convert } from '../parts/convert.tsx'
 import { Facts } from '../parts/facts.tsx'
 import { LiveBalance } from '../parts/live-balance.tsx'
-import { account, balance, network, now } from '../state.ts'
+import { Notices, STYLE } from '../parts/notices.tsx'
+import { Reasons } from '../parts/reasons.tsx'
+import { account, balance, history, network, now } from '../state.ts'
 import { parseAmount } from '../typed-amount.ts'
 import { connection } from '../wallet.ts'
 
@@ -36,6 +41,32 @@ const TOKENS = [
   { token: 'wbETH', title: 'Growing price', note: 'The number stays, its worth grows. For other apps.' },
 ] as const
 
+const received = ({ pooled, shares }: Overview, amount: bigint, token: 'bETH' | 'wbETH'): string =>
+  token === 'bETH' || pooled === 0n ? `${eth(amount, 6)} bETH.` : `About ${eth((amount * shares) / pooled, 6)} wbETH.`
+
+/** Days over which the first screen tells the rate. */
+const RATE_DAYS = 30
+
+/** Greets a newcomer with the rate, as soon as one is measured. */
+function Welcome() {
+  const [known, rate] = [network.value, netRate(history.value, RATE_DAYS)]
+  const isKnown = known !== undefined && rate !== undefined && isYearly(known, rate) && now.value?.isInDoubt === false
+  return (
+    <section class="hero">
+      <h1>Stake any amount of ETH</h1>
+      {isKnown && (
+        <p class="growing">
+          {percent(rate.yearly)} <span class="unit">a year</span>
+        </p>
+      )}
+      <p>
+        {isKnown ? `Stakers earned that in the last ${span(rate.days * 86_400)}.` : 'It earns Ethereum’s staking rewards.'} Taking it back
+        can take months, and you can lose some or all of it.
+      </p>
+    </section>
+  )
+}
+
 export function Stake() {
   const text = useSignal('')
   const token = useSignal<'bETH' | 'wbETH'>('bETH')
@@ -57,10 +88,7 @@ export function Stake() {
           {held === undefined ? <p class="growing">…</p> : <LiveBalance />}
         </section>
       ) : (
-        <section class="hero">
-          <h1>Stake any amount of ETH</h1>
-          <p>It earns Ethereum’s staking rewards. Taking it back can take weeks, and you can lose some or all of it.</p>
-        </section>
+        <Welcome />
       )}
       {held !== undefined && held.wrapped > 0n && (
         <p class="aside">
@@ -88,6 +116,12 @@ export function Stake() {
             </label>
           ))}
         </fieldset>
+        {!!amount && known !== undefined && seen !== undefined && refusal() === undefined && (
+          <Notices
+            label="Before you sign"
+            notices={[['You receive', received(seen, amount, token.value)], ...depositNotices(known, seen, STYLE)]}
+          />
+        )}
         <Action
           refusal={refusal()}
           isWaiting={!amount}
@@ -97,7 +131,7 @@ export function Stake() {
           }}
           onDone={() => {
             text.value = ''
-            return `Done. ${eth(amount ?? 0n)} ETH are staked and earn from now on.`
+            return `Done. ${eth(amount ?? 0n)} ETH are staked, and share in all rewards from now on.`
           }}
         >
           Stake{amount ? ` ${eth(amount)} ETH` : ''}
@@ -105,6 +139,7 @@ export function Stake() {
       </section>
       <Facts />
       <Convert />
+      {balance.value === 0n && <Reasons />}
     </>
   )
 }

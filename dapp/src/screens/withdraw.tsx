@@ -1,24 +1,18 @@
 import { useSignal } from '@preact/signals'
 import { claims, withdraw } from '../../../client/actions.ts'
+import { requestNotices } from '../../../client/notices.ts'
 import { requests, type WithdrawalRequest } from '../../../client/queries.ts'
 import { requestRefusal } from '../../../client/refusals.ts'
-import { readyPeriod, type Waits, waits } from '../../../client/wait-times.ts'
+import { countPeriod, readyPeriod, type Waits, waits } from '../../../client/wait-times.ts'
 import { day, eth, period } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { Amount } from '../parts/amount.tsx'
 import { CountNow } from '../parts/count-now.tsx'
+import { Notices, STYLE } from '../parts/notices.tsx'
 import { calendarOf, save } from '../save.ts'
 import { account, balance, history, network, now, useReading } from '../state.ts'
 import { parseAmount } from '../typed-amount.ts'
 import { connection } from '../wallet.ts'
-
-/** Returns how long a request for `amount` (wei) takes, as far as the chain tells. */
-function patience(amount: bigint, { count, ether }: Waits): string {
-  if (ether === undefined && amount <= (now.value?.freeEther ?? 0n)) {
-    return `The ETH is there. You can claim it after the next count of all balances, expected ${period(count)}.`
-  }
-  return 'Part of this ETH works in validators. Ethereum takes a day or more to give it back, and longer when many leave.'
-}
 
 /** Requests that are shown, and claimed at once. */
 const MOST = 100
@@ -27,15 +21,19 @@ const REACHED = { asked: 1, counted: 2, ready: 4 } as const
 
 function Request({ request, expected }: { readonly request: WithdrawalRequest; readonly expected: Waits | undefined }) {
   const reached = REACHED[request.stage]
-  const ready = expected && readyPeriod(expected, request)
-  // The first count after it covers it.
-  const counted = history.value.find(({ time }) => time > request.requestedAt)
-  const reason = now.value?.isHeld ? 'waits for the cost of a mass slashing' : 'from the validators'
+  const [known, seen] = [network.value, now.value]
+  if (known === undefined || seen === undefined) return null
+  const ready = expected && readyPeriod(known, seen, expected, request)
+  const counted = history.value.find(({ time }) => time >= request.requestedAt + known.requestAge)
+  const count = seen.isInDoubt
+    ? 'once the price is no longer in doubt'
+    : `expected ${period(countPeriod(known, seen, request.requestedAt))}`
+  const source = (expected?.reachable ?? 0n) < 0n ? 'partly through Ethereum’s entry queue' : 'through Ethereum’s exit queue'
   const steps = [
     ['Asked', day(request.requestedAt)],
-    ['Counted', reached > 1 ? counted && day(counted.time) : expected && `expected ${period(expected.count)}`],
-    ['ETH on its way', reached === 2 || expected?.ether !== undefined ? reason : 'it is there'],
-    ['Ready', ready && `expected ${period(ready)}`],
+    ['Counted', reached > 1 ? counted && day(counted.time) : count],
+    ['ETH on its way', seen.freeEther < 0n ? source : 'it is there'],
+    ['Ready', seen.isInDoubt ? 'that can take months' : ready && `expected ${period(ready)}`],
     ['Claimed', 'by you'],
   ] as const
   return (
@@ -52,7 +50,7 @@ function Request({ request, expected }: { readonly request: WithdrawalRequest; r
           </li>
         ))}
       </ol>
-      {ready !== undefined && (
+      {ready !== undefined && !seen.isInDoubt && (
         <button
           type="button"
           class="quiet"
@@ -126,7 +124,7 @@ export function Withdraw() {
     <>
       <section class="hero">
         <h1>Take your ETH back</h1>
-        <p>Ask for any amount. You can claim it as soon as it is here.</p>
+        <p>Ask for any amount{known && `, for an exit fee of ${known.exitFee / 100} %`}. You can claim it as soon as it is here.</p>
       </section>
       <Claim requests={asked ?? []} />
       {hasNothing && asked?.length === 0 && (
@@ -137,8 +135,8 @@ export function Withdraw() {
       )}
       <section class={hasNothing ? '' : 'card'}>
         {!hasNothing && <Amount label="Amount" unit="ETH" text={text} held={held && balance.value} most={most} />}
-        {held !== undefined && !hasNothing && expected !== undefined && refusal() === undefined && (
-          <p class="note">{patience(amount ?? balance.value, expected)}</p>
+        {known && seen && held && expected && !hasNothing && refusal() === undefined && (
+          <Notices label="Before you sign" notices={requestNotices(known, seen, expected, amount || balance.value, STYLE)} />
         )}
         {calls.length > 1 && refusal() === undefined && (
           <p class="note">This turns wbETH into bETH on the way. Your wallet may ask you twice.</p>
@@ -146,11 +144,11 @@ export function Withdraw() {
         <Action
           isHidden={hasNothing}
           refusal={refusal()}
-          isWaiting={!amount}
+          isWaiting={!amount || expected === undefined}
           calls={() => calls}
           onDone={() => {
             text.value = ''
-            return `Done. Your ${eth(amount ?? 0n)} ETH are on the list below.`
+            return 'Done. Your request is on the list below.'
           }}
         >
           Ask for {amount ? eth(amount) : 'your'} ETH

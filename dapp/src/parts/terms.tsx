@@ -1,0 +1,92 @@
+import type { Pool, Producer } from '../../../client/pool-lifecycle.ts'
+import { type DrawObstacle, drawObstacle, type PaidTerm } from '../../../client/producers.ts'
+import { day, ethColumn, moment, NO_PAST, percent, termText } from '../format.ts'
+import { network, now } from '../state.ts'
+import { Fact } from './fact.tsx'
+
+const ADVICE: Readonly<Record<DrawObstacle, string>> = {
+  left: 'It has left, and gets no new seats.',
+  charged: 'Its charges are more than half of a bond, so it cannot check in. Top the bond up.',
+  noCheckIn: 'Its operator checks in by itself while it is ready to work. Start it, and look at “This operator”.',
+  young: 'A new producer has to wait before its first draw. Keep its operator running.',
+}
+
+/** Shows when a producer last checked in, and whether draws can take it. */
+export function Standing({ producer }: { readonly producer: Producer }) {
+  const [known, seen] = [network.value, now.value]
+  if (known === undefined || seen === undefined) return null
+  const { checkedIn, eligible } = producer
+  // A check-in after a gap counts for draws from the next second on.
+  const obstacle = drawObstacle(known, producer, seen.time + 1)
+  return (
+    <>
+      <dl class="facts inside">
+        <Fact name="Last check-in">{checkedIn === undefined ? 'never' : moment(checkedIn)}</Fact>
+        <Fact name="Can be drawn">
+          {obstacle === undefined ? `yes, until ${moment(eligible.until)}` : obstacle === 'young' ? `from ${moment(eligible.from)}` : 'no'}
+        </Fact>
+      </dl>
+      {obstacle !== undefined && <p class={obstacle === 'young' || obstacle === 'left' ? 'note' : 'refusal'}>{ADVICE[obstacle]}</p>}
+    </>
+  )
+}
+
+const seatText = (pool: Pool, id: number, time: number): string =>
+  pool.members.includes(id) ? termText(pool, time) : 'is drawn, and waits for its share'
+
+/** Shows the pools that a producer serves, and when each term ends. */
+export function Seats({ producer: { id, seats, standing } }: { readonly producer: Producer }) {
+  if (seats.length === 0) {
+    return <p class="note">It has no seat{standing === 'active' && ' now. Chance gives it one when a pool is made, or a term ends'}.</p>
+  }
+  return (
+    <table>
+      <caption>Its seats</caption>
+      <thead>
+        <tr>
+          <th scope="col">Where</th>
+          <th scope="col">Term</th>
+        </tr>
+      </thead>
+      <tbody>
+        {seats.map((pool) => (
+          <tr key={pool.id}>
+            <td>Pool {pool.id}</td>
+            <td>{seatText(pool, id, now.value?.time ?? 0)}</td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  )
+}
+
+/** Shows what the last terms have paid. They are undefined if the node tells no past events. */
+export function PaidTerms({ terms }: { readonly terms: readonly PaidTerm[] | undefined }) {
+  if (terms === undefined) return <p class="note">{NO_PAST}</p>
+  if (terms.length === 0) return <p class="note">A term is paid when it ends, by attendance and by what its pool has earned.</p>
+  return (
+    <table>
+      <caption>Its last paid terms</caption>
+      <thead>
+        <tr>
+          <th scope="col">Where</th>
+          <th scope="col">Attendance</th>
+          <th scope="col">Pay, ETH</th>
+        </tr>
+      </thead>
+      <tbody>
+        {terms.map(({ poolId, time, attendance, ether }) => (
+          <tr key={`${poolId}/${time}`}>
+            <td>
+              Pool {poolId}
+              <br />
+              <span class="note">paid on {day(time)}</span>
+            </td>
+            <td>{percent(attendance)}</td>
+            <td>{ethColumn(ether)}</td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  )
+}
