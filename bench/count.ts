@@ -32,10 +32,7 @@ async function serve(bytes: Uint8Array) {
 /** Returns the question of a count of all pools. */
 function questionOf(bytes: Uint8Array): Question {
   const { root: stateRoot, slot } = openState({ fork: 'fulu', bytes, slotsPerEpoch: 32 })
-  const pools = Array.from({ length: POOLS }, (_, i) => {
-    const validator = toValidatorIndex(Math.floor((i * VALIDATORS) / POOLS))
-    return { validator, sent: 1n, arrived: 1 }
-  })
+  const validators = Array.from({ length: POOLS }, (_, i) => toValidatorIndex(Math.floor((i * VALIDATORS) / POOLS)))
   return {
     stateRoot,
     slot,
@@ -43,7 +40,7 @@ function questionOf(bytes: Uint8Array): Question {
       header: { slot: toSlot(slot), proposerIndex: toValidatorIndex(0), parentRoot: ROOT, stateRoot, bodyRoot: ROOT },
       timestamp: 0,
     },
-    about: { kind: 'count', snapshotId: 1, timestamp: 0, first: 1, size: POOLS, pools },
+    about: { kind: 'count', snapshotId: 1, timestamp: 0, first: 1, size: POOLS, validators, queued: [], credentials: ROOT },
   }
 }
 

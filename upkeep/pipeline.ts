@@ -1,7 +1,9 @@
 import type { Backoff } from './backoff.ts'
 import type { Call, ChainView, TransactionOutcome } from './core/ports/chain.ts'
+import type { Steadiness } from './core/steadiness.ts'
 import { rankOf, TURN_BLOCKS, takingTurns, untilTurn } from './core/turns.ts'
 import { affordable, type Moment, provableMoment, type Task, type UpkeepPorts, type Work } from './task.ts'
+import { choreTasks } from './tasks/chores.ts'
 import { clusterTasks } from './tasks/clusters.ts'
 import { countTask } from './tasks/counts.ts'
 import { endingTask } from './tasks/ending.ts'
@@ -17,6 +19,7 @@ const SLOW_TURNS = 4
 export type UpkeepRun = {
   readonly view: ChainView
   readonly backoff: Backoff
+  readonly steadiness: Steadiness
   /** The last turn in which each task has sent a transaction, by its id. */
   readonly sentIn: Map<string, number>
   /** Runs a task, unless it still runs since an earlier block. Never rejects. */
@@ -28,9 +31,11 @@ export type UpkeepRun = {
  * turns → run. A task reads whether it is due, proves its call and sends it. It sends one
  * transaction in a turn. Otherwise it would still be sending when the next operator begins.
  */
-export async function performUpkeep(ports: UpkeepPorts, { view, backoff, sentIn, run }: UpkeepRun, signal: AbortSignal): Promise<void> {
+export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signal: AbortSignal): Promise<void> {
+  const { view, backoff, steadiness, sentIn, run } = upkeep
   const moment = await provableMoment(ports.beacon, view.head, signal)
   if (moment === undefined || signal.aborted) return
+  const steadyEpochs = steadiness.note(moment)
   const due = tasksAt(moment, ports).filter(turnsAt(ports, view))
   const runWhenDue = async (task: Task): Promise<void> => {
     const turn = Math.floor(view.headBlock / turnBlocksOf(task, ports))
@@ -40,15 +45,15 @@ export async function performUpkeep(ports: UpkeepPorts, { view, backoff, sentIn,
       if (outcome.hash !== undefined) sentIn.set(task.id, turn)
       return outcome
     }
-    if (!hasSent()) await run(task, { ...ports, ...moment, backoff, signal, hasSent, send: sendWhenDue })
+    if (!hasSent()) await run(task, { ...ports, ...moment, backoff, steadyEpochs, signal, hasSent, send: sendWhenDue })
   }
   await Promise.all(due.map(runWhenDue))
 }
 
 /** Returns all that may be due now. The tasks themselves look whether it is. */
 function tasksAt(moment: Moment, { payer, contracts }: Pick<UpkeepPorts, 'payer' | 'contracts'>): readonly Task[] {
-  const ofNetwork = [...clusterTasks(moment, contracts.parameters), ...poolTasks(moment), countTask, ...withdrawalTasks, endingTask]
-  return [...ofNetwork, upkeepPayTask(payer)]
+  const ofPools = [...clusterTasks(moment, contracts.parameters), ...poolTasks(moment, contracts.parameters)]
+  return [...ofPools, countTask, ...withdrawalTasks, endingTask, ...choreTasks, upkeepPayTask(payer)]
 }
 
 /** Returns a function that tells whether it is this operator's turn with a task. */

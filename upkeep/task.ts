@@ -1,12 +1,23 @@
 import { type Batch, type Cut, cutBatch } from '../client/batch.ts'
-import type { Address, Epoch, ProducerId, PublicKey, Slot, ValidatorIndex } from '../client/ids.ts'
+import type { Address, Epoch, ProducerId, Slot } from '../client/ids.ts'
 import { toEpoch } from '../ethereum/core/parse.ts'
 import type { BeaconNode } from '../ethereum/core/ports/beacon.ts'
 import type { Log } from '../ethereum/core/ports/log.ts'
+import { timeOfSlot } from '../ethereum/core/slots.ts'
 import type { Backoff } from './backoff.ts'
 import type { NetworkState } from './core/network.ts'
-import type { Call, ChainFollower, ContractName, Contracts, TransactionOutcome } from './core/ports/chain.ts'
+import {
+  type Call,
+  type ChainFollower,
+  type ContractName,
+  type Contracts,
+  HAS_DEADLINE,
+  type TransactionOutcome,
+} from './core/ports/chain.ts'
 import type { ProofCall, Proofs } from './core/ports/proofs.ts'
+
+/** Attempts at a ceremony that clusters get after an outage. */
+const ATTEMPTS = 3
 
 export type UpkeepPorts = {
   /** The producers of this operator. It takes the turns of all. */
@@ -29,12 +40,20 @@ export type UpkeepPorts = {
 }
 
 /** The network, and the newest beacon state that can be proven: its slot and epoch. */
-export type Moment = { readonly network: NetworkState; readonly slot: Slot; readonly epoch: Epoch }
+export type Moment = {
+  readonly network: NetworkState
+  readonly slot: Slot
+  readonly epoch: Epoch
+  /** As the head has it. */
+  readonly finalizedEpoch: number
+}
 
 /** What a task works with. */
 export type Work = Moment &
   Omit<UpkeepPorts, 'selves' | 'chain' | 'onSent'> & {
     readonly backoff: Backoff
+    /** Epochs for which this node has followed a chain that finalizes (`Steadiness`). */
+    readonly steadyEpochs: number
     readonly signal: AbortSignal
     /** Simulates and sends a call, and waits for its inclusion. */
     readonly send: (call: Call) => Promise<TransactionOutcome>
@@ -69,9 +88,29 @@ export function read<T>({ contracts }: Reader, contract: ContractName, method: s
   return contracts.read({ contract, method, args }) as Promise<T>
 }
 
-/** Returns validators as the newest state has them that can be proven. */
-export const validatorsOf = ({ beacon, slot, signal }: Work, ids: readonly (ValidatorIndex | PublicKey)[]) =>
-  beacon.validators(ids, String(slot), signal)
+/**
+ * Returns the time of a slot, in seconds since 1970. By default that of the newest state that can be
+ * proven: no later block is older.
+ */
+export const timeOf = (work: Pick<Work, 'beacon' | 'slot'>, slot: number = work.slot): number =>
+  Math.floor(timeOfSlot(work.beacon.spec, slot) / 1_000)
+
+type InSeconds = 'bondWait' | 'countInterval' | 'requestAge' | 'staleAfter' | 'windDownAfter' | 'unpaidAfter'
+
+/** Returns a parameter that the contracts keep as seconds (`toSeconds`). */
+export function secondsOf({ contracts }: { readonly contracts: Pick<Contracts, 'chain' | 'parameters'> }, name: InSeconds): number {
+  return contracts.parameters[name] * contracts.chain.slotsPerEpoch * contracts.chain.secondsPerSlot
+}
+
+/**
+ * Returns whether others have had their time since the last outage or stall. Only then does this
+ * node take a step that cannot be undone.
+ */
+export const hasWaited = ({ steadyEpochs, contracts }: Work): boolean =>
+  steadyEpochs >= ATTEMPTS * 2 * contracts.parameters.ceremonyDeadline
+
+/** Returns the same work, whose calls must not wait until gas is cheap again. */
+export const urgently = (work: Work): Work => ({ ...work, send: (call) => work.send({ ...call, urgency: HAS_DEADLINE }) })
 
 /**
  * Returns whether the end of the network was declared. Then pools exit, and nothing else is due.
@@ -88,7 +127,8 @@ export async function provableMoment(beacon: BeaconNode, network: NetworkState, 
   const provable = next && (await beacon.header(next.parentRoot, signal))
   if (provable === undefined) return undefined
   const { slot } = provable
-  return { network, slot, epoch: toEpoch(Math.floor(slot / beacon.spec.slotsPerEpoch)) }
+  const { finalized } = await beacon.finality(signal)
+  return { network, slot, epoch: toEpoch(Math.floor(slot / beacon.spec.slotsPerEpoch)), finalizedEpoch: finalized.epoch }
 }
 
 /** What measures the calls of an account. */

@@ -19,11 +19,11 @@ type BeaconFlags = WalletFlags & { readonly beaconUrl: string }
 /** What each call does, for people. */
 const SENTENCES: Readonly<Record<string, string>> = {
   'poolWithdrawals.withdrawFromPools': 'asked the beacon chain for ETH of the pools',
-  'poolWithdrawals.showExit': 'showed that a validator exits as it was asked to',
   'poolWithdrawals.showWithdrawal': 'showed that the beacon chain has taken a request on',
   'poolWithdrawals.exitAll': 'asked validators to exit',
-  'pools.report': 'reported a validator that exits or was slashed',
-  'counts.close': 'closed an empty pool',
+  'pools.report': 'showed how far the validator of a pool has come',
+  'pools.lapse': 'freed the ETH of a pool that has not deposited in time',
+  'windDown.declare': 'ended the network, because it does not pay',
   'counts.snapshot': 'took a snapshot of the network',
   'counts.count': 'proved the balances of its pools',
   'withdrawalQueue.finalize': 'paid requests from ETH that has arrived',
@@ -72,7 +72,7 @@ export async function rescue(flags: BeaconFlags & { readonly amount: Amount }): 
   const asked = amount === 'all' ? balance + valueOfShares(seen, wrapped) : open.length === 0 ? amount : 0n
   const summary = [
     `Rescue ${ethText(asked)} of your stake, and ${ethText(queued)} of open requests. You receive about ${ethText(asked + queued)}.`,
-    'That can take days or weeks. A request cannot be taken back. Pools that have to give ETH cost more gas, and a fee each.',
+    'That can take hours, or months if Ethereum’s queues are long. A request cannot be taken back. Pools that have to give ETH cost more gas, and a fee each.',
   ]
   await approve(flags, { provider: network.provider, address }, { summary, transactions: [], gas: GAS_KEPT + (await gasOfCount(account)) })
   const paid = await upkeep.rescue(account, request)

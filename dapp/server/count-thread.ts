@@ -5,7 +5,10 @@ import { toAddress, toEpoch, toSlot } from '../../ethereum/core/parse.ts'
 import { Backoff } from '../../upkeep/backoff.ts'
 import { openClients } from '../../upkeep/clients.ts'
 import { createReader, requestOf } from '../../upkeep/contracts/contracts.ts'
+import { timeText } from '../../upkeep/contracts/refusals.ts'
+import { secondsOf, timeOf } from '../../upkeep/task.ts'
 import { nextCountCall } from '../../upkeep/tasks/counts.ts'
+import { requestAt } from '../../upkeep/tasks/withdrawals.ts'
 import type { CountAnswer, CountCall, CountSource } from './count-calls.ts'
 
 if (parentPort === null) throw new Error('this module runs as a worker thread only')
@@ -31,7 +34,12 @@ async function next(request: bigint): Promise<CountCall | undefined> {
   const contracts = createReader({ rpc, deployment })
   // A count takes the same gas, whoever sends it.
   const payer = toAddress(directory)
-  const call = await nextCountCall({ payer, contracts, beacon, proofs, backoff, signal, ...moment }, { since: 0, request })
+  const work = { payer, contracts, beacon, proofs, backoff, signal, ...moment }
+  const { requestedAt } = await requestAt(work, request)
+  if (requestedAt === 0n) return undefined
+  const since = Number(requestedAt) + secondsOf({ contracts: deployment }, 'requestAge')
+  if (since > timeOf(work)) throw new Error(`no count pays request ${request} before ${timeText(since)}, so count then`)
+  const call = await nextCountCall(work, { since })
   if (call === undefined) return undefined
   const { to, data } = requestOf(deployment, call)
   return { to, data }

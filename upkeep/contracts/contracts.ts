@@ -61,12 +61,13 @@ export function createContracts({
     async simulate(call) {
       return (await sender.simulate(requestOf(deployment, call)))?.error
     },
-    send: (call, signal) => sender.send(requestOf(deployment, call), signal),
+    send: (call, signal) => sender.send({ ...requestOf(deployment, call), ...(call.sequel && { sequel: call.sequel }) }, signal),
   }
 }
 
 /** Encodes a call as a transaction. */
-export function requestOf({ addresses }: Source['deployment'], { contract, method, args, value = 0n, urgency }: Call): TransactionRequest {
+export function requestOf({ addresses }: Source['deployment'], call: Call): TransactionRequest {
+  const { contract, method, args, value = 0n, urgency } = call
   return {
     to: addresses[contract],
     data: INTERFACES[contract].encodeFunctionData(method, args) as Hex,

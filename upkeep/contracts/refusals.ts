@@ -1,4 +1,4 @@
-import { ethTexts } from '../../client/amounts.ts'
+import { ethText, ethTexts } from '../../client/amounts.ts'
 
 type Args = Readonly<Record<string, unknown>>
 
@@ -7,7 +7,9 @@ export type CustomError = { readonly name: string; readonly args: Args }
 
 /** Returns two amounts of wei for a sentence. */
 const texts = (one: unknown, other: unknown): readonly [string, string] => ethTexts(BigInt(String(one)), BigInt(String(other)))
-const timeText = (seconds: unknown): string => new Date(Number(seconds) * 1000).toISOString()
+
+/** Returns a time (seconds since 1970) for people: "2027-01-31 14:05 UTC". */
+export const timeText = (seconds: unknown): string => `${new Date(Number(seconds) * 1000).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 
 /**
  * What refusals mean that a person can meet, and what to do about them. All other errors are shown
@@ -18,12 +20,14 @@ const SENTENCES: Readonly<Record<string, (args: Args) => string>> = {
     const [least, given] = texts(expectedAtLeast, actual)
     return `a deposit is at least ${least}, this one is ${given}: deposit more`
   },
-  TooMuchIdle({ room, actual }) {
+  NoRoom({ room, actual }) {
     const [fits, given] = texts(room, actual)
-    return `the network takes ${fits} more now, this is ${given}: deposit less, or wait until a new pool takes ETH`
+    return `the network takes ${fits} more now, this is ${given}: deposit less, or wait until more producers have bonded`
   },
-  PriceOutOfDate: ({ countedEpoch, currentEpoch }) =>
-    `the pools were last counted in epoch ${countedEpoch}, it is ${currentEpoch} now: wait for the next count, which operators make, or make it with "openpools count"`,
+  PriceOutOfDate: ({ countedAt }) =>
+    `the pools were last counted on ${timeText(countedAt)}: wait for the next count, which operators make, or make it with "openpools count"`,
+  PriceInDoubt: () => 'the price is in doubt, because several pools were slashed: wait until their penalties are counted',
+  DepositNotProven: ({ poolId }) => `pool ${poolId} has a validator that nobody has reported: count again, which reports it`,
   SharesWorthless: () => 'nearly all ETH of the network is lost: no more bETH is sold',
   NotEnoughShares: ({ account }) =>
     `${account} holds less bETH than that: see how much with "openpools balance", or ask for "all" of it with "openpools withdraw --amount all"`,
@@ -69,14 +73,13 @@ const SENTENCES: Readonly<Record<string, (args: Args) => string>> = {
     `a registered address has at most ${expectedAtMost} bytes, this one has ${actual}: give a shorter --address`,
   UnknownProducer: ({ producerId }) => `there is no producer ${producerId}`,
   NotOwner: ({ expected, actual }) => `only the producer's owner, ${expected}, may do this, not ${actual}: use the key of that account`,
-  HasLeft: ({ producerId, epoch }) =>
-    `producer ${producerId} has left in epoch ${epoch}: "openpools leave --status --producer ${producerId}" shows what is next`,
+  HasLeft: ({ producerId, timestamp }) =>
+    `producer ${producerId} has left on ${timeText(timestamp)}: "openpools leave --status --producer ${producerId}" shows what is next`,
   HasNotLeft: ({ producerId }) => `producer ${producerId} has not asked to leave: "openpools leave" does`,
-  StillSeated: ({ producerId, seats }) =>
-    `producer ${producerId} still has seats (${seats}): keep the operator running until rotations have given them to others`,
-  StillAnswers: ({ producerId, until }) => `the bond of producer ${producerId} answers for former seats until epoch ${until}: wait`,
-  NotAMember: ({ poolId }) => `this operator is no member of pool ${poolId}: "openpools status" shows its pools`,
-  StillDrawable: ({ producerId }) => `producer ${producerId} can still be drawn, for a request made before it left: wait for that draw`,
+  BondNotFree: ({ producerId, freeAt }) => `the bond of producer ${producerId} is free on ${timeText(freeAt)}: take it then`,
+  ChargedTooMuch: ({ producerId, charged }) =>
+    `producer ${producerId} was charged ${ethText(BigInt(String(charged)))}, more than half of a bond: add to its bond, and it can check in again`,
+  UnknownOperator: ({ signer }) => `operator ${signer} is not registered: "openpools register" does that`,
 }
 
 /** Returns a sentence about a contract's refusal. */

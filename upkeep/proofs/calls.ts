@@ -1,30 +1,23 @@
 import { WEI_PER_GWEI } from '../../client/amounts.ts'
 import { type AnchoredState, epochOf, FAR_FUTURE_EPOCH, stateArgs } from '../../ethereum/proofs/anchored-state.ts'
-import { FIRST_DEPOSIT } from '../core/network.ts'
 import type { Call } from '../core/ports/chain.ts'
-import type { CountedPool, ProofCall, ProvenPool } from '../core/ports/proofs.ts'
+import { type ProofCall, ProofsError, type ProvenPool } from '../core/ports/proofs.ts'
+import { isNews, standingOf } from '../core/validators.ts'
 
 type Of<Kind extends ProofCall['kind']> = Extract<ProofCall, { readonly kind: Kind }>
 
 /**
  * Returns the call with its proof. Undefined while the state does not show what the contract wants
- * to see.
+ * to see. Throws `ProofsError` if it never will.
  */
 export function callWith(from: AnchoredState, call: ProofCall): Call | undefined {
   switch (call.kind) {
     case 'draw':
       return draw(from, call)
-    case 'prove':
-      return prove(from, call)
-    case 'fill':
-      return { contract: 'pools', method: 'fill', args: recordArgs(from, call.pool) }
     case 'report':
       return report(from, call)
-    case 'idle':
-    case 'stuck':
-      return exit(from, call)
-    case 'close':
-      return close(from, call)
+    case 'exit':
+      return { contract: 'poolWithdrawals', method: 'exitPool', args: poolArgs(from, call.pool) }
     case 'count':
       return count(from, call)
     case 'withdraw':
@@ -34,51 +27,43 @@ export function callWith(from: AnchoredState, call: ProofCall): Call | undefined
   }
 }
 
-/** The mix can change until its epoch is over. */
+/** The seed has to be final. */
 function draw(from: AnchoredState, { seedEpoch, places }: Of<'draw'>): Call | undefined {
-  if (epochOf(from) <= seedEpoch) return undefined
-  const args = [from.timestamp, stateArgs(from), from.state.randaoMix(seedEpoch), places]
-  return { contract: 'clusters', method: 'draw', args }
+  const finality = from.state.finalizedEpoch()
+  if (finality.epoch <= seedEpoch) return undefined
+  const proof = { timestamp: from.timestamp, state: stateArgs(from), randao: from.state.randaoMix(seedEpoch), finality }
+  return { contract: 'clusters', method: 'draw', args: [proof, places] }
 }
 
-function prove(from: AnchoredState, { id, publicKey }: Of<'prove'>): Call | undefined {
-  const validator = from.state.indexOf(publicKey)
-  if (validator === undefined) return undefined
-  return { contract: 'pools', method: 'prove', args: recordArgs(from, { id, validator }) }
+function report(from: AnchoredState, { pool, shown }: Of<'report'>): Call | undefined {
+  if (pool.validator >= from.state.validatorCount) return undefined
+  const { slashed, exitEpoch, withdrawableEpoch } = from.state.validator(pool.validator).validator
+  const epochs = { exitEpoch: numberOf(exitEpoch), withdrawableEpoch: numberOf(withdrawableEpoch) }
+  const here = standingOf({ ...epochs, slashed, balance: from.state.balanceOf(pool.validator) }, Number(epochOf(from)))
+  return isNews(shown, here) ? undefined : reportOf(from, pool)
 }
 
-function report(from: AnchoredState, { pool }: Of<'report'>): Call | undefined {
-  if (from.state.validator(pool.validator).validator.exitEpoch === FAR_FUTURE_EPOCH) return undefined
-  return { contract: 'pools', method: 'report', args: recordArgs(from, pool) }
-}
+const numberOf = (epoch: bigint): number => (epoch === FAR_FUTURE_EPOCH ? Number.POSITIVE_INFINITY : Number(epoch))
 
-/**
- * Returns the call that makes a pool exit. The contract compares two proofs of an idle pool's
- * balance. For a stuck pool, it checks what ETH is still to come.
- */
-function exit(from: AnchoredState, { kind, pool }: Of<'idle' | 'stuck'>): Call {
-  const args = [pool.id, from.timestamp, stateArgs(from), from.state.balances([pool.validator])]
-  return { contract: 'poolWithdrawals', method: kind === 'idle' ? 'exitIdle' : 'exitStuck', args }
-}
+const reportOf = (from: AnchoredState, pool: ProvenPool): Call => ({ contract: 'pools', method: 'report', args: poolArgs(from, pool) })
 
-/** The validator has less than 1 ETH, and may have given the rest back. */
-function close(from: AnchoredState, { pool }: Of<'close'>): Call | undefined {
-  const { withdrawableEpoch } = from.state.validator(pool.validator).validator
-  if (withdrawableEpoch > epochOf(from) || from.state.balanceOf(pool.validator) >= FIRST_DEPOSIT) return undefined
-  return { contract: 'counts', method: 'close', args: [...recordArgs(from, pool), from.state.balances([pool.validator])] }
-}
-
-function count(from: AnchoredState, { snapshotId, first, size, pools }: Of<'count'>): Call {
+function count(from: AnchoredState, { snapshotId, first, size, validators, queued, credentials }: Of<'count'>): Call {
   const { state } = from
-  // The contract asks for the record of a pool whose ETH it has not seen arrive, unless these
-  // balances show the arrival.
-  const isAwaited = ({ validator, sent, arrived }: CountedPool): boolean =>
-    (arrived === 0 || arrived > snapshotId) && 16n * state.balanceOf(validator) < 15n * sent
+  const entries = []
+  for (const { id, publicKey, amount } of queued) {
+    const validator = state.indexOf(publicKey)
+    if (validator !== undefined) return reportOf(from, { id, validator })
+    const position = state.positionOf({ publicKey, withdrawalCredentials: credentials, amount })
+    if (position === undefined) throw new ProofsError('FAILED', `the state has neither the deposit nor the validator of pool ${id}`, { id })
+    entries.push({ id, position })
+  }
   const blockHash = first === 1 ? state.latestBlockHash() : undefined
   const proof = {
     state: stateArgs(from),
-    balances: state.balances(pools.map(({ validator }) => validator)),
-    records: pools.filter(isAwaited).map(({ validator }) => state.validator(validator)),
+    // A validator that came later counts as what was sent.
+    balances: state.balances(validators.filter((index) => index < state.validatorCount)),
+    queued: entries.toSorted((a, b) => a.position - b.position).map(({ id }) => id),
+    deposits: state.pendingDeposits(entries.map(({ position }) => position)),
     payload: blockHash === undefined ? [] : [blockHash],
   }
   return { contract: 'counts', method: 'count', args: [snapshotId, first, size, proof] }
@@ -103,12 +88,8 @@ function withdraw(from: AnchoredState, { lacking, candidates, shardCommitteePeri
 }
 
 /** The state has to be younger than the request. */
-function show(from: AnchoredState, { pool, asked, isExit }: Of<'show'>): Call | undefined {
+function show(from: AnchoredState, { pool, asked }: Of<'show'>): Call | undefined {
   if (epochOf(from) <= asked) return undefined
-  if (isExit) {
-    const { exitEpoch } = from.state.validator(pool.validator).validator
-    return exitEpoch === FAR_FUTURE_EPOCH ? undefined : { contract: 'poolWithdrawals', method: 'showExit', args: recordArgs(from, pool) }
-  }
   // The last entry is the newest one.
   const position = from.state.pendingWithdrawals.findLastIndex(({ validatorIndex }) => validatorIndex === BigInt(pool.validator))
   if (position === -1) return undefined
@@ -116,10 +97,8 @@ function show(from: AnchoredState, { pool, asked, isExit }: Of<'show'>): Call | 
   return { contract: 'poolWithdrawals', method: 'showWithdrawal', args }
 }
 
-/** Returns a pool's record as all calls take it that are about one pool. */
-const recordArgs = (from: AnchoredState, { id, validator }: ProvenPool): readonly unknown[] => [
+/** Returns a pool's id and its `PoolProof` (contracts/types/Proofs.sol). */
+const poolArgs = (from: AnchoredState, { id, validator }: ProvenPool): readonly unknown[] => [
   id,
-  from.timestamp,
-  stateArgs(from),
-  from.state.validator(validator),
+  { timestamp: from.timestamp, state: stateArgs(from), record: from.state.validator(validator), balance: from.state.balances([validator]) },
 ]

@@ -90,7 +90,7 @@ export function createProofs({ beacon, ask }: { readonly beacon: BeaconNode; rea
       throw new ProofsError('FAILED', reasonOf(cause), { slot }, { cause })
     })
     signal?.throwIfAborted()
-    if ('reason' in answer) throw new ProofsError('FAILED', `cannot open the state of slot ${slot}: ${answer.reason}`, { slot })
+    if ('reason' in answer) throw new ProofsError('FAILED', `cannot prove the state of slot ${slot}: ${answer.reason}`, { slot })
     if ('isMissing' in answer) throw new ProofsError('NO_STATE', `the beacon node does not have the state of slot ${slot}`, { slot })
     return answer.answer
   }

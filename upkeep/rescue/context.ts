@@ -41,6 +41,8 @@ export async function openContext(account: Account, { nodes, progress, signal }:
     gasPrice: async () => toAmount('eth_gasPrice', await rpc.request('eth_gasPrice', [])),
     log: silentLog,
     backoff: new Backoff(),
+    // A person does nothing that has to wait for others.
+    steadyEpochs: 0,
     signal,
     send: contracts.send,
   }
@@ -49,7 +51,7 @@ export async function openContext(account: Account, { nodes, progress, signal }:
     const pools = Array.from({ length: poolId }, (_, at) => toPoolId(at + 1))
     const network = await readNetwork(contracts, { producers: [], pools }, 'latest')
     // A later epoch would make calls due that cannot be proven yet, and those would rest.
-    const moment = (await provableMoment(beacon, network, signal)) ?? { network, slot: toSlot(0), epoch: toEpoch(0) }
+    const moment = (await provableMoment(beacon, network, signal)) ?? { network, slot: toSlot(0), epoch: toEpoch(0), finalizedEpoch: 0 }
     return { ...common, ...moment, maxExitFee: await exitFee(rpc) }
   }
 }

@@ -1,15 +1,14 @@
 import type { Call } from '../../client/actions.ts'
 import { refusalSentence } from '../contracts/refusals.ts'
-import { read, type Work } from '../task.ts'
-import { type Need, nextCountCall } from '../tasks/counts.ts'
+import { timeOf, type Work } from '../task.ts'
+import { countedAt, type Need, nextCountCall } from '../tasks/counts.ts'
 import { type Account, dryRun, StakerError } from './account.ts'
 import { type ContextRequest, openContext } from './context.ts'
 
 /** Counts the balances of all pools as they are now. Throws like `completeCount`. */
 export async function countNow(account: Account, request: ContextRequest): Promise<void> {
   const work = await (await openContext(account, request))()
-  const { lastRequestId } = await read<{ readonly lastRequestId: bigint }>(work, 'stakingPool', 'moment')
-  await completeCount(work, { since: work.epoch, request: lastRequestId })
+  await completeCount(work, { since: timeOf(work) })
 }
 
 /**
@@ -19,7 +18,7 @@ export async function countNow(account: Account, request: ContextRequest): Promi
 export const nextCall = (account: Account, request: ContextRequest): Promise<Call | undefined> =>
   dryRun(account, async (dry) => {
     const work = await (await openContext(dry, request))()
-    await completeCount(work, { since: Number(await read<bigint>(work, 'stakingPool', 'countedEpoch')) + 1, request: 0n })
+    await completeCount(work, { since: (await countedAt(work)) + 1 })
   })
 
 /**
@@ -30,8 +29,8 @@ export async function completeCount(work: Work, need: Need): Promise<void> {
   for (let last = ''; ; ) {
     const call = await nextCountCall(work, need)
     if (call === undefined) return
-    const [snapshotId, firstPool] = call.args
-    const step = [call.method, snapshotId, firstPool].join('/')
+    // A proof is the last argument.
+    const step = [call.method, ...call.args.slice(0, -1).slice(0, 2)].join('/')
     const outcome = await work.send(call)
     if (outcome.status === 'refused' && step === last) {
       throw new StakerError('REFUSED', refusalSentence({ name: outcome.error, args: outcome.args }))

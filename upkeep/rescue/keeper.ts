@@ -1,19 +1,21 @@
 import { WEI_PER_GWEI } from '../../client/amounts.ts'
-import type { ValidatorInfo } from '../../ethereum/core/ports/beacon.ts'
-import { FIRST_DEPOSIT } from '../core/network.ts'
+import { EMPTY_BALANCE } from '../core/network.ts'
 import type { Call, TransactionOutcome } from '../core/ports/chain.ts'
-import { read, sendProven, validatorsOf, type Work } from '../task.ts'
-import { countAll, type Need } from '../tasks/counts.ts'
-import { endingTask } from '../tasks/ending.ts'
-import { type LivePool, livePools, provenPool } from '../tasks/pools.ts'
-import { canGive, finalize, show, withdraw } from '../tasks/withdrawals.ts'
-import { isHeld, waitingReason } from './waiting-reason.ts'
+import { standingOf } from '../core/validators.ts'
+import { read, secondsOf, timeOf, type Work } from '../task.ts'
+import { countAll, countedAt, type Need } from '../tasks/counts.ts'
+import { doubtEnd, isInDoubt } from '../tasks/doubt.ts'
+import { declareEnd, isUnpaid } from '../tasks/ending.ts'
+import { latePools, livePools, report, type Staked, withValidators } from '../tasks/pools.ts'
+import { askedPools, canGive, etherAtHand, finalize, requestAt, show, withdraw } from '../tasks/withdrawals.ts'
+import { waitingReason } from './waiting-reason.ts'
 
 /** Pools at the front of the order of withdrawals to look at. `withdraw` looks at no fewer. */
 const FRONT = 8
 
-type Filled = { readonly pool: LivePool; readonly validator: ValidatorInfo }
 type Refusal = Extract<TransactionOutcome, { status: 'refused' }>
+/** The ids of a person's oldest and newest request that are not paid in full. */
+type Requests = { readonly first: bigint; readonly last: bigint }
 
 /**
  * Sends what the requests of one person need, and no other upkeep: the person pays the gas.
@@ -22,7 +24,7 @@ type Refusal = Extract<TransactionOutcome, { status: 'refused' }>
 export class Keeper {
   /** Wei of open requests. Only the oldest one can change. */
   readonly #values = new Map<bigint, bigint>()
-  /** The epoch in which all pools were first seen empty. */
+  /** The time (seconds) at which all pools were first seen empty. */
   #emptySince: number | undefined
   /** Why the contract last refused to ask pools. */
   #refusal: Refusal | undefined
@@ -30,21 +32,22 @@ export class Keeper {
   /**
    * Sends what is due now. Returns what the requests wait for, or undefined if the next step is
    * near. Throws `ProofsError`, and what the clients throw.
-   * @param requests The ids of the person's oldest and newest request that are not paid in full.
    */
-  async advance(work: Work, { first, last }: { readonly first: bigint; readonly last: bigint }): Promise<string | undefined> {
+  async advance(work: Work, { first, last }: Requests): Promise<string | undefined> {
     if ((await read<bigint>(work, 'withdrawalQueue', 'nextRequestId')) > last) return undefined
+    if ((await this.#freeAfter(work, last)) < 0n) await lapsePools(work)
     await finalize(work)
     const free = await this.#freeAfter(work, last)
-    const filled = free < 0n ? await filledPools(work) : []
-    if (free < 0n) await this.#askPools(work, free, filled)
-    const isEmpty = free < 0n && filled.every(({ validator }) => validator.balance < FIRST_DEPOSIT)
-    this.#emptySince = isEmpty ? (this.#emptySince ?? work.epoch) : undefined
-    const need = await this.#countNeeded(work, first)
-    if (need !== undefined && need.since <= work.epoch) await countAll(work, { ...need, request: last })
+    const staked = free < 0n ? await withValidators(work, livePools(work)) : []
+    if (free < 0n) await this.#askPools(work, free, staked)
+    const isEmpty = free < 0n && isAllEmpty(work, staked)
+    this.#emptySince = isEmpty ? (this.#emptySince ?? timeOf(work)) : undefined
+    const payableFrom = Number((await requestAt(work, last)).requestedAt) + secondsOf(work, 'requestAge')
+    const need = await this.#countNeeded(work, first, payableFrom)
+    if (need !== undefined && need.since <= timeOf(work)) await countAll(work, need)
     // Only the end pays what no pool can give.
-    if (isEmpty) await endingTask.run(work)
-    return waitingReason(work, { free: await this.#freeAfter(work, last), refusal: this.#refusal })
+    if (isEmpty || (free < 0n && (await isUnpaid(work)))) await declareEnd(work)
+    return waitingReason(work, { free: await this.#freeAfter(work, last), payableFrom, refusal: this.#refusal })
   }
 
   /** Returns the wei that are left when all requests up to this one are paid. May be negative. */
@@ -52,10 +55,10 @@ export class Keeper {
     const free = await read<bigint>(work, 'stakingPool', 'freeEther')
     if (free >= 0n) return free
     const next = await read<bigint>(work, 'withdrawalQueue', 'nextRequestId')
-    let left = await work.contracts.balance(work.contracts.addresses.stakingPool)
+    let left = await etherAtHand(work)
     this.#values.delete(next)
     for (let id = next; id <= request && left > free; id++) {
-      const value = this.#values.get(id) ?? (await read<{ readonly value: bigint }>(work, 'withdrawalQueue', 'request', id)).value
+      const value = this.#values.get(id) ?? (await requestAt(work, id)).value
       this.#values.set(id, value)
       left -= value
     }
@@ -63,8 +66,8 @@ export class Keeper {
     return left > free ? left : free
   }
 
-  async #askPools(work: Work, free: bigint, filled: readonly Filled[]): Promise<void> {
-    await clearTheWay(work, free, filled)
+  async #askPools(work: Work, free: bigint, staked: readonly Staked[]): Promise<void> {
+    await clearTheWay(work, free, staked)
     const send = async (call: Call): Promise<TransactionOutcome> => {
       const outcome = await work.send(call)
       this.#refusal = outcome.status === 'refused' ? outcome : undefined
@@ -74,51 +77,57 @@ export class Keeper {
     await show(work)
   }
 
-  /** Returns undefined while no count would pay the request. */
-  async #countNeeded(work: Work, request: bigint): Promise<Pick<Need, 'since'> | undefined> {
-    if (await isHeld(work)) {
-      const slashed = livePools(work).filter(({ isSlashed }) => isSlashed)
-      const penalties = await Promise.all(slashed.map(({ id }) => read<bigint>(work, 'pools', 'penaltyEpoch', id)))
-      const counted = await read<bigint>(work, 'stakingPool', 'countedEpoch')
-      return { since: Math.max(Number(counted) + 1, ...penalties.map(Number)) }
-    }
+  /**
+   * Returns undefined while no count would pay the request.
+   * @param payableFrom The time (seconds) from which a snapshot covers all requests of the person.
+   */
+  async #countNeeded(work: Work, request: bigint, payableFrom: number): Promise<Need | undefined> {
+    const { requestedAt, shares } = await requestAt(work, request)
     // Pools have lost ETH since the last count. The request is worth less, and a count shows it.
-    if (this.#emptySince !== undefined) return { since: this.#emptySince }
-    const isCovered = (await read<bigint>(work, 'counts', 'lastPayableRequest')) >= request
-    return isCovered || (await this.#freeAfter(work, request)) < 0n ? undefined : { since: 0 }
+    if (this.#emptySince !== undefined && !(await isInDoubt(work))) return { since: Math.max(this.#emptySince, payableFrom) }
+    if (shares === 0n || (await doubtEnd(work)) !== undefined) return undefined
+    if (await isInDoubt(work)) return { since: Math.max((await countedAt(work)) + 1, payableFrom) }
+    const isCovered = requestedAt <= (await read<bigint>(work, 'counts', 'payableUntil'))
+    return isCovered || (await this.#freeAfter(work, request)) < 0n ? undefined : { since: payableFrom }
   }
 }
 
-async function filledPools(work: Work): Promise<readonly Filled[]> {
-  const pools = livePools(work).filter(({ isFilled }) => isFilled)
-  const indices = pools.map(({ validatorIndex }) => validatorIndex)
-  const validators = new Map((pools.length === 0 ? [] : await validatorsOf(work, indices)).map((one) => [one.index, one]))
-  return pools.flatMap((pool) => {
-    const validator = validators.get(pool.validatorIndex)
-    return validator === undefined ? [] : [{ pool, validator }]
-  })
+/** Returns whether no pool has ETH: neither set aside, nor in the entry queue, nor in a validator. */
+function isAllEmpty(work: Work, staked: readonly Staked[]): boolean {
+  if ([...work.network.pools.values()].some(({ stage }) => stage === 'requested')) return false
+  return staked.length === livePools(work).length && staked.every(({ validator }) => validator.balance < EMPTY_BALANCE)
+}
+
+/** Frees the ETH that is set aside for pools which have not deposited in time. */
+async function lapsePools(work: Work): Promise<void> {
+  for (const { id } of latePools(work, work.contracts.parameters)) await work.send({ contract: 'pools', method: 'lapse', args: [id] })
 }
 
 /**
- * Closes and reports pools only if they keep another pool from being asked. The contract waits for
- * the ETH of an empty pool until it is closed. It offers a pool that exits until it is reported.
+ * Reports only what the requests need.
+ * - An exit that was asked for. Otherwise the contract gives it up, and another pool is asked.
+ * - An empty pool. The contract waits for its ETH until it is closed.
+ * - A pool at the front that exits. The contract offers it until it is reported.
+ * - The index of a pool that can give ETH. A pool without an index is never asked.
  */
-async function clearTheWay(work: Work, free: bigint, filled: readonly Filled[]): Promise<void> {
-  if (!filled.some(({ validator }) => canGive(validator, work))) return
-  const paid: LivePool[] = []
+async function clearTheWay(work: Work, free: bigint, staked: readonly Staked[]): Promise<void> {
+  const byId = new Map(staked.map((one) => [one.pool.id, one]))
+  const paid: Staked[] = []
   let lacking = -free - (await read<bigint>(work, 'poolWithdrawals', 'coming'))
-  for (const { pool, validator } of filled) {
-    if (validator.withdrawableEpoch > work.epoch || validator.balance >= FIRST_DEPOSIT) continue
-    const { amount } = await read<{ readonly amount: bigint }>(work, 'poolWithdrawals', 'asked', pool.id)
-    if (amount > 0n) paid.push(pool)
-    lacking += amount * WEI_PER_GWEI
+  for (const { pool, asked } of await askedPools(work)) {
+    const one = byId.get(pool.id)
+    if (one === undefined) continue
+    if (standingOf(one.validator, work.epoch).stage === 'closed') {
+      paid.push(one)
+      lacking += asked.amount * WEI_PER_GWEI
+    } else if (asked.isExit && asked.until === 0n) await report(work, one)
   }
-  if (lacking <= 0n) return
-  for (const pool of paid) await sendProven(work, `close/${pool.id}`, { kind: 'close', pool: provenPool(pool) })
+  const able = staked.filter(({ validator }) => canGive(validator, work))
+  if (lacking <= 0n || able.length === 0) return
+  for (const one of paid) await report(work, one)
   const ids = (await read<readonly bigint[]>(work, 'poolWithdrawals', 'candidates', FRONT)).map(Number)
-  const front = filled.filter(({ pool }) => ids.includes(pool.id))
-  if (front.some(({ validator }) => canGive(validator, work))) return
-  for (const { pool, validator } of front) {
-    if (Number.isFinite(validator.exitEpoch)) await sendProven(work, `report/${pool.id}`, { kind: 'report', pool: provenPool(pool) })
-  }
+  if (able.some(({ pool }) => ids.includes(pool.id))) return
+  for (const one of staked) if (ids.includes(one.pool.id)) await report(work, one)
+  const unknown = able.find(({ pool }) => pool.stage === 'deposited')
+  if (unknown !== undefined) await report(work, unknown)
 }

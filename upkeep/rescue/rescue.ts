@@ -8,7 +8,7 @@ import { WalletError } from '../../ethereum/execution/provider.ts'
 import { explain } from '../contracts/revert.ts'
 import { ProofsError } from '../core/ports/proofs.ts'
 import { isEnded, type Work } from '../task.ts'
-import { endingTask } from '../tasks/ending.ts'
+import { declareEnd } from '../tasks/ending.ts'
 import { type Account, dryRun, type Progress, StakerError, throwRefusal } from './account.ts'
 import { type Nodes, openContext } from './context.ts'
 import { Keeper } from './keeper.ts'
@@ -72,7 +72,7 @@ async function begin(account: Account, { amount, nodes, progress, signal }: Resc
     if (await isEnded(work)) return redeemPart(account, work, progress)
     return advance(account, work, { ids, keeper, progress }).catch(async (error: unknown) => {
       // Nothing can be proven any more. After weeks of that, the contract lets the network end.
-      if (error instanceof ProofsError) await endingTask.run(work)
+      if (error instanceof ProofsError) await declareEnd(work)
       throw error
     })
   }

@@ -1,74 +1,97 @@
 import { ethText } from '../../client/amounts.ts'
 import { span } from '../../client/text.ts'
-import { timeOfEpoch } from '../../ethereum/core/slots.ts'
-import { refusalSentence } from '../contracts/refusals.ts'
-import { FIRST_DEPOSIT } from '../core/network.ts'
+import { refusalSentence, timeText } from '../contracts/refusals.ts'
+import { EMPTY_BALANCE } from '../core/network.ts'
 import type { TransactionOutcome } from '../core/ports/chain.ts'
-import { read, validatorsOf, type Work } from '../task.ts'
-import { livePools } from '../tasks/pools.ts'
-import { canGive } from '../tasks/withdrawals.ts'
-
-/** `PoolWithdrawals.asked`. The amount is in gwei. */
-type Asked = { readonly amount: bigint; readonly until: bigint }
+import { read, timeOf, type Work } from '../task.ts'
+import { doubtEnd } from '../tasks/doubt.ts'
+import { unpaidFrom } from '../tasks/ending.ts'
+import { livePools, type Staked, withValidators } from '../tasks/pools.ts'
+import { askedPools, canGive } from '../tasks/withdrawals.ts'
 
 type Known = {
-  /** Wei that are left when the requests in question are paid. Without it, all requests count. */
-  readonly free?: bigint
+  /** Wei that are left when the requests in question are paid. Negative if ETH is lacking. */
+  readonly free: bigint
+  /** The time (seconds) from which a snapshot covers them. */
+  readonly payableFrom: number
   /** Why the contract last refused to ask pools. */
   readonly refusal?: Extract<TransactionOutcome, { status: 'refused' }> | undefined
 }
 
 /**
- * Says what open withdrawal requests wait for, and how long. Undefined if their ETH is there: the
- * next count pays them.
+ * Says what open withdrawal requests wait for, and until when. Undefined if their ETH is there, and
+ * a count of now pays them.
  */
-export async function waitingReason(work: Work, { free, refusal }: Known = {}): Promise<string | undefined> {
-  if (await isHeld(work)) return 'waiting: several pools were slashed, and their penalties have to be counted first'
-  const lacking = -(free ?? (await read<bigint>(work, 'stakingPool', 'freeEther')))
-  if (lacking <= 0n) return undefined
+export async function waitingReason(work: Work, { free, payableFrom, refusal }: Known): Promise<string | undefined> {
+  const doubted = await doubtEnd(work)
+  if (doubted !== undefined) {
+    return `waiting: several pools were slashed, and no request is paid before their penalties are counted: ${inEpoch(work, doubted)}`
+  }
+  if (free >= 0n) {
+    if (payableFrom <= timeOf(work)) return undefined
+    return `the ETH is there, but a request is not paid at once, so that nobody outruns a slashing: ${at(work, payableFrom)}`
+  }
   const coming = await read<bigint>(work, 'poolWithdrawals', 'coming')
   return coming > 0n ? comingText(work, coming) : unaskedText(work, refusal)
 }
 
-/** Returns whether the last count has held all payments back, after a mass slashing. */
-export async function isHeld(work: Work): Promise<boolean> {
-  if ((await read<bigint>(work, 'counts', 'lastPayableRequest')) > 0n) return false
-  if ((await read<bigint>(work, 'withdrawalQueue', 'nextRequestId')) > 1n) return true
-  const counted = await read<bigint>(work, 'counts', 'lastCounted')
-  return (await read<{ readonly lastRequestId: bigint }>(work, 'counts', 'snapshotOf', counted)).lastRequestId > 0n
-}
-
 async function comingText(work: Work, coming: bigint): Promise<string> {
-  const filled = livePools(work).filter(({ isFilled }) => isFilled)
-  const asked = await Promise.all(filled.map(({ id }) => read<Asked>(work, 'poolWithdrawals', 'asked', id)))
-  const epochs = asked.filter(({ amount, until }) => amount > 0n && until > 0n).map(({ until }) => Number(until))
+  const epochs = (await askedPools(work)).flatMap(({ asked }) => (asked.until > 0n ? [Number(asked.until)] : []))
   const sum = ethText(coming)
   if (epochs.length === 0) return `waiting for the next epoch: it shows whether the beacon chain gives ${sum}`
-  return `waiting for ${sum} from the beacon chain: ${until(work, Math.max(...epochs))}`
+  return `waiting for ${sum} from the beacon chain: ${paidIn(work, Math.max(...epochs))}`
 }
 
 /** Says why no ETH is on its way. */
 async function unaskedText(work: Work, refusal: Known['refusal']): Promise<string> {
-  const filled = livePools(work).filter(({ isFilled }) => isFilled)
-  const indices = filled.map(({ validatorIndex }) => validatorIndex)
-  const validators = indices.length === 0 ? [] : await validatorsOf(work, indices)
-  if (validators.some((one) => canGive(one, work))) {
-    if (refusal?.error === 'FeeTooLow') return 'waiting: the beacon chain has many requests, and its fee for one more is too high'
+  const live = livePools(work)
+  const staked = await withValidators(work, live)
+  if (staked.some(({ validator }) => canGive(validator, work))) {
     // A pool cannot be asked by a state of the epoch in which it last gave ETH.
     if (refusal === undefined || refusal.error === 'NoPoolToAsk') return 'waiting for the next epoch: then a pool can be asked for ETH'
-    return `no pool could be asked for ETH, and the next try is in the next epoch: ${refusalSentence({ name: refusal.error, args: refusal.args })}`
+    const why =
+      refusal.error === 'FeeTooLow'
+        ? 'the beacon chain has many requests, and its fee for one more is too high'
+        : refusalSentence({ name: refusal.error, args: refusal.args })
+    return `no pool could be asked for ETH, and the next try is in the next epoch: ${why}${await backstop(work)}`
   }
-  const staying = validators.filter(({ exitEpoch }) => exitEpoch === Number.POSITIVE_INFINITY)
-  const exiting = validators.filter((one) => !staying.includes(one) && one.balance >= FIRST_DEPOSIT)
-  const ofAge = Math.min(...staying.map(({ activationEpoch }) => activationEpoch + work.contracts.chain.shardCommitteePeriod))
-  const paid = Math.min(...exiting.map(({ withdrawableEpoch }) => withdrawableEpoch))
-  if (paid < ofAge) return `waiting for the ETH of a validator that exits: ${until(work, paid)}`
-  if (Number.isFinite(ofAge)) return `waiting until a pool is old enough to give ETH: ${until(work, ofAge)}`
-  if (staying.length > 0) return 'waiting until the validators of the pools are active: they are in the deposit queue'
-  return 'no pool has ETH left to give: the rest waits for new deposits, or for the end of the network'
+  const dated = datedText(work, staked)
+  if (dated !== undefined) return dated
+  const isQueued = staked.length < live.length || staked.some(({ validator }) => !Number.isFinite(validator.exitEpoch))
+  const reason = isQueued
+    ? "waiting until a pool is active: its ETH is in Ethereum's entry queue, which can take months"
+    : 'no pool has ETH left to give: the rest waits for new deposits'
+  return `${reason}${await backstop(work)}`
 }
 
-function until({ epoch, beacon: { spec } }: Work, last: number): string {
-  if (last <= epoch) return 'it may come with any block now; the beacon chain pays its validators in turn, which can take days'
-  return `about ${span((timeOfEpoch(spec, last) - timeOfEpoch(spec, epoch)) / 1_000)}`
+/** Names the first ETH that has a date. Undefined if none has. */
+function datedText(work: Work, staked: readonly Staked[]): string | undefined {
+  const { chain, parameters } = work.contracts
+  const validators = staked.map(({ validator }) => validator)
+  const staying = validators.filter(({ exitEpoch }) => !Number.isFinite(exitEpoch))
+  const exiting = validators.filter(({ exitEpoch, balance }) => Number.isFinite(exitEpoch) && balance >= EMPTY_BALANCE)
+  const requested = [...work.network.pools.values()].filter(({ stage }) => stage === 'requested')
+  const ofAge = Math.min(...staying.map(({ activationEpoch }) => activationEpoch + chain.shardCommitteePeriod))
+  const paid = Math.min(...exiting.map(({ withdrawableEpoch }) => withdrawableEpoch))
+  const lapsed = Math.min(...requested.map((pool) => pool.requested + parameters.deadline + 1))
+  const first = Math.min(ofAge, paid, lapsed)
+  if (!Number.isFinite(first)) return undefined
+  if (first === paid) return `waiting for the ETH of a validator that exits: ${paidIn(work, paid)}`
+  if (first === ofAge) return `waiting until a pool is old enough to give ETH: ${inEpoch(work, ofAge)}`
+  return `waiting for ETH that is set aside for a new pool; it is free again unless the pool deposits: ${inEpoch(work, lapsed)}`
+}
+
+/** Names the latest date of a wait that has no other. */
+async function backstop(work: Work): Promise<string> {
+  const from = await unpaidFrom(work)
+  if (from === undefined) return ''
+  return `; if no ETH is on its way by ${timeText(from)}, this command ends the network, and takes your part of all that arrives`
+}
+
+const at = (work: Work, time: number): string => `in about ${span(time - timeOf(work))}, on ${timeText(time)}`
+const inEpoch = (work: Work, epoch: number): string => at(work, timeOf(work, epoch * work.beacon.spec.slotsPerEpoch))
+
+function paidIn(work: Work, epoch: number): string {
+  if (epoch > work.epoch) return inEpoch(work, epoch)
+  return 'it may come with any block now; the beacon chain pays its validators in turn, which can take days'
 }

@@ -1,10 +1,10 @@
 import { redeem, takeBack } from '../../client/actions.ts'
 import { ethText } from '../../client/amounts.ts'
 import { latest } from '../../client/network.ts'
-import { FIRST_DEPOSIT } from '../core/network.ts'
+import { EMPTY_BALANCE } from '../core/network.ts'
 import type { Work } from '../task.ts'
-import { endingTask } from '../tasks/ending.ts'
-import { livePools } from '../tasks/pools.ts'
+import { exitAll } from '../tasks/ending.ts'
+import { livePools, withValidators } from '../tasks/pools.ts'
 import { type Account, type Progress, throwRefusal } from './account.ts'
 import { claimAll, holdingsOf } from './requests.ts'
 
@@ -23,7 +23,7 @@ export async function redeemPart(account: Account, work: Work, progress: Progres
     if (stage !== 'ready')
       progress.onSent('withdrawalQueue.takeBack', await send(takeBack(network, id)).catch(throwRefusal), `took request ${id} back`)
   }
-  await endingTask.run(work)
+  await exitAll(work)
   const isAll = await isEmpty(work)
   const due = await (await latest(network)).ask<bigint>('windDown', 'redeemable', address)
   if (due >= LEAST_PAYMENT || (isAll && due > 0n)) {
@@ -34,13 +34,13 @@ export async function redeemPart(account: Account, work: Work, progress: Progres
     )
     paid += due
   }
-  if (!isAll) progress.onWaiting('the network has ended: its validators exit, and their ETH comes within days or weeks')
+  if (!isAll) progress.onWaiting("the network has ended: its validators exit, and their ETH comes through Ethereum's queues, in days or months")
   return { paid, isOver: isAll }
 }
 
+/** Returns whether all ETH has come back. A deposit in the entry queue has not. */
 async function isEmpty(work: Work): Promise<boolean> {
-  const indices = livePools(work).map(({ validatorIndex }) => validatorIndex)
-  if (indices.length === 0) return true
-  const validators = await work.beacon.validators(indices, 'head', work.signal)
-  return validators.every(({ balance }) => balance < FIRST_DEPOSIT)
+  const live = livePools(work)
+  const staked = await withValidators(work, live)
+  return staked.length === live.length && staked.every(({ validator }) => validator.balance < EMPTY_BALANCE)
 }

@@ -1,10 +1,12 @@
-import type { Epoch } from '../../client/ids.ts'
 import { toEpoch } from '../../ethereum/core/parse.ts'
-import type { NetworkState, Pool } from '../core/network.ts'
+import { isEligible, type Pool } from '../core/network.ts'
 import type { Parameters } from '../core/ports/chain.ts'
-import { callTask, type Moment, proven, read, sendBatch, sendProven, type Task, type Work } from '../task.ts'
+import { isFinalizing } from '../core/steadiness.ts'
+import { hasWaited, isEnded, type Moment, proven, read, sendBatch, sendProven, type Task, timeOf, type Work } from '../task.ts'
+import { type LivePool, livePools, withValidators } from './pools.ts'
+import { askedOf, canGive, isOwed } from './withdrawals.ts'
 
-type Rules = Pick<Parameters, 'rotationPeriod' | 'replaceWait' | 'ceremonyDeadline'>
+type Rules = Pick<Parameters, 'term' | 'deadline'>
 
 /** `Clusters.oldestRequest` while no draw is open. */
 const NONE_OPEN = 2n ** 256n - 1n
@@ -12,52 +14,58 @@ const NONE_OPEN = 2n ** 256n - 1n
 const DRAWN_PLACES = 128
 
 /**
- * Returns what may be due for clusters: requests, draws, and the end of ceremonies that came to
- * nothing.
+ * Returns what may be due for clusters: requests of draws, the draws, and the exit of pools that get
+ * no next cluster.
  */
-export function clusterTasks({ network, epoch }: Moment, rules: Rules): readonly Task[] {
-  const ofPools = [...network.pools.values()].filter(({ isClosed, isEnding }) => !isClosed && !isEnding)
+export function clusterTasks(moment: Moment, rules: Rules): readonly Task[] {
+  const { epoch } = moment
+  const live = livePools(moment)
+  const over = live.filter((pool) => pool.clusterStage === 'serving' && epoch >= termEnd(pool, rules))
+  const isOverdue = ({ ceremony }: Pool): boolean => ceremony !== undefined && epoch > ceremony.since + rules.deadline
+  const failed = live.filter((pool) => pool.stage === 'indexed' && (pool.clusterStage === 'retired' || isOverdue(pool)))
   return [
-    callTask('clusters', 'requestPool'),
-    callTask('producers', 'dropPlaces', 64n),
+    { id: 'requestPool', run: requestPool },
     { id: 'draw', isSlow: true, run: draw },
-    ...ofPools.flatMap((pool) => [...leavers(pool, network), ...ceremonyTasks(pool, epoch, rules)]),
+    ...(over.length === 0 ? [] : [{ id: 'requestDraw', run: (work: Work) => requestDraw(work, over) }]),
+    ...(failed.length === 0 ? [] : [{ id: 'exitPool', isSlow: true, run: (work: Work) => exitPools(work, failed) }]),
   ]
 }
 
-function leavers({ id, members, replacement }: Pool, { producers }: NetworkState): readonly Task[] {
-  const isNamed = (place: number): boolean => replacement.out.some((each) => each === place)
-  const left = members.filter((member, at) => producers.get(member)?.leaving !== undefined && !isNamed(at + 1))
-  return [...new Set(left)].map((member) => callTask('clusters', 'nameLeaver', id, member))
+const termEnd = ({ termStart }: Pool, { term }: Rules): number => (termStart ?? Number.POSITIVE_INFINITY) + term
+
+/** Returns how many producers a draw can take that is requested now, or within an epoch. */
+function eligibleCount(work: Work): number {
+  const [now, soon] = [timeOf(work), timeOf(work, work.slot + work.beacon.spec.slotsPerEpoch)]
+  return [...work.network.producers.values()].filter((producer) => isEligible(producer, now) && isEligible(producer, soon)).length
 }
 
-function ceremonyTasks(pool: Pool, epoch: Epoch, { ceremonyDeadline, ...rules }: Rules): readonly Task[] {
-  const { id, ceremony } = pool
-  if (ceremony === undefined) return isDrawDue(pool, epoch, rules) ? [callTask('clusters', 'requestDraw', id)] : []
-  if (ceremony.attempt === 0) return epoch > ceremony.since + 2 * ceremonyDeadline ? [callTask('keyGeneration', 'failDkg', id)] : []
-  const { retryFrom } = pool.replacement
-  return [
-    ...(epoch > ceremony.since + 2 * ceremonyDeadline ? [callTask('rotations', 'failRotation', id)] : []),
-    // The key could not rotate for a whole period: the pool gives its ETH back.
-    ...(retryFrom > 0 && epoch >= retryFrom + rules.rotationPeriod ? exitingStuck(pool) : []),
-  ]
+/**
+ * Requests a pool, if its draw will succeed. A pool's deadline runs from its request, and a draw
+ * needs finality. The contract tells whether enough ETH is free, and whether the price is current.
+ */
+async function requestPool(work: Work): Promise<void> {
+  if (!isFinalizing(work) || eligibleCount(work) < work.contracts.parameters.minProducers) return
+  await work.send({ contract: 'pools', method: 'requestPool', args: [] })
 }
 
-function exitingStuck({ id, validatorIndex }: Pool): readonly Task[] {
-  if (validatorIndex === undefined) return []
-  const name = `exitStuck/${id}`
-  const call = { kind: 'stuck', pool: { id, validator: validatorIndex } } as const
-  return [{ id: name, isSlow: true, run: (work) => sendProven(work, name, call, work.maxExitFee) }]
+/** Requests the next cluster of the pool whose term has been over for the longest time. */
+async function requestDraw(work: Work, over: readonly LivePool[]): Promise<void> {
+  const { parameters } = work.contracts
+  const pool = over.reduce((first, other) => (termEnd(other, parameters) < termEnd(first, parameters) ? other : first))
+  if (!isFinalizing(work) || !isTimeToDraw(work, pool) || (await isEnded(work))) return
+  await work.send({ contract: 'clusters', method: 'requestDraw', args: [pool.id] })
 }
 
-function isDrawDue({ members, replacement, validatorIndex }: Pool, epoch: Epoch, rules: Omit<Rules, 'ceremonyDeadline'>): boolean {
-  const { wholeSince, outSince, retryFrom, out } = replacement
-  if (epoch < retryFrom) return false
-  // Its key generation has failed. Before that, the pool waits for its first draw.
-  if (members.length === 0) return retryFrom > 0
-  // Only a proven pool can rotate.
-  if (validatorIndex === undefined) return false
-  return epoch >= wholeSince + rules.rotationPeriod || (out.length > 0 && epoch >= outSince + rules.replaceWait)
+/**
+ * Returns whether producers have had their time to check in. A draw that finds too few ends the pool.
+ * A draw right after an outage would find only the first that are back.
+ */
+function isTimeToDraw(work: Work, pool: Pool): boolean {
+  const { parameters } = work.contracts
+  const eligible = eligibleCount(work)
+  if (eligible < parameters.clusterSize) return Math.min(work.steadyEpochs, work.epoch - termEnd(pool, parameters)) >= parameters.deadline
+  const staying = [...work.network.producers.values()].filter(({ left }) => left === undefined)
+  return 2 * eligible >= staying.length || hasWaited(work)
 }
 
 /** Proves the seed of the oldest open draw. The call carries out all draws of that seed. */
@@ -65,7 +73,23 @@ async function draw(work: Work): Promise<void> {
   if ((await read<bigint>(work, 'clusters', 'oldestRequest')) === NONE_OPEN) return
   const number = await read<bigint>(work, 'clusters', 'nextDraw')
   const seedEpoch = toEpoch(await read<bigint>(work, 'clusters', 'seedEpochOf', number))
-  if (work.epoch <= seedEpoch) return
+  // The head may be in a later epoch than the provable state. A state has finalized the epoch
+  // before its last at most.
+  if (Math.min(work.finalizedEpoch, work.epoch - 2) <= seedEpoch) return
   const callOf = (places: number) => proven(work, { kind: 'draw', seedEpoch, places })
   await sendBatch(work, `draw/${number}/${work.epoch}`, { items: DRAWN_PLACES, callOf })
+}
+
+/**
+ * Asks pools to exit whose term is overdue, or that have no more draws. A late result counts until
+ * then, so clusters get some attempts after an outage.
+ */
+async function exitPools(work: Work, failed: readonly LivePool[]): Promise<void> {
+  const due = failed.filter(({ clusterStage }) => clusterStage === 'retired' || hasWaited(work))
+  if (due.length === 0 || (await isEnded(work))) return
+  for (const { pool, validator } of await withValidators(work, due)) {
+    if (work.hasSent?.()) return
+    if (!canGive(validator, work) || isOwed(await askedOf(work, pool.id), work)) continue
+    await sendProven(work, `exitPool/${pool.id}`, { kind: 'exit', pool: { id: pool.id, validator: validator.index } }, work.maxExitFee)
+  }
 }

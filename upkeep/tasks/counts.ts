@@ -1,12 +1,14 @@
+import { MOST_CALL_GAS } from '../../client/batch.ts'
 import { countGas, GAS_A_PART } from '../../client/gas.ts'
-import { toPoolId, toValidatorIndex } from '../../ethereum/core/parse.ts'
-import { slotAt } from '../../ethereum/core/slots.ts'
+import { toPoolId, toPublicKey, toRoot, toValidatorIndex } from '../../ethereum/core/parse.ts'
 import { type Call, HAS_DEADLINE, MOST_URGENT } from '../core/ports/chain.ts'
-import { type CountedPool, ProofsError } from '../core/ports/proofs.ts'
-import { cut, isEnded, type Measurer, type Reader, read, type Task, type Work } from '../task.ts'
+import { ProofsError, type ProvenPool, type QueuedPool } from '../core/ports/proofs.ts'
+import { cut, isEnded, type Measurer, type Reader, read, secondsOf, type Task, timeOf, type Work } from '../task.ts'
+import { doubtEnd, isInDoubt } from './doubt.ts'
 import { livePools } from './pools.ts'
+import { etherAtHand, requestAt } from './withdrawals.ts'
 
-/** People who ask for ETH wait for this part of the count interval at most. */
+/** People who ask for ETH wait for this part of the count interval at most, or for `requestAge`. */
 const PATIENCE = 8
 /**
  * They wait longer if all that is asked for is less than this many times the gas. Otherwise tiny
@@ -24,20 +26,14 @@ const USABLE_SLOTS = 8_000
 const SERIALS = 64
 /** Pool ids to read for one call of `count`. The call takes as many of them as fit. */
 const POOLS_READ = 512
+/** More validators than a pool's index can name. Only the prover knows how many a state has. */
+const ANY_REGISTRY = 2 ** 32
 
 /** `Counts.snapshotOf`. */
-type Snapshot = {
-  readonly timestamp: bigint
-  readonly lastRequestId: bigint
-  readonly lastPoolId: bigint
-  readonly nextPoolId: bigint
-}
+type Snapshot = { readonly timestamp: bigint; readonly lastPoolId: bigint; readonly nextPoolId: bigint }
 
-/**
- * What a snapshot has to have so that its count is worth the gas: its least epoch, and the request
- * that it has to cover.
- */
-export type Need = { readonly since: number; readonly request: bigint }
+/** A count is worth its gas if its snapshot is of this time (seconds since 1970) or later. */
+export type Need = { readonly since: number }
 
 /** What the proofs of a count need. No key is among it. */
 export type Prover = Pick<Work, 'beacon' | 'proofs' | 'backoff' | 'signal' | 'slot' | 'epoch'> & Reader & Measurer
@@ -50,23 +46,33 @@ export const countTask: Task = {
   id: 'count',
   isSlow: true,
   async run(work) {
-    const need = await needOf(work)
-    if (need !== undefined) await countAll(await withUrgency(work), need)
+    if (await isEnded(work)) return
+    const counted = await countedAt(work)
+    const isDoubted = await isInDoubt(work)
+    // Until a count has begun the doubt, people buy and sell at a price that is too high.
+    const isTurning = isDoubted !== ((await doubtEnd(work)) !== undefined)
+    const need = isTurning ? { since: counted + 1 } : await needOf(work, { counted, isDoubted })
+    if (need === undefined || need.since > timeOf(work)) return
+    await countAll(withUrgency(work, { age: timeOf(work) - counted, least: isTurning ? HAS_DEADLINE : 1 }), need)
   },
 }
 
+/** Returns the time (seconds since 1970) of the last completed count's snapshot. */
+export const countedAt = async (work: Reader): Promise<number> => Number(await read<bigint>(work, 'stakingPool', 'countedAt'))
+
 /**
- * Lets a count pay more the older the last one is, because the network ends without counts. The
- * proofs of a snapshot have a deadline of their own (EIP-4788).
+ * Lets a count pay more the older the last one is (seconds), because the network ends without
+ * counts. The proofs of a snapshot have a deadline of their own (EIP-4788).
  */
-async function withUrgency(work: Work): Promise<Work> {
-  const { countInterval, windDownAfter } = work.contracts.parameters
-  const age = work.epoch - Number(await read<bigint>(work, 'stakingPool', 'countedEpoch'))
-  const urgency = MOST_URGENT * Math.min(1, age / windDownAfter) ** 2
+function withUrgency(work: Work, { age, least }: { readonly age: number; readonly least: number }): Work {
+  const urgency = Math.max(least, MOST_URGENT * Math.min(1, age / secondsOf(work, 'windDownAfter')) ** 2)
+  const gas = countGas(livePools(work).length)
+  // Other operators send the further calls of a large count.
+  const proofs = { gas: gas < MOST_CALL_GAS ? gas : MOST_CALL_GAS, urgency: Math.max(urgency, HAS_DEADLINE) }
   return {
     ...work,
-    send: (call) => work.send({ ...call, urgency: Math.max(urgency, call.method === 'snapshot' ? 1 : HAS_DEADLINE) }),
-    ...(age >= OVERDUE * countInterval && { hasSent: () => false }),
+    send: (call) => work.send(call.method === 'snapshot' ? { ...call, urgency, sequel: proofs } : { ...call, urgency: proofs.urgency }),
+    ...(age >= OVERDUE * secondsOf(work, 'countInterval') && { hasSent: () => false }),
   }
 }
 
@@ -86,80 +92,63 @@ export async function countAll(work: Work, need: Need): Promise<void> {
     if (isSnapshot && hasSnapshot) return
     hasSnapshot ||= isSnapshot
     if ((await work.send(call)).status === 'included') continue
-    if (!isSnapshot) rest(work, call.args[0])
+    if (call.method === 'count') rest(work, call.args[0])
     return
   }
 }
 
 /**
- * Returns the next call of a count: its snapshot, or the proof of its next pools. Undefined when a
- * complete count will do. Throws `ProofsError` if a snapshot cannot be proven. The next call then
- * takes another.
+ * Returns the next call of a count: its snapshot, the report of a pool's index, or the proof of its
+ * next pools. Undefined when a complete count will do. Throws `ProofsError` if a snapshot cannot be
+ * proven. The next call then takes another.
  */
-export async function nextCountCall(work: Prover, need: Need): Promise<Call | undefined> {
+export async function nextCountCall(work: Prover, { since }: Need): Promise<Call | undefined> {
   const counted = await read<bigint>(work, 'counts', 'lastCounted')
   const last = await read<Snapshot>(work, 'counts', 'snapshotOf', counted)
-  const isNew = slotOf(work, last) >= need.since * work.beacon.spec.slotsPerEpoch
-  if (isNew && last.lastRequestId >= need.request) return undefined
-  const id = await openSnapshot(work, { ...need, counted })
+  if (last.timestamp >= since) return undefined
+  const id = await openSnapshot(work, { since, counted })
   return id === undefined ? { contract: 'counts', method: 'snapshot', args: [] } : proveNext(work, id)
 }
 
 /** Returns undefined while no count is due. */
-async function needOf(work: Work): Promise<Need | undefined> {
-  if (await isEnded(work)) return undefined
-  const { countInterval } = work.contracts.parameters
-  const counted = Number(await read<bigint>(work, 'stakingPool', 'countedEpoch'))
-  const age = work.epoch - counted
-  // The price of a part rises until the last count is twice as old as the interval.
-  if (age >= 2 * countInterval || (age > countInterval && (await paysForGas(work)))) return { since: counted + countInterval, request: 0n }
-  if (age < countInterval / PATIENCE) return undefined
-  if (!(await isWorthHaste(work))) return undefined
-  const request = await payableRequest(work)
-  return request === undefined ? undefined : { since: counted + 1, request }
-}
-
-const filledPools = (work: Work): number => livePools(work).filter(({ isFilled }) => isFilled).length
-
-/** Nobody pays for a count that comes early. */
-async function isWorthHaste(work: Work): Promise<boolean> {
-  const free = await read<bigint>(work, 'stakingPool', 'freeEther')
-  const asked = (await work.contracts.balance(work.contracts.addresses.stakingPool)) - free
-  return asked >= WORTH * countGas(filledPools(work)) * (await work.gasPrice())
+async function needOf(work: Work, { counted, isDoubted }: { readonly counted: number; readonly isDoubted: boolean }) {
+  const interval = secondsOf(work, 'countInterval')
+  const age = timeOf(work) - counted
+  // The price of a part rises until the last count is twice as old as the interval. While the price
+  // is in doubt, nobody waits for a count.
+  const latest = Math.min(secondsOf(work, 'staleAfter') / 2, isDoubted ? Number.POSITIVE_INFINITY : 2 * interval)
+  if (age >= latest || (age > interval && (await paysForGas(work)))) return { since: counted + Math.min(interval, latest) }
+  return isDoubted || age < interval / PATIENCE ? undefined : needOfRequests(work)
 }
 
 async function paysForGas(work: Work): Promise<boolean> {
-  const pools = filledPools(work)
-  const shares = await read<bigint>(work, 'payroll', 'priceAt', work.epoch, pools)
+  const shares = await read<bigint>(work, 'payroll', 'priceAt', timeOf(work), livePools(work).length)
   const pay = await read<bigint>(work, 'stakingPool', 'getPooledEthByShares', shares)
   return pay >= GAS_A_PART * (await work.gasPrice())
 }
 
-/** Returns the oldest open withdrawal request if all it waits for is a count. */
-async function payableRequest(work: Work): Promise<bigint | undefined> {
-  const next = await read<bigint>(work, 'withdrawalQueue', 'nextRequestId')
-  const last = await read<bigint>(work, 'counts', 'lastPayableRequest')
-  // After a mass slashing no request is paid for some time. The contract answers like before the
-  // first count then.
-  const isHeld = last === 0n && next > 1n
-  if (isHeld || last >= next) return undefined
-  const { shares, value } = await read<{ readonly shares: bigint; readonly value: bigint }>(work, 'withdrawalQueue', 'request', next)
-  if (shares === 0n) return undefined
-  return (await work.contracts.balance(work.contracts.addresses.stakingPool)) >= value ? next : undefined
+/** Returns what the oldest open request needs, if all it waits for is a count that is worth it. */
+async function needOfRequests(work: Work): Promise<Need | undefined> {
+  const { shares, value, requestedAt } = await requestAt(work, await read<bigint>(work, 'withdrawalQueue', 'nextRequestId'))
+  if (shares === 0n || requestedAt <= (await read<bigint>(work, 'counts', 'payableUntil'))) return undefined
+  const atHand = await etherAtHand(work)
+  const asked = atHand - (await read<bigint>(work, 'stakingPool', 'freeEther'))
+  // After a loss, requests get less than their value. Nobody pays for a count that comes early.
+  if (atHand < (value < asked ? value : asked)) return undefined
+  if (asked < WORTH * countGas(livePools(work).length) * (await work.gasPrice())) return undefined
+  return { since: Number(requestedAt) + secondsOf(work, 'requestAge') }
 }
 
-const slotOf = ({ beacon: { spec } }: Prover, { timestamp }: Snapshot): number => slotAt(spec, Number(timestamp) * 1_000)
-
 /** Returns the newest snapshot that somebody took and whose count is not complete. */
-async function openSnapshot(work: Prover, { since, request, counted }: Need & { readonly counted: bigint }): Promise<bigint | undefined> {
-  const firstSlot = Math.max(since * work.beacon.spec.slotsPerEpoch, work.slot - USABLE_SLOTS)
+async function openSnapshot(work: Prover, { since, counted }: Need & { readonly counted: bigint }): Promise<bigint | undefined> {
+  const oldest = Math.max(since, timeOf(work, work.slot - USABLE_SLOTS))
   // The number that a snapshot would get now.
   const end = await read<bigint>(work, 'counts', 'snapshot')
   for (let id = end - 1n; id > counted && id >= end - BigInt(SERIALS); id--) {
-    const snapshot = await read<Snapshot>(work, 'counts', 'snapshotOf', id)
-    if (snapshot.timestamp === 0n) continue
-    if (slotOf(work, snapshot) < firstSlot) return undefined
-    if (snapshot.lastRequestId >= request && !work.backoff.isDelayed(`count/${id}`, work.epoch)) return id
+    const { timestamp } = await read<Snapshot>(work, 'counts', 'snapshotOf', id)
+    if (timestamp === 0n) continue
+    if (timestamp < oldest) return undefined
+    if (!work.backoff.isDelayed(`count/${id}`, work.epoch)) return id
   }
   return undefined
 }
@@ -173,29 +162,34 @@ async function proveNext(work: Prover, id: bigint): Promise<Call> {
   const { timestamp, nextPoolId, lastPoolId } = await read<Snapshot>(work, 'counts', 'snapshotOf', id)
   const first = Number(nextPoolId)
   const items = Math.min(POOLS_READ, Number(lastPoolId) + 1 - first)
-  const about = { kind: 'count', snapshotId: Number(id), timestamp: Number(timestamp), first } as const
-  const callOf = async (size: number) =>
-    work.proofs.prove({ ...about, size, pools: await countedPools(work, { id, first, size }) }, work.signal)
+  const { indexed, queued } = await countedPools(work, { id, first, items })
+  const credentials = toRoot(await read(work, 'stakingPool', 'withdrawalCredentials'))
+  const about = { kind: 'count', snapshotId: Number(id), timestamp: Number(timestamp), first, credentials } as const
+  const callOf = (size: number) => {
+    const isIn = (pool: ProvenPool | QueuedPool): boolean => pool.id < first + size
+    const validators = indexed.filter(isIn).map(({ validator }) => validator)
+    return work.proofs.prove({ ...about, size, validators, queued: queued.filter(isIn) }, work.signal)
+  }
   const fitting = await cut(work, { items, callOf })
   if (fitting === undefined) throw new ProofsError('NO_STATE', `the chain has dropped the block of snapshot ${id}`)
   work.backoff.end(`count/${id}`)
   return fitting.call
 }
 
-type Piece = { readonly id: bigint; readonly first: number; readonly size: number }
+type Piece = { readonly id: bigint; readonly first: number; readonly items: number }
+type Provable = Readonly<Record<'poolIds' | 'validators' | 'queued', readonly bigint[]>>
 
-/** Returns what the contract knows of the filled pools among `size` ids from `first` on. */
-async function countedPools(work: Prover, { id, first, size }: Piece): Promise<readonly CountedPool[]> {
-  type Provable = { readonly poolIds: readonly bigint[]; readonly validators: readonly bigint[] }
-  const { poolIds, validators } = await read<Provable>(work, 'counts', 'provable', id, first, size)
-  const packed = await read<readonly bigint[]>(work, 'pools', 'pools', first, size)
-  return poolIds.map((poolId, at) => {
-    // contracts/types/Pool.sol
-    const pool = packed[toPoolId(poolId) - first] ?? 0n
-    return {
-      validator: toValidatorIndex(validators[at]),
-      sent: BigInt.asUintN(48, pool >> 32n),
-      arrived: Number(BigInt.asUintN(32, pool >> 144n)),
-    }
-  })
+/** Returns the pools that a count has to prove, among `items` ids from `first` on. */
+async function countedPools(work: Prover, { id, first, items }: Piece) {
+  const provable = await read<Provable>(work, 'counts', 'provable', id, first, items, ANY_REGISTRY)
+  const indexed = provable.poolIds.map((poolId, at) => ({ id: toPoolId(poolId), validator: toValidatorIndex(provable.validators[at]) }))
+  const queued: QueuedPool[] = []
+  for (const poolId of provable.queued) {
+    const [publicKey, { sent }] = await Promise.all([
+      read<string>(work, 'pools', 'publicKey', poolId),
+      read<{ readonly sent: bigint }>(work, 'pools', 'pool', poolId),
+    ])
+    queued.push({ id: toPoolId(poolId), publicKey: toPublicKey(publicKey), amount: sent })
+  }
+  return { indexed, queued }
 }

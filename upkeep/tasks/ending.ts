@@ -1,30 +1,51 @@
-import { type Call, HAS_DEADLINE } from '../core/ports/chain.ts'
-import { cut, isEnded, read, type Task, validatorsOf, type Work } from '../task.ts'
-import { livePools } from './pools.ts'
+import type { Call } from '../core/ports/chain.ts'
+import { cut, hasWaited, isEnded, read, secondsOf, type Task, timeOf, urgently, type Work } from '../task.ts'
+import { livePools, withValidators } from './pools.ts'
 import { canGive } from './withdrawals.ts'
 
 /** The most pools to ask at a time. Each request raises the fee of later ones (EIP-7002). */
 const MOST_ASKED = 32
 
-/** Ends a network that nobody counts any more, and then asks all pools to exit. */
+/**
+ * Ends a network that nobody can count any more, or that does not pay. Then asks all pools to exit.
+ * After an outage, counts and withdrawals get their time first.
+ */
 export const endingTask: Task = {
   id: 'end',
   async run(work) {
-    if (await isEnded(work)) return exitAll({ ...work, send: (call) => work.send({ ...call, urgency: HAS_DEADLINE }) })
-    const counted = Number(await read<bigint>(work, 'stakingPool', 'countedEpoch'))
-    if (work.epoch - counted >= work.contracts.parameters.windDownAfter) {
-      await work.send({ contract: 'windDown', method: 'declare', args: [] })
-    }
+    if (await isEnded(work)) return exitAll(urgently(work))
+    if (!hasWaited(work)) return
+    const age = timeOf(work) - Number(await read<bigint>(work, 'stakingPool', 'countedAt'))
+    if (age >= secondsOf(work, 'windDownAfter') || (await isUnpaid(work))) await declareEnd(work)
   },
 }
 
-async function exitAll(work: Work): Promise<void> {
-  const pools = livePools(work)
-  if (pools.length === 0) return
-  const indices = pools.map(({ validatorIndex }) => validatorIndex)
-  const validators = await validatorsOf(work, indices)
-  const staying = new Set(validators.filter((one) => canGive(one, work)).map(({ index }) => index))
-  const ids = pools.filter(({ validatorIndex }) => staying.has(validatorIndex)).map(({ id }) => id)
+/** Returns whether a request is older than `unpaidAfter`, and no ETH is on its way. */
+export async function isUnpaid(work: Work): Promise<boolean> {
+  const from = await unpaidFrom(work)
+  return from !== undefined && from <= timeOf(work) && (await read<bigint>(work, 'poolWithdrawals', 'coming')) === 0n
+}
+
+/**
+ * Returns the time (seconds) from which the oldest open request lets anybody end the network.
+ * Undefined if no request is open.
+ */
+export async function unpaidFrom(work: Work): Promise<number | undefined> {
+  const requested = Number(await read<bigint>(work, 'withdrawalQueue', 'waitingSince'))
+  if (requested === 0) return undefined
+  return Math.max(requested, Number(await read<bigint>(work, 'counts', 'doubtedAt'))) + secondsOf(work, 'unpaidAfter')
+}
+
+/** Declares the end, if the contract allows it. */
+export async function declareEnd(work: Work): Promise<void> {
+  if ((await read<bigint>(work, 'windDown', 'declarableFrom')) > timeOf(work)) return
+  await work.send({ contract: 'windDown', method: 'declare', args: [] })
+}
+
+/** Asks all pools to exit that can, after the end. A pool needs no index for that. */
+export async function exitAll(work: Work): Promise<void> {
+  const staying = (await withValidators(work, livePools(work))).filter(({ validator }) => canGive(validator, work))
+  const ids = staying.map(({ pool }) => pool.id)
   // The beacon chain needs a block or two for a request.
   const due = ids.filter((id) => !work.backoff.isDelayed(`exit/${id}`, work.epoch)).slice(0, MOST_ASKED)
   if (due.length === 0) return

@@ -1,16 +1,15 @@
 import { WEI_PER_GWEI } from '../../client/amounts.ts'
+import type { PoolId } from '../../client/ids.ts'
 import { toEpoch, toPoolId } from '../../ethereum/core/parse.ts'
 import type { ValidatorInfo } from '../../ethereum/core/ports/beacon.ts'
 import { HAS_DEADLINE } from '../core/ports/chain.ts'
-import { isEnded, proven, read, sendBatch, sendProven, type Task, validatorsOf, type Work } from '../task.ts'
-import { type LivePool, livePools, provenPool } from './pools.ts'
+import { isEnded, proven, type Reader, read, sendBatch, sendProven, type Task, type Work } from '../task.ts'
+import { type LivePool, livePools, withValidators } from './pools.ts'
 
 /** A pool gives at least this much (wei), or all it has. */
 const LEAST_GIVEN = 32n * 10n ** 18n
 /** Pools to look at for one call. The call takes as many of them as fit. */
 const MOST_ASKED = 64
-/** Times `countInterval` until an exited validator has been paid, as in the contract. */
-const SWEEP_INTERVALS = 14
 
 /** What people who want their ETH back wait for. It must not wait until gas is cheap again. */
 export const withdrawalTasks: readonly Task[] = [
@@ -28,6 +27,18 @@ export const withdrawalTasks: readonly Task[] = [
 export const canGive = ({ activationEpoch, exitEpoch }: ValidatorInfo, { epoch, contracts }: Pick<Work, 'epoch' | 'contracts'>): boolean =>
   exitEpoch === Number.POSITIVE_INFINITY && activationEpoch + contracts.chain.shardCommitteePeriod <= epoch
 
+/** `WithdrawalQueue.request`. `value` is in wei, less the exit fee. */
+type Request = { readonly shares: bigint; readonly value: bigint; readonly requestedAt: bigint }
+
+/** Returns a withdrawal request. All is 0 if there is none. */
+export const requestAt = (work: Reader, id: bigint): Promise<Request> => read(work, 'withdrawalQueue', 'request', id)
+
+/** Returns the wei from which requests can be paid now: all that is not set aside for a pool. */
+export async function etherAtHand(work: Work): Promise<bigint> {
+  const balance = await work.contracts.balance(work.contracts.addresses.stakingPool)
+  return balance - (await read<bigint>(work, 'stakingPool', 'setAsideEther'))
+}
+
 /**
  * Asks pools for what open requests lack.
  * @param free Wei that are left when the requests are paid. Negative if ETH is lacking.
@@ -40,10 +51,13 @@ export async function withdraw(work: Work, free: bigint): Promise<void> {
   const atMost = Math.min(MOST_ASKED, Number(lacking / LEAST_GIVEN) + 8)
   const ids = (await read<readonly bigint[]>(work, 'poolWithdrawals', 'candidates', atMost)).map(toPoolId)
   const candidates = ids.flatMap((id) => work.network.pools.get(id)?.validatorIndex ?? [])
-  // A pool was filled after this operator has read them.
+  // A pool got its index after this operator has read them.
   if (candidates.length < ids.length || ids.length === 0) return
-  const validators = await validatorsOf(work, candidates)
-  if (!validators.some((one) => canGive(one, work))) return
+  const staked = await withValidators(
+    work,
+    livePools(work).filter(({ id }) => ids.includes(id)),
+  )
+  if (!staked.some(({ validator }) => canGive(validator, work))) return
   const { shardCommitteePeriod } = work.contracts.chain
   const about = { kind: 'withdraw', lacking, shardCommitteePeriod } as const
   const callOf = (size: number) => proven(work, { ...about, candidates: candidates.slice(0, size) }, work.maxExitFee * BigInt(size))
@@ -54,29 +68,43 @@ export async function withdraw(work: Work, free: bigint): Promise<void> {
 /** `PoolWithdrawals.asked`. The amount is in gwei. */
 type Asked = { readonly amount: bigint; readonly epoch: bigint; readonly until: bigint; readonly isExit: boolean }
 
-/** Shows what the beacon chain has taken on. What nobody shows in time is asked for again. */
-export async function show(work: Work): Promise<void> {
-  let coming = await read<bigint>(work, 'poolWithdrawals', 'coming')
-  for (const pool of livePools(work)) {
-    if (coming <= 0n || work.hasSent?.()) return
-    if (!pool.isFilled) continue
-    const asked = await read<Asked>(work, 'poolWithdrawals', 'asked', pool.id)
-    if (isOwed(asked, work)) coming -= asked.amount * WEI_PER_GWEI
-    if (asked.amount > 0n && asked.until === 0n) await showOne(work, pool, asked)
-  }
-}
+/** Returns what a pool was last asked for. */
+export const askedOf = (work: Reader, id: PoolId): Promise<Asked> => read(work, 'poolWithdrawals', 'asked', id)
 
-function isOwed({ amount, epoch, until, isExit }: Asked, work: Work): boolean {
-  const { showTime, countInterval } = work.contracts.parameters
-  const last = until === 0n ? Number(epoch) + showTime : Number(until) + (isExit ? SWEEP_INTERVALS * countInterval : 0)
+/** Returns whether the contract still waits for what it has asked for. */
+export function isOwed({ amount, epoch, until, isExit }: Asked, work: Work): boolean {
+  const { showTime, sweepTime } = work.contracts.parameters
+  const last = until === 0n ? Number(epoch) + showTime : Number(until) + (isExit ? sweepTime : 0)
   return amount > 0n && work.epoch <= last
 }
 
-async function showOne(work: Work, pool: LivePool, { epoch, isExit }: Asked): Promise<void> {
-  const asked = toEpoch(epoch)
-  // The contract wants a state that is younger than the request.
-  if (work.epoch <= asked) return
-  await sendProven(work, `show/${pool.id}/${work.epoch}`, { kind: 'show', pool: provenPool(pool), asked, isExit })
+/** Returns the pools whose ETH is on its way, with what they were asked for. */
+export async function askedPools(work: Work): Promise<readonly { readonly pool: LivePool; readonly asked: Asked }[]> {
+  const found = []
+  let coming = await read<bigint>(work, 'poolWithdrawals', 'coming')
+  // Pools are asked in the order of their ids, so the search mostly ends early.
+  for (const pool of livePools(work)) {
+    if (coming <= 0n) break
+    if (pool.stage === 'deposited') continue
+    const asked = await askedOf(work, pool.id)
+    if (!isOwed(asked, work)) continue
+    coming -= asked.amount * WEI_PER_GWEI
+    found.push({ pool, asked })
+  }
+  return found
+}
+
+/**
+ * Shows the parts that the beacon chain has taken on. What nobody shows in time is asked for again.
+ * An exit is shown by its report.
+ */
+export async function show(work: Work): Promise<void> {
+  for (const { pool, asked } of await askedPools(work)) {
+    const { id, validatorIndex: validator } = pool
+    // The contract wants a state that is younger than the request.
+    if (asked.isExit || asked.until !== 0n || work.epoch <= asked.epoch || validator === undefined) continue
+    await sendProven(work, `show/${id}/${work.epoch}`, { kind: 'show', pool: { id, validator }, asked: toEpoch(asked.epoch) })
+  }
 }
 
 /** Pays requests that a count has left open, when more ETH has arrived. */

@@ -15,7 +15,7 @@ import type { BlockRef } from '../../ethereum/execution/blocks.ts'
 import type { Rpc } from '../../ethereum/execution/rpc.ts'
 import { bumpFees, capFees, type Fees, isOutbid, leastFee, outbiddingFees, suggestFees } from '../../ethereum/transactions/fees.ts'
 import { decodeRevert } from '../contracts/revert.ts'
-import { isHeldBack, type TransactionOutcome } from '../core/ports/chain.ts'
+import { isHeldBack, type Sequel, type TransactionOutcome } from '../core/ports/chain.ts'
 import type { GasBudget } from './gas-budget.ts'
 import { type PendingTransaction, PendingTransactions, type TransactionRequest } from './pending.ts'
 
@@ -28,6 +28,9 @@ const ATTEMPTS = 5
 const RECEIPT_LOOKS = 10
 
 type Refusal = Extract<TransactionOutcome, { status: 'refused' }>
+
+/** A transaction, and the calls without which it is wasted. */
+type Order = TransactionRequest & { readonly sequel?: Sequel }
 
 /** What a new version of a transaction has to pay, and how urgent it is. */
 type Market = { readonly head: BlockRef; readonly suggested: Fees; readonly urgency: number }
@@ -93,7 +96,7 @@ export class TransactionSender {
    * signal aborts, the transaction stays on its way. Producers that send the same call at the same
    * time share one transaction.
    */
-  async send(request: TransactionRequest, signal?: AbortSignal): Promise<TransactionOutcome> {
+  async send(request: Order, signal?: AbortSignal): Promise<TransactionOutcome> {
     const call = `${request.to}${request.data}${request.value}`
     const same = this.#underWay.get(call)
     if (same !== undefined) return orAbort(same, signal)
@@ -106,7 +109,7 @@ export class TransactionSender {
     }
   }
 
-  async #sendNew(request: TransactionRequest, signal?: AbortSignal): Promise<TransactionOutcome> {
+  async #sendNew(request: Order, signal?: AbortSignal): Promise<TransactionOutcome> {
     for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
       const refusal = await this.simulate(request, 'latest', signal)
       if (refusal !== undefined) return refusal
@@ -124,7 +127,7 @@ export class TransactionSender {
     return turn
   }
 
-  async #dispatch(request: TransactionRequest, signal?: AbortSignal): Promise<PendingTransaction> {
+  async #dispatch({ sequel, ...request }: Order, signal?: AbortSignal): Promise<PendingTransaction> {
     const { rpc, budget } = this.#options
     const head = await this.#head(signal)
     const [estimated, used, fees] = await Promise.all([
@@ -136,7 +139,9 @@ export class TransactionSender {
     const gasLimit = gasLimitOf({ estimate, blockGasLimit: head.gasLimit })
     const nonce = this.#freeNonce(used)
     const expense = { ...request, id: this.#idOf(nonce), gasLimit }
-    const ceiling = budget.ceilingFor(expense, (most) => leastFee(head, capFees(fees, most)))
+    const needs = (most: bigint): bigint => leastFee(head, capFees(fees, most))
+    if (sequel !== undefined) budget.ceilingFor({ ...expense, gasLimit: gasLimit + sequel.gas, urgency: sequel.urgency }, needs)
+    const ceiling = budget.ceilingFor(expense, needs)
     const transaction = this.#sign({ ...request, nonce, gasLimit, hashes: [], sentAtBlock: head.number }, capFees(fees, ceiling))
     this.#record(transaction)
     try {

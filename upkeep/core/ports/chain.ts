@@ -123,7 +123,12 @@ export type Call = {
   readonly value?: bigint
   /** How many times the usual `GasLimits` the call may take. Only a call with a deadline has it. */
   readonly urgency?: number
+  /** The calls without which this one is wasted. It is held back if they would be. */
+  readonly sequel?: Sequel
 }
+
+/** The gas of some calls together, and their `urgency`. */
+export type Sequel = { readonly gas: bigint; readonly urgency: number }
 
 /** The `urgency` of a call that comes too late if it waits some hours for cheaper gas. */
 export const HAS_DEADLINE = 10

@@ -1,19 +1,14 @@
 import { OpenPoolsError } from '../../../client/errors.ts'
-import type { Epoch, PoolId, PublicKey, ValidatorIndex } from '../../../client/ids.ts'
+import type { Epoch, PoolId, PublicKey, Root, ValidatorIndex } from '../../../client/ids.ts'
 import type { BalanceProof } from '../../../ethereum/core/proof-arguments.ts'
+import type { Standing } from '../validators.ts'
 import type { Call } from './chain.ts'
 
 /** A pool whose validator is known. */
 export type ProvenPool = { readonly id: PoolId; readonly validator: ValidatorIndex }
 
-/** What a count needs to know of a pool: fields of `Pools.pool`. */
-export type CountedPool = {
-  readonly validator: ValidatorIndex
-  /** Gwei. */
-  readonly sent: bigint
-  /** The serial number of the snapshot that proved the arrival. 0 before that. */
-  readonly arrived: number
-}
+/** A pool without an index, and the gwei that it has deposited. */
+export type QueuedPool = { readonly id: PoolId; readonly publicKey: PublicKey; readonly amount: bigint }
 
 /** A call that needs a proof. Anybody may send it. */
 export type ProofCall =
@@ -22,17 +17,14 @@ export type ProofCall =
    * at so many `places` of the producers' list.
    */
   | { readonly kind: 'draw'; readonly seedEpoch: Epoch; readonly places: number }
-  /** `Pools.prove`. */
-  | { readonly kind: 'prove'; readonly id: PoolId; readonly publicKey: PublicKey }
-  /** `Pools.fill`. */
-  | { readonly kind: 'fill'; readonly pool: ProvenPool }
-  /** `Pools.report`. */
-  | { readonly kind: 'report'; readonly pool: ProvenPool }
-  /** `PoolWithdrawals.exitIdle`, `exitStuck`. */
-  | { readonly kind: 'idle' | 'stuck'; readonly pool: ProvenPool }
-  /** `Counts.close`. */
-  | { readonly kind: 'close'; readonly pool: ProvenPool }
-  /** `Counts.count`, for `size` pool ids from `first` on. */
+  /** `Pools.report`, from a state that shows at least this much. */
+  | { readonly kind: 'report'; readonly pool: ProvenPool; readonly shown: Standing }
+  /** `PoolWithdrawals.exitPool`. */
+  | { readonly kind: 'exit'; readonly pool: ProvenPool }
+  /**
+   * `Counts.count`, for `size` pool ids from `first` on. Or `Pools.report`, if the snapshot's state
+   * has the validator of a pool without an index.
+   */
   | {
       readonly kind: 'count'
       readonly snapshotId: number
@@ -40,8 +32,11 @@ export type ProofCall =
       readonly timestamp: number
       readonly first: number
       readonly size: number
-      /** In the order of `Counts.provable`. */
-      readonly pools: readonly CountedPool[]
+      /** The indices of `Counts.provable`, also those that the snapshot's state lacks. */
+      readonly validators: readonly ValidatorIndex[]
+      readonly queued: readonly QueuedPool[]
+      /** The withdrawal credentials of all pools. */
+      readonly credentials: Root
     }
   /** `PoolWithdrawals.withdrawFromPools`. */
   | {
@@ -53,11 +48,8 @@ export type ProofCall =
       /** Epochs from activation until a validator may exit, as the chain was deployed with. */
       readonly shardCommitteePeriod: number
     }
-  /**
-   * `PoolWithdrawals.showExit` or `showWithdrawal`. `asked` is the epoch in which the pool was
-   * asked.
-   */
-  | { readonly kind: 'show'; readonly pool: ProvenPool; readonly asked: Epoch; readonly isExit: boolean }
+  /** `PoolWithdrawals.showWithdrawal`. `asked` is the epoch in which the pool was asked. */
+  | { readonly kind: 'show'; readonly pool: ProvenPool; readonly asked: Epoch }
 
 /**
  * Says why nothing could be proven.
