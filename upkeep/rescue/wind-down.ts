@@ -34,7 +34,8 @@ export async function redeemPart(account: Account, work: Work, progress: Progres
     )
     paid += due
   }
-  if (!isAll) progress.onWaiting("the network has ended: its validators exit, and their ETH comes through Ethereum's queues, in days or months")
+  if (!isAll)
+    progress.onWaiting("the network has ended: its validators exit, and their ETH comes through Ethereum's queues, in days or months")
   return { paid, isOver: isAll }
 }
 
