@@ -7,7 +7,6 @@ import { ceremonyCommand } from './producer/ceremony.ts'
 import { doctorCommand } from './producer/doctor.ts'
 import { initCommand } from './producer/init.ts'
 import { leaveCommand } from './producer/leave.ts'
-import { lostShareCommand } from './producer/lost-share.ts'
 import { registerCommand } from './producer/register.ts'
 import { restoreCommand } from './producer/restore.ts'
 import { runCommand } from './producer/run.ts'
@@ -34,7 +33,7 @@ export function createProgram(): Command {
     process.exit(0)
   })
   const working = [initCommand(), registerCommand(), runCommand(), statusCommand(), ceremonyCommand(), doctorCommand()]
-  const safety = [backupCommand(), restoreCommand(), lostShareCommand(), slashingProtectionCommand()]
+  const safety = [backupCommand(), restoreCommand(), slashingProtectionCommand()]
   const groups = {
     'For stakers:': stakerCommands(),
     'For producers:': [...working, addBondCommand(), leaveCommand()],

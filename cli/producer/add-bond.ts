@@ -27,9 +27,10 @@ type Flags = ProducerFlags & {
 
 export function addBondCommand(): Command {
   return command('add-bond', {
-    summary: 'pay into the bond what charges have taken from it',
+    summary: 'pay into the bond what charges and losses have taken',
     description: [
-      'Pays into the bond what charges have taken from it, and not more. A producer with less than half its bond left has to leave.',
+      'Pays what lacks to a full bond, or the producer’s own charges if they are more. Rewards make no charge good.',
+      'A producer cannot check in while its own charges are more than half a bond. A loss that all bonds bear shuts nobody out.',
       'The owner’s wallet pays, or any other with --key-file. The bond stays the owner’s.',
     ],
     flags: [...producerFlags(), walletKeyFile(), walletPasswordFile(), ...ownerWallet(), printOnly(), yes(), json()],

@@ -48,6 +48,7 @@ export function nextText({ dataDir: folder }: Pick<Flags, 'dataDir'>, registered
     ...(existsSync(settingsFile(folder)) ? [] : ['Write the settings of the operator first:', call('init')]),
     'Start the operator, or restart it if it runs already:',
     call('run'),
+    'A producer is drawn only while its operator checks in. It does that by itself, while it runs and is ready.',
   ]
 }
 
@@ -63,6 +64,7 @@ export function registerCommand(): Command {
     summary: 'bond ETH and register the operator',
     description: [
       'Registers the producers whose keys are in the data folder. The owner’s wallet pays a bond for each: every producer bonds the same.',
+      'Bonds bear a loss of any pool before stakers do. A producer is drawn only while its operator runs and checks in.',
       'Those that are registered already are left out. So after a failure, or after "init --count" has added some, call it again.',
       'The owner can be a cold address. It gets the bond back, and is not needed again until you leave.',
       'With --print, those that are registered elsewhere get the new --address: their owner sends that transaction.',

@@ -14,7 +14,7 @@ export function restoreCommand(): Command {
       '"--from" names what "openpools backup" has made. Without it the keys have to be in the data folder already.',
       'Nobody knows what the operator has signed since the backup. To sign another thing in the same place could get a validator slashed.',
       'So everything up to now counts as signed: the operator attests from the next epoch on, and stays out of older key ceremonies.',
-      'Shares of keys that were made since the backup are lost. "openpools lost-share" explains what to do.',
+      'Shares of keys that were made since the backup are lost. Their seats earn nothing until their terms end.',
     ],
     flags: [
       dataDir(),

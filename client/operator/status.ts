@@ -1,4 +1,5 @@
 import type { CeremonyStage } from './ceremony-stages.ts'
+import type { CheckInObstacle } from './check-ins.ts'
 import type { ReasonCode } from './missed-duties.ts'
 
 // What the web page reads of an operator's answer to /status. The operator's own type extends it.
@@ -17,6 +18,32 @@ export type CeremonySummary = {
   readonly outcome?: string
 }
 
+/** Times are milliseconds since 1970. */
+export type ProducerSummary = {
+  readonly producerId: number
+  /** The last check-in. Null before the first. */
+  readonly checkedInAt: number | null
+  /** Draws that are requested between these times can take the producer. Null before a check-in. */
+  readonly drawable: { readonly from: number; readonly until: number } | null
+  /** What keeps the operator from checking the producer in. */
+  readonly checkInObstacle: CheckInObstacle | null
+  /** When the bond can be taken, unless the price is in doubt then. Null while the producer stays. */
+  readonly bondFreeAt: number | null
+}
+
+/** A seat of a producer. Times are milliseconds since 1970. */
+export type SeatSummary = {
+  readonly poolId: number
+  readonly producerId: number
+  /**
+   * When the term is over, and the next cluster is drawn. Null before the producer's term, and if
+   * the pool has no more draws: then its members serve it to its end.
+   */
+  readonly termEndsAt: number | null
+  /** When the pool has to exit, unless its rotation has ended. Null while none goes on. */
+  readonly rotationDeadlineAt: number | null
+}
+
 type Counts = { readonly done: number; readonly missed: number; readonly included: number }
 type Missed = {
   readonly type: string
@@ -30,7 +57,7 @@ export type OperatorSummary = {
   readonly state: string
   readonly ready: boolean
   readonly notReady: readonly { readonly code: string; readonly reason: string }[]
-  readonly producers: readonly { readonly producerId: number }[]
+  readonly producers: readonly ProducerSummary[]
   readonly version: string
   /** Bytes. */
   readonly diskFree: number | null
@@ -39,7 +66,7 @@ export type OperatorSummary = {
   readonly peersConnected: number
   readonly peersKnown: number
   readonly endpoints: Readonly<Record<'beacon' | 'execution', readonly ServerSummary[]>>
-  readonly pools: readonly { readonly poolId: number }[]
+  readonly pools: readonly SeatSummary[]
   readonly ceremonies: readonly CeremonySummary[]
   readonly duties: Readonly<Record<'attestations' | 'proposals' | 'randaoReveals', Counts>> & { readonly lastMissed: readonly Missed[] }
 }

@@ -153,13 +153,22 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
   const counted = gauge('last_count_timestamp_seconds', 'When the last completed count was taken')
   const held = gauge('bond_eth', 'What the bond is worth, with its rewards', ['producer'])
   const lacking = gauge('bond_missing_eth', 'What "openpools add-bond" can pay into the bond', ['producer'])
-  const charged = gauge('charged_eth', 'What charges have taken from the bond since this data folder first saw it', ['producer'])
+  const charged = gauge('charged_eth', 'The producer’s own charges, less what it has added since', ['producer'])
   const attended = gauge('attendance_ratio', 'Part of the last attestations on the chain that this member has completed too', ['producer'])
   const seats = gauge('active_seats', 'Seats in pools that attest, by whether the producer holds its share', ['producer', 'share'])
   const backedUp = gauge('last_backup_timestamp_seconds', 'When "openpools backup" last copied the keys of this folder; 0 if never')
+  const checkedIn = gauge('last_check_in_timestamp_seconds', 'When a producer that stays last checked in; 0 if never', ['producer'])
+  const drawable = gauge('drawable_until_timestamp_seconds', 'When draws leave the producer out, unless it checks in', ['producer'])
+  const bondFree = gauge('bond_free_timestamp_seconds', 'When the bond of a producer that has left can be taken', ['producer'])
+  const termEnd = gauge('term_end_timestamp_seconds', 'When the term of a seat is over, and its key rotates', ['producer', 'pool'])
+  const seconds = (ms: number | null | undefined): number => (ms ?? Number.NaN) / 1_000
   const eth = (wei: string | null | undefined): number => Number(wei ?? Number.NaN) / 1e18
   return (status) => {
-    for (const { producerId: producer, earned: pay, bond, attendance } of status.producers) {
+    for (const { producerId: producer, earned: pay, bond, attendance, ...dates } of status.producers) {
+      const stays = dates.bondFreeAt === null
+      checkedIn.set({ producer }, stays ? seconds(dates.checkedInAt ?? 0) : Number.NaN)
+      drawable.set({ producer }, stays ? seconds(dates.drawable?.until ?? 0) : Number.NaN)
+      bondFree.set({ producer }, seconds(dates.bondFreeAt))
       earned.set({ producer }, eth(pay?.pooledEth))
       held.set({ producer }, eth(bond?.held))
       lacking.set({ producer }, eth(bond?.missing))
@@ -167,13 +176,15 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
       attended.set({ producer }, attendance ?? Number.NaN)
       for (const share of ['yes', 'no']) seats.set({ producer, share }, 0)
     }
-    for (const { producerId: producer, phase, members, share } of status.pools) {
+    termEnd.reset()
+    for (const { producerId: producer, poolId: pool, phase, members, share, termEndsAt } of status.pools) {
+      if (termEndsAt !== null) termEnd.set({ producer, pool }, seconds(termEndsAt))
       // A member of the next cluster has no duties yet.
       if (phase === 'active' && members.includes(producer)) seats.inc({ producer, share: share ? 'yes' : 'no' })
     }
-    backedUp.set((status.backedUpAt ?? Number.NaN) / 1_000)
-    counted.set(status.countedAt === null ? Number.NaN : status.countedAt / 1_000)
-    fork.set(status.unknownFork === null ? Number.NaN : status.unknownFork.at / 1_000)
+    backedUp.set(seconds(status.backedUpAt))
+    counted.set(seconds(status.countedAt))
+    fork.set(seconds(status.unknownFork?.at))
     balance.set(eth(status.balance))
     spent.set(eth(status.gas?.spent))
     budget.set(eth(status.gas?.dailyGasBudget))

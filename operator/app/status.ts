@@ -1,5 +1,5 @@
 import type { Address, Epoch, Milliseconds, PoolId, ProducerId, PublicKey, Slot, ValidatorIndex } from '../../client/ids.ts'
-import type { OperatorSummary } from '../../client/operator/status.ts'
+import type { OperatorSummary, ProducerSummary, SeatSummary } from '../../client/operator/status.ts'
 import type { UnknownFork } from '../../ethereum/core/forks.ts'
 import type { EndpointHealth } from '../../ethereum/core/ports/health.ts'
 import type { GasStatus } from '../../upkeep/core/ports/chain.ts'
@@ -10,14 +10,12 @@ import type { Bond } from './account/bond.ts'
 import type { DutySummary } from './status/duty-statistics.ts'
 import type { Obstacle } from './status/readiness.ts'
 
-export type PoolPhase = 'key generation' | 'spare' | 'filled' | 'active' | 'ending'
+export type PoolPhase = 'key generation' | 'deposit' | 'entry queue' | 'active' | 'ending'
 
 /** A producer that this process serves. */
-export type ProducerStatus = {
+export type ProducerStatus = ProducerSummary & {
   readonly producerId: ProducerId
   readonly operator: Address
-  /** The epoch since which the producer has left. */
-  readonly leaving: Epoch | null
   /** Wei of bETH and CDT that wait for the owner, as decimal numbers. */
   readonly earned: { readonly pooledEth: string; readonly cdt: string } | null
   /** Wei, as decimal numbers. */
@@ -30,21 +28,19 @@ export type ProducerStatus = {
 }
 
 /** A pool of which a producer of this process holds a share, or will hold one. */
-export type PoolStatus = {
+export type PoolStatus = SeatSummary & {
   /** The producer of this process. Several can sit in one cluster. */
   readonly producerId: ProducerId
   readonly poolId: PoolId
   readonly phase: PoolPhase
   /** The members that hold the key, or will hold it, in the order of their places. */
   readonly members: readonly ProducerId[]
-  /** Null before there is a key. */
+  /** The validator's key. Null before the deposit. */
   readonly publicKey: PublicKey | null
   /** Null until a proof has shown the validator. */
   readonly validatorIndex: ValidatorIndex | null
   /** Whether the producer holds its share of the key. */
   readonly share: boolean
-  /** Pay sheets have paid for all earlier epochs. Null while the pool does not earn. */
-  readonly paidUntil: Epoch | null
 }
 
 /** A ceremony as this node sees it, with its end. */

@@ -1,45 +1,42 @@
 import type { Epoch, PoolId, ProducerId } from '../../client/ids.ts'
 import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
 import type { Store } from '../../ethereum/core/ports/store.ts'
+import type { Pool } from '../../upkeep/core/network.ts'
 import type { DutyWitness, WitnessedDuty } from '../core/ports/witness.ts'
-import { FULL, type PayPeriod } from '../protocol/messages/pay.ts'
+import { FULL, type SignedAttendance, type TermId } from '../protocol/messages/pay.ts'
 
-const SPACE = 'attendance'
-/** Attendance is summed up over spans of time. A pay period has this many. */
-const SPANS = 32
-/** Pay periods after which a span is forgotten. */
-const PERIODS_KEPT = 2
+const SPACE = 'terms'
 /** Duties of which only half is known: the signers, or the block. */
 const HALVES_KEPT = 4_096
-/** Old spans that are forgotten in one go. */
-const FORGOTTEN_AT_ONCE = 1_000
 
-/** In how many duties a producer took part, and how many there were while it was a member. */
-type Sum = readonly [took: number, all: number]
-type Sums = Readonly<Record<ProducerId, Sum>>
+/** What this node has of a term. */
+type TermRecord = {
+  /** The duties on the beacon chain that this node has witnessed. */
+  readonly duties: number
+  /** In how many of them each member took part. */
+  readonly took: Readonly<Record<ProducerId, number>>
+  readonly signed?: SignedAttendance
+}
 type Half = { readonly signers?: readonly ProducerId[]; readonly isIncluded?: true }
 
 export type AttendancePorts = {
   readonly store: Store
   readonly slotsPerEpoch: number
-  /** Epochs. */
-  readonly payPeriod: number
+  /** Returns a pool as the head has it. */
+  readonly poolOf: (id: PoolId) => Pick<Pool, 'terms' | 'termStart'> | undefined
 }
 
 /**
- * Keeps which producers took part in the duties that the beacon chain has. The sums survive a
- * rotation. After a crash, what was noted since the last `save` is lost: an epoch at most.
+ * Keeps for each term which members took part in the duties that the beacon chain has, and the
+ * attendance that t members have signed. A crash loses the duties since the last `save`.
  */
 export class Attendance implements DutyWitness {
   readonly #ports: AttendancePorts
-  /** Epochs of a span. */
-  readonly #span: number
   readonly #halves = new BoundedMap<string, Half>(HALVES_KEPT)
-  readonly #unsaved = new Map<string, Sums>()
+  readonly #unsaved = new Map<string, TermRecord>()
 
   constructor(ports: AttendancePorts) {
     this.#ports = ports
-    this.#span = Math.max(1, Math.floor(ports.payPeriod / SPANS))
   }
 
   signed(duty: WitnessedDuty, signers: readonly ProducerId[]): void {
@@ -50,30 +47,29 @@ export class Attendance implements DutyWitness {
     this.#learn(duty, { isIncluded: true })
   }
 
-  /**
-   * Returns the attendance of each member in a period, from 0 to 10,000. A member without records
-   * counts as present.
-   */
-  of({ poolId, since, until }: PayPeriod, members: readonly ProducerId[]): readonly number[] {
-    const totals = members.map((member) => ({ member, took: 0, all: 0 }))
-    for (let span = this.#spanOf(since); span <= this.#spanOf(until - 1); span++) {
-      const sums = this.#sumsOf(keyOf(span, poolId))
-      for (const total of totals) {
-        const [took, all] = sums[total.member] ?? [0, 0]
-        total.took += took
-        total.all += all
-      }
-    }
-    return totals.map(({ took, all }) => (all === 0 ? FULL : Math.floor((took * FULL) / all)))
+  /** Returns each member's attendance, from 0 to 10,000. Undefined if this node saw no duty. */
+  of(term: TermId, members: readonly ProducerId[]): readonly number[] | undefined {
+    const { duties, took } = this.#recordOf(term)
+    return duties === 0 ? undefined : members.map((member) => Math.floor(((took[member] ?? 0) * FULL) / duties))
   }
 
-  /** Writes new sums to the disk, and forgets old ones. Throws what the store throws. */
-  save(now: Epoch): void {
-    const { store, payPeriod } = this.#ports
-    const oldest = keyOf(Math.max(0, this.#spanOf(now - PERIODS_KEPT * payPeriod)), 0)
+  /** Returns the signed attendance that was kept. */
+  kept(term: TermId): SignedAttendance | undefined {
+    return this.#recordOf(term).signed
+  }
+
+  /** Keeps a signed attendance, and saves. Throws what the store throws. */
+  keep(term: TermId, signed: SignedAttendance): void {
+    this.#unsaved.set(keyOf(term), { ...this.#recordOf(term), signed })
+    this.save()
+  }
+
+  /** Writes what is new to the disk, and forgets terms that are paid. Throws like `keep`. */
+  save(isPaid?: (term: TermId) => boolean): void {
+    const { store } = this.#ports
     store.transaction(() => {
-      for (const [key, sums] of this.#unsaved) store.put(SPACE, key, JSON.stringify(sums))
-      for (const [key] of store.list(SPACE, FORGOTTEN_AT_ONCE)) if (key < oldest) store.delete(SPACE, key)
+      for (const [key, record] of this.#unsaved) store.put(SPACE, key, JSON.stringify(record))
+      if (isPaid !== undefined) for (const [key] of store.list(SPACE)) if (isPaid(termIn(key))) store.delete(SPACE, key)
     })
     this.#unsaved.clear()
   }
@@ -83,31 +79,30 @@ export class Attendance implements DutyWitness {
     const id = `${duty.poolId}/${duty.slot}/${duty.type}`
     const half: Half = { ...this.#halves.get(id), ...news }
     this.#halves.delete(id)
-    if (half.signers !== undefined && half.isIncluded) {
-      this.#add(duty, half.signers)
-      return
-    }
-    this.#halves.set(id, half)
+    if (half.signers !== undefined && half.isIncluded) this.#add(duty, half.signers)
+    else this.#halves.set(id, half)
   }
 
-  #add({ poolId, slot, members }: WitnessedDuty, signers: readonly ProducerId[]): void {
-    const key = keyOf(this.#spanOf(slot / this.#ports.slotsPerEpoch), poolId)
-    const before = this.#sumsOf(key)
-    const counted = members.map((member) => {
-      const [took, all] = before[member] ?? [0, 0]
-      return [member, [took + (signers.includes(member) ? 1 : 0), all + 1]] as const
-    })
-    this.#unsaved.set(key, { ...before, ...Object.fromEntries(counted) })
+  #add({ poolId, slot }: WitnessedDuty, signers: readonly ProducerId[]): void {
+    const { termStart, terms = [] } = this.#ports.poolOf(poolId) ?? {}
+    // A cluster signs for some epochs after its term is paid. Those duties belong to no term.
+    if (termStart === undefined || slot < Math.max(termStart, terms.at(-1)?.from ?? 0) * this.#ports.slotsPerEpoch) return
+    const before = this.#recordOf({ poolId, termStart })
+    const took = { ...before.took, ...Object.fromEntries(signers.map((member) => [member, (before.took[member] ?? 0) + 1])) }
+    this.#unsaved.set(keyOf({ poolId, termStart }), { ...before, duties: before.duties + 1, took })
   }
 
-  #sumsOf(key: string): Sums {
-    return this.#unsaved.get(key) ?? (JSON.parse(this.#ports.store.get(SPACE, key) ?? '{}') as Sums)
-  }
-
-  #spanOf(epoch: number): number {
-    return Math.floor(epoch / this.#span)
+  #recordOf(term: TermId): TermRecord {
+    const unsaved = this.#unsaved.get(keyOf(term))
+    if (unsaved !== undefined) return unsaved
+    const text = this.#ports.store.get(SPACE, keyOf(term))
+    return text === undefined ? { duties: 0, took: {} } : (JSON.parse(text) as TermRecord)
   }
 }
 
-/** In the order of time, so that the oldest come first. */
-const keyOf = (span: number, poolId: PoolId | 0): string => `${String(span).padStart(12, '0')}/${poolId}`
+const keyOf = ({ poolId, termStart }: TermId): string => `${poolId}/${termStart}`
+
+function termIn(key: string): TermId {
+  const [poolId, termStart] = key.split('/').map(Number)
+  return { poolId: poolId as PoolId, termStart: termStart as Epoch }
+}

@@ -1,21 +1,30 @@
-import { bitsOf, memberIndexOf } from '../../client/cluster.ts'
-import type { Epoch, MemberIndex, ProducerId, ValidatorIndex } from '../../client/ids.ts'
-import { isRevert } from '../../client/rpc/revert.ts'
-import { logged } from '../../ethereum/core/background.ts'
+import { memberIndexOf } from '../../client/cluster.ts'
+import type { MemberIndex, ProducerId } from '../../client/ids.ts'
 import type { Clock } from '../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
-import { epochAt, type SlotSchedule } from '../../ethereum/core/slots.ts'
-import type { Pool } from '../../upkeep/core/network.ts'
-import type { ChainFollower, Contracts, TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
+import type { SlotSchedule } from '../../ethereum/core/slots.ts'
+import type { ChainFollower, Contracts } from '../../upkeep/core/ports/chain.ts'
 import type { Proofs } from '../../upkeep/core/ports/proofs.ts'
-import { rankOf, untilTurn } from '../../upkeep/core/turns.ts'
 import type { Network } from '../core/ports/network.ts'
-import type { OperatorKey } from '../core/ports/signer.ts'
+import type { OperatorKey, PoolShareInfo } from '../core/ports/signer.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
-import { compactSignature, encodePayMessage, type PayMessage, type PayPeriod, payDigest } from '../protocol/messages/pay.ts'
+import {
+  attendanceDigest,
+  encodePayMessage,
+  FULL,
+  type PayBody,
+  type SignedAttendance,
+  type Statement,
+  type TermId,
+} from '../protocol/messages/pay.ts'
+import { Agreement, type AttendanceSigner, isValid } from './agreement.ts'
 import type { Attendance } from './attendance.ts'
-import { type Envelope, type PaySigner, SheetTalk, type SignedSheet } from './sheet.ts'
+
+/** Messages about one term that a peer may send in one block. An honest one sends four at most. */
+const MESSAGES_A_BLOCK = 4
+/** Members that repeat what they know in one block. */
+const SPEAKERS_A_BLOCK = 2
 
 export type PayPorts = {
   readonly self: ProducerId
@@ -24,175 +33,129 @@ export type PayPorts = {
   readonly chain: ChainFollower
   readonly contracts: Contracts
   readonly network: Network
-  readonly operatorKey: OperatorKey
+  readonly operatorKey: Pick<OperatorKey, 'signOnce'>
   readonly verifyEcdsa: EcdsaVerifier
+  readonly shares: { pools(): readonly Pick<PoolShareInfo, 'poolId'>[] }
   readonly proofs: Pick<Proofs, 'balanceProof'>
-  readonly attendance: Pick<Attendance, 'of' | 'save'>
+  readonly attendance: Pick<Attendance, 'of' | 'kept' | 'keep' | 'save'>
   readonly log: Log
 }
 
-/** A call of the payroll, but for the proof of the balance, which comes last. */
-type PayCall = { readonly method: 'payBySheet' | 'payHalf'; readonly args: readonly unknown[] }
+/** A term that is over, with the members that have served it, and the next cluster if there is one. */
+export type EndedTerm = TermId & { readonly members: readonly ProducerId[]; readonly next: readonly ProducerId[] }
 
-/** The cluster that a sheet is for, and this node's place in it. */
-type SheetCluster = { readonly members: readonly ProducerId[]; readonly self: MemberIndex; readonly validator: ValidatorIndex }
+/**
+ * Gets the signed attendance of a term: report → vote → keep → hand on. A member repeats its part
+ * until it has that. A member of the next cluster only asks for it. Whoever has it answers with it.
+ */
+export class TermEnd {
+  readonly term: EndedTerm
+  readonly #ports: PayPorts
+  readonly #signer: AttendanceSigner
+  /** All other members of both clusters. */
+  readonly #peers: readonly ProducerId[]
+  readonly #agreement: Agreement | undefined
+  readonly #messages = new Map<ProducerId, number>()
+  #signed: SignedAttendance | undefined
+  #blocks = 0
 
-/** Returns the epoch of this node's clock. */
-export const epochNow = ({ clock, beacon }: Pick<PayPorts, 'clock' | 'beacon'>): Epoch => epochAt(beacon.spec, clock.now())
+  /** Tells the other members what this one saw. Throws what the signer or the store throws. */
+  constructor(ports: PayPorts, term: EndedTerm) {
+    const { members, next } = term
+    this.term = term
+    this.#ports = ports
+    this.#signer = signerOf(ports, term)
+    this.#peers = [...new Set([...members, ...next])].filter((id) => id !== ports.self)
+    const kept = ports.attendance.kept(term)
+    if (kept !== undefined && isValid(kept, members.length, this.#signer)) this.#signed = kept
+    const self = memberIndexOf(members, ports.self)
+    if (self === undefined || this.#signed !== undefined) return
+    const patience = ports.beacon.spec.slotsPerEpoch
+    this.#agreement = new Agreement({ size: members.length, self, attendance: seenBy(ports, term), patience, signer: this.#signer })
+    this.#send(members, { kind: 'seen', seen: this.#agreement.ask() })
+  }
 
-/** Returns the period of the sheet that is due for a pool. Undefined if none is due. */
-export async function duePeriod(contracts: Contracts, { id, validatorIndex }: Pool, epoch: Epoch): Promise<PayPeriod | undefined> {
-  if (validatorIndex === undefined) return undefined
-  try {
-    const answer = (await contracts.read({ contract: 'payroll', method: 'sheetDue', args: [id] })) as Record<string, bigint>
-    const [since, until] = [Number(answer.since) as Epoch, Number(answer.dueEpoch) as Epoch]
-    return until <= epoch && until > since ? { poolId: id, since, until } : undefined
-  } catch (error) {
-    // The pool has not earned anything yet.
-    if (isRevert(error)) return undefined
-    throw error
+  /** The attendance that t members have signed. Undefined while this node lacks it. */
+  get signed(): SignedAttendance | undefined {
+    return this.#signed
+  }
+
+  /** Repeats what may have been lost. Throws what the signer throws. */
+  onBlock(): void {
+    const { members } = this.term
+    const { self } = this.#ports
+    this.#messages.clear()
+    this.#blocks += 1
+    this.#agreement?.nextBlock()
+    if (this.#signed !== undefined) return
+    if (this.#agreement === undefined) {
+      const asked = (this.#blocks + self) % this.#peers.length
+      this.#send(this.#peers.slice(asked, asked + 1), { kind: 'request' })
+    } else if ((this.#blocks + members.indexOf(self)) % Math.ceil(members.length / SPEAKERS_A_BLOCK) === 0) {
+      this.#send(members, { kind: 'seen', seen: this.#agreement.ask() })
+    }
+  }
+
+  /** Takes a peer's message about this term. Throws what the signer or the store throws. */
+  receive(from: ProducerId, message: PayBody): void {
+    const count = this.#messages.get(from) ?? 0
+    if (count >= MESSAGES_A_BLOCK || !this.#peers.includes(from)) return
+    this.#messages.set(from, count + 1)
+    const place = memberIndexOf(this.term.members, from)
+    if (this.#signed !== undefined) {
+      if (message.kind === 'seen' || message.kind === 'request') this.#send([from], { kind: 'signed', ...this.#signed })
+    } else if (message.kind === 'signed') {
+      const { attendance, votes } = message
+      if (isValid(message, this.term.members.length, this.#signer)) this.#keep({ attendance, votes }, [])
+    } else if (place !== undefined) this.#agree(from, place, message)
+  }
+
+  #agree(from: ProducerId, place: MemberIndex, message: PayBody): void {
+    if (message.kind === 'seen') {
+      const signature = this.#agreement?.answer(place, message.seen)
+      if (signature !== undefined) this.#send([from], { kind: 'vote', signature })
+    } else if (message.kind === 'vote') {
+      const signed = this.#agreement?.count({ place, signature: message.signature })
+      if (signed !== undefined) this.#keep(signed, this.#peers)
+    }
+  }
+
+  /** Hands the attendance on first: a full disk must not hold up a rotation. */
+  #keep(signed: SignedAttendance, receivers: readonly ProducerId[]): void {
+    const { attendance, log } = this.#ports
+    this.#signed = signed
+    this.#send(receivers, { kind: 'signed', ...signed })
+    log.info('attendance signed', { pool: this.term.poolId, termStart: this.term.termStart, attendance: signed.attendance.join(' ') })
+    attendance.keep(this.term, signed)
+  }
+
+  #send(receivers: readonly ProducerId[], body: PayBody): void {
+    const { self, network } = this.#ports
+    const bytes = encodePayMessage({ ...body, term: this.term })
+    for (const to of receivers) if (to !== self) network.send(to, 'pay', bytes)
   }
 }
 
 /**
- * Brings a due sheet to its payment: open → propose → sign → prove → pay. All members tell each
- * other what they saw. Then they take turns at the rest.
+ * Returns what this member saw. Without records it has nothing against the others. But it admits
+ * that it has no share.
  */
-export class DueSheet {
-  readonly period: PayPeriod
-  readonly members: readonly ProducerId[]
-  readonly #ports: PayPorts
-  readonly #cluster: SheetCluster
-  readonly #talk: SheetTalk
-  readonly #onPaid: () => void
-  readonly #signal: AbortSignal
-  /**
-   * The first block in which this node sends again. Before it, a transaction is on its way or was
-   * refused.
-   */
-  #notBefore = 0
-
-  constructor(ports: PayPorts, sheet: SheetCluster & { readonly period: PayPeriod; readonly onPaid: () => void }, signal: AbortSignal) {
-    const { period, members, self } = sheet
-    this.#ports = ports
-    this.period = period
-    this.members = members
-    this.#cluster = sheet
-    this.#onPaid = sheet.onPaid
-    this.#signal = signal
-    const attendance = ports.attendance.of(period, members)
-    this.#talk = new SheetTalk({ period, size: members.length, self, attendance, signer: signerOf(ports, sheet) })
-  }
-
-  /** Tells all other members what this member saw. */
-  open(): void {
-    this.#post([this.#talk.opening()])
-  }
-
-  /** Takes a message of another member. Ignores a message about another period. */
-  receive(from: ProducerId, message: PayMessage): void {
-    const { since, until } = message.period
-    const member = memberIndexOf(this.members, from)
-    if (member === undefined || this.period.since !== since || this.period.until !== until) return
-    this.#post(this.#talk.receive(member, message))
-  }
-
-  /** Goes on with the sheet if it is this producer's turn. */
-  onBlock(block: number): void {
-    this.#talk.nextBlock()
-    if (!this.#isTurn(block)) return
-    const signed = this.#talk.complete()
-    if (signed === undefined) this.#post(this.#talk.propose())
-    if (block < this.#notBefore) return
-    const call = this.#callFor(signed)
-    if (call === undefined) return
-    // A proof is made of a whole beacon state. After a refusal it is worth another try an epoch
-    // later.
-    this.#notBefore = block + this.#ports.beacon.spec.slotsPerEpoch
-    this.#pay(call).catch(logged(this.#ports.log, `sending ${call.method}`, this.#signal))
-  }
-
-  /** Turns are counted from block 0, so nobody has to know when the sheet came due. */
-  #isTurn(block: number): boolean {
-    const { poolId, until } = this.period
-    const rank = rankOf({ taskId: `pay/${poolId}/${until}`, self: this.#ports.self, producers: this.members })
-    return untilTurn({ rank, count: this.members.length }, block) === 0
-  }
-
-  /** Returns undefined while the members can still sign. */
-  #callFor(signed: SignedSheet | undefined): PayCall | undefined {
-    const { poolId, until } = this.period
-    if (signed !== undefined) {
-      const sheet = {
-        until,
-        attendance: signed.attendance,
-        signers: bitsOf(signed.signatures.map(({ place }) => place)),
-        signatures: signed.signatures.map(({ signature }) => compactSignature(signature)),
-      }
-      return { method: 'payBySheet', args: [poolId, sheet] }
-    }
-    const { retryWait } = this.#ports.contracts.parameters
-    return epochNow(this.#ports) > until + retryWait ? { method: 'payHalf', args: [poolId] } : undefined
-  }
-
-  async #pay({ method, args }: PayCall): Promise<void> {
-    const balance = await this.#ports.proofs.balanceProof(this.#cluster.validator, this.#signal)
-    const { slotsPerEpoch } = this.#ports.beacon.spec
-    if (balance === undefined || balance.state.header.slot < this.period.until * slotsPerEpoch) {
-      // The state is not there yet. The next turn may have it.
-      this.#notBefore = 0
-      return
-    }
-    const { status } = await sendToPayroll(this.#ports, { method, args: [...args, balance] }, this.#signal)
-    if (status === 'included') this.#onPaid()
-  }
-
-  #post(envelopes: readonly Envelope[]): void {
-    for (const { to, message } of envelopes) {
-      const bytes = encodePayMessage(message)
-      for (const [at, member] of this.members.entries()) {
-        if (at + 1 !== this.#cluster.self && (to === 'all' || to === at + 1)) this.#ports.network.send(member, 'pay', bytes)
-      }
-    }
-  }
+function seenBy({ self, attendance, shares }: PayPorts, term: EndedTerm): readonly number[] {
+  const hasShare = shares.pools().some(({ poolId }) => poolId === term.poolId)
+  return attendance.of(term, term.members) ?? term.members.map((member) => (member === self && !hasShare ? 0 : FULL))
 }
 
-/** A sheet that comes too late costs half of the pay. Dearer gas would cost more than that. */
-const SHEET_URGENCY = 3
-
-/** Sends a call to the payroll. Logs its outcome. */
-export async function sendToPayroll(
-  { contracts, log }: Pick<PayPorts, 'contracts' | 'log'>,
-  { method, args }: { readonly method: string; readonly args: readonly unknown[] },
-  signal: AbortSignal,
-): Promise<TransactionOutcome> {
-  const outcome = await contracts.send(
-    { contract: 'payroll', method, args, ...(method === 'payBySheet' && { urgency: SHEET_URGENCY }) },
-    signal,
-  )
-  const about = { method, of: String(args[0]) }
-  if (outcome.status === 'included') log.info('pay sent', { ...about, hash: outcome.hash })
-  else log.debug('pay refused', { ...about, error: outcome.error })
-  return outcome
-}
-
-type Signing = Pick<PayPorts, 'operatorKey' | 'verifyEcdsa' | 'chain' | 'contracts'>
-
-function signerOf(
-  { operatorKey, verifyEcdsa, chain, contracts }: Signing,
-  { period, members }: Pick<SheetCluster, 'members'> & { readonly period: PayPeriod },
-): PaySigner {
+function signerOf({ operatorKey, verifyEcdsa, chain, contracts }: PayPorts, term: EndedTerm): AttendanceSigner {
   const domain = domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.payroll })
-  const digestOf = (kind: Parameters<PaySigner['sign']>[0], attendance: readonly number[]) =>
-    payDigest(kind, domain, { period, members, attendance })
+  const digestOf = (kind: Statement, attendance: readonly number[]) => attendanceDigest(kind, domain, { ...term, attendance })
   return {
     sign(kind, attendance) {
       const digest = digestOf(kind, attendance)
-      // Two different sheets for one period do no harm, so each has a place of its own.
-      return operatorKey.signOnce({ domain: 'Pay', instance: digest, round: 0, type: kind }, digest)
+      // Two different attendances of one term do no harm, so each has a place of its own.
+      return operatorKey.signOnce({ domain: kind, instance: digest, round: 0, type: 'operator' }, digest)
     },
-    verify(kind, attendance, { by, signature }) {
-      const member = members[by - 1]
+    verify(kind, attendance, { place, signature }) {
+      const member = term.members[place - 1]
       const address = member === undefined ? undefined : chain.view().head.producers.get(member)?.operator
       return address !== undefined && verifyEcdsa({ digest: digestOf(kind, attendance), signature, address })
     },

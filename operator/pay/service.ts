@@ -1,138 +1,136 @@
-import { memberIndexOf } from '../../client/cluster.ts'
 import { reasonOf } from '../../client/errors.ts'
 import type { Epoch, PoolId, ProducerId } from '../../client/ids.ts'
 import { logged } from '../../ethereum/core/background.ts'
+import { epochAt } from '../../ethereum/core/slots.ts'
 import type { Pool } from '../../upkeep/core/network.ts'
 import type { ChainView } from '../../upkeep/core/ports/chain.ts'
-import { isHeldBack } from '../../upkeep/core/ports/chain.ts'
-import { rankOf, takingTurns, untilTurn } from '../../upkeep/core/turns.ts'
-import { decodePayMessage, type PayPeriod } from '../protocol/messages/pay.ts'
-import { DueSheet, duePeriod, epochNow, type PayPorts, sendToPayroll } from './pipeline.ts'
+import type { TermEvidence } from '../core/ports/term.ts'
+import { attendanceArgs, decodePayMessage, type TermId } from '../protocol/messages/pay.ts'
+import { Payouts } from './payouts.ts'
+import { type EndedTerm, type PayPorts, TermEnd } from './pipeline.ts'
 
-/** Closed pools that are looked up in an epoch. Each is looked up once. */
-const CLOSED_AT_ONCE = 4
+const ZERO = `0x${'00'.repeat(32)}`
+/** The arguments of `endTerm` for a pool without an index. The contract does not look at them. */
+const NOTHING = [
+  attendanceArgs({ attendance: [], votes: [] }),
+  {
+    timestamp: 0,
+    state: { header: { slot: 0, proposerIndex: 0, parentRoot: ZERO, stateRoot: ZERO, bodyRoot: ZERO }, genesisBranch: [] },
+    proof: { leaves: [], siblings: [] },
+  },
+] as const
 
 /**
- * Takes part in the pay sheets of this producer's pools, and has its pay sent to its owner, until
- * the signal aborts.
+ * Agrees with this producer's clusters on the attendance of their terms, and has its pay sent to
+ * its owner, until the signal aborts. Returns what a rotation needs to end a term.
  */
-export function startPay(ports: PayPorts, signal: AbortSignal): void {
-  const office = new PayOffice(ports, signal)
+export function startPay(ports: PayPorts, signal: AbortSignal): TermEvidence {
+  const service = new PayService(ports, signal)
   const stops = [
-    ports.network.onMessage('pay', (from, bytes) => office.receive(from, bytes)),
-    ports.chain.onChange((view) => office.onBlock(view)),
+    ports.network.onMessage('pay', (from, bytes) => service.receive(from, bytes)),
+    ports.chain.onChange((view) => service.onBlock(view)),
   ]
   signal.addEventListener('abort', () => stops.map((stop) => stop()), { once: true })
-  office.onBlock(ports.chain.view())
+  service.onBlock(ports.chain.view())
+  return service
 }
 
-class PayOffice {
+class PayService implements TermEvidence {
   readonly #ports: PayPorts
   readonly #signal: AbortSignal
-  readonly #due = new Map<PoolId, DueSheet>()
-  readonly #closed = new Set<PoolId>()
+  readonly #payouts: Payouts
+  readonly #ends = new Map<PoolId, TermEnd>()
+  readonly #running = new Set<string>()
   #lookedIn = -1
-  /** The pay period, counted from genesis, in which the pay was last claimed. */
-  #claimedIn = -1
 
   constructor(ports: PayPorts, signal: AbortSignal) {
     this.#ports = ports
     this.#signal = signal
+    this.#payouts = new Payouts(ports, signal)
   }
 
-  /**
-   * Goes on with the sheets whose turn it is. Asks the contract for new sheets once an epoch.
-   * Throws nothing.
-   */
+  /** Throws `ProofsError` or `BeaconError`. */
+  async argumentsFor(poolId: PoolId, signal = this.#signal): ReturnType<TermEvidence['argumentsFor']> {
+    const { chain, proofs, contracts, beacon } = this.#ports
+    const validator = chain.view().head.pools.get(poolId)?.validatorIndex
+    if (validator === undefined) return NOTHING
+    const signed = this.#ends.get(poolId)?.signed
+    const balance = signed && (await proofs.balanceProof(validator, signal))
+    if (signed === undefined || balance === undefined) return undefined
+    // The call may be included in the next epoch.
+    const isFresh = Math.floor(balance.state.header.slot / beacon.spec.slotsPerEpoch) + contracts.parameters.proofAge > this.#epoch()
+    return isFresh ? [attendanceArgs(signed), balance] : undefined
+  }
+
+  /** Goes on with the terms that are over. Saves and claims once an epoch. Throws nothing. */
   onBlock(view: ChainView): void {
-    const epoch = epochNow(this.#ports)
-    for (const sheet of this.#due.values()) {
+    const epoch = this.#epoch()
+    const { pools } = view.head
+    for (const poolId of this.#ends.keys()) if (!pools.has(poolId)) this.#ends.delete(poolId)
+    for (const pool of pools.values()) {
       try {
-        sheet.onBlock(view.headBlock)
+        this.#goOn(pool, view)
       } catch (error) {
-        logged(this.#ports.log, 'proposing a pay sheet', this.#signal)(error)
+        logged(this.#ports.log, 'agreeing on attendance', this.#signal)(error)
       }
     }
-    if (epoch <= this.#lookedIn) return
+    this.#run('reading the pay of last terms', () => this.#payouts.readLastTerms(view, epoch))
+    if (epoch === this.#lookedIn) return
     this.#lookedIn = epoch
-    this.#look(view, epoch).catch((error: unknown) => {
-      this.#lookedIn = -1
-      logged(this.#ports.log, 'looking for pay sheets', this.#signal)(error)
-    })
+    this.#run('saving attendance', async () => this.#ports.attendance.save((term) => this.#isPaid(term, view)))
+    this.#run('claiming pay', () => this.#payouts.claim(epoch))
   }
 
-  /** Takes a message of another member. Throws nothing. */
+  /** Takes a message of a peer. Throws nothing. */
   receive(from: ProducerId, bytes: Uint8Array): void {
     try {
       const message = decodePayMessage(bytes)
-      this.#due.get(message.period.poolId)?.receive(from, message)
+      const end = this.#ends.get(message.term.poolId)
+      if (end?.term.termStart === message.term.termStart) end.receive(from, message)
     } catch (error) {
-      this.#ports.log.debug('invalid pay message', { from, reason: reasonOf(error) })
+      this.#ports.log.debug('pay message not taken', { from, reason: reasonOf(error) })
     }
   }
 
-  async #look(view: ChainView, epoch: Epoch): Promise<void> {
-    this.#ports.attendance.save(epoch)
-    const own = [...view.head.pools.values()].filter(({ members }) => members.includes(this.#ports.self))
-    for (const poolId of this.#due.keys()) if (!own.some(({ id }) => id === poolId)) this.#due.delete(poolId)
-    for (const pool of own) {
-      const period = await duePeriod(this.#ports.contracts, pool, epoch)
-      if (period === undefined) this.#due.delete(pool.id)
-      else this.#open(pool, period)
+  #goOn(pool: Pool, view: ChainView): void {
+    const term = this.#endedTermOf(pool)
+    const known = this.#ends.get(pool.id)
+    if (term !== undefined && known !== undefined && JSON.stringify(known.term) === JSON.stringify(term)) {
+      known.onBlock()
+      const { signed } = known
+      if (signed !== undefined && this.#payouts.isWaiting(pool))
+        this.#run(`ending the last term of pool ${pool.id}`, () => this.#payouts.endLastTerm(pool, signed, view))
+      return
     }
-    await this.#claim(epoch)
-    await this.#returnPay(view, epoch)
-  }
-
-  #open({ id, members, validatorIndex }: Pool, period: PayPeriod): void {
-    const known = this.#due.get(id)
-    const isKnown = known?.period.since === period.since && known.period.until === period.until && known.members.join() === members.join()
-    const self = memberIndexOf(members, this.#ports.self)
-    if (isKnown || self === undefined || validatorIndex === undefined) return
-    const onPaid = (): void => {
-      this.#due.delete(id)
-    }
-    const sheet = new DueSheet(this.#ports, { period, members, self, validator: validatorIndex, onPaid }, this.#signal)
-    this.#due.set(id, sheet)
-    sheet.open()
-  }
-
-  /** Has this producer's pay sent to its owner: once a pay period, for all its pools together. */
-  async #claim(epoch: Epoch): Promise<void> {
-    const { self, contracts } = this.#ports
-    // Not all producers in the same epoch.
-    const period = Math.floor((epoch + self) / contracts.parameters.payPeriod)
-    if (period === this.#claimedIn) return
-    const { shares, cdt } = (await contracts.read({ contract: 'payroll', method: 'payOf', args: [self] })) as Record<string, bigint>
-    this.#claimedIn = period
-    if (!shares && !cdt) return
-    this.#send('claimPay', self).catch((error: unknown) => {
-      if (isHeldBack(error)) this.#claimedIn = -1
-      logged(this.#ports.log, 'claiming pay', this.#signal)(error)
-    })
+    this.#ends.delete(pool.id)
+    if (term !== undefined) this.#ends.set(pool.id, new TermEnd(this.#ports, term))
   }
 
   /**
-   * Gives back to the fee what closed pools have earned and nobody was paid. All producers take
-   * turns, an epoch each.
+   * Returns the term of a pool, if it is over and concerns this producer. A pool without an index
+   * counts too: it can get one at any moment, and then its rotation needs the attendance.
    */
-  async #returnPay(view: ChainView, epoch: Epoch): Promise<void> {
-    const { self, contracts, log } = this.#ports
-    const producers = takingTurns(view.finalized)
-    const closed = [...view.finalized.pools.values()].filter(
-      ({ id, isClosed, publicKey }) => isClosed && publicKey && !this.#closed.has(id),
-    )
-    for (const { id } of closed.slice(0, CLOSED_AT_ONCE)) {
-      const { shares } = (await contracts.read({ contract: 'payroll', method: 'earned', args: [id] })) as Record<string, bigint>
-      if (!shares) this.#closed.add(id)
-      else if (
-        untilTurn({ rank: rankOf({ taskId: `returnPay/${id}`, self, producers }), count: producers.length, turnBlocks: 1 }, epoch) === 0
-      )
-        this.#send('returnPay', id).catch(logged(log, 'returning pay', this.#signal))
-    }
+  #endedTermOf(pool: Pool): EndedTerm | undefined {
+    const { id: poolId, termStart, members, ceremony } = pool
+    if (termStart === undefined || !(ceremony?.isRotation || this.#payouts.isWaiting(pool))) return undefined
+    const next = ceremony?.members ?? []
+    return members.includes(this.#ports.self) || next.includes(this.#ports.self) ? { poolId, termStart, members, next } : undefined
   }
 
-  #send(method: string, id: ProducerId | PoolId) {
-    return sendToPayroll(this.#ports, { method, args: [id] }, this.#signal)
+  #isPaid({ poolId, termStart }: TermId, view: ChainView): boolean {
+    return termStart < (view.finalized.pools.get(poolId)?.termStart ?? 0) || this.#payouts.isSettled(poolId, view)
+  }
+
+  /** Starts some work, unless it still runs since an earlier block. */
+  #run(name: string, work: () => Promise<void>): void {
+    if (this.#running.has(name)) return
+    this.#running.add(name)
+    work()
+      .finally(() => this.#running.delete(name))
+      .catch(logged(this.#ports.log, name, this.#signal))
+  }
+
+  #epoch(): Epoch {
+    return epochAt(this.#ports.beacon.spec, this.#ports.clock.now())
   }
 }

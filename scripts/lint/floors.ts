@@ -32,6 +32,7 @@ const ROOMS: Readonly<Record<string, readonly Place[]>> = {
   'operator/signer/': [...PROTOCOL, 'ethereum/keys/'],
   'operator/adapters/': [...PROTOCOL, ...LOWER],
   'operator/ceremonies/': PROTOCOL,
+  'operator/check-ins/': PROTOCOL,
   'operator/disputes/': PROTOCOL,
   'operator/duties/': PROTOCOL,
   'operator/pay/': PROTOCOL,

@@ -6,8 +6,11 @@ import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import type { Ids } from '../../../upkeep/contracts/views.ts'
 import type { ContractAddresses, ContractName } from '../../../upkeep/core/ports/chain.ts'
 
-/** The contracts whose events change a `NetworkState`. */
-const WATCHED: readonly ContractName[] = ['producers', 'clusters', 'keyGeneration', 'rotations', 'pools']
+/**
+ * The contracts whose events change a `NetworkState`. Each such event names its producer or pool.
+ * `LossBorne` names nobody, but it changes only what bonds are worth, which is no part of the state.
+ */
+const WATCHED: readonly ContractName[] = ['producers', 'clusters', 'pools']
 
 /** Says which topic of an event names a producer or a pool. */
 type Place = { readonly kind: keyof Ids; readonly topic: number }

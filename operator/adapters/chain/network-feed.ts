@@ -29,8 +29,7 @@ export type FeedOptions = {
   readonly rpc: Rpc
   readonly reader: Pick<Contracts, 'read'>
   readonly deployment: Deployment
-  /** Without it, slots keep the length that they had at genesis. */
-  readonly spec?: SlotSchedule
+  readonly spec: SlotSchedule
   readonly finalPayload: FinalPayload
   readonly store: NetworkStore
   /**
@@ -115,11 +114,9 @@ export class NetworkFeed {
    * most.
    */
   async #beginAtHead({ number, hash, timestamp }: FinalBlock, earlier: NetworkState, signal?: AbortSignal): Promise<void> {
-    const { genesisTime, secondsPerSlot, slotsPerEpoch } = this.#options.deployment.chain
-    const { spec = { genesisTimeMs: genesisTime * 1_000, slotDurationMs: secondsPerSlot * 1_000, slotsPerEpoch } } = this.#options
-    const epoch = toEpoch(Math.max(0, epochAt(spec, timestamp * 1_000)))
+    const epoch = toEpoch(Math.max(0, epochAt(this.#options.spec, timestamp * 1_000)))
     const { state } = await this.#readAll(await this.#required('latest', signal))
-    this.#final = { block: { number, hash, timestamp }, state: finalizedStateOf(state, epoch, earlier) }
+    this.#final = { block: { number, hash, timestamp }, state: finalizedStateOf(state, { epoch, timestamp }, earlier) }
     // The head and the next final block are read as a whole.
     await this.#markAll(number + 1)
     this.#options.log.warn('the execution client has forgotten the state of the final block', { block: number })

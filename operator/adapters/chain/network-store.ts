@@ -5,6 +5,8 @@ import { type ChainIdentity, isOtherGenesis } from '../../../ethereum/execution/
 import type { NetworkState, Pool, Producer } from '../../../upkeep/core/network.ts'
 
 const SPACE = 'network'
+/** The fields that are `bigint`. JSON has them as decimal numbers in quotes. */
+const AMOUNTS: ReadonlySet<string> = new Set<keyof Producer | keyof Pool>(['charged', 'amount'])
 
 /** A final block. The timestamp is in seconds since 1970. */
 export type FinalBlock = { readonly number: number; readonly hash: Root; readonly timestamp: number }
@@ -68,7 +70,7 @@ export class NetworkStore {
   read(): FinalNetwork | undefined {
     const text = this.#store.get(SPACE, 'final')
     if (text === undefined) return undefined
-    const { block, producers, pools } = JSON.parse(text) as Stored
+    const { block, producers, pools } = JSON.parse(text, (key, value) => (AMOUNTS.has(key) ? BigInt(value) : value)) as Stored
     return {
       block,
       state: { producers: new Map(producers.map((one) => [one.id, one])), pools: new Map(pools.map((one) => [one.id, one])) },
@@ -77,6 +79,10 @@ export class NetworkStore {
 
   save({ block, state }: FinalNetwork): void {
     const stored: Stored = { block, producers: [...state.producers.values()], pools: [...state.pools.values()] }
-    this.#store.put(SPACE, 'final', JSON.stringify(stored))
+    this.#store.put(
+      SPACE,
+      'final',
+      JSON.stringify(stored, (key, value) => (AMOUNTS.has(key) ? String(value) : value)),
+    )
   }
 }

@@ -1,36 +1,33 @@
 import type { ProducerId } from '../../../client/ids.ts'
-import type { Store } from '../../../ethereum/core/ports/store.ts'
-import { STAYS } from '../../../upkeep/contracts/views.ts'
 import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
-
-const SPACE = 'bond'
 
 /** A producer's bond in wei, as decimal numbers. */
 export type Bond = {
   /** What the bond is worth, with its rewards. */
   readonly held: string
-  /** What lacks to a full bond. Nothing lacks after the producer has left. */
+  /** What `addBond` takes. Nothing after the producer has left. */
   readonly missing: string
-  /** What charges have taken since this store first saw the bond. */
+  /** The producer's own charges, less what it has added since. */
   readonly charged: string
 }
 
-type Books = { readonly contracts: Pick<Contracts, 'read' | 'parameters'>; readonly store: Store; readonly self: ProducerId }
-type Producer = { readonly shares: bigint; readonly leaving: bigint; readonly isGone: boolean }
+type Books = { readonly contracts: Pick<Contracts, 'read' | 'parameters'>; readonly self: ProducerId }
+/** Fields of `Producers.producer`. */
+type Standing = { readonly leftAt: bigint; readonly charged: bigint }
 
 /**
- * Reads the bond. Only a charge takes shares from it. So the stored shares show a charge without
- * old logs, also one that came while this node was off. Throws `ChainError` or `StoreError`.
+ * Returns the wei that `Producers.addBond` takes: what lacks to a full bond, or the producer's own
+ * charges if they are more. Rewards fill a bond, but they make no charge good.
  */
-export async function readBond({ contracts, store, self }: Books): Promise<Bond> {
-  const worth = async (part: bigint) =>
-    (await contracts.read({ contract: 'stakingPool', method: 'getPooledEthByShares', args: [part] })) as bigint
-  const { shares, leaving, isGone } = (await contracts.read({ contract: 'producers', method: 'producer', args: [self] })) as Producer
-  const stored = store.get(SPACE, String(self))
-  const [before = shares, chargedBefore = 0n] = stored?.split('/').map(BigInt) ?? []
-  const charged = chargedBefore + (shares < before && !isGone ? await worth(before - shares) : 0n)
-  if (stored === undefined || shares !== before) store.put(SPACE, String(self), `${shares}/${charged}`)
-  const held = await worth(shares)
-  const missing = Number(leaving) === STAYS && held < contracts.parameters.bond ? contracts.parameters.bond - held : 0n
-  return { held: String(held), missing: String(missing), charged: String(charged) }
+export function missingBond({ leftAt, charged }: Standing, { held, full }: { readonly held: bigint; readonly full: bigint }): bigint {
+  if (leftAt !== 0n) return 0n
+  return full - held > charged ? full - held : charged
+}
+
+/** Reads the bond. Throws `ChainError`. */
+export async function readBond({ contracts, self }: Books): Promise<Bond> {
+  const producer = (await contracts.read({ contract: 'producers', method: 'producer', args: [self] })) as Standing & { shares: bigint }
+  const held = (await contracts.read({ contract: 'stakingPool', method: 'getPooledEthByShares', args: [producer.shares] })) as bigint
+  const missing = missingBond(producer, { held, full: contracts.parameters.bond })
+  return { held: String(held), missing: String(missing), charged: String(producer.charged) }
 }

@@ -1,12 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { reasonOf } from '../../../client/errors.ts'
-import type { Epoch, PoolId, ProducerId } from '../../../client/ids.ts'
-import { isRevert } from '../../../client/rpc/revert.ts'
+import type { Milliseconds, ProducerId } from '../../../client/ids.ts'
 import { logged } from '../../../ethereum/core/background.ts'
-import { toEpoch } from '../../../ethereum/core/parse.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { poolsOf } from '../../../upkeep/core/network.ts'
-import type { Call, ChainFollower, Contracts } from '../../../upkeep/core/ports/chain.ts'
+import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
 
 const PAUSE_MS = 60_000
 
@@ -15,10 +12,8 @@ export type Earnings = {
   /** Wei of bETH and of CDT that `claimPay` would send to the owner. */
   readonly pooledEth: bigint
   readonly cdt: bigint
-  /** The epoch of the last completed count. */
-  readonly counted: Epoch
-  /** Pools that earn, with the epoch up to which pay sheets have paid for them. */
-  readonly paidUntil: ReadonlyMap<PoolId, Epoch>
+  /** The time of the last completed count. */
+  readonly countedAt: Milliseconds
 }
 
 type Reading<T> = { readonly what: string; readonly read: () => Promise<T>; readonly log: Log }
@@ -43,23 +38,12 @@ export function pollEachMinute<T>({ what, read, log }: Reading<T>, signal: Abort
   return () => known
 }
 
-type Books = { readonly contracts: Pick<Contracts, 'read'>; readonly chain: ChainFollower; readonly self: ProducerId }
+type Books = { readonly contracts: Pick<Contracts, 'read'>; readonly self: ProducerId }
 
 /** Reads what this producer has earned. Throws `ChainError`. */
-export async function readEarnings({ contracts, chain, self }: Books): Promise<Earnings> {
+export async function readEarnings({ contracts, self }: Books): Promise<Earnings> {
   const pay = (await contracts.read({ contract: 'payroll', method: 'payOf', args: [self] })) as { shares: bigint; cdt: bigint }
   const pooledEth = await contracts.read({ contract: 'stakingPool', method: 'getPooledEthByShares', args: [pay.shares] })
-  const counted = await contracts.read({ contract: 'stakingPool', method: 'countedEpoch', args: [] })
-  const paidUntil = new Map<PoolId, Epoch>()
-  for (const { id, isFilled } of poolsOf(chain.view().head, self)) {
-    const call: Call = { contract: 'payroll', method: 'sheetDue', args: [id] }
-    const period = isFilled ? await contracts.read(call).catch(refusedAsNothing) : undefined
-    if (period !== undefined) paidUntil.set(id, toEpoch((period as { since: bigint }).since))
-  }
-  return { pooledEth: pooledEth as bigint, cdt: pay.cdt, counted: toEpoch(counted), paidUntil }
-}
-
-/** The contract refuses to answer for a pool that has earned nothing yet. */
-function refusedAsNothing(error: unknown): undefined {
-  if (!isRevert(error)) throw error
+  const counted = await contracts.read({ contract: 'stakingPool', method: 'countedAt', args: [] })
+  return { pooledEth: pooledEth as bigint, cdt: pay.cdt, countedAt: (Number(counted) * 1_000) as Milliseconds }
 }

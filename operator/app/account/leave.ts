@@ -1,16 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isError } from 'ethers'
 import { ethText } from '../../../client/amounts.ts'
-import { anchorAt, dateOfEpoch } from '../../../client/epochs.ts'
 import type { Address, Milliseconds, ProducerId, Root } from '../../../client/ids.ts'
 import { isRevert } from '../../../client/rpc/revert.ts'
+import { timeText } from '../../../client/text.ts'
 import { toAddress } from '../../../ethereum/core/parse.ts'
 import { type KeyFiles, openWallet } from '../../../ethereum/keys/wallet.ts'
-import { IProducerRegistry__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
+import { IProducers__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
 import { IStakingPool__factory } from '../../../typechain-types/factories/contracts/interfaces/IStakingPool__factory.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import { decodeRevert, explain } from '../../../upkeep/contracts/revert.ts'
-import { STAYS } from '../../../upkeep/contracts/views.ts'
 import { type Approve, type Chain, onChain, type ProducerChoice, producersCall, sendApproved, type UnsentTransaction } from './producer.ts'
 
 /** Milliseconds between two looks. */
@@ -31,10 +30,8 @@ export type Leaving = {
   readonly standing: 'active' | 'leaving' | 'gone'
   /** Wei. */
   readonly bond: bigint
-  /** Seats in present clusters and in next ones. */
-  readonly seats: number
-  /** The bond answers for former seats until then. Null if the producer stays or has seats. */
-  readonly answersUntil: Milliseconds | null
+  /** When the bond is free. For a producer that stays: when it would be, if it left now. */
+  readonly bondFreeAt: Milliseconds
   /**
    * Why the contract would not give the bond now: the name of its error. Null if it would, or has.
    */
@@ -81,10 +78,13 @@ export async function leave(
         await sleep(PAUSE_MS)
       }
     }
-    const { standing, bond, owner, refusal } = await read()
+    const { standing, bond, owner, refusal, bondFreeAt } = await read()
     const summary = request.takeBond
       ? [`Give the bond of producer ${producerId}, ${ethText(bond)} as bETH, to its owner ${owner}.`]
-      : [`Producer ${producerId} leaves. This is final. Its bond of ${ethText(bond)} stays locked until some time after its last seat.`]
+      : [
+          `Producer ${producerId} leaves. This is final. It serves its terms to their ends.`,
+          `Its bond of ${ethText(bond)} is free from ${timeText(bondFreeAt)} on. Until it is taken, it bears losses and charges.`,
+        ]
     // Nobody sits at the terminal when a wait of weeks ends. So the question comes first.
     const isLater = wait && request.takeBond && files !== undefined && standing === 'leaving' && refusal !== null
     if (isLater) await approve([...summary, `${openWallet(files).address} pays the gas, at the price of that day.`])
@@ -112,26 +112,28 @@ const transactionOf = (chain: Chain, producerId: ProducerId, { takeBond }: Leave
 
 async function readLeaving({ provider, deployment }: Chain, producerId: ProducerId): Promise<Leaving> {
   const { addresses, chain, parameters } = deployment
-  const producers = IProducerRegistry__factory.connect(addresses.producers, provider)
-  const [{ owner, leaving, seats, tailEnd, isGone, shares }, refusal] = await Promise.all([
+  const producers = IProducers__factory.connect(addresses.producers, provider)
+  const [{ owner, leftAt, bondFreeAt, isGone, shares }, refusal] = await Promise.all([
     producers.producer(producerId),
     refusalOf({ provider, deployment }, producerId),
   ])
   const bond = await IStakingPool__factory.connect(addresses.stakingPool, provider).getPooledEthByShares(shares)
-  const hasLeft = Number(leaving) !== STAYS
-  const until = Math.max(Number(tailEnd), Number(leaving) + parameters.seatTail)
-  const epochs = { genesisTime: chain.genesisTime, secondsPerEpoch: chain.slotsPerEpoch * chain.secondsPerSlot }
-  const untilMs = dateOfEpoch(anchorAt(epochs, Date.now() / 1_000), until) * 1_000
+  const hasLeft = leftAt !== 0n
+  const freeAt = hasLeft
+    ? Number(bondFreeAt)
+    : (await headTime(provider)) + parameters.bondWait * chain.slotsPerEpoch * chain.secondsPerSlot
   return {
     producerId,
     owner: toAddress(owner),
     standing: isGone ? 'gone' : hasLeft ? 'leaving' : 'active',
     bond,
-    seats: Number(seats),
-    answersUntil: hasLeft && seats === 0n ? (untilMs as Milliseconds) : null,
+    bondFreeAt: (freeAt * 1_000) as Milliseconds,
     refusal: isGone ? null : refusal,
   }
 }
+
+const headTime = async (provider: Chain['provider']): Promise<number> =>
+  (await provider.getBlock('latest'))?.timestamp ?? Date.now() / 1_000
 
 /** Asks the contract whether it would give the bond now. */
 async function refusalOf({ provider, deployment }: Omit<Chain, 'chainId'>, producerId: ProducerId): Promise<string | null> {

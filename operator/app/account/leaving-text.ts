@@ -1,16 +1,13 @@
 import { ethText } from '../../../client/amounts.ts'
+import { timeText } from '../../../client/text.ts'
 import type { Leaving } from './leave.ts'
-
-const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 
 /** What keeps the bond, by the name of the contract's error. */
 const REASONS: Readonly<Record<string, (leaving: Leaving) => string>> = {
-  HasNotLeft: () => 'It has not asked to leave.',
-  StillSeated: ({ seats }) =>
-    `It has ${seats === 1 ? '1 seat' : `${seats} seats`} in clusters. Rotations give them to other producers: keep the operator running until then.`,
-  StillAnswers: ({ answersUntil }) =>
-    answersUntil === null ? 'Its bond answers for former seats.' : `Its bond answers for former seats until ${timeText(answersUntil)}.`,
-  StillDrawable: () => 'A draw is open that was requested before it left. It can still be drawn: the bond waits for that draw.',
+  HasNotLeft: ({ bondFreeAt }) => `It has not asked to leave. If it does now, its bond is free from ${timeText(bondFreeAt)} on.`,
+  BondNotFree: ({ bondFreeAt }) =>
+    `Its bond is free from ${timeText(bondFreeAt)} on. Keep the operator running while "openpools status" shows a pool.`,
+  PriceInDoubt: () => 'The price of bETH is in doubt after a large slashing. No bond leaves until a count ends the doubt.',
 }
 
 /** Says how far a producer is on its way out, as lines for people. */

@@ -4,7 +4,7 @@ import type { Address, Hex, ProducerId, Root } from '../../../client/ids.ts'
 import { toProducerId, toRoot } from '../../../ethereum/core/parse.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
 import { assertHolds, transact } from '../../../ethereum/transactions/transact.ts'
-import { IProducerRegistry__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
+import { IProducers__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
 import { type Deployment, readDeployment } from '../../../upkeep/contracts/deployment.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import { publicKeysOf } from '../../signer/open.ts'
@@ -84,7 +84,7 @@ export function onChain<T>(request: ProducerRequest, work: (chain: Chain, produc
 /** Returns whether an operator key is registered. Throws like `onDeployment`. */
 export const isRegistered = (network: Pick<ProducerRequest, 'rpcUrl' | 'directory'>, operator: Address): Promise<boolean> =>
   onDeployment(network, async ({ provider, deployment }) => {
-    return (await IProducerRegistry__factory.connect(deployment.addresses.producers, provider).producerOf(operator)) !== 0n
+    return (await IProducers__factory.connect(deployment.addresses.producers, provider).producerOf(operator)) !== 0n
   })
 
 /** An operator of a data folder. Its producer is undefined until it is registered. */
@@ -92,7 +92,7 @@ export type FoundOperator = { readonly folder: string; readonly operator: Addres
 
 /** Returns the operators of a data folder, as the chain knows them. */
 export async function operatorsIn(dataDir: string, { provider, deployment }: Chain): Promise<readonly FoundOperator[]> {
-  const registry = IProducerRegistry__factory.connect(deployment.addresses.producers, provider)
+  const registry = IProducers__factory.connect(deployment.addresses.producers, provider)
   const found: FoundOperator[] = []
   for (const folder of producerFolders(dataDir)) {
     const operator = publicKeysOf(folder).operatorAddress

@@ -5,6 +5,7 @@ import { ethText, ethTexts } from '../../../client/amounts.ts'
 import { OpenPoolsError } from '../../../client/errors.ts'
 import { REGISTRATION_GAS } from '../../../client/gas.ts'
 import type { Address, ProducerId, PublicKey, Root } from '../../../client/ids.ts'
+import { span } from '../../../client/text.ts'
 import { toAddress, toProducerId, toRoot } from '../../../ethereum/core/parse.ts'
 import { silentLog } from '../../../ethereum/core/ports/log.ts'
 import { isPublicChain } from '../../../ethereum/core/public-chains.ts'
@@ -12,7 +13,7 @@ import { WalletError } from '../../../ethereum/execution/provider.ts'
 import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
 import { type KeyFiles, openWallet } from '../../../ethereum/keys/wallet.ts'
 import { transact } from '../../../ethereum/transactions/transact.ts'
-import { IProducerRegistry__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
+import { IProducers__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import { explain } from '../../../upkeep/contracts/revert.ts'
 import { assertOwner } from '../../adapters/chain/network-store.ts'
@@ -105,7 +106,8 @@ export async function register(
     const { provider, deployment, each, missing } = ground
     const wallet = openWallet(request.wallet, provider)
     const owner = toAddress(wallet.address)
-    const { bond } = deployment.parameters
+    const { chain, parameters } = deployment
+    const { bond, bondWait } = parameters
     if (request.owner !== undefined && request.owner !== owner) {
       const message = `--owner is ${request.owner}, but ${request.wallet.keyFile} has the key of ${owner}: add --print for a wallet elsewhere`
       throw new AppError('OTHER_PRODUCER', message, { owner })
@@ -125,7 +127,8 @@ export async function register(
     const [bonds, gas] = [BigInt(count) * bond, BigInt(count) * REGISTRATION_GAS * (gasPrice ?? 0n)]
     await approve([
       `Register ${count === 1 ? '1 producer' : `${count} producers`} at ${request.address}, in the network ${request.directory} of chain ${ground.chainId}.`,
-      `  bond     ${ethText(bonds)}, locked until you have left. Charges can take it`,
+      `  bond     ${ethText(bonds)}, locked until ${span(bondWait * chain.slotsPerEpoch * chain.secondsPerSlot)} after you have left`,
+      '           Charges can take it, and it bears a loss of any pool before stakers do',
       ...(funding > 0n ? [`  operator ${ethText(funding)} to ${payer}, for its gas`] : []),
       `  gas      up to about ${ethText(gas)}`,
       `${owner} pays ${ethText(bonds + funding + gas)} in all, and owns the bond.`,
@@ -228,7 +231,7 @@ function assertMissing({ operators, missing }: Ground): void {
 
 /** Returns what changes the address of producers that are registered with another one. */
 async function movesOf(ground: Ground): Promise<readonly UnsentTransaction[]> {
-  const registry = IProducerRegistry__factory.connect(ground.deployment.addresses.producers, ground.provider)
+  const registry = IProducers__factory.connect(ground.deployment.addresses.producers, ground.provider)
   const moves: UnsentTransaction[] = []
   for (const { operator, producer } of ground.operators) {
     if (producer === undefined) continue

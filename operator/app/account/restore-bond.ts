@@ -1,8 +1,10 @@
 import { ethText } from '../../../client/amounts.ts'
 import type { ProducerId, Root } from '../../../client/ids.ts'
 import { type KeyFiles, openWallet } from '../../../ethereum/keys/wallet.ts'
-import { IProducerRegistry__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
+import { IProducers__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
 import { IStakingPool__factory } from '../../../typechain-types/factories/contracts/interfaces/IStakingPool__factory.ts'
+import { AppError } from '../errors.ts'
+import { missingBond } from './bond.ts'
 import { type Approve, type Chain, onChain, type ProducerRequest, producersCall, sendApproved, type UnsentTransaction } from './producer.ts'
 
 export type RestoredBond = {
@@ -14,12 +16,12 @@ export type RestoredBond = {
 }
 
 /**
- * Pays into a producer's bond what charges have taken from it. Any wallet may pay. Throws
- * `AppError` NOT_REGISTERED or OTHER_PRODUCER, or the client's error (see `explain`).
+ * Pays into a producer's bond what charges and losses have taken. Any wallet may pay. Throws
+ * `AppError` NOT_REGISTERED, OTHER_PRODUCER or REFUSED, or the client's error (see `explain`).
  */
 export function restoreBond(request: ProducerRequest, files: KeyFiles, approve: Approve): Promise<RestoredBond> {
   return onChain(request, async (chain, producerId) => {
-    const missing = await missingBond(chain, producerId)
+    const missing = await readMissing(chain, producerId)
     if (missing === 0n) return { producerId, missing, transaction: null }
     const wallet = openWallet(files, chain.provider)
     const summary = [`Pay ${ethText(missing)} into the bond of producer ${producerId}. The bond belongs to its owner.`]
@@ -30,7 +32,7 @@ export function restoreBond(request: ProducerRequest, files: KeyFiles, approve: 
 /** Returns the transaction that `restoreBond` would send. Undefined if nothing is missing. */
 export function restoringTransaction(request: ProducerRequest): Promise<UnsentTransaction | undefined> {
   return onChain(request, async (chain, producerId) => {
-    const missing = await missingBond(chain, producerId)
+    const missing = await readMissing(chain, producerId)
     return missing === 0n ? undefined : transactionOf(chain, producerId, missing)
   })
 }
@@ -38,10 +40,10 @@ export function restoringTransaction(request: ProducerRequest): Promise<UnsentTr
 const transactionOf = (chain: Chain, producerId: ProducerId, missing: bigint): UnsentTransaction =>
   producersCall(chain, 'addBond', [producerId], missing)
 
-/** Returns the wei that lack to a full bond. Rewards of the bond count for it. */
-async function missingBond({ provider, deployment }: Chain, producerId: ProducerId): Promise<bigint> {
+async function readMissing({ provider, deployment }: Chain, producerId: ProducerId): Promise<bigint> {
   const { addresses, parameters } = deployment
-  const { shares } = await IProducerRegistry__factory.connect(addresses.producers, provider).producer(producerId)
-  const bond = await IStakingPool__factory.connect(addresses.stakingPool, provider).getPooledEthByShares(shares)
-  return bond < parameters.bond ? parameters.bond - bond : 0n
+  const producer = await IProducers__factory.connect(addresses.producers, provider).producer(producerId)
+  if (producer.leftAt !== 0n) throw new AppError('REFUSED', `producer ${producerId} has left: nothing can be added to its bond`)
+  const held = await IStakingPool__factory.connect(addresses.stakingPool, provider).getPooledEthByShares(producer.shares)
+  return missingBond(producer, { held, full: parameters.bond })
 }

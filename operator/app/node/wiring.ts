@@ -158,8 +158,9 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
 
   // Starts the work.
   const payer = createPayer({ rpc, deployment, store, log, slotMs: slotsInMs({ clock, beacon }, 1), limits: config, keys: first }, signal)
-  const resources = { clock, beacon, chain, network, queue, log, config, payer, statistics, metrics, lifecycle }
-  board.add({ gas: () => payer.budget.status(), producers: startWork(resources, producers) })
+  const isReady = () => readiness.canWork()
+  const resources = { clock, beacon, chain, network, queue, log, config, payer, statistics, metrics, lifecycle, isReady }
+  board.add({ parameters: deployment.parameters, gas: () => payer.budget.status(), producers: startWork(resources, producers) })
   const time = new SlotClock(clock, spec)
   // What is stored may be old.
   const stop = chain.onChange(() => {

@@ -7,6 +7,7 @@ import type { Proofs } from '../../../upkeep/core/ports/proofs.ts'
 import { createProofs, proveInThread } from '../../../upkeep/proofs/prover.ts'
 import { startUpkeep } from '../../../upkeep/service.ts'
 import type { P2pNetwork } from '../../adapters/p2p/network.ts'
+import { startCheckIns } from '../../check-ins/service.ts'
 import type { JobQueue } from '../../core/ports/queue.ts'
 import { startDisputes } from '../../disputes/service.ts'
 import { DutyService } from '../../duties/service.ts'
@@ -58,25 +59,30 @@ export type NodeResources = {
   readonly statistics: DutyStatistics
   readonly metrics: NodeMetrics
   readonly lifecycle: Lifecycle
+  /** Returns whether the node could do the work of its producers now. */
+  readonly isReady: () => boolean
 }
 
 /** Starts all workflows of all producers. Returns what the status shows of each. */
 export function startWork(resources: NodeResources, producers: readonly OwnProducer[]): readonly ProducerSources[] {
-  const { log, config, beacon, chain, clock, payer, metrics, lifecycle } = resources
+  const { log, config, beacon, chain, clock, network, payer, metrics, lifecycle, isReady } = resources
   const { signal } = lifecycle
   const proofs = createProofs({ beacon, ask: proveInThread({ urls: config.beaconUrls, spec: beacon.spec }, signal) })
   const working = producers.map((producer) => startProducer({ ...resources, proofs }, producer))
   const { contracts, gasPrice } = payer
   const upkeep = { clock, beacon, chain, contracts, proofs, gasPrice, log, maxExitFee: config.maxExitFee, onSent: metrics.upkeepSent }
   startUpkeep({ ...upkeep, selves: producers.map(({ self }) => self), payer: payer.address }, signal)
-  return working
+  const checking = producers.map(({ self, store, signer: { operatorKey, shares } }) => ({ self, store, operatorKey, shares }))
+  const isReached = (): boolean => (network.reached()?.by ?? 0) > 0
+  const obstacleOf = startCheckIns({ producers: checking, chain, contracts, isReady, isReached, log }, signal)
+  return working.map((sources) => ({ ...sources, checkInObstacle: () => obstacleOf(sources.self) }))
 }
 
 /** Starts what a producer does with its own keys. */
 function startProducer(
   resources: NodeResources & { readonly proofs: Proofs },
   { self, operator, signer, store }: OwnProducer,
-): ProducerSources {
+): Omit<ProducerSources, 'checkInObstacle'> {
   const { clock, beacon, chain, payer, proofs, statistics, metrics, lifecycle } = resources
   const { contracts } = payer
   const { spec } = beacon
@@ -89,7 +95,7 @@ function startProducer(
   enforceShareTerms({ self, shares: signer.shares, chain, spec, log }, signal)
 
   const everyone = { self, clock, beacon, chain, contracts, network, queue, log }
-  const attendance = new Attendance({ store, slotsPerEpoch: spec.slotsPerEpoch, payPeriod: contracts.parameters.payPeriod })
+  const attendance = new Attendance({ store, slotsPerEpoch: spec.slotsPerEpoch, poolOf: (id) => chain.view().head.pools.get(id) })
   const { operatorKey, signingKey, shares } = signer
   const keys = { operatorKey, signingKey, verifyEcdsa, scheme: bls }
 
@@ -102,7 +108,7 @@ function startProducer(
     witness: attendance,
     metrics: allOf([metrics.dutiesOf(self), statistics.observe]),
     settings: {
-      domainSeparator: domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.keyGeneration }),
+      domainSeparator: domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.ceremonies }),
       // Members must have rounds of one length, whenever each of them was started.
       get firstRoundMs() {
         return firstRoundMs(slotsInMs(resources, 1))
@@ -112,16 +118,16 @@ function startProducer(
   })
   duties.start(signal)
 
+  const evidence = startPay({ ...everyone, ...keys, shares, proofs, attendance }, signal)
   const ceremonies = createCeremonyStatistics(log)
   const channel = splitCeremonies(network)
   const disputes = startDisputes(everyone)
   const members = { ...everyone, ...keys, disputes, restoredIn: signer.restoredIn, observer: ceremonies.observer }
   startKeygen({ ...members, network: channel.keys, secrets: signer.ceremony }, signal)
-  startRotations({ ...members, network: channel.rotations, secrets: signer.rotation }, signal)
-  startPay({ ...everyone, ...keys, proofs, attendance }, signal)
-  const read = () => readEarnings({ contracts, chain, self })
+  startRotations({ ...members, network: channel.rotations, secrets: signer.rotation, evidence }, signal)
+  const read = () => readEarnings({ contracts, self })
   const earnings = pollEachMinute({ what: 'what this producer has earned', read, log }, signal)
-  const bond = pollEachMinute({ what: 'the bond', read: () => readBond({ contracts, store, self }), log }, signal)
+  const bond = pollEachMinute({ what: 'the bond', read: () => readBond({ contracts, self }), log }, signal)
   return { self, operator, shares, ceremonies, earnings, bond, dutyRecords: () => duties.records() }
 }
 

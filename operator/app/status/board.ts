@@ -1,8 +1,9 @@
 import type { Address, ProducerId } from '../../../client/ids.ts'
+import type { CheckInObstacle } from '../../../client/operator/check-ins.ts'
 import type { UnknownFork } from '../../../ethereum/core/forks.ts'
 import { timeOfEpoch } from '../../../ethereum/core/slots.ts'
 import { type Pool, poolsOf } from '../../../upkeep/core/network.ts'
-import type { ChainView, GasStatus } from '../../../upkeep/core/ports/chain.ts'
+import type { ChainView, GasStatus, Parameters } from '../../../upkeep/core/ports/chain.ts'
 import type { ShareSigner } from '../../core/ports/signer.ts'
 import type { DutyRecord } from '../../duties/tracker.ts'
 import type { Bond } from '../account/bond.ts'
@@ -25,6 +26,7 @@ export type ProducerSources = {
   readonly earnings: () => Earnings | undefined
   readonly bond: () => Bond | undefined
   readonly dutyRecords: () => readonly DutyRecord[]
+  readonly checkInObstacle: () => CheckInObstacle | undefined
 }
 
 /** The parts of a node, as they start. */
@@ -38,6 +40,7 @@ export type StatusSources = ReadinessSources & {
   /** Returns the wei of the account that pays for gas. */
   readonly balance?: () => bigint | undefined
   readonly gas?: () => GasStatus
+  readonly parameters?: Parameters
 }
 
 export type StatusBoard = Pick<Readiness, 'enter'> & {
@@ -67,7 +70,7 @@ function statusOf(sources: StatusSources, readiness: Readiness): OperatorStatus 
   const view = chain?.view()
   const { head, finalized } = beacon?.latest() ?? {}
   const notReady = readiness.obstacles()
-  const counted = producers.map(({ earnings }) => earnings()?.counted).find((epoch) => epoch !== undefined)
+  const countedAt = producers.map(({ earnings }) => earnings()?.countedAt).find((time) => time !== undefined)
   const peers = network?.status() ?? []
   const { counts, missedBecause, ...durations } = sources.statistics.summary()
   const missed = producers.flatMap(({ self: producerId, dutyRecords }) =>
@@ -93,20 +96,22 @@ function statusOf(sources: StatusSources, readiness: Readiness): OperatorStatus 
     head: { slot: head?.slot ?? null, block: view?.headBlock ?? null },
     finalized: { epoch: finalized?.epoch ?? null, block: view?.finalizedBlock ?? null },
     endpoints: { beacon: servers('beacon'), execution: servers('execution') },
-    pools: producers.flatMap((producer) => poolStatuses(producer, view)),
+    pools: producers.flatMap((producer) => poolStatuses(producer, sources)),
     ceremonies: producers.flatMap(({ self: producerId, ceremonies }) =>
       ceremonies.ceremonies().map((record) => ({ producerId, ...ceremonyStatus(record, { state: view?.head, spec: beacon?.spec }) })),
     ),
     duties: { ...counts, missedBecause, lastMissed: missed.sort((a, b) => a.slot - b.slot).slice(-MISSED_SHOWN) },
     dkgMs: producers.flatMap(({ ceremonies }) => ceremonies.durations()),
     ...durations,
-    countedAt: counted === undefined || beacon === undefined ? null : timeOfEpoch(beacon.spec, counted),
+    countedAt: countedAt ?? null,
     backedUpAt: lastBackupAt(dataDir),
     sharesWithoutBackup: sharesWithoutBackup(dataDir),
   }
 }
 
-function producerStatus({ self, operator, earnings, bond, dutyRecords }: ProducerSources, view: ChainView | undefined): ProducerStatus {
+function producerStatus(producer: ProducerSources, view: ChainView | undefined): ProducerStatus {
+  const { self, operator, earnings, bond, dutyRecords, checkInObstacle } = producer
+  const { checkedIn, eligible, left } = view?.head.producers.get(self) ?? {}
   const earned = earnings()
   const onChain = dutyRecords()
     .filter(({ type, state, included }) => type === 'attestation' && state !== 'running' && included)
@@ -114,31 +119,40 @@ function producerStatus({ self, operator, earnings, bond, dutyRecords }: Produce
   return {
     producerId: self,
     operator,
-    leaving: view?.head.producers.get(self)?.leaving ?? null,
+    checkedInAt: checkedIn === undefined ? null : checkedIn * 1_000,
+    drawable: checkedIn === undefined || eligible === undefined ? null : { from: eligible.from * 1_000, until: eligible.until * 1_000 },
+    checkInObstacle: checkInObstacle() ?? null,
+    bondFreeAt: left === undefined ? null : left.bondFreeAt * 1_000,
     earned: earned === undefined ? null : { pooledEth: earned.pooledEth.toString(), cdt: earned.cdt.toString() },
     bond: bond() ?? null,
     attendance: onChain.length === 0 ? null : onChain.filter(({ state }) => state === 'completed').length / onChain.length,
   }
 }
 
-function poolStatuses({ self, shares, earnings }: ProducerSources, view: ChainView | undefined): readonly PoolStatus[] {
-  if (view === undefined) return []
-  const held = new Set(shares.pools().map(({ groupKey }) => groupKey))
-  const paidUntil = earnings()?.paidUntil
-  return poolsOf(view.head, self).map((pool) => ({
-    producerId: self,
-    poolId: pool.id,
-    phase: phaseOf(pool, paidUntil?.has(pool.id) === true),
-    members: pool.members.length > 0 ? pool.members : (pool.ceremony?.members ?? []),
-    publicKey: pool.publicKey ?? null,
-    validatorIndex: pool.validatorIndex ?? null,
-    share: pool.publicKey !== undefined && held.has(pool.publicKey),
-    paidUntil: paidUntil?.get(pool.id) ?? null,
-  }))
+function poolStatuses({ self, shares }: ProducerSources, { chain, beacon, parameters }: StatusSources): readonly PoolStatus[] {
+  if (chain === undefined || beacon === undefined || parameters === undefined) return []
+  const held = shares.pools()
+  return poolsOf(chain.view().head, self).map((pool) => {
+    const { members, terms, termStart, ceremony } = pool
+    const isMember = members.includes(self)
+    const round = isMember ? terms.at(-1)?.round : ceremony?.round
+    const hasEnd = isMember && termStart !== undefined && pool.clusterStage !== 'retired'
+    return {
+      producerId: self,
+      poolId: pool.id,
+      phase: phaseOf(pool),
+      members: members.length > 0 ? members : (ceremony?.members ?? []),
+      publicKey: pool.publicKey ?? null,
+      validatorIndex: pool.validatorIndex ?? null,
+      share: held.some((share) => share.poolId === pool.id && share.round === round),
+      termEndsAt: hasEnd ? timeOfEpoch(beacon.spec, termStart + parameters.term) : null,
+      rotationDeadlineAt: ceremony?.isRotation ? timeOfEpoch(beacon.spec, ceremony.since + parameters.deadline + 1) : null,
+    }
+  })
 }
 
-function phaseOf({ publicKey, isFilled, isEnding }: Pool, isEarning: boolean): PoolPhase {
-  if (publicKey === undefined) return 'key generation'
-  if (isEnding) return 'ending'
-  return isFilled ? (isEarning ? 'active' : 'filled') : 'spare'
+function phaseOf({ stage, clusterStage, groupKey }: Pool): PoolPhase {
+  if (clusterStage === 'retired') return 'ending'
+  if (stage === 'requested') return groupKey === undefined ? 'key generation' : 'deposit'
+  return stage === 'deposited' ? 'entry queue' : 'active'
 }

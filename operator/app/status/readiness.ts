@@ -124,6 +124,11 @@ export class Readiness {
     return [...starting, ...diskObstacles(disk), ...(starting.length > 0 ? [] : this.#whileRunning())]
   }
 
+  /** Returns whether the producers that this node serves can work. Others of its folder may not. */
+  canWork(): boolean {
+    return this.obstacles().every(({ code }) => code === 'RECORDS_LOST' || code === 'NOT_SERVED')
+  }
+
   /** Returns the state of each server of a kind. Empty before the first answer. */
   healthOf(kind: 'beacon' | 'execution'): readonly EndpointHealth[] {
     return this.#sources[kind]?.health() ?? []

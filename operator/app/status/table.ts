@@ -1,12 +1,13 @@
 import { ethText, exactEth, gweiText } from '../../../client/amounts.ts'
 import { fetchReasonOf } from '../../../client/errors.ts'
+import { CHECK_IN_OBSTACLES } from '../../../client/operator/check-ins.ts'
 import { REASONS } from '../../../client/operator/missed-duties.ts'
 import { shownUrl, targetOf } from '../../../client/rpc/url.ts'
-import { columns, spanText } from '../../../client/text.ts'
+import { columns, spanText, timeText } from '../../../client/text.ts'
 import type { Reached } from '../../core/ports/network.ts'
 import type { DutyRecord } from '../../duties/tracker.ts'
 import { AppError } from '../errors.ts'
-import type { OperatorStatus, ServerStatus } from '../status.ts'
+import type { OperatorStatus, PoolStatus, ProducerStatus, ServerStatus } from '../status.ts'
 
 const TIMEOUT_MS = 5_000
 const ADVICE = 'Start it with "openpools run", or give its address with --url'
@@ -111,6 +112,21 @@ function backupText({ backedUpAt: at, sharesWithoutBackup: shares }: OperatorSta
   return shares > 0 ? `${last}: ${shares === 1 ? '1 share is' : `${shares} shares are`} in no backup, call "openpools backup"` : last
 }
 
+/** Says whether draws can take a producer, or when its bond is free. */
+function standingText({ producerId, bondFreeAt, drawable, checkInObstacle }: ProducerStatus, now: number): string {
+  if (bondFreeAt !== null)
+    return `has left: from ${timeText(bondFreeAt)} on, "openpools leave --take-bond --producer ${producerId}" takes the bond`
+  const waits = checkInObstacle === null ? '' : `. No check-in: ${CHECK_IN_OBSTACLES[checkInObstacle]}`
+  if (drawable === null || drawable.until <= now) return `cannot be drawn until it checks in${waits}`
+  return `can be drawn ${now < drawable.from ? `from ${timeText(drawable.from)} on` : `until ${timeText(drawable.until)}`}${waits}`
+}
+
+function termText({ phase, termEndsAt, rotationDeadlineAt }: PoolStatus): string {
+  if (rotationDeadlineAt !== null) return `rotating, until ${timeText(rotationDeadlineAt)} at most`
+  if (phase === 'ending') return 'with the pool'
+  return termEndsAt === null ? '–' : timeText(termEndsAt)
+}
+
 /** Returns a status as lines for people. */
 export function statusTable(status: OperatorStatus, now = Date.now()): readonly string[] {
   const { duties, countedAt } = status
@@ -135,13 +151,17 @@ export function statusTable(status: OperatorStatus, now = Date.now()): readonly 
     ['round changes', String(status.roundChanges)],
     ['last count', countedAt === null ? '–' : `${spanText(now - countedAt)} ago`],
   ]
-  const producers = status.producers.map(({ producerId, operator, earned, leaving }) => [
-    String(producerId),
-    operator,
-    String(status.pools.filter((pool) => pool.producerId === producerId).length),
-    earned === null ? '–' : `${ethText(BigInt(earned.pooledEth))} as bETH, ${exactEth(BigInt(earned.cdt))} CDT`,
-    leaving === null ? '' : `leaving since epoch ${leaving}: "openpools leave --status --producer ${producerId}" shows what keeps the bond`,
-  ])
+  const producers = status.producers.map((producer) => {
+    const { producerId, operator, earned, checkedInAt } = producer
+    return [
+      String(producerId),
+      operator,
+      String(status.pools.filter((pool) => pool.producerId === producerId).length),
+      earned === null ? '–' : `${ethText(BigInt(earned.pooledEth))} as bETH, ${exactEth(BigInt(earned.cdt))} CDT`,
+      checkedInAt === null ? 'never' : timeText(checkedInAt),
+      standingText(producer, now),
+    ]
+  })
   const pools = status.pools.map((pool) => [
     String(pool.poolId),
     String(pool.producerId),
@@ -149,7 +169,7 @@ export function statusTable(status: OperatorStatus, now = Date.now()): readonly 
     pool.members.join(' '),
     orDash(pool.validatorIndex),
     pool.share ? 'yes' : 'no',
-    orDash(pool.paidUntil),
+    termText(pool),
     shortened(pool.publicKey),
   ])
   const kinds = [
@@ -179,8 +199,8 @@ export function statusTable(status: OperatorStatus, now = Date.now()): readonly 
   const allMissed = kinds.reduce((sum, [, counted]) => sum + counted.missed, 0)
   return [
     ...columns(facts),
-    ...section('producers', ['producer', 'operator', 'seats', 'earned', ''], producers),
-    ...section('pools', ['pool', 'producer', 'phase', 'members', 'validator', 'share', 'paid until epoch', 'public key'], pools),
+    ...section('producers', ['producer', 'operator', 'seats', 'earned', 'checked in', ''], producers),
+    ...section('pools', ['pool', 'producer', 'phase', 'members', 'validator', 'share', 'term ends', 'public key'], pools),
     ...section('ceremonies', ['pool', 'producer', 'round', 'stage', ''], ceremonies),
     ...section('duties', ['', 'due', 'done', 'missed', 'on chain', 'not on chain'], counts),
     ...section(

@@ -1,5 +1,5 @@
 import secp256k1 from 'secp256k1'
-import type { Address, EcdsaSignature, Root } from '../../../client/ids.ts'
+import type { Address, EcdsaSignature, Hex, Root } from '../../../client/ids.ts'
 import { keccak256 } from '../../../ethereum/core/keccak.ts'
 import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
 
@@ -41,4 +41,12 @@ export function signEcdsa(digest: Root, privateKey: Uint8Array): EcdsaSignature 
 /** Returns the Ethereum address of a private key. */
 export function addressOf(privateKey: Uint8Array): Address {
   return addressFrom(secp256k1.publicKeyCreate(privateKey, false))
+}
+
+/** Returns a signature in the short form of EIP-2098, as the contracts take it. */
+export function compactSignature(signature: EcdsaSignature): { readonly r: Hex; readonly vs: Hex } {
+  const bytes = hexToBytes(signature)
+  const vs = Buffer.from(bytes.subarray(32, 64))
+  if (bytes[64] === 28) vs.writeUInt8((vs[0] ?? 0) | 0x80, 0)
+  return { r: signature.slice(0, 66) as Hex, vs: `0x${vs.toString('hex')}` }
 }

@@ -1,66 +1,74 @@
-import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, ProducerId, Root } from '../../../client/ids.ts'
+import { bitsOf } from '../../../client/cluster.ts'
+import type { EcdsaSignature, Epoch, MemberIndex, PoolId, Root } from '../../../client/ids.ts'
 import { keccak256 } from '../../../ethereum/core/keccak.ts'
-import { hexToBytes } from '../../../ethereum/core/parse.ts'
+import { compactSignature } from './ecdsa.ts'
 import { structHasher, typedDigest } from './eip712.ts'
 import { container, decode, ecdsa, encode, expect, member, someOf, uint, union } from './ssz.ts'
 
-/** The number that stands for full attendance (contracts/staking/PaySheets.sol). */
+/** The number that stands for full attendance (contracts/staking/TermPay.sol). */
 export const FULL = 10_000
 
-/** The epochs of a pay sheet: from `since` on, up to the one before `until`. */
-export type PayPeriod = { readonly poolId: PoolId; readonly since: Epoch; readonly until: Epoch }
+/** Names a term: its pool, and the epoch in which it began. */
+export type TermId = { readonly poolId: PoolId; readonly termStart: Epoch }
+
+/** The signature of the member at `place`. */
+export type Vote = { readonly place: MemberIndex; readonly signature: EcdsaSignature }
 
 /** The attendance of each member, as the member at `place` saw it. */
-export type Seen = { readonly place: MemberIndex; readonly attendance: readonly number[]; readonly signature: EcdsaSignature }
+export type Seen = Vote & { readonly attendance: readonly number[] }
+
+/** The attendance of a term, with the votes of t members in ascending order of places. */
+export type SignedAttendance = { readonly attendance: readonly number[]; readonly votes: readonly Vote[] }
 
 /**
- * A message on the pay channel.
- * - `seen`: what members saw
- * - `proposal`: the same, with the question whether the receiver signs the sheet that follows
- * - `signed`: the sender's signature of a sheet
+ * What a message on the pay channel says.
+ * - `seen`: what members saw, as far as the sender knows. It asks for a vote on what follows
+ * - `vote`: the sender's signature of the attendance that the receiver has asked about
+ * - `signed`: the attendance that t members have signed
+ * - `request`: a member of the next cluster lacks the signed attendance
  */
-export type PayMessage = { readonly period: PayPeriod } & (
-  | { readonly kind: 'seen' | 'proposal'; readonly seen: readonly Seen[] }
-  | { readonly kind: 'signed'; readonly attendance: readonly number[]; readonly signature: EcdsaSignature }
-)
+export type PayBody =
+  | { readonly kind: 'seen'; readonly seen: readonly Seen[] }
+  | { readonly kind: 'vote'; readonly signature: EcdsaSignature }
+  | ({ readonly kind: 'signed' } & SignedAttendance)
+  | { readonly kind: 'request' }
+export type PayMessage = PayBody & { readonly term: TermId }
 
 /** The largest cluster in a message. */
 const MOST_MEMBERS = 32
 
-const periodFields = container({ poolId: uint<PoolId>(4), since: uint<Epoch>(4), until: uint<Epoch>(4) })
-const signed = { attendance: someOf(uint(2, undefined, () => FULL)), signature: ecdsa }
-const sightings = container({ period: periodFields, seen: someOf(container({ place: member, ...signed })) })
-const payMessage = union({ seen: sightings, proposal: sightings, signed: container({ period: periodFields, ...signed }) })
+const term = container({ poolId: uint<PoolId>(4), termStart: uint<Epoch>(4) })
+const attendance = someOf(uint(2, undefined, () => FULL))
+const vote = { place: member, signature: ecdsa }
+const payMessage = union({
+  seen: container({ term, seen: someOf(container({ ...vote, attendance })) }),
+  vote: container({ term, signature: ecdsa }),
+  signed: container({ term, attendance, votes: someOf(container(vote)) }),
+  request: container({ term }),
+})
 
 export const encodePayMessage = (message: PayMessage): Uint8Array => encode(payMessage, message)
 
 /** Reverses `encodePayMessage`. Throws `CodecError`. */
 export function decodePayMessage(bytes: Uint8Array): PayMessage {
   const message = decode(payMessage, bytes, { size: MOST_MEMBERS })
-  const seen = message.kind === 'signed' ? [] : message.seen
-  expect(
-    seen.every(({ place }, at) => place > (seen[at - 1]?.place ?? 0)),
-    'places in ascending order',
-  )
+  if (message.kind === 'seen') expect(isAscending(message.seen), 'places in ascending order')
+  if (message.kind === 'signed') expect(isAscending(message.votes), 'places in ascending order')
   return message
 }
 
-const FIELDS = '(uint32 poolId,bytes32 cluster,uint32 since,uint32 until,uint16[] attendance)'
-// Arrays are hashed apart, and the hasher gets their hash.
-const hashers = { sheet: structHasher(`PaySheet${FIELDS}`), seen: structHasher(`SeenAttendance${FIELDS}`) } as const
+const isAscending = (votes: readonly Vote[]): boolean => votes.every(({ place }, at) => place > (votes[at - 1]?.place ?? 0))
 
-/** Returns the digest that a member signs: of the sheet, or of what it saw. */
-export function payDigest(
-  kind: keyof typeof hashers,
-  domainSeparator: Root,
-  {
-    period,
-    members,
-    attendance,
-  }: { readonly period: PayPeriod; readonly members: readonly ProducerId[]; readonly attendance: readonly number[] },
-): Root {
-  const { poolId, since, until } = period
-  return typedDigest(domainSeparator, hashers[kind]([poolId, hashOfWords(members), since, until, hashOfWords(attendance)]))
+const FIELDS = '(uint32 poolId,uint32 termStart,uint16[] attendance)'
+// Arrays are hashed apart, and the hasher gets their hash.
+const hashers = { Attendance: structHasher(`Attendance${FIELDS}`), SeenAttendance: structHasher(`SeenAttendance${FIELDS}`) } as const
+
+/** What a member signs: the attendance that the contract pays by, or what the member saw. */
+export type Statement = keyof typeof hashers
+
+/** Returns the digest of a statement (EIP-712). The domain is that of `Payroll`. */
+export function attendanceDigest(kind: Statement, domainSeparator: Root, of: TermId & { readonly attendance: readonly number[] }): Root {
+  return typedDigest(domainSeparator, hashers[kind]([of.poolId, of.termStart, hashOfWords(of.attendance)]))
 }
 
 /** Returns keccak256 of numbers of 32 bytes each, as EIP-712 has it for an array. */
@@ -70,10 +78,9 @@ function hashOfWords(values: readonly number[]): Root {
   return keccak256(words) as Root
 }
 
-/** Returns a signature in the short form of EIP-2098, as the contracts take it. */
-export function compactSignature(signature: EcdsaSignature): { readonly r: Hex; readonly vs: Hex } {
-  const bytes = hexToBytes(signature)
-  const vs = Buffer.from(bytes.subarray(32, 64))
-  if (bytes[64] === 28) vs.writeUInt8((vs[0] ?? 0) | 0x80, 0)
-  return { r: signature.slice(0, 66) as Hex, vs: `0x${vs.toString('hex')}` }
-}
+/** Returns a signed attendance as the contracts take it: `ITermPay.Attendance`. */
+export const attendanceArgs = ({ attendance, votes }: SignedAttendance) => ({
+  attendance,
+  signers: bitsOf(votes.map(({ place }) => place)),
+  signatures: votes.map(({ signature }) => compactSignature(signature)),
+})

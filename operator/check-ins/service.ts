@@ -1,0 +1,130 @@
+import type { ProducerId } from '../../client/ids.ts'
+import type { CheckInObstacle } from '../../client/operator/check-ins.ts'
+import { logged } from '../../ethereum/core/background.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
+import type { Producer } from '../../upkeep/core/network.ts'
+import { type ChainFollower, type ChainView, type Contracts, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
+import type { OperatorKey } from '../core/ports/signer.ts'
+import { checkInDigest } from '../protocol/messages/check-in.ts'
+import { compactSignature } from '../protocol/messages/ecdsa.ts'
+import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
+import { noteCeremonies, type ShareHistory } from './missed-shares.ts'
+
+/** Check-ins in `checkInLife`. So an outage of three quarters of it changes no draw. */
+const CHECK_INS_A_LIFE = 4
+/** Blocks from one look to the next. By then the head shows a check-in that was included. */
+const PAUSE_BLOCKS = 4
+/** A timestamp is signed again for this part of `checkInLife`. Each new one is a record on disk. */
+const REUSED_PART = 1 / 64
+/** Producers in one call. The others follow in the next. */
+const MOST_IN_A_CALL = 128
+
+export type CheckingIn = ShareHistory & { readonly operatorKey: Pick<OperatorKey, 'signOnce'> }
+
+export type CheckInPorts = {
+  /** The producers of this process. */
+  readonly producers: readonly CheckingIn[]
+  readonly chain: ChainFollower
+  readonly contracts: Pick<Contracts, 'chainId' | 'addresses' | 'chain' | 'parameters' | 'read' | 'send'>
+  /** Returns whether this operator could do its part in a ceremony or a duty now. */
+  readonly isReady: () => boolean
+  /** Returns whether a peer has dialed this node at its registered address. */
+  readonly isReached: () => boolean
+  readonly log: Log
+}
+
+type Able = { readonly own: CheckingIn; readonly known: Producer }
+
+/**
+ * Checks in the producers of this process until the signal aborts: find who can → wait until one
+ * is due → sign → send one call. Returns a function that tells what keeps a producer from it.
+ */
+export function startCheckIns(ports: CheckInPorts, signal: AbortSignal): (producer: ProducerId) => CheckInObstacle | undefined {
+  const checkIns = new CheckIns(ports, signal)
+  let notBefore = 0
+  const stop = ports.chain.onChange((view) => {
+    if (view.headBlock < notBefore) return
+    notBefore = Number.POSITIVE_INFINITY
+    checkIns
+      .look(view)
+      .finally(() => {
+        notBefore = ports.chain.view().headBlock + PAUSE_BLOCKS
+      })
+      .catch(logged(ports.log, 'checking in', signal))
+  })
+  signal.addEventListener('abort', stop, { once: true })
+  return (producer) => checkIns.obstacles.get(producer)
+}
+
+class CheckIns {
+  readonly obstacles = new Map<ProducerId, CheckInObstacle | undefined>()
+  readonly #ports: CheckInPorts
+  readonly #signal: AbortSignal
+  /** `checkInLife` and `joinAge`, in seconds. */
+  readonly #life: number
+  readonly #joinAge: number
+  /** The timestamp of the last try. */
+  #timestamp = 0
+
+  constructor(ports: CheckInPorts, signal: AbortSignal) {
+    const { chain, parameters } = ports.contracts
+    this.#ports = ports
+    this.#signal = signal
+    this.#life = parameters.checkInLife * chain.slotsPerEpoch * chain.secondsPerSlot
+    this.#joinAge = parameters.joinAge * chain.slotsPerEpoch * chain.secondsPerSlot
+  }
+
+  /** Sends a check-in if one is due. Throws `ChainError`, or what the signer or the store throws. */
+  async look(view: ChainView): Promise<void> {
+    const { producers, log } = this.#ports
+    const now = view.headTimestamp
+    if (now === undefined) return
+    const able: Able[] = []
+    for (const own of producers) {
+      const known = view.head.producers.get(own.self)
+      if (known === undefined) continue
+      const obstacle = await this.#obstacleOf({ own, known }, view, now)
+      const isNews = obstacle !== undefined && obstacle !== 'LEFT' && obstacle !== this.obstacles.get(own.self)
+      if (isNews && this.#latenessOf(known, now) >= 0) log.warn('check-in waits', { producer: own.self, reason: obstacle })
+      this.obstacles.set(own.self, obstacle)
+      if (obstacle === undefined) able.push({ own, known })
+    }
+    const latest = able.sort((a, b) => this.#latenessOf(b.known, now) - this.#latenessOf(a.known, now)).slice(0, MOST_IN_A_CALL)
+    const lateness = latest[0] === undefined ? -1 : this.#latenessOf(latest[0].known, now)
+    if (lateness >= 0) await this.#send(latest, now, Math.round(1 + (HAS_DEADLINE - 1) * Math.min(1, lateness)))
+  }
+
+  /** The contract refuses a whole call for one producer. So this knows each of its reasons. */
+  async #obstacleOf({ own, known }: Able, { finalized }: ChainView, now: number): Promise<CheckInObstacle | undefined> {
+    const { contracts, isReady, isReached } = this.#ports
+    const hasMissedShares = noteCeremonies(own, finalized)
+    if (known.left !== undefined) return 'LEFT'
+    if (known.charged > contracts.parameters.bond / 2n) return 'CHARGED'
+    if (!isReady()) return 'NOT_READY'
+    if (hasMissedShares && !isReached()) return 'NOT_REACHED'
+    const gap = known.eligible.until
+    if (known.checkedIn === undefined || now < gap) return undefined
+    const requested = (await contracts.read({ contract: 'clusters', method: 'oldestRequest', args: [] })) as bigint
+    return requested < gap ? 'DRAW_OPEN' : undefined
+  }
+
+  /** Returns 0 when a check-in comes due, and 1 when draws begin to leave the producer out. */
+  #latenessOf({ registered, checkedIn }: Producer, now: number): number {
+    if (checkedIn === undefined) return (now - registered) / Math.max(1, this.#joinAge)
+    const interval = this.#life / CHECK_INS_A_LIFE
+    return (now - checkedIn - interval) / (this.#life - interval)
+  }
+
+  async #send(able: readonly Able[], now: number, urgency: number): Promise<void> {
+    const { contracts, log } = this.#ports
+    if (now < this.#timestamp || now - this.#timestamp > this.#life * REUSED_PART) this.#timestamp = now
+    const timestamp = this.#timestamp
+    const digest = checkInDigest(domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.producers }), timestamp)
+    const place = { domain: 'CheckIn', instance: digest, round: 0, type: 'operator' }
+    const signatures = able.map(({ own }) => compactSignature(own.operatorKey.signOnce(place, digest)))
+    const outcome = await contracts.send({ contract: 'producers', method: 'checkIn', args: [timestamp, signatures], urgency }, this.#signal)
+    const producers = able.map(({ own }) => own.self)
+    if (outcome.status === 'included') log.info('checked in', { producers, hash: outcome.hash })
+    else log.warn('check-in refused', { producers, error: outcome.error })
+  }
+}

@@ -1,0 +1,9 @@
+import type { PoolId } from '../../../client/ids.ts'
+
+export type TermEvidence = {
+  /**
+   * Returns the last two arguments of `Ceremonies.endTerm`. Undefined while this node lacks the
+   * attendance that t members have signed.
+   */
+  argumentsFor(poolId: PoolId, signal?: AbortSignal): Promise<readonly [attendance: unknown, balance: unknown] | undefined>
+}

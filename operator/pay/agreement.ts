@@ -1,0 +1,122 @@
+import { thresholdOf } from '../../client/cluster.ts'
+import type { EcdsaSignature, MemberIndex } from '../../client/ids.ts'
+import { FULL, type Seen, type SignedAttendance, type Statement, type Vote } from '../protocol/messages/pay.ts'
+
+/** Different attendances that this node signs for one member at first. Each is a record on disk. */
+const VOTES_AT_FIRST = 8
+/** Blocks after which it signs one more. So a member that restarts often is not shut out. */
+const BLOCKS_A_VOTE = 256
+
+/**
+ * Returns each member's attendance: the t-th lowest of what the n members saw. A missing report
+ * counts as full. So fewer than t liars lower nobody's.
+ */
+export function agreedAttendance(seen: readonly Pick<Seen, 'attendance'>[], size: number): readonly number[] {
+  return Array.from({ length: size }, (_, at) => {
+    const values = Array.from({ length: size }, (_, observer) => seen[observer]?.attendance[at] ?? FULL)
+    return values.sort((a, b) => a - b)[thresholdOf(size) - 1] ?? FULL
+  })
+}
+
+/** Signs and verifies statements about one term. */
+export type AttendanceSigner = {
+  sign(kind: Statement, attendance: readonly number[]): EcdsaSignature
+  verify(kind: Statement, attendance: readonly number[], vote: Vote): boolean
+}
+
+/** Returns whether the contract would take a signed attendance (`TermPay._verifyAttendance`). */
+export function isValid({ attendance, votes }: SignedAttendance, size: number, { verify }: Pick<AttendanceSigner, 'verify'>): boolean {
+  return attendance.length === size && votes.length === thresholdOf(size) && votes.every((vote) => verify('Attendance', attendance, vote))
+}
+
+export type AgreementOptions = {
+  readonly size: number
+  readonly self: MemberIndex
+  /** What this member saw. */
+  readonly attendance: readonly number[]
+  /** Blocks for which this member waits for all reports. After them t reports are enough. */
+  readonly patience: number
+  readonly signer: AttendanceSigner
+}
+
+/**
+ * Collects t signatures of a term's attendance. Each member repeats all reports that it knows. A
+ * member votes for the attendance that follows from them, unless it knows a report that is left out.
+ *
+ * There is no leader, and no round. Each member collects votes for itself, and liars cannot take
+ * one away. They can only add their own reports, once each. Several signed attendances do no harm:
+ * the contract takes one (docs/decisions/0055-attendance-and-check-ins.md).
+ */
+export class Agreement {
+  readonly #options: AgreementOptions
+  /** The first report of each member. */
+  readonly #seen = new Map<MemberIndex, Seen>()
+  /** The attendance that this member has last asked about, and the votes for it. */
+  #asked: { readonly attendance: readonly number[]; readonly votes: Map<MemberIndex, EcdsaSignature> } | undefined
+  /** The votes of this member, by attendance. */
+  readonly #votes = new Map<string, EcdsaSignature>()
+  /** How many of them each member has caused. */
+  readonly #votesFor = new Map<MemberIndex, number>()
+  #blocks = 0
+
+  /** Throws what the signer throws. */
+  constructor(options: AgreementOptions) {
+    this.#options = options
+    const { self, attendance, signer } = options
+    this.#seen.set(self, { place: self, attendance, signature: signer.sign('SeenAttendance', attendance) })
+  }
+
+  nextBlock(): void {
+    this.#blocks += 1
+  }
+
+  /** Returns all reports that this member knows. From now on it collects votes for what follows. */
+  ask(): readonly Seen[] {
+    const { size, self } = this.#options
+    const seen = [...this.#seen.values()].sort((a, b) => a.place - b.place)
+    const attendance = agreedAttendance(seen, size)
+    if (this.#asked?.attendance.join() !== attendance.join()) this.#asked = { attendance, votes: new Map() }
+    const own = this.#voteFor(self, seen)
+    if (own !== undefined) this.#asked.votes.set(self, own)
+    return seen
+  }
+
+  /** Takes in the reports that a member knows. Returns this member's vote, if it gives one. */
+  answer(from: MemberIndex, seen: readonly Seen[]): EcdsaSignature | undefined {
+    if (!seen.every((one) => this.#isSound(one))) return undefined
+    for (const one of seen) if (!this.#seen.has(one.place)) this.#seen.set(one.place, one)
+    return seen.length === this.#seen.size ? this.#voteFor(from, seen) : undefined
+  }
+
+  /** Takes a member's vote. Returns the signed attendance, once t members have voted for it. */
+  count(vote: Vote): SignedAttendance | undefined {
+    const { size, signer } = this.#options
+    if (this.#asked === undefined) return undefined
+    const { attendance, votes } = this.#asked
+    if (!votes.has(vote.place) && signer.verify('Attendance', attendance, vote)) votes.set(vote.place, vote.signature)
+    if (votes.size < thresholdOf(size)) return undefined
+    const all = [...votes].map(([place, signature]) => ({ place, signature })).sort((a, b) => a.place - b.place)
+    return { attendance, votes: all.slice(0, thresholdOf(size)) }
+  }
+
+  #voteFor(member: MemberIndex, seen: readonly Seen[]): EcdsaSignature | undefined {
+    const { size, patience, signer } = this.#options
+    // Each missing report counts as full. An absent member would gain by a hasty vote.
+    if (seen.length < (this.#blocks < patience ? size : thresholdOf(size))) return undefined
+    const attendance = agreedAttendance(seen, size)
+    const known = this.#votes.get(attendance.join())
+    const caused = this.#votesFor.get(member) ?? 0
+    if (known !== undefined || caused >= VOTES_AT_FIRST + Math.floor(this.#blocks / BLOCKS_A_VOTE)) return known
+    this.#votesFor.set(member, caused + 1)
+    const signature = signer.sign('Attendance', attendance)
+    this.#votes.set(attendance.join(), signature)
+    return signature
+  }
+
+  #isSound({ attendance, ...vote }: Seen): boolean {
+    if (attendance.length !== this.#options.size) return false
+    const known = this.#seen.get(vote.place)
+    if (known?.signature === vote.signature && known.attendance.join() === attendance.join()) return true
+    return this.#options.signer.verify('SeenAttendance', attendance, vote)
+  }
+}
