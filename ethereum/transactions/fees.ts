@@ -26,6 +26,12 @@ export async function suggestFees(rpc: Rpc, head: BlockRef, signal?: AbortSignal
   return { maxFeePerGas: head.baseFeePerGas * 2n + tip, maxPriorityFeePerGas: tip }
 }
 
+/** Returns fees for a transaction that has one block only. Its tip beats the usual one by far. */
+export function promptFees({ maxFeePerGas, maxPriorityFeePerGas }: Fees): Fees {
+  const more = maxPriorityFeePerGas + DEFAULT_TIP
+  return { maxFeePerGas: maxFeePerGas + more, maxPriorityFeePerGas: maxPriorityFeePerGas + more }
+}
+
 /**
  * Returns higher fees that clients accept as a replacement. Undefined if the tip would be too high.
  */

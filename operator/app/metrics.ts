@@ -3,6 +3,7 @@ import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom
 import type { ProducerId } from '../../client/ids.ts'
 import { REASONS } from '../../client/operator/missed-duties.ts'
 import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
+import { OUTCOMES, type Outcome } from '../deposit/pipeline.ts'
 import { DROP_REASONS, type DutyMetrics } from '../duties/metrics.ts'
 import { STAGES } from '../duties/pipeline.ts'
 import { DUTY_CODES } from '../duties/types.ts'
@@ -16,6 +17,7 @@ export type NodeMetrics = {
   /** Returns what counts the duties of a producer. */
   dutiesOf(producer: ProducerId): DutyMetrics
   readonly upkeepSent: (task: string) => void
+  readonly depositTurn: (outcome: Outcome) => void
   /** Returns all metrics in the text format of Prometheus. Gauges show this status. */
   expose(status: OperatorStatus): Promise<string>
 }
@@ -31,6 +33,7 @@ export function createMetrics(registry: Registry = new Registry()): NodeMetrics 
   return {
     dutiesOf: dutyMetrics(registry),
     ...upkeepMetrics(registry),
+    ...depositMetrics(registry),
     expose(status) {
       gauges(status)
       return registry.metrics()
@@ -79,6 +82,12 @@ function upkeepMetrics(registry: Registry): Pick<NodeMetrics, 'upkeepSent'> {
   )
   const sent = countingIn(registry).counter('upkeep_sent_total', 'Upkeep transactions sent and included, by task', { task })
   return { upkeepSent: (label) => sent.inc({ task: label }) }
+}
+
+function depositMetrics(registry: Registry): Pick<NodeMetrics, 'depositTurn'> {
+  const help = 'Slots in which a pool of the producers could deposit, by how they ended for this node'
+  const turns = countingIn(registry).counter('deposit_turns_total', help, { outcome: Object.keys(OUTCOMES) })
+  return { depositTurn: (outcome) => turns.inc({ outcome }) }
 }
 
 function dutyMetrics(registry: Registry): NodeMetrics['dutiesOf'] {

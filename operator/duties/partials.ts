@@ -4,10 +4,11 @@ import type { Log } from '../../ethereum/core/ports/log.ts'
 import { orAbort } from '../../ethereum/core/time.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { DutyWitness } from '../core/ports/witness.ts'
+import { combineChecked } from '../protocol/bls/combine-checked.ts'
 import type { PartialMessage } from '../protocol/messages/duty.ts'
 import { encodePartialFrame } from '../protocol/messages/duty.ts'
 import { DutyError } from './reasons.ts'
-import type { DutyKey, DutyPool, DutyType, Signed, ThresholdScheme } from './types.ts'
+import type { DutyKey, DutyType, Signed, ThresholdScheme } from './types.ts'
 import { DUTY_CODES, dutyId, witnessed } from './types.ts'
 
 /** Answers that one member gets to requests for one partial signature. */
@@ -31,8 +32,6 @@ export type PartialsPorts = {
    */
   readonly graceMs: number
 }
-
-type IndexedPartials = Parameters<ThresholdScheme['combine']>[0]
 
 type Collection = {
   readonly key: DutyKey
@@ -119,25 +118,20 @@ export class Partials {
 
   #tryCombine(collection: Collection): void {
     const { key, own, partials } = collection
-    const { pool } = key
     if (own === undefined || collection.complete) return
-    for (;;) {
-      const usable = [...partials]
-        .filter(([, { root }]) => root === own.root)
-        .map(([index, { partial }]) => ({ index, signature: partial }))
-      if (usable.length < pool.quorum) return
-      const used = usable.slice(0, pool.quorum)
-      const signature = this.#combine(pool, own, used)
-      if (signature !== undefined) {
-        collection.complete = true
-        collection.cancelResend()
-        collection.signature.resolve(signature)
-        for (const { index } of used) collection.combined.add(index)
-        this.#closeLater(collection, own)
-        return
-      }
-      if (!this.#dropCulprits(collection, own)) return
+    const usable = [...partials].filter(([, { root }]) => root === own.root).map(([index, { partial }]) => ({ index, signature: partial }))
+    const { signature, signers, culprits } = combineChecked(this.#ports.scheme, key.pool, own.root, usable)
+    for (const member of culprits) {
+      partials.delete(member)
+      collection.culprits.add(member)
+      this.#name(key, member)
     }
+    if (signature === undefined) return
+    collection.complete = true
+    collection.cancelResend()
+    collection.signature.resolve(signature)
+    for (const member of signers) collection.combined.add(member)
+    this.#closeLater(collection, own)
   }
 
   /**
@@ -164,32 +158,6 @@ export class Partials {
       const signers = duty.members.filter((_, at) => combined.has((at + 1) as MemberIndex))
       witness.signed(duty, signers)
     })
-  }
-
-  #combine(pool: DutyPool, { root }: Signed, chosen: IndexedPartials): BlsSignature | undefined {
-    try {
-      const signature = this.#ports.scheme.combine(chosen, pool.quorum)
-      return this.#ports.scheme.verify(pool.groupKey, root, signature) ? signature : undefined
-    } catch {
-      return undefined // One of them is no point. It is found below.
-    }
-  }
-
-  /**
-   * Checks the partial signatures one by one, after a combination has failed. Returns whether a bad
-   * one was dropped.
-   */
-  #dropCulprits({ key, partials, culprits }: Collection, { root }: Signed): boolean {
-    let dropped = false
-    for (const [member, signed] of [...partials]) {
-      const share = key.pool.publicShares[member - 1]
-      if (signed.root !== root || (share !== undefined && this.#ports.scheme.verify(share, root, signed.partial))) continue
-      partials.delete(member)
-      culprits.add(member)
-      dropped = true
-      this.#name(key, member)
-    }
-    return dropped
   }
 
   #name(key: DutyKey, member: MemberIndex): void {

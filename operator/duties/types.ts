@@ -27,7 +27,8 @@ export type DutyPool = {
   readonly quorum: number
   /** The version of the protocol that the members speak: see `protocolAt`. */
   readonly protocol: number
-  readonly groupKey: PublicKey
+  /** The validator's key and the public shares. Each has the pool's tweak in it. */
+  readonly publicKey: PublicKey
   readonly publicShares: readonly PublicKey[]
   readonly validatorIndex: ValidatorIndex
   /** The address that the pool's blocks must pay. */
@@ -134,10 +135,4 @@ export type Agreed<V> = { readonly value: V; readonly round: number }
 /** A partial signature, and the root that it signs. */
 export type Signed = { readonly root: Root; readonly partial: PartialSignature }
 
-type Partials = readonly { readonly index: MemberIndex; readonly signature: PartialSignature }[]
-
-/** Threshold signatures. For malformed input `verify` returns false, and `combine` throws. */
-export type ThresholdScheme = {
-  combine(partials: Partials, threshold: number): BlsSignature
-  verify(publicKey: PublicKey, root: Root, signature: BlsSignature | PartialSignature): boolean
-}
+export type { ThresholdScheme } from '../protocol/bls/combine-checked.ts'

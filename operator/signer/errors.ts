@@ -24,6 +24,7 @@ export class GateError extends OpenPoolsError<'CONFLICTING_MESSAGE' | 'RECORDS_L
 
 export type SlashingRule =
   | 'UNKNOWN_POOL'
+  | 'NOT_DEPOSITED'
   | 'OTHER_TERM'
   | 'CLOCK_JUMPED'
   | 'FINALITY_BEHIND'
@@ -39,6 +40,7 @@ export type SlashingRule =
 /**
  * Names the rule that forbids a signature for a validator (EIP-3076).
  * - UNKNOWN_POOL: this node holds no share of the key
+ * - NOT_DEPOSITED: the chain shows no deposit of the pool, so it has no validator
  * - OTHER_TERM: another cluster signs for this epoch
  * - CLOCK_JUMPED: the clock of this machine jumped, and the records must be marked first
  * - FINALITY_BEHIND: the chain must finalize before it is certain which cluster signs
@@ -52,6 +54,13 @@ export type SlashingRule =
  * - SLOT_TOO_OLD: the slot lies before the records
  */
 export class SlashingProtectionError extends OpenPoolsError<SlashingRule> {}
+
+/**
+ * Says why the signer refuses a deposit.
+ * - NOT_WAITING: the pool's key is not final, or the pool has deposited or lapsed
+ * - OTHER_DEPLOYMENT: the signer serves another deployment, or none yet: check --directory
+ */
+export class DepositError extends OpenPoolsError<'NOT_WAITING' | 'OTHER_DEPLOYMENT'> {}
 
 /**
  * Says why a slashing protection file cannot be imported.

@@ -29,6 +29,7 @@ import { openGate } from './protection/gate.ts'
 import { createInterchange, type Interchange } from './protection/interchange.ts'
 import { createShareTerms } from './protection/share-terms.ts'
 import { createSlashingProtection } from './protection/slashing-protection.ts'
+import { createValidatorKeys } from './protection/validator-keys.ts'
 import { createShareSigner } from './share-signer.ts'
 
 /** The folder of the keys within the data folder. */
@@ -167,6 +168,7 @@ export async function openSigner(options: {
     const rotations = createRotationStates(sealed)
     const announcements = openAnnouncements(database, boot)
     const protection = createSlashingProtection(database, announcements)
+    const validatorKeys = createValidatorKeys(database, protection)
     const raiseFloors = (): void => {
       for (const { info } of shareStore.list()) protection.raiseFloor(info.groupKey, announcements.lost)
     }
@@ -189,10 +191,10 @@ export async function openSigner(options: {
       },
       transactionSigner: createTransactionSigner(privateKey),
       signingKey,
-      shares: createShareSigner({ shares: shareStore, protection, terms, clockJumps }),
+      shares: createShareSigner({ shares: shareStore, protection, terms, validatorKeys, clockJumps }),
       ceremony: yieldBetweenSteps(createCeremonySecrets(createCeremonyStates(sealed), shareStore)),
       rotation: createRotationSecrets(rotations, shareStore),
-      interchange: createInterchange(database, protection),
+      interchange: createInterchange(database, protection, validatorKeys),
       restoredIn: announcements.restored < 0 ? undefined : (announcements.restored as Slot),
       restore(upTo) {
         database.together(() => {

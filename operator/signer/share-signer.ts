@@ -1,29 +1,37 @@
 import type { Epoch, PoolId } from '../../client/ids.ts'
+import type { DepositSigner } from '../core/ports/deposit.ts'
 import type { AttestationToSign, BlockToSign, ShareKeeper, ShareSigner } from '../core/ports/signer.ts'
+import { boundSecrets, createDepositSigner } from './bound-shares.ts'
 import { SlashingProtectionError } from './errors.ts'
+import type { NativeSecretKey } from './keys/keystore.ts'
 import type { Share, ShareStore } from './keys/share-store.ts'
 import { signDutyWith } from './keys/signing-key.ts'
 import type { ClockJumps } from './protection/clock-jumps.ts'
 import type { Refusal, ShareTerms } from './protection/share-terms.ts'
 import type { SignedAttestation, SignedBlock, SlashingProtection } from './protection/slashing-protection.ts'
+import type { ValidatorKeys } from './protection/validator-keys.ts'
 
 type Place = { readonly poolId: PoolId; readonly round: number }
+type Allowed = { readonly share: Share; readonly secret: NativeSecretKey }
 
 /**
- * Returns the signer for duties. Records belong to the pool's key, so they hold for every share of
- * it.
+ * Returns the signer for duties and deposits. Records belong to the group key P, so they hold for
+ * every share of it and for every tweak.
  */
 export function createShareSigner({
   shares,
   protection,
   terms,
+  validatorKeys,
   clockJumps,
 }: {
   readonly shares: ShareStore
   readonly protection: SlashingProtection
   readonly terms: ShareTerms
+  readonly validatorKeys: ValidatorKeys
   readonly clockJumps: Pick<ClockJumps, 'isOver'>
-}): ShareSigner & ShareKeeper {
+}): ShareSigner & ShareKeeper & DepositSigner {
+  const secretOf = boundSecrets(terms, validatorKeys)
   const attestation = (share: Share, { sourceEpoch, targetEpoch, signingRoot }: AttestationToSign): SignedAttestation => ({
     publicKey: share.info.groupKey,
     sourceEpoch,
@@ -73,40 +81,46 @@ export function createShareSigner({
     const verdict = protection.judgeBlock(proposal(share, request))
     return verdict.kind === 'refused' ? verdict : undefined
   }
-  const refusalOf = (share: Share | undefined, place: Place, judge: (share: Share) => Refusal | undefined): Refusal | undefined => {
+  /** Returns the share with its bound secret, or why it must not sign. */
+  const verdictOn = (place: Place, judge: (share: Share) => Refusal | undefined): Allowed | Refusal => {
+    const share = shares.get(place.poolId, place.round)
     if (share === undefined) return unknown(place)
-    const reason = 'the clock jumped ahead: a copy of this machine may have signed meanwhile'
-    return clockJumps.isOver() ? { rule: 'CLOCK_JUMPED', reason } : judge(share)
+    if (clockJumps.isOver()) return { rule: 'CLOCK_JUMPED', reason: 'the clock jumped ahead: a copy of this machine may have signed meanwhile' }
+    // The secret comes first: with it, records that were imported for the validator begin to count.
+    const secret = secretOf(share)
+    return judge(share) ?? (secret ? { share, secret } : { rule: 'NOT_DEPOSITED', reason: `pool ${place.poolId} has not deposited` })
   }
   const check = (place: Place, judge: (share: Share) => Refusal | undefined): string | undefined => {
-    const refusal = refusalOf(shares.get(place.poolId, place.round), place, judge)
-    return refusal && `${refusal.rule}: ${refusal.reason}`
+    const verdict = verdictOn(place, judge)
+    return 'rule' in verdict ? `${verdict.rule}: ${verdict.reason}` : undefined
   }
   /** Returns the share for an epoch. Throws if it must not sign. */
-  const allowed = (place: Place, judge: (share: Share) => Refusal | undefined): Share => {
-    const share = shares.get(place.poolId, place.round)
-    const refusal = refusalOf(share, place, judge)
-    if (share === undefined || refusal !== undefined) {
-      throw new SlashingProtectionError(refusal?.rule ?? 'UNKNOWN_POOL', refusal?.reason ?? '', { ...place })
-    }
-    return share
+  const allowed = (place: Place, judge: (share: Share) => Refusal | undefined): Allowed => {
+    const verdict = verdictOn(place, judge)
+    if ('rule' in verdict) throw new SlashingProtectionError(verdict.rule, verdict.reason, { ...place })
+    return verdict
   }
   const inTerm = (epoch: Epoch) => (share: Share) => terms.refusal(share, epoch)
 
   return {
     pools: () => shares.list().map(({ info }) => info),
-    learn: (known) => terms.learn(known),
+    ...createDepositSigner(shares, terms),
+    learn(known) {
+      terms.learn(known)
+      // No duty has to wait for the disk then.
+      for (const share of shares.list()) secretOf(share)
+    },
     checkAttestation: (request) => check(request, (share) => judgeAttestation(share, request)),
     checkBlock: (request) => check(request, (share) => judgeProposal(share, request)),
     signAttestation: (request) => {
-      const share = allowed(request, (one) => judgeEpochs(one, request))
+      const { share, secret } = allowed(request, (one) => judgeEpochs(one, request))
       protection.recordAttestation(attestation(share, request))
-      return signDutyWith(share.secret, request.signingRoot)
+      return signDutyWith(secret, request.signingRoot)
     },
     signBlock: (request) => {
-      const share = allowed(request, inTerm(request.epoch))
+      const { share, secret } = allowed(request, inTerm(request.epoch))
       protection.recordBlock(proposal(share, request))
-      return signDutyWith(share.secret, request.signingRoot)
+      return signDutyWith(secret, request.signingRoot)
     },
     signRoot: (request) => signDutyWith(allowed(request, inTerm(request.epoch)).secret, request.signingRoot),
   }

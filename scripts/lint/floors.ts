@@ -33,6 +33,7 @@ const ROOMS: Readonly<Record<string, readonly Place[]>> = {
   'operator/adapters/': [...PROTOCOL, ...LOWER],
   'operator/ceremonies/': PROTOCOL,
   'operator/check-ins/': PROTOCOL,
+  'operator/deposit/': PROTOCOL,
   'operator/disputes/': PROTOCOL,
   'operator/duties/': PROTOCOL,
   'operator/pay/': PROTOCOL,

@@ -14,16 +14,26 @@ export function takingTurns({ producers }: NetworkState): readonly ProducerId[] 
 export function rankOf(input: { readonly taskId: string; readonly self: ProducerId; readonly producers: readonly ProducerId[] }): number {
   const { taskId, self, producers } = input
   if (!producers.includes(self)) return producers.length
+  const placeOf = placesFor(taskId)
+  const own = placeOf(self)
+  return producers.filter((id) => placeOf(id) < own).length
+}
+
+/** Returns ids in their order for a task. An id that is added moves no two others past each other. */
+export function inOrder<Id extends number>(taskId: string, ids: readonly Id[]): readonly Id[] {
+  const placeOf = placesFor(taskId)
+  return ids.toSorted((a, b) => placeOf(a) - placeOf(b))
+}
+
+function placesFor(taskId: string): (id: number) => number {
   const digest = createHash('sha256').update(taskId).digest()
   const [start = 0, first = 0, second = 0] = [0, 4, 8].map((at) => digest.readUInt32BE(at))
-  // Each step is a permutation of 32-bit numbers. So no two producers have one place.
-  const placeOf = (id: ProducerId): number => {
+  // Each step is a permutation of 32-bit numbers. So no two ids have one place.
+  return (id) => {
     const once = Math.imul(id ^ start, first | 1)
     const twice = Math.imul(once ^ (once >>> 16), second | 1)
     return (twice ^ (twice >>> 15)) >>> 0
   }
-  const own = placeOf(self)
-  return producers.filter((id) => placeOf(id) < own).length
 }
 
 /** Blocks of a turn: enough to send a transaction and to see it included. */

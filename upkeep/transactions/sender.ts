@@ -1,6 +1,6 @@
 import { Transaction } from 'ethers'
 import { reasonOf } from '../../client/errors.ts'
-import type { Hex } from '../../client/ids.ts'
+import type { Hex, Root } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
 import { gasLimitOf } from '../../client/rpc/gas-limit.ts'
 import { toAmount, toCount, toQuantity } from '../../client/rpc/quantity.ts'
@@ -13,7 +13,7 @@ import type { TransactionSigner } from '../../ethereum/core/ports/transaction-si
 import { orAbort } from '../../ethereum/core/time.ts'
 import type { BlockRef } from '../../ethereum/execution/blocks.ts'
 import type { Rpc } from '../../ethereum/execution/rpc.ts'
-import { bumpFees, capFees, type Fees, isOutbid, leastFee, outbiddingFees, suggestFees } from '../../ethereum/transactions/fees.ts'
+import { bumpFees, capFees, type Fees, isOutbid, leastFee, outbiddingFees, promptFees, suggestFees } from '../../ethereum/transactions/fees.ts'
 import { decodeRevert } from '../contracts/revert.ts'
 import { isHeldBack, type Sequel, type TransactionOutcome } from '../core/ports/chain.ts'
 import type { GasBudget } from './gas-budget.ts'
@@ -34,6 +34,8 @@ type Order = TransactionRequest & { readonly sequel?: Sequel }
 
 /** What a new version of a transaction has to pay, and how urgent it is. */
 type Market = { readonly head: BlockRef; readonly suggested: Fees; readonly urgency: number }
+
+type Launch = { readonly head: BlockRef; readonly used: number; readonly gasLimit: bigint; readonly fees: Fees }
 
 export type SenderOptions = {
   readonly rpc: Rpc
@@ -109,6 +111,18 @@ export class TransactionSender {
     }
   }
 
+  /**
+   * Sends a transaction that is good for the block after `parent` alone. No simulation can judge
+   * it, and it waits for no other. Undefined if it is too late. Otherwise as `send`.
+   */
+  async sendAfter(parent: Root, request: TransactionRequest, gasLimit: bigint): Promise<TransactionOutcome | undefined> {
+    const [head, used] = await Promise.all([this.#head(), this.#usedNonces()])
+    if (head.hash !== parent) return undefined
+    const fees = promptFees(await suggestFees(this.#options.rpc, head))
+    const outcome = await this.#settle(await this.#launch(request, { head, used, gasLimit, fees }))
+    return outcome === 'replaced' ? undefined : outcome
+  }
+
   async #sendNew(request: Order, signal?: AbortSignal): Promise<TransactionOutcome> {
     for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
       const refusal = await this.simulate(request, 'latest', signal)
@@ -127,8 +141,8 @@ export class TransactionSender {
     return turn
   }
 
-  async #dispatch({ sequel, ...request }: Order, signal?: AbortSignal): Promise<PendingTransaction> {
-    const { rpc, budget } = this.#options
+  async #dispatch(request: Order, signal?: AbortSignal): Promise<PendingTransaction> {
+    const { rpc } = this.#options
     const head = await this.#head(signal)
     const [estimated, used, fees] = await Promise.all([
       rpc.request('eth_estimateGas', [this.#callOf(request)], signal),
@@ -136,7 +150,12 @@ export class TransactionSender {
       suggestFees(rpc, head, signal),
     ])
     const estimate = toAmount('eth_estimateGas', estimated)
-    const gasLimit = gasLimitOf({ estimate, blockGasLimit: head.gasLimit })
+    return this.#launch(request, { head, used, gasLimit: gasLimitOf({ estimate, blockGasLimit: head.gasLimit }), fees }, signal)
+  }
+
+  /** Takes a nonce and records the transaction in one step. Then it broadcasts it. */
+  async #launch({ sequel, ...request }: Order, { head, used, gasLimit, fees }: Launch, signal?: AbortSignal): Promise<PendingTransaction> {
+    const { budget } = this.#options
     const nonce = this.#freeNonce(used)
     const expense = { ...request, id: this.#idOf(nonce), gasLimit }
     const needs = (most: bigint): bigint => leastFee(head, capFees(fees, most))

@@ -21,6 +21,7 @@ export type ChannelLimits = {
  * - duty: a block (`MAX_VALUE_BYTES`) with the signatures that justify it
  * - ceremony: the transcript of 24 dealings
  * - pay: what 24 members say about each other
+ * - deposit: one partial signature in a slot, for each pair of producers
  */
 export const CHANNEL_LIMITS: Readonly<Record<Channel, ChannelLimits>> = {
   duty: {
@@ -48,6 +49,15 @@ export const CHANNEL_LIMITS: Readonly<Record<Channel, ChannelLimits>> = {
     bytesPerSecond: 64 * KIB,
     burstBytes: 512 * KIB,
     framesPerSecond: 20,
+    burstFrames: 500,
+  },
+  deposit: {
+    frame: KIB,
+    queuedBytes: 64 * KIB,
+    queuedFrames: 256,
+    bytesPerSecond: 16 * KIB,
+    burstBytes: 128 * KIB,
+    framesPerSecond: 40,
     burstFrames: 500,
   },
 }

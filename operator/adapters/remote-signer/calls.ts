@@ -13,7 +13,7 @@ export const CALLS = {
   transactionSigner: { now: ['signTransaction'], later: [] },
   signingKey: { now: ['sign'], later: [] },
   shares: {
-    now: ['learn', 'pools', 'checkAttestation', 'checkBlock', 'signAttestation', 'signBlock', 'signRoot'],
+    now: ['learn', 'pools', 'checkAttestation', 'checkBlock', 'signAttestation', 'signBlock', 'signRoot', 'serveDeposits', 'signDeposit'],
     later: [],
   },
   ceremony: {

@@ -1,19 +1,25 @@
 import { thresholdOf } from '../../../client/cluster.ts'
-import type { Epoch } from '../../../client/ids.ts'
+import type { Epoch, Hex, PublicKey } from '../../../client/ids.ts'
 import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
+import { isClosed } from '../../../upkeep/core/network.ts'
 import type { ChainFollower, ChainView, ContractAddresses } from '../../../upkeep/core/ports/chain.ts'
 import type { PoolShareInfo, ShareSigner } from '../../core/ports/signer.ts'
 import type { DutyPool, DutyPools } from '../../duties/types.ts'
+import { boundPublicShares } from '../../protocol/bls/bound-key.ts'
 import { publicSharesHash } from '../../protocol/messages/public-shares.ts'
 import { protocolAt } from '../../protocol/state/protocols.ts'
 import { signingTerm } from '../../protocol/state/terms.ts'
+import type { ValidatorIndices } from './validator-indices.ts'
 
 /** Epochs that are remembered. Duties ask for the one before, this one and the next. */
 const EPOCHS_KEPT = 8
+/** Clusters whose bound public shares are remembered. Each costs some milliseconds. */
+const CLUSTERS_KEPT = 4_096
 
 type Sources = {
   readonly chain: ChainFollower
-  readonly shares: ShareSigner
+  readonly shares: Pick<ShareSigner, 'pools'>
+  readonly indices: ValidatorIndices
   readonly addresses: Pick<ContractAddresses, 'stakingPool'>
 }
 
@@ -21,36 +27,47 @@ type Sources = {
  * Returns the pools that this producer serves in an epoch. Remembers the list until the chain or
  * the shares change, because every message of a duty asks for it.
  */
-export function createDutyPools({ chain, shares, addresses }: Sources): DutyPools {
-  let known:
-    | { readonly view: ChainView; readonly held: readonly PoolShareInfo[]; readonly epochs: Map<Epoch, readonly DutyPool[]> }
-    | undefined
+export function createDutyPools({ chain, shares, indices, addresses }: Sources): DutyPools {
+  const bound = new BoundedMap<string, readonly PublicKey[]>(CLUSTERS_KEPT)
+  const bind: Facts['bind'] = (publicShares, tweak) => {
+    const id = `${publicSharesHash(publicShares)}/${tweak}`
+    const found = bound.get(id) ?? boundPublicShares(publicShares, BigInt(tweak))
+    bound.set(id, found)
+    return found
+  }
+  let known: (Facts & { readonly held: readonly PoolShareInfo[]; readonly epochs: Map<Epoch, readonly DutyPool[]> }) | undefined
   return {
     at(epoch) {
       const view = chain.view()
       const held = shares.pools()
       const isHeld = known?.held.length === held.length && held.every((share, at) => share === known?.held[at])
-      if (!isHeld || known?.view.head !== view.head || known.view.finalized !== view.finalized) {
-        known = { view, held, epochs: new BoundedMap(EPOCHS_KEPT) }
+      if (!isHeld || known?.view.head !== view.head || known.view.finalized !== view.finalized || known.indices !== indices()) {
+        known = { view, indices: indices(), bind, feeRecipient: addresses.stakingPool, held, epochs: new BoundedMap(EPOCHS_KEPT) }
       }
-      const cached = known.epochs.get(epoch)
-      if (cached !== undefined) return cached
-      const pools = held.flatMap((share) => dutyPoolOf({ share, view, feeRecipient: addresses.stakingPool }, epoch) ?? [])
-      known.epochs.set(epoch, pools)
+      const facts = known
+      const pools = facts.epochs.get(epoch) ?? held.flatMap((share) => dutyPoolOf(share, facts, epoch) ?? [])
+      facts.epochs.set(epoch, pools)
       return pools
     },
   }
 }
 
-type Held = { readonly share: PoolShareInfo; readonly view: ChainView; readonly feeRecipient: DutyPool['feeRecipient'] }
+type Facts = {
+  readonly view: ChainView
+  readonly indices: ReturnType<ValidatorIndices>
+  readonly bind: (publicShares: readonly PublicKey[], tweak: Hex) => readonly PublicKey[]
+  readonly feeRecipient: DutyPool['feeRecipient']
+}
 
-function dutyPoolOf({ share, view, feeRecipient }: Held, epoch: Epoch): DutyPool | undefined {
+function dutyPoolOf(share: PoolShareInfo, { view, indices, bind, feeRecipient }: Facts, epoch: Epoch): DutyPool | undefined {
   const { poolId, round, members, memberIndex, groupKey, publicShares } = share
   const [head, finalized] = [view.head.pools.get(poolId), view.finalized.pools.get(poolId)]
-  // Beacon nodes refuse a whole list if one validator is younger than the epoch. So the validator's
-  // proof has to be final.
-  if (head === undefined || head.isClosed || finalized?.validatorIndex === undefined) return undefined
-  if (signingTerm({ head, finalized }, epoch)?.round !== round || head.publicKey !== groupKey) return undefined
+  if (head?.publicKey === undefined || head.tweak === undefined || isClosed(head)) return undefined
+  // Beacon nodes refuse a whole list if one validator is younger than the epoch. So the index has to
+  // be final. Then the deposit is too, and no reorganization changes the tweak.
+  const validatorIndex = finalized?.validatorIndex ?? indices.get(head.publicKey)
+  if (validatorIndex === undefined) return undefined
+  if (signingTerm({ head, finalized }, epoch)?.round !== round || head.groupKey !== groupKey) return undefined
   // The share comes from an attempt that has failed.
   if (head.terms.at(-1)?.round === round && publicSharesHash(publicShares) !== head.publicSharesHash) return undefined
   const operators = members.flatMap((id) => view.head.producers.get(id)?.operator ?? [])
@@ -64,9 +81,9 @@ function dutyPoolOf({ share, view, feeRecipient }: Held, epoch: Epoch): DutyPool
     self: memberIndex,
     quorum: thresholdOf(members.length),
     protocol: protocolAt(registered, epoch),
-    groupKey,
-    publicShares,
-    validatorIndex: finalized.validatorIndex,
+    publicKey: head.publicKey,
+    publicShares: bind(publicShares, head.tweak),
+    validatorIndex,
     feeRecipient,
   }
 }

@@ -10,6 +10,7 @@ import type { Deployment } from '../../../upkeep/contracts/deployment.ts'
 import { type Call, type GasLimits, isHeldBack, type TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
 import { GasBudget } from '../../../upkeep/transactions/gas-budget.ts'
 import { TransactionSender } from '../../../upkeep/transactions/sender.ts'
+import { createDepositChain } from '../../adapters/chain/deposit-chain.ts'
 import type { OwnKeys } from './producers.ts'
 
 /**
@@ -66,6 +67,7 @@ export function createPayer({ rpc, deployment, store, log, slotMs, limits, keys 
     address: keys.operator,
     /** The contracts, to which this account sends. */
     contracts,
+    deposits: createDepositChain({ rpc, deployment, sender }),
     budget,
     /** Returns what a unit of gas costs now, in wei. */
     gasPrice: async (): Promise<bigint> => (await head()).baseFeePerGas,

@@ -9,6 +9,8 @@ import { startUpkeep } from '../../../upkeep/service.ts'
 import type { P2pNetwork } from '../../adapters/p2p/network.ts'
 import { startCheckIns } from '../../check-ins/service.ts'
 import type { JobQueue } from '../../core/ports/queue.ts'
+import type { DepositPorts } from '../../deposit/pipeline.ts'
+import { DepositService } from '../../deposit/service.ts'
 import { startDisputes } from '../../disputes/service.ts'
 import { DutyService } from '../../duties/service.ts'
 import { startKeygen } from '../../keygen/service.ts'
@@ -34,6 +36,7 @@ import type { Lifecycle } from './lifecycle.ts'
 import type { Payer } from './payer.ts'
 import type { OwnProducer } from './producers.ts'
 import { enforceShareTerms } from './share-terms.ts'
+import { watchValidatorIndices } from './validator-indices.ts'
 
 /** The BLS functions that workflows need. */
 const bls = {
@@ -104,7 +107,7 @@ function startProducer(
     ...keys,
     stopwatch: () => performance.now(),
     signer: shares,
-    pools: createDutyPools({ chain, shares, addresses: contracts.addresses }),
+    pools: createDutyPools({ chain, shares, indices: watchValidatorIndices(everyone, signal), addresses: contracts.addresses }),
     witness: attendance,
     metrics: allOf([metrics.dutiesOf(self), statistics.observe]),
     settings: {
@@ -117,6 +120,10 @@ function startProducer(
     },
   })
   duties.start(signal)
+
+  const onTurn: DepositPorts['onTurn'] = (_, outcome) => metrics.depositTurn(outcome)
+  const deposits = new DepositService({ ...everyone, execution: payer.deposits, signer: shares, scheme: bls, onTurn })
+  deposits.start(signal)
 
   const evidence = startPay({ ...everyone, ...keys, shares, proofs, attendance }, signal)
   const ceremonies = createCeremonyStatistics(log)

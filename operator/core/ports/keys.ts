@@ -1,6 +1,7 @@
 import type { Slot } from '../../../client/ids.ts'
 import type { TransactionSigner } from '../../../ethereum/core/ports/transaction-signer.ts'
 import type { CeremonySecrets } from './ceremony.ts'
+import type { DepositSigner } from './deposit.ts'
 import type { RotationSecrets } from './rotation.ts'
 import type { OperatorKey, ShareKeeper, ShareSigner, SigningKey, SigningScope } from './signer.ts'
 
@@ -9,7 +10,7 @@ export type ProducerKeys = {
   readonly operatorKey: OperatorKey
   readonly transactionSigner: TransactionSigner
   readonly signingKey: SigningKey
-  readonly shares: ShareSigner & ShareKeeper
+  readonly shares: ShareSigner & ShareKeeper & DepositSigner
   readonly ceremony: CeremonySecrets
   readonly rotation: RotationSecrets
   /** The slot in which the records came back from a backup. Undefined if they never did. */

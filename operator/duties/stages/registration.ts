@@ -20,7 +20,7 @@ export function registrationStages(ports: StagePorts): DutyStages<RegistrationDu
         throw new DutyError('NO_BEACON_DATA', reasonOf(cause), { cause })
       })
       const gasLimit = Number(await gasLimitAt(beacon, dependentRoot, signal))
-      return { publicKey: pool.groupKey, feeRecipient: pool.feeRecipient, gasLimit, timestamp: Math.floor(time.startOf(slot) / 1000) }
+      return { publicKey: pool.publicKey, feeRecipient: pool.feeRecipient, gasLimit, timestamp: Math.floor(time.startOf(slot) / 1000) }
     },
     agree: async (_, fetch) => ({ value: await fetch(), round: 0 }),
     sign: (duty, registration) => signRoot(ports, duty, beacon.signingRoots.registration(registration)),

@@ -1,10 +1,10 @@
 import { AbiCoder } from 'ethers/abi'
-import type { Address, Hex, PoolId } from '../../../client/ids.ts'
+import type { Address, Hex, PoolId, PublicKey } from '../../../client/ids.ts'
 import { keccak256 } from '../../../ethereum/core/keccak.ts'
 import type { G1, Scalar } from './backend.ts'
 import { BlsError } from './errors.ts'
 import { G } from './generators.ts'
-import { g1ToEip2537, multiply, sumPoints } from './points.ts'
+import { g1FromPublicShare, g1ToCompressed, g1ToEip2537, multiply, sumPoints } from './points.ts'
 import { modOrder, scalarFromBigInt, sumScalars } from './scalars.ts'
 import { wordsOf } from './words.ts'
 
@@ -49,4 +49,10 @@ export function boundShare(share: Scalar, k: bigint): Scalar {
 /** Returns the key that verifies a member's partial signatures: its public share, plus k·G. */
 export function boundPublicShare(publicShare: G1, k: bigint): G1 {
   return sumPoints([publicShare, multiply(G, scalarFromBigInt(k))])
+}
+
+/** Does the same for the compressed public shares of a cluster. Throws `BlsError`. */
+export function boundPublicShares(publicShares: readonly PublicKey[], k: bigint): readonly PublicKey[] {
+  const offset = multiply(G, scalarFromBigInt(k))
+  return publicShares.map((share) => g1ToCompressed(sumPoints([g1FromPublicShare(share), offset])))
 }

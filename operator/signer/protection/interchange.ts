@@ -3,6 +3,7 @@ import type { PublicKey, Root, Slot } from '../../../client/ids.ts'
 import { InterchangeError } from '../errors.ts'
 import type { ProtectionDatabase } from './database.ts'
 import type { SlashingProtection } from './slashing-protection.ts'
+import type { ValidatorKeys } from './validator-keys.ts'
 
 const VERSION = '5'
 
@@ -43,7 +44,10 @@ export type PresentChain = { readonly genesisValidatorsRoot: Root; readonly slot
 
 /** Exports and imports slashing protection records (EIP-3076, version 5). */
 export type Interchange = {
-  /** Returns all records of this node's pools as JSON. */
+  /**
+   * Returns all records of this node's pools as JSON, by the keys of their validators. A pool whose
+   * deposit this node has not seen appears with its group key.
+   */
   export(genesisValidatorsRoot: Root): string
   /**
    * Adds all records of a file, or none. Nothing below the file's highest epochs and slots is
@@ -52,7 +56,7 @@ export type Interchange = {
   import(text: string, chain: PresentChain): void
 }
 
-export function createInterchange(database: ProtectionDatabase, protection: Pick<SlashingProtection, 'raiseFloor'>): Interchange {
+export function createInterchange(database: ProtectionDatabase, protection: Pick<SlashingProtection, 'raiseFloor'>, validatorKeys: ValidatorKeys): Interchange {
   const keys = database.prepare(
     'SELECT public_key FROM attestations UNION SELECT public_key FROM blocks UNION SELECT public_key FROM floors ORDER BY public_key',
   )
@@ -88,8 +92,9 @@ export function createInterchange(database: ProtectionDatabase, protection: Pick
         {
           metadata: { interchange_format_version: VERSION, genesis_validators_root: genesisValidatorsRoot },
           data: keys.all().map((row) => {
-            const pubkey = String(row.public_key)
-            return { pubkey, signed_blocks: blockEntries(pubkey), signed_attestations: attestationEntries(pubkey) }
+            const key = String(row.public_key)
+            const pubkey = validatorKeys.validatorKeyOf(key) ?? key
+            return { pubkey, signed_blocks: blockEntries(key), signed_attestations: attestationEntries(key) }
           }),
         },
         null,
@@ -105,11 +110,13 @@ export function createInterchange(database: ProtectionDatabase, protection: Pick
       for (const entry of file.data) assertPast(entry, chain)
       database.record(() => {
         for (const entry of file.data) {
-          for (const block of entry.signed_blocks) insertBlock.run(entry.pubkey, block.slot, block.signing_root ?? NO_ROOT)
+          // Records of a validator that is not known yet wait under its key: see `bind`.
+          const key = validatorKeys.groupKeyOf(entry.pubkey) ?? (entry.pubkey as PublicKey)
+          for (const block of entry.signed_blocks) insertBlock.run(key, block.slot, block.signing_root ?? NO_ROOT)
           for (const attestation of entry.signed_attestations) {
-            insertAttestation.run(entry.pubkey, attestation.target_epoch, attestation.source_epoch, attestation.signing_root ?? NO_ROOT)
+            insertAttestation.run(key, attestation.target_epoch, attestation.source_epoch, attestation.signing_root ?? NO_ROOT)
           }
-          protection.raiseFloor(entry.pubkey as PublicKey, {
+          protection.raiseFloor(key, {
             sourceEpoch: greatest(entry.signed_attestations.map((attestation) => attestation.source_epoch)),
             targetEpoch: greatest(entry.signed_attestations.map((attestation) => attestation.target_epoch)),
             slot: greatest(entry.signed_blocks.map((block) => block.slot)),

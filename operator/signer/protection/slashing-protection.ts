@@ -5,6 +5,7 @@ import type { ProtectionDatabase } from './database.ts'
 import { assertIntegers } from './integers.ts'
 
 export type SignedAttestation = {
+  /** The group key P, never the validator's key: see `createValidatorKeys`. */
   readonly publicKey: PublicKey
   readonly sourceEpoch: Epoch
   readonly targetEpoch: Epoch

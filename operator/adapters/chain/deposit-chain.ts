@@ -1,0 +1,46 @@
+import { ChainError } from '../../../client/rpc/errors.ts'
+import { toBytes } from '../../../client/rpc/quantity.ts'
+import { hexToBytes, toRoot } from '../../../ethereum/core/parse.ts'
+import { atBlock } from '../../../ethereum/execution/at-block.ts'
+import type { Rpc } from '../../../ethereum/execution/rpc.ts'
+import { IDepositContract__factory } from '../../../typechain-types/factories/contracts/interfaces/IDepositContract__factory.ts'
+import { requestOf } from '../../../upkeep/contracts/contracts.ts'
+import type { Deployment } from '../../../upkeep/contracts/deployment.ts'
+import type { TransactionSender } from '../../../upkeep/transactions/sender.ts'
+import type { DepositChain, ParentBlock } from '../../core/ports/deposit.ts'
+
+const ABI = IDepositContract__factory.createInterface()
+
+type Parts = {
+  readonly rpc: Rpc
+  readonly deployment: Pick<Deployment, 'addresses' | 'chain'>
+  readonly sender: Pick<TransactionSender, 'sendAfter'>
+}
+
+/** Returns what reads the deposit contract at one block, and sends a call for the next block. */
+export function createDepositChain({ rpc, deployment, sender }: Parts): DepositChain {
+  const ask = async <T>(method: 'get_deposit_root' | 'get_deposit_count', block: ParentBlock, parse: (value: string) => T, signal: AbortSignal) => {
+    const call = { to: deployment.chain.depositContract, data: ABI.getFunction(method).selector }
+    const answer = toBytes('eth_call', await atBlock(rpc, block, (at) => rpc.request('eth_call', [call, at], signal)))
+    try {
+      return parse(ABI.decodeFunctionResult(method, answer)[0])
+    } catch (cause) {
+      throw new ChainError('MALFORMED', `${method}: expected its return value, got ${answer.slice(0, 80)}`, {}, { cause })
+    }
+  }
+  return {
+    async head(signal) {
+      const head = await rpc.block('latest', signal)
+      if (head === undefined) throw new ChainError('BEHIND', 'expected the execution client to have a head, it has none')
+      return head
+    },
+    async depositsAt(block, signal) {
+      const [root, count] = await Promise.all([
+        ask('get_deposit_root', block, toRoot, signal),
+        ask('get_deposit_count', block, (bytes) => Buffer.from(hexToBytes(bytes)).readBigUInt64LE(), signal),
+      ])
+      return { root, count }
+    },
+    sendAfter: (parent, call, gasLimit) => sender.sendAfter(parent.hash, requestOf(deployment, call), gasLimit),
+  }
+}

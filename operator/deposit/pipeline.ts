@@ -1,0 +1,134 @@
+// The stages of one try: wait for the slot's block → read → sign → share → combine → send.
+// docs/bound-key.md says why a signature is good for one block only.
+import { thresholdOf } from '../../client/cluster.ts'
+import type { BlsSignature, Gwei, PoolId, ProducerId, Root } from '../../client/ids.ts'
+import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
+import { type SlotSchedule, slotAt, slotsInMs, timeOfSlot } from '../../ethereum/core/slots.ts'
+import { sleep } from '../../ethereum/core/time.ts'
+import { POOL_STAGES } from '../../client/stages.ts'
+import { type ChainFollower, type Contracts, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
+import type { DepositChain, DepositDomain, DepositSigner, ParentBlock } from '../core/ports/deposit.ts'
+import type { Network } from '../core/ports/network.ts'
+import type { PoolShareInfo, ShareSigner } from '../core/ports/signer.ts'
+import { boundPublicShares } from '../protocol/bls/bound-key.ts'
+import type { ThresholdScheme } from '../protocol/bls/combine-checked.ts'
+import { boundDeposit } from '../protocol/bls/deposit.ts'
+import { publicKeyToEip2537, signatureToEip2537 } from '../protocol/bls/points.ts'
+import { wordsOf } from '../protocol/bls/words.ts'
+import { encodeDepositMessage } from '../protocol/messages/deposit.ts'
+import type { DepositPartials } from './partials.ts'
+
+/** Looks at the execution head in a slot. From Gloas on no beacon event tells of a new payload. */
+const LOOKS_A_SLOT = 48
+/**
+ * The gas limit of the call. No estimate is possible: a client simulates in the block that the
+ * signature is not for. It is three times what the call takes, for dearer storage (EIP-8037).
+ */
+export const DEPOSIT_GAS_LIMIT = 1_500_000n
+
+/** How a turn has ended for this member. */
+export const OUTCOMES = {
+  'no block': "the slot's block did not come in time",
+  'price not current': 'the price is out of date or in doubt, or the network has ended',
+  'too few partials': 'too few members have signed in time',
+  signed: 'this member has signed, and another one sends',
+  'too late': 'the next block came before the transaction could leave',
+  missed: 'the transaction missed its block, or another deposit came first',
+  deposited: "this member's transaction has made the deposit",
+  failed: 'this node has failed: see its log',
+} as const
+export type Outcome = keyof typeof OUTCOMES
+
+export type DepositPorts = {
+  readonly self: ProducerId
+  readonly clock: Clock
+  readonly beacon: { readonly spec: SlotSchedule }
+  readonly chain: ChainFollower
+  readonly execution: DepositChain
+  readonly contracts: Pick<Contracts, 'chainId' | 'addresses' | 'chain' | 'parameters' | 'read'>
+  readonly network: Network
+  readonly signer: DepositSigner & Pick<ShareSigner, 'pools'>
+  readonly scheme: ThresholdScheme
+  readonly log: Log
+  /** Hears how each turn of a pool of this producer has ended. */
+  readonly onTurn: (poolId: PoolId, outcome: Outcome) => void
+}
+
+/** What a try is bound to. `count` lets a late transaction fail early. */
+export type History = { readonly parent: ParentBlock; readonly root: Root; readonly count: bigint }
+
+export const domainOf = ({ chainId, addresses, chain }: DepositPorts['contracts']): DepositDomain => ({
+  chainId,
+  pools: addresses.pools,
+  stakingPool: addresses.stakingPool,
+  genesisForkVersion: chain.genesisForkVersion,
+})
+
+/** Resolves with the execution block of a slot, as soon as it is the head. */
+export async function blockOf(ports: DepositPorts, slot: number, signal: AbortSignal): Promise<ParentBlock> {
+  for (;;) {
+    const head = await ports.execution.head(signal)
+    if (slotAt(ports.beacon.spec, head.timestamp * 1_000) === slot) return head
+    await sleep(ports.clock, slotsInMs(ports, 1 / LOOKS_A_SLOT), signal)
+  }
+}
+
+/**
+ * Reads what a deposit after this block is bound to. Returns the reason instead, if the contracts
+ * would refuse the deposit. The view of the chain may lag, so it asks for the pool again.
+ */
+export async function readHistory(
+  { contracts, execution, beacon }: DepositPorts,
+  { poolId, parent, slot }: { readonly poolId: PoolId; readonly parent: ParentBlock; readonly slot: number },
+  signal: AbortSignal,
+): Promise<History | 'not waiting' | 'price not current'> {
+  const ask = (method: string) => contracts.read({ contract: 'stakingPool', method, args: [] }, parent)
+  const [deposits, pool, isEnded, isInDoubt, countedAt] = await Promise.all([
+    execution.depositsAt(parent, signal),
+    contracts.read({ contract: 'pools', method: 'pool', args: [poolId] }, parent) as Promise<{ readonly stage: bigint }>,
+    ask('isEnded'),
+    ask('isInDoubt'),
+    ask('countedAt'),
+  ])
+  if (POOL_STAGES[Number(pool.stage)] !== 'requested') return 'not waiting'
+  const staleAfter = contracts.parameters.staleAfter * contracts.chain.slotsPerEpoch * contracts.chain.secondsPerSlot
+  const isStale = timeOfSlot(beacon.spec, slot + 1) / 1_000 > Number(countedAt) + staleAfter
+  return isEnded || isInDoubt || isStale ? 'price not current' : { parent, ...deposits }
+}
+
+/** A pool that waits, with this member's share of its key. */
+export type Seat = { readonly share: PoolShareInfo; readonly amount: Gwei; readonly partials: DepositPartials }
+
+/**
+ * Signs the deposit, and sends the partial signature to all members. Returns a function that waits
+ * for the signature of the bound key: only a sender needs it.
+ */
+export function signAndShare(ports: DepositPorts, { share, amount, partials }: Seat, { parent, root: depositRoot }: History) {
+  const { poolId, round, members, memberIndex, groupKey } = share
+  const request = { poolId, round, parentHash: parent.hash, depositRoot, amount }
+  const { tweak, publicKey, signingRoot: root } = boundDeposit(domainOf(ports.contracts), groupKey, request)
+  const own = { poolId, root, signature: ports.signer.signDeposit(request) }
+  const bytes = encodeDepositMessage(own)
+  for (const member of members) if (member !== ports.self) ports.network.send(member, 'deposit', bytes)
+  partials.receive(memberIndex, own)
+  return (signal: AbortSignal): Promise<BlsSignature> => {
+    const key = { publicKey, publicShares: boundPublicShares(share.publicShares, tweak), quorum: thresholdOf(members.length) }
+    return partials.combine(key, root, signal)
+  }
+}
+
+/** Sends the deposit at once, and resolves when a block has the transaction. */
+export async function send({ execution, log }: DepositPorts, { share }: Seat, history: History, signature: BlsSignature): Promise<Outcome> {
+  const { poolId, groupKey } = share
+  const { parent, count } = history
+  const args = [poolId, wordsOf(publicKeyToEip2537(groupKey)), parent.number, count, wordsOf(signatureToEip2537(signature))]
+  const sent = await execution.sendAfter(parent, { contract: 'pools', method: 'deposit', args, urgency: HAS_DEADLINE }, DEPOSIT_GAS_LIMIT)
+  if (sent === undefined) return 'too late'
+  if (sent.status === 'included') {
+    log.info('pool deposited', { poolId, block: sent.blockNumber, hash: sent.hash, gasUsed: sent.gasUsed })
+    return 'deposited'
+  }
+  log.info('deposit missed its block, or another came first', { poolId, after: parent.number, hash: sent.hash })
+  return 'missed'
+}

@@ -1,0 +1,140 @@
+import { memberIndexOf } from '../../client/cluster.ts'
+import { reasonOf } from '../../client/errors.ts'
+import type { Epoch, MemberIndex, PoolId, ProducerId } from '../../client/ids.ts'
+import { logged } from '../../ethereum/core/background.ts'
+import { slotAt, timeOfSlot } from '../../ethereum/core/slots.ts'
+import { orAbort } from '../../ethereum/core/time.ts'
+import type { Pool } from '../../upkeep/core/network.ts'
+import { decodeDepositMessage } from '../protocol/messages/deposit.ts'
+import { publicSharesHash } from '../protocol/messages/public-shares.ts'
+import { DepositPartials } from './partials.ts'
+import { blockOf, type DepositPorts, domainOf, OUTCOMES, type Outcome, readHistory, type Seat, send, signAndShare } from './pipeline.ts'
+import { poolInTurn, restAfter, sendersOf, waitingPools } from './turns.ts'
+
+/** How far the deposit of a waiting pool has come, as this member sees it. */
+export type DepositProgress = {
+  /** The deposits that this member has signed since its start. */
+  readonly tries: number
+  /** How the pool's last turn has ended. Null before the first. */
+  readonly last: Outcome | null
+}
+
+type Waiting = Seat & {
+  tries: number
+  last: Outcome | null
+  /** The transactions that this member has sent, and the first slot in which it sends again. */
+  sent: number
+  restsUntil: number
+}
+
+/** Outcomes that an operator can do something about, or should know of. */
+const TROUBLE: ReadonlySet<Outcome> = new Set(['price not current', 'too few partials'])
+
+/** Deposits the ETH of this producer's new pools, from `start` until the signal aborts. */
+export class DepositService {
+  readonly #ports: DepositPorts
+  /** The waiting pools of which this producer holds a share. */
+  #waiting = new Map<PoolId, Waiting>()
+
+  constructor(ports: DepositPorts) {
+    this.#ports = ports
+  }
+
+  /** Throws `DepositError` if the signer serves another deployment. */
+  start(signal: AbortSignal): void {
+    const { signer, contracts, network } = this.#ports
+    signer.serveDeposits(domainOf(contracts))
+    const stop = network.onMessage('deposit', (from, bytes) => this.#receive(from, bytes))
+    signal.addEventListener('abort', stop, { once: true })
+    this.#tick(signal)
+  }
+
+  /** Returns how far a pool has come. Undefined unless it waits, and this producer can sign. */
+  progressOf(poolId: PoolId): DepositProgress | undefined {
+    const waiting = this.#waiting.get(poolId)
+    return waiting && { tries: waiting.tries, last: waiting.last }
+  }
+
+  #receive(from: ProducerId, bytes: Uint8Array): void {
+    try {
+      const message = decodeDepositMessage(bytes)
+      const waiting = this.#waiting.get(message.poolId)
+      const member = waiting && memberIndexOf(waiting.share.members, from)
+      if (member !== undefined) waiting?.partials.receive(member, message)
+    } catch (error) {
+      this.#ports.log.debug('invalid deposit message', { from, reason: reasonOf(error) })
+    }
+  }
+
+  /** Runs at the start of each slot. A try ends with its slot: then the next block is being made. */
+  #tick(signal: AbortSignal): void {
+    if (signal.aborted) return
+    const { clock, beacon, log } = this.#ports
+    const slot = slotAt(beacon.spec, clock.now())
+    const turn = new AbortController()
+    const end = (): void => {
+      signal.removeEventListener('abort', end)
+      cancel()
+      turn.abort()
+      this.#tick(signal)
+    }
+    const cancel = clock.at(timeOfSlot(beacon.spec, Math.max(0, slot + 1)), end)
+    signal.addEventListener('abort', end, { once: true })
+    this.#takeTurn(slot, turn.signal, signal).catch(logged(log, 'looking for pools that wait for their deposit', signal))
+  }
+
+  async #takeTurn(slot: number, turn: AbortSignal, signal: AbortSignal): Promise<void> {
+    const { chain, beacon, contracts, log, onTurn } = this.#ports
+    const epoch = Math.floor((slot + 1) / beacon.spec.slotsPerEpoch) as Epoch
+    const pools = waitingPools(chain.view(), epoch, contracts.parameters.deadline)
+    this.#waiting = new Map(pools.flatMap((pool) => this.#seatIn(pool).map((seat) => [pool.id, seat])))
+    if (this.#waiting.size === 0) return
+    const ids = pools.map(({ id }) => id)
+    const poolId = poolInTurn(ids, slot)
+    const waiting = poolId && this.#waiting.get(poolId)
+    if (!poolId || !waiting) return
+    const outcome = await this.#try(waiting, slot, turn).catch((error: unknown): Outcome => {
+      logged(log.child({ poolId }), 'depositing', signal)(error)
+      return 'failed'
+    })
+    if (outcome === undefined || signal.aborted) return
+    if (TROUBLE.has(outcome) && outcome !== waiting.last) log.warn('deposit waits', { poolId, reason: OUTCOMES[outcome] })
+    waiting.last = outcome
+    onTurn(poolId, outcome)
+  }
+
+  /** Returns how a try has ended. Undefined if the pool does not wait any more. */
+  async #try(waiting: Waiting, slot: number, turn: AbortSignal): Promise<Outcome | undefined> {
+    const ports = this.#ports
+    const { poolId, members } = waiting.share
+    const inTime = <T>(work: Promise<T>): Promise<T | undefined> =>
+      orAbort(work, turn).catch((error: unknown) => (turn.aborted ? undefined : Promise.reject(error)))
+
+    const reading = blockOf(ports, slot, turn).then((parent) => readHistory(ports, { poolId, parent, slot }, turn))
+    const history = (await inTime(reading)) ?? 'no block'
+    if (history === 'not waiting') return undefined
+    if (typeof history === 'string') return history
+    const combine = signAndShare(ports, waiting, history)
+    const senders = sendersOf({ poolId, members, slot, tries: ++waiting.tries })
+    if (!senders.includes(ports.self) || slot < waiting.restsUntil) return 'signed'
+    const signature = await inTime(combine(turn))
+    if (signature === undefined) return 'too few partials'
+    // The rest begins before the outcome is known. A transaction may wait for many blocks.
+    waiting.restsUntil = slot + restAfter(++waiting.sent)
+    return send(ports, waiting, history, signature)
+  }
+
+  /** Returns this producer's seat in a waiting pool, if it holds the share that the chain names. */
+  #seatIn(pool: Pool): readonly Waiting[] {
+    const { self, signer, scheme, log } = this.#ports
+    if (!pool.members.includes(self)) return []
+    const known = this.#waiting.get(pool.id)
+    if (known !== undefined) return [known]
+    const share = signer.pools().find((one) => one.poolId === pool.id && publicSharesHash(one.publicShares) === pool.publicSharesHash)
+    if (share === undefined) return []
+    log.info('pool waits for its deposit', { poolId: pool.id })
+    const name = (member: MemberIndex): void =>
+      log.warn('a cluster member sent a bad partial signature', { poolId: pool.id, member, producer: share.members[member - 1] })
+    return [{ share, amount: pool.amount, partials: new DepositPartials(scheme, name), tries: 0, last: null, sent: 0, restsUntil: 0 }]
+  }
+}

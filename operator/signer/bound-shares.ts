@@ -1,0 +1,70 @@
+import type { Hex } from '../../client/ids.ts'
+import type { DepositDomain, DepositSigner } from '../core/ports/deposit.ts'
+import { blst } from '../protocol/bls/backend.ts'
+import { boundKey, boundShare } from '../protocol/bls/bound-key.ts'
+import { boundDeposit } from '../protocol/bls/deposit.ts'
+import { g1FromCompressed, g1ToCompressed } from '../protocol/bls/points.ts'
+import { scalarFromBytes, scalarToBytes } from '../protocol/bls/scalars.ts'
+import { DepositError } from './errors.ts'
+import type { NativeSecretKey } from './keys/keystore.ts'
+import type { Share, ShareStore } from './keys/share-store.ts'
+import { signDutyWith } from './keys/signing-key.ts'
+import type { ShareTerms } from './protection/share-terms.ts'
+import type { ValidatorKeys } from './protection/validator-keys.ts'
+
+// Shares are shares of the group key P. This file alone adds the tweak k (docs/bound-key.md).
+
+/** Returns a share plus a tweak. It is never written to the disk. */
+function plus({ secret }: Share, tweak: bigint): NativeSecretKey {
+  const before = secret.toBytes()
+  const after = scalarToBytes(boundShare(scalarFromBytes(before), tweak))
+  try {
+    return blst.SecretKey.fromBytes(after)
+  } finally {
+    for (const bytes of [before, after]) bytes.fill(0)
+  }
+}
+
+/**
+ * Returns a function that gives the secret with which a share signs duties. It gives undefined
+ * before the pool's deposit, and throws `ProtectionLostError`.
+ */
+export function boundSecrets(terms: Pick<ShareTerms, 'tweakOf'>, keys: Pick<ValidatorKeys, 'bind'>) {
+  const known = new WeakMap<Share, { readonly tweak: Hex; readonly secret: NativeSecretKey }>()
+  return (share: Share): NativeSecretKey | undefined => {
+    const tweak = terms.tweakOf(share)
+    if (tweak === undefined) return undefined
+    // A reorganization can give the pool another tweak, until its deposit is final.
+    if (known.get(share)?.tweak !== tweak) {
+      const { groupKey } = share.info
+      keys.bind(groupKey, g1ToCompressed(boundKey(g1FromCompressed(groupKey), BigInt(tweak))))
+      known.set(share, { tweak, secret: plus(share, BigInt(tweak)) })
+    }
+    return known.get(share)?.secret
+  }
+}
+
+/** Returns the signer for deposits. It keeps no records: no two deposits can be slashed. */
+export function createDepositSigner(shares: ShareStore, terms: Pick<ShareTerms, 'awaitsDeposit'>): DepositSigner {
+  let served: DepositDomain | undefined
+  const nameOf = ({ chainId, pools, stakingPool, genesisForkVersion }: DepositDomain): string =>
+    `${pools} and ${stakingPool} on chain ${chainId} (${genesisForkVersion})`
+  return {
+    serveDeposits(domain) {
+      if (served !== undefined && nameOf(served) !== nameOf(domain)) {
+        throw new DepositError('OTHER_DEPLOYMENT', `expected deposits for ${nameOf(served)}, got ${nameOf(domain)}: check --directory`)
+      }
+      served = domain
+    },
+    signDeposit(request) {
+      const { poolId, round } = request
+      if (served === undefined) throw new DepositError('OTHER_DEPLOYMENT', 'expected the deployment to be named before a deposit is signed')
+      const share = shares.get(poolId, round)
+      if (share === undefined || !terms.awaitsDeposit(share)) {
+        throw new DepositError('NOT_WAITING', `expected a share of round ${round} of pool ${poolId}, whose final key waits for its deposit`)
+      }
+      const { tweak, signingRoot } = boundDeposit(served, share.info.groupKey, request)
+      return signDutyWith(plus(share, tweak), signingRoot)
+    },
+  }
+}
