@@ -2,11 +2,11 @@
 // docs/bound-key.md says why a signature is good for one block only.
 import { thresholdOf } from '../../client/cluster.ts'
 import type { BlsSignature, Gwei, PoolId, ProducerId, Root } from '../../client/ids.ts'
+import { POOL_STAGES } from '../../client/stages.ts'
 import type { Clock } from '../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import { type SlotSchedule, slotAt, slotsInMs, timeOfSlot } from '../../ethereum/core/slots.ts'
 import { sleep } from '../../ethereum/core/time.ts'
-import { POOL_STAGES } from '../../client/stages.ts'
 import { type ChainFollower, type Contracts, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import type { DepositChain, DepositDomain, DepositSigner, ParentBlock } from '../core/ports/deposit.ts'
 import type { Network } from '../core/ports/network.ts'

@@ -85,7 +85,8 @@ export function createShareSigner({
   const verdictOn = (place: Place, judge: (share: Share) => Refusal | undefined): Allowed | Refusal => {
     const share = shares.get(place.poolId, place.round)
     if (share === undefined) return unknown(place)
-    if (clockJumps.isOver()) return { rule: 'CLOCK_JUMPED', reason: 'the clock jumped ahead: a copy of this machine may have signed meanwhile' }
+    if (clockJumps.isOver())
+      return { rule: 'CLOCK_JUMPED', reason: 'the clock jumped ahead: a copy of this machine may have signed meanwhile' }
     // The secret comes first: with it, records that were imported for the validator begin to count.
     const secret = secretOf(share)
     return judge(share) ?? (secret ? { share, secret } : { rule: 'NOT_DEPOSITED', reason: `pool ${place.poolId} has not deposited` })

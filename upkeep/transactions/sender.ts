@@ -13,7 +13,16 @@ import type { TransactionSigner } from '../../ethereum/core/ports/transaction-si
 import { orAbort } from '../../ethereum/core/time.ts'
 import type { BlockRef } from '../../ethereum/execution/blocks.ts'
 import type { Rpc } from '../../ethereum/execution/rpc.ts'
-import { bumpFees, capFees, type Fees, isOutbid, leastFee, outbiddingFees, promptFees, suggestFees } from '../../ethereum/transactions/fees.ts'
+import {
+  bumpFees,
+  capFees,
+  type Fees,
+  isOutbid,
+  leastFee,
+  outbiddingFees,
+  promptFees,
+  suggestFees,
+} from '../../ethereum/transactions/fees.ts'
 import { decodeRevert } from '../contracts/revert.ts'
 import { isHeldBack, type Sequel, type TransactionOutcome } from '../core/ports/chain.ts'
 import type { GasBudget } from './gas-budget.ts'

@@ -1,3 +1,4 @@
+import type { Interface } from 'ethers'
 import { ChainError } from '../../../client/rpc/errors.ts'
 import { toBytes } from '../../../client/rpc/quantity.ts'
 import { hexToBytes, toRoot } from '../../../ethereum/core/parse.ts'
@@ -9,7 +10,7 @@ import type { Deployment } from '../../../upkeep/contracts/deployment.ts'
 import type { TransactionSender } from '../../../upkeep/transactions/sender.ts'
 import type { DepositChain, ParentBlock } from '../../core/ports/deposit.ts'
 
-const ABI = IDepositContract__factory.createInterface()
+const ABI: Interface = IDepositContract__factory.createInterface()
 
 type Parts = {
   readonly rpc: Rpc
@@ -19,8 +20,13 @@ type Parts = {
 
 /** Returns what reads the deposit contract at one block, and sends a call for the next block. */
 export function createDepositChain({ rpc, deployment, sender }: Parts): DepositChain {
-  const ask = async <T>(method: 'get_deposit_root' | 'get_deposit_count', block: ParentBlock, parse: (value: string) => T, signal: AbortSignal) => {
-    const call = { to: deployment.chain.depositContract, data: ABI.getFunction(method).selector }
+  const ask = async <T>(
+    method: 'get_deposit_root' | 'get_deposit_count',
+    block: ParentBlock,
+    parse: (value: string) => T,
+    signal: AbortSignal,
+  ) => {
+    const call = { to: deployment.chain.depositContract, data: ABI.encodeFunctionData(method) }
     const answer = toBytes('eth_call', await atBlock(rpc, block, (at) => rpc.request('eth_call', [call, at], signal)))
     try {
       return parse(ABI.decodeFunctionResult(method, answer)[0])

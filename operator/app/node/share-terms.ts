@@ -50,7 +50,7 @@ export function enforceShareTerms(
       const held = shares.pools().map(({ poolId }) => poolId)
       shares.learn(termsIn(view, spec, { self, held }))
     } catch (error) {
-      log.error('a share whose term is over could not be erased', { reason: reasonOf(error) })
+      log.error('the signer could not follow the chain: a share was not erased, or a key not noted', { reason: reasonOf(error) })
     }
   }
   learn(chain.view())

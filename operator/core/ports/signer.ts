@@ -94,8 +94,9 @@ export type PoolShareInfo = {
   readonly members: readonly ProducerId[]
   /** This node's place. */
   readonly memberIndex: MemberIndex
+  /** The key P that the cluster has generated. The validator's key is P + k·G. */
   readonly groupKey: PublicKey
-  /** The public shares, in the order of places. */
+  /** The public shares of P, in the order of places. */
   readonly publicShares: readonly PublicKey[]
 }
 
@@ -110,9 +111,7 @@ export type AttestationToSign = ToSign & AttestationEpochs & { readonly slot: Sl
 export type RootToSign = ToSign & { readonly epoch: Epoch }
 export type BlockToSign = RootToSign & { readonly slot: Slot }
 
-type KnownPool = Pick<Pool, 'terms' | 'ceremony' | 'publicSharesHash' | 'isEnding' | 'isClosed'> & {
-  readonly replacement: Pick<Pool['replacement'], 'lastDraw'>
-}
+type KnownPool = Pick<Pool, 'stage' | 'clusterStage' | 'terms' | 'ceremony' | 'publicSharesHash' | 'tweak'>
 type KnownPools = ReadonlyMap<PoolId, KnownPool>
 
 /** What the chain says about terms. It decides which shares sign, and when a share is erased. */
@@ -128,7 +127,7 @@ export type KnownTerms = {
 
 /**
  * Signs for validators with the shares of their keys. Checks and records each attestation and block
- * first (EIP-3076).
+ * first (EIP-3076). Adds the tweak that the chain shows, so nothing is signed before the deposit.
  */
 export type ShareSigner = {
   /** Returns all shares that this node holds. A pool whose key rotates may have two. */
@@ -147,6 +146,6 @@ export type ShareSigner = {
 
 /** Lets each share sign only during its cluster's term. */
 export type ShareKeeper = {
-  /** Takes in what the chain says. Erases shares whose term is over, or will never come. */
+  /** Takes in what the chain says. Erases shares that will never sign again. */
   learn(terms: KnownTerms): void
 }

@@ -56,7 +56,11 @@ export type Interchange = {
   import(text: string, chain: PresentChain): void
 }
 
-export function createInterchange(database: ProtectionDatabase, protection: Pick<SlashingProtection, 'raiseFloor'>, validatorKeys: ValidatorKeys): Interchange {
+export function createInterchange(
+  database: ProtectionDatabase,
+  protection: Pick<SlashingProtection, 'raiseFloor'>,
+  validatorKeys: ValidatorKeys,
+): Interchange {
   const keys = database.prepare(
     'SELECT public_key FROM attestations UNION SELECT public_key FROM blocks UNION SELECT public_key FROM floors ORDER BY public_key',
   )

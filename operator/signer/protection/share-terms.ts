@@ -1,8 +1,8 @@
-import type { Epoch, PoolId } from '../../../client/ids.ts'
-import type { Term } from '../../../upkeep/core/network.ts'
+import type { Epoch, Hex, PoolId } from '../../../client/ids.ts'
+import { isClosed, type Term } from '../../../upkeep/core/network.ts'
 import type { KnownTerms } from '../../core/ports/signer.ts'
 import { publicSharesHash } from '../../protocol/messages/public-shares.ts'
-import { lastCertainEpoch, phaseOf, signingTerm } from '../../protocol/state/terms.ts'
+import { lastCertainEpoch, signingTerm } from '../../protocol/state/terms.ts'
 import type { SlashingRule } from '../errors.ts'
 import type { Share, ShareStore } from '../keys/share-store.ts'
 import type { SlashingProtection } from './slashing-protection.ts'
@@ -36,18 +36,19 @@ export function createShareTerms(sources: {
   const finalTerms = (poolId: PoolId): readonly Term[] => known?.finalized.get(poolId)?.terms ?? []
   const termOf = ({ info }: Share): Term | undefined => finalTerms(info.poolId).find(({ round }) => round === info.round)
 
-  /** Returns whether it is final that an attempt has ended. */
-  const isSettled = ({ poolId, ...attempt }: SignedRotation): boolean => {
+  /** Returns whether it is final that a round takes no result any more. */
+  const isSettled = ({ poolId, round }: SignedRotation): boolean => {
     const pool = known?.finalized.get(poolId)
-    return pool !== undefined && phaseOf(pool, attempt) === 'over'
+    return pool !== undefined && (pool.clusterStage === 'retired' || pool.terms.some((term) => term.round >= round))
   }
 
   /** Returns whether this node may have signed a result before its records came back. */
   const mayHaveForgotten = ({ info }: Share): boolean => {
     if (restoredIn < 0) return false
     // A member signs a result only after its draw is final. So every later head has that draw.
-    const lastDraw = known?.head.get(info.poolId)?.replacement.lastDraw
-    if ((known?.headSlot ?? -1) > restoredIn && lastDraw === info.round) return false
+    const head = known?.head.get(info.poolId)
+    const isLastDraw = head?.terms.at(-1)?.round === info.round && (head.clusterStage === 'serving' || head.clusterStage === 'drawing')
+    if ((known?.headSlot ?? -1) > restoredIn && isLastDraw) return false
     if (known === undefined || known.finalizedEpoch * known.slotsPerEpoch <= restoredIn) return true
     const ceremony = known.finalized.get(info.poolId)?.ceremony
     return ceremony !== undefined && ceremony.since * known.slotsPerEpoch <= restoredIn
@@ -84,6 +85,8 @@ export function createShareTerms(sources: {
   /** Returns whether a share's term is over for good, or never comes. */
   const isOver = (share: Share, finalizedEpoch: Epoch): boolean => {
     const { info } = share
+    const pool = known?.finalized.get(info.poolId)
+    if (pool !== undefined && isClosed(pool)) return true
     const terms = finalTerms(info.poolId)
     const [first, last] = [terms[0], terms.at(-1)]
     if (first === undefined || last === undefined) return false
@@ -91,7 +94,7 @@ export function createShareTerms(sources: {
     if (info.round < last.round) return finalizedEpoch >= last.from
     if (info.round > last.round) return isSettled(info)
     // Another attempt gave the cluster its shares.
-    const finalHash = known?.finalized.get(info.poolId)?.publicSharesHash
+    const finalHash = pool?.publicSharesHash
     return finalHash !== undefined && finalHash !== publicSharesHash(info.publicShares)
   }
 
@@ -119,6 +122,10 @@ export function createShareTerms(sources: {
       raiseFloors(terms.slotsPerEpoch)
     },
     refusal,
+    /** Returns the tweak of a share's pool, as the head has it. Undefined before the deposit. */
+    tweakOf: ({ info }: Share): Hex | undefined => known?.head.get(info.poolId)?.tweak,
+    /** Returns whether a share is of a final key whose pool has not deposited. */
+    awaitsDeposit: (share: Share): boolean => termOf(share) !== undefined && known?.head.get(share.info.poolId)?.stage === 'requested',
     /**
      * Returns the first epoch of a rotated share. It signs no attestation with a source more than
      * two epochs before.

@@ -14,7 +14,9 @@ export function createValidatorKeys(database: ProtectionDatabase, protection: Pi
   const validator = database.prepare('SELECT value FROM meta WHERE key = ?')
   const group = database.prepare(`SELECT key FROM meta WHERE value = ? AND key LIKE '${PREFIX}%'`)
   const put = database.prepare('INSERT OR REPLACE INTO meta VALUES (?, ?)')
-  const moves = ['attestations', 'blocks'].map((table) => database.prepare(`UPDATE OR REPLACE ${table} SET public_key = ? WHERE public_key = ?`))
+  const moves = ['attestations', 'blocks'].map((table) =>
+    database.prepare(`UPDATE OR REPLACE ${table} SET public_key = ? WHERE public_key = ?`),
+  )
   const takeFloor = database.prepare('DELETE FROM floors WHERE public_key = ? RETURNING source_epoch, target_epoch, slot')
   const validatorKeyOf = (groupKey: string): PublicKey | undefined => validator.get(PREFIX + groupKey)?.value as PublicKey | undefined
 
@@ -22,7 +24,8 @@ export function createValidatorKeys(database: ProtectionDatabase, protection: Pi
     /** Returns the validator's key. Undefined if this node has not learnt of the deposit. */
     validatorKeyOf,
     /** Returns the group key of a validator. Undefined for a key that this node does not know. */
-    groupKeyOf: (publicKey: string): PublicKey | undefined => group.get(publicKey)?.key?.toString().slice(PREFIX.length) as PublicKey | undefined,
+    groupKeyOf: (publicKey: string): PublicKey | undefined =>
+      group.get(publicKey)?.key?.toString().slice(PREFIX.length) as PublicKey | undefined,
     /**
      * Notes a validator's key, before anything is signed for it. Records that were imported under
      * that key become those of the group key. Throws `ProtectionLostError`.
