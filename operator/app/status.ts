@@ -3,7 +3,7 @@ import type { OperatorSummary, ProducerSummary, SeatSummary } from '../../client
 import type { UnknownFork } from '../../ethereum/core/forks.ts'
 import type { EndpointHealth } from '../../ethereum/core/ports/health.ts'
 import type { GasStatus } from '../../upkeep/core/ports/chain.ts'
-import type { CeremonyProgress, RollCallProgress } from '../ceremonies/types.ts'
+import type { CeremonyProgress } from '../ceremonies/types.ts'
 import type { Reached } from '../core/ports/network.ts'
 import type { DutyRecord } from '../duties/tracker.ts'
 import type { Bond } from './account/bond.ts'
@@ -47,10 +47,8 @@ export type PoolStatus = SeatSummary & {
 export type CeremonyRecord = CeremonyProgress & {
   readonly poolId: PoolId
   readonly round: number
-  /** 0: the cluster generates the key. From 1: tries to rotate it. */
+  /** From 1. */
   readonly attempt: number
-  /** The roll call after the deadline. */
-  readonly rollCall?: RollCallProgress
   /** "registered", or why there is no result. Undefined while the ceremony goes on. */
   readonly outcome?: string
 }
@@ -67,7 +65,7 @@ export type CeremonyStatus = CeremonyRecord & {
   readonly oldMembers: readonly ProducerId[]
   /** Whether the head shows the result. */
   readonly isRegistered: boolean
-  /** When the chain takes the result no more. Null after the end of the round. */
+  /** When the pool can lapse, or be made to exit. Null after the end of the round. */
   readonly deadlineAt: Milliseconds | null
 }
 

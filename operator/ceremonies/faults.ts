@@ -26,16 +26,34 @@ export type JudgedComplaint = {
 
 const COMES_TO_ALL: ReadonlySet<CeremonyRule> = new Set(['EQUIVOCATION', 'BAD_DEALING', 'BAD_SHARE', 'FALSE_COMPLAINT'])
 
-/** Keeps the first breach of each rule by each member. */
+/** Keeps the first breach of each rule by each member, and the complaints that were judged. */
 export class FaultLog {
+  /** Called after each new entry. */
+  onChange: () => void = () => {}
   readonly #faults = new Map<string, CeremonyFault>()
+  readonly #complaints: JudgedComplaint[] = []
 
   /** Returns whether this breach is new. */
   add(fault: CeremonyFault): boolean {
     const place = `${fault.member}/${fault.rule}`
     if (this.#faults.has(place)) return false
     this.#faults.set(place, fault)
+    this.onChange()
     return true
+  }
+
+  judged(complaint: JudgedComplaint): void {
+    this.#complaints.push(complaint)
+    this.onChange()
+  }
+
+  complaints(): readonly JudgedComplaint[] {
+    return [...this.#complaints]
+  }
+
+  /** Returns the first rule that a member broke. */
+  of(member: MemberIndex): CeremonyFault | undefined {
+    return this.all().find((fault) => fault.member === member)
   }
 
   has(member: MemberIndex, rule: CeremonyRule): boolean {

@@ -8,18 +8,30 @@ import type { ChainFollower, Contracts } from '../../upkeep/core/ports/chain.ts'
 import type { CeremonyContext, CeremonySecrets } from '../core/ports/ceremony.ts'
 import type { Disputes } from '../core/ports/disputes.ts'
 import type { Network } from '../core/ports/network.ts'
-import type { JobQueue } from '../core/ports/queue.ts'
+import type { RotationSecrets, RotationView } from '../core/ports/rotation.ts'
 import type { OperatorKey, SigningKey } from '../core/ports/signer.ts'
+import type { TermEvidence } from '../core/ports/term.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
+import type { Span } from './attempts.ts'
 import type { CeremonyFault, JudgedComplaint } from './faults.ts'
 
-/** A key generation as a member sees it. */
-export type Ceremony = {
+/** What a rotation knows beside what a key generation knows. */
+export type Rotation = {
+  readonly view: RotationView
+  /** The hash of the present cluster's public shares. */
+  readonly publicSharesHash: Root
+}
+
+/** One attempt at a ceremony, as one producer sees it. It runs from epoch `from`, before `until`. */
+export type Ceremony = Span & {
+  /** In a rotation `self` is this producer's number in the drawn cluster, if it has a seat there. */
   readonly context: CeremonyContext
-  /** In the order of places. */
+  /** The drawn cluster in the order of places. In a rotation the present cluster follows. */
   readonly members: readonly Producer[]
-  /** The last epoch before absent members are named. */
-  readonly deadline: Epoch
+  readonly from: Epoch
+  readonly until: Epoch
+  /** Undefined in a key generation. */
+  readonly rotation?: Rotation
 }
 
 /** How a ceremony goes, as this member sees it. Members are named by their places. */
@@ -34,7 +46,8 @@ export type CeremonyProgress = {
    * takes.
    */
   readonly patienceUntil: Milliseconds | null
-  /** The last epoch before absent members are named. */
+  readonly isRotation: boolean
+  /** The last epoch before the pool can lapse, or be made to exit. */
   readonly deadline: Epoch
   /** The members that take part. Null until that is known. The others get no share of the key. */
   readonly roster: readonly MemberIndex[] | null
@@ -46,40 +59,21 @@ export type CeremonyProgress = {
   readonly faults: readonly CeremonyFault[]
 }
 
-/**
- * What a member has heard in the roll call after the deadline. Members are named by their places.
- */
-export type RollCallProgress = {
-  readonly answered: readonly MemberIndex[]
-  /** The members that nobody has heard. t others can name them. */
-  readonly absent: readonly MemberIndex[]
-  /** The members that have signed exactly these names. */
-  readonly namedBy: readonly MemberIndex[]
-}
-
 /** Is told how ceremonies go, for the status page and the metrics. */
 export type CeremonyObserver = {
   /** Something of the progress has changed. */
   onProgress(ceremony: CeremonyContext, progress: CeremonyProgress): void
-  /** The roll is being called: the ceremony is past its deadline. */
-  onRollCall(ceremony: CeremonyContext, roll: RollCallProgress): void
-  /** This node has signed the result, `durationMs` after it began. */
+  /** This node has shown its share, `durationMs` after it began. */
   onSigned(ceremony: CeremonyContext, durationMs: number): void
   /**
-   * The chain has ended the round. Without a key, `reason` says who was missing or broke a rule.
+   * The attempt has ended. Without a result, `reason` says who was missing or broke a rule.
    */
   onEnded(ceremony: CeremonyContext, outcome: { readonly registered: boolean; readonly reason?: string }): void
 }
 
-/** Signatures by shares of the pool's key. */
-export type DepositScheme = {
-  combine(partials: readonly { readonly index: MemberIndex; readonly signature: BlsSignature }[], threshold: number): BlsSignature
-  verify(publicKey: string, root: Root, signature: BlsSignature): boolean
-  /**
-   * Returns whether all signatures hold. That costs less than `verify` for each. False for an empty
-   * list.
-   */
-  verifyEach(signed: readonly { readonly publicKey: PublicKey; readonly signature: BlsSignature }[], root: Root): boolean
+/** BLS signatures, by shares and by the producers' signing keys. */
+export type SignatureScheme = {
+  verify(publicKey: PublicKey, root: Root, signature: BlsSignature): boolean
   aggregate(signatures: readonly BlsSignature[]): BlsSignature
 }
 
@@ -90,12 +84,13 @@ export type CeremonyPorts = {
   readonly chain: ChainFollower
   readonly contracts: Contracts
   readonly network: Network
-  readonly queue: JobQueue
   readonly secrets: CeremonySecrets
+  readonly rotationSecrets: RotationSecrets
+  readonly termEvidence: TermEvidence
   readonly operatorKey: OperatorKey
   readonly signingKey: SigningKey
   readonly verifyEcdsa: EcdsaVerifier
-  readonly scheme: DepositScheme
+  readonly scheme: SignatureScheme
   readonly disputes: Disputes
   /** The slot in which this node's records came back from a backup. Undefined if they never did. */
   readonly restoredIn: Slot | undefined

@@ -26,7 +26,7 @@ const QUEUE = 'dispute'
 const CONCURRENCY = 4
 /**
  * Refusals that leave nothing to do: another member was quicker, a producer accuses itself, or the
- * ceremony is over.
+ * pool has had its next draw.
  */
 const SETTLED = ['AlreadyJudged', 'OwnDealing', 'NoCeremony', 'NoSuchMember', 'WrongSigner']
 /** Attempts after which any refusal is accepted. By then the facts are final. */
@@ -79,8 +79,9 @@ export function startDisputes({ self, clock, chain, contracts, beacon, queue, lo
 
 /** Returns the transaction that has a dealing judged. */
 export function disputeCall(dispute: DealingDispute): Call {
-  const { poolId, dealing, against } = dispute
+  const { poolId, attempt, dealing, against } = dispute
   const signed = {
+    attempt,
     dealer: dealing.dealer,
     joinKeys: concatenated(dealing.joinKeys, G1),
     commitments: concatenated(dealing.commitments, G1),

@@ -13,7 +13,6 @@ import { addressOf } from '../protocol/messages/ecdsa.ts'
 import { createCeremonySecrets } from './ceremonies/ceremony-secrets.ts'
 import { createCeremonyStates } from './ceremonies/ceremony-state.ts'
 import { createRotationSecrets } from './ceremonies/rotation-secrets.ts'
-import { createRotationStates } from './ceremonies/rotation-state.ts'
 import { openSealedStates } from './ceremonies/sealed-states.ts'
 import { yieldBetweenSteps } from './ceremonies/yield-between-steps.ts'
 import { makePrivateFolder, readIfPresent, syncFolder, writeDurably } from './files.ts'
@@ -165,7 +164,7 @@ export async function openSigner(options: {
     const storageKey = stretch(password, Buffer.from(storage.salt, 'hex'), storage.cost)
     const shareStore = await openShareStore({ folder: join(folder, FILES.shares), password, databaseId })
     const sealed = openSealedStates({ database, folder: join(folder, FILES.ceremonies), storageKey })
-    const rotations = createRotationStates(sealed)
+    const ceremonies = createCeremonyStates(sealed)
     const announcements = openAnnouncements(database, boot)
     const protection = createSlashingProtection(database, announcements)
     const validatorKeys = createValidatorKeys(database, protection)
@@ -175,7 +174,7 @@ export async function openSigner(options: {
     // The machine may have lost what was announced before it stopped.
     if (announcements.lost.slot >= 0) database.together(raiseFloors)
     const clockJumps = watchClockJumps()
-    const terms = createShareTerms({ shares: shareStore, protection, pledges: rotations.pledges, restoredIn: announcements.restored })
+    const terms = createShareTerms({ shares: shareStore, protection, pledges: ceremonies.pledges, restoredIn: announcements.restored })
     const gate = openGate(database, announcements)
     const operatorKey = createOperatorKey(privateKey, { database, announcements, gate })
     return {
@@ -192,8 +191,8 @@ export async function openSigner(options: {
       transactionSigner: createTransactionSigner(privateKey),
       signingKey,
       shares: createShareSigner({ shares: shareStore, protection, terms, validatorKeys, clockJumps }),
-      ceremony: yieldBetweenSteps(createCeremonySecrets(createCeremonyStates(sealed), shareStore)),
-      rotation: createRotationSecrets(rotations, shareStore),
+      ceremony: yieldBetweenSteps(createCeremonySecrets(ceremonies, shareStore)),
+      rotation: createRotationSecrets(ceremonies, shareStore),
       interchange: createInterchange(database, protection, validatorKeys),
       restoredIn: announcements.restored < 0 ? undefined : (announcements.restored as Slot),
       restore(upTo) {

@@ -37,8 +37,6 @@ const ROOMS: Readonly<Record<string, readonly Place[]>> = {
   'operator/disputes/': PROTOCOL,
   'operator/duties/': PROTOCOL,
   'operator/pay/': PROTOCOL,
-  'operator/keygen/': [...PROTOCOL, 'operator/ceremonies/'],
-  'operator/rotation/': [...PROTOCOL, 'operator/ceremonies/'],
   'dapp/src/': ['client/'],
   // The local chain is a stand-in for other teams' clients, so it shares no code that talks to
   // them.

@@ -18,11 +18,11 @@ export const CALLS = {
   },
   ceremony: {
     now: ['begun'],
-    later: ['begin', 'possession', 'deal', 'open', 'complain', 'check', 'reveal', 'sign', 'commit', 'isCommitted', 'erase'],
+    later: ['begin', 'possession', 'deal', 'open', 'complain', 'check', 'reveal', 'sign', 'commit', 'erase'],
   },
   rotation: {
-    now: ['begun', 'presentPublicShares'],
-    later: ['begin', 'possession', 'deal', 'open', 'complain', 'combine', 'sign', 'commit', 'pledge', 'erase'],
+    now: ['presentPublicShares'],
+    later: ['begin', 'possession', 'deal', 'open', 'complain', 'combine', 'sign', 'commit', 'pledge'],
   },
 } as const satisfies { readonly [P in Part]: Calls<keyof ProducerKeys[P]> }
 

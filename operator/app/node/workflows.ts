@@ -7,20 +7,19 @@ import type { Proofs } from '../../../upkeep/core/ports/proofs.ts'
 import { createProofs, proveInThread } from '../../../upkeep/proofs/prover.ts'
 import { startUpkeep } from '../../../upkeep/service.ts'
 import type { P2pNetwork } from '../../adapters/p2p/network.ts'
+import { startCeremonies } from '../../ceremonies/service.ts'
 import { startCheckIns } from '../../check-ins/service.ts'
 import type { JobQueue } from '../../core/ports/queue.ts'
 import type { DepositPorts } from '../../deposit/pipeline.ts'
 import { DepositService } from '../../deposit/service.ts'
 import { startDisputes } from '../../disputes/service.ts'
 import { DutyService } from '../../duties/service.ts'
-import { startKeygen } from '../../keygen/service.ts'
 import { Attendance } from '../../pay/attendance.ts'
 import { startPay } from '../../pay/service.ts'
 import { aggregateSignatures, verifyEach, verifySignature } from '../../protocol/bls/signatures.ts'
 import { combinePartials } from '../../protocol/bls/threshold.ts'
 import { verifyEcdsa } from '../../protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../protocol/messages/eip712.ts'
-import { startRotations } from '../../rotation/service.ts'
 import { readBond } from '../account/bond.ts'
 import { pollEachMinute, readEarnings } from '../account/earnings.ts'
 import type { OperatorConfig } from '../config.ts'
@@ -30,7 +29,6 @@ import type { ProducerSources } from '../status/board.ts'
 import { createCeremonyStatistics } from '../status/ceremony-statistics.ts'
 import type { DutyStatistics } from '../status/duty-statistics.ts'
 import type { BeaconHub } from './beacon-hub.ts'
-import { splitCeremonies } from './ceremony-channel.ts'
 import { createDutyPools } from './duty-pools.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { Payer } from './payer.ts'
@@ -125,13 +123,11 @@ function startProducer(
   const deposits = new DepositService({ ...everyone, execution: payer.deposits, signer: shares, scheme: bls, onTurn })
   deposits.start(signal)
 
-  const evidence = startPay({ ...everyone, ...keys, shares, proofs, attendance }, signal)
+  const termEvidence = startPay({ ...everyone, ...keys, shares, proofs, attendance }, signal)
   const ceremonies = createCeremonyStatistics(log)
-  const channel = splitCeremonies(network)
   const disputes = startDisputes(everyone)
   const members = { ...everyone, ...keys, disputes, restoredIn: signer.restoredIn, observer: ceremonies.observer }
-  startKeygen({ ...members, network: channel.keys, secrets: signer.ceremony }, signal)
-  startRotations({ ...members, network: channel.rotations, secrets: signer.rotation, evidence }, signal)
+  startCeremonies({ ...members, secrets: signer.ceremony, rotationSecrets: signer.rotation, termEvidence }, signal)
   const read = () => readEarnings({ contracts, self })
   const earnings = pollEachMinute({ what: 'what this producer has earned', read, log }, signal)
   const bond = pollEachMinute({ what: 'the bond', read: () => readBond({ contracts, self }), log }, signal)

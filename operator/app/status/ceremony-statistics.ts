@@ -32,16 +32,11 @@ export function createCeremonyStatistics(log: Log) {
     observer: {
       onProgress({ poolId, round, attempt }, progress) {
         const last = ceremonies.get(ceremonyKey({ poolId, round }))
-        // After the deadline a member takes part again until the key is final. The key is there.
+        // An attempt goes on until its result is final.
         if (last?.outcome === REGISTERED && last.attempt === attempt) return
-        const rollCall = last?.rollCall
-        set({ poolId, round, attempt, ...progress, ...(rollCall !== undefined && { rollCall }) })
+        set({ poolId, round, attempt, ...progress })
         const { stage, waitingFor } = progress
         log.debug('ceremony stage', { pool: poolId, round, stage, waitingFor })
-      },
-      onRollCall({ poolId, round }, rollCall) {
-        const last = ceremonies.get(ceremonyKey({ poolId, round }))
-        if (last !== undefined) set({ ...last, rollCall })
       },
       onSigned({ poolId, round }, durationMs) {
         durations.push(Math.round(durationMs))

@@ -16,7 +16,7 @@ export function ceremonyStatus(record: CeremonyRecord, { state, spec }: Known): 
   const pool = state?.pools.get(record.poolId)
   const { ceremony } = pool ?? {}
   const over = { ...record, members: NOBODY, oldMembers: NOBODY, isRegistered: false, deadlineAt: null }
-  if (ceremony?.round === record.round && ceremony.attempt === record.attempt) {
+  if (ceremony?.round === record.round) {
     const deadlineAt = spec === undefined ? null : timeOfEpoch(spec, record.deadline + 1)
     return { ...over, members: ceremony.members, oldMembers: pool?.members ?? NOBODY, deadlineAt }
   }

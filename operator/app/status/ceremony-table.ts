@@ -3,8 +3,8 @@ import { STAGES } from '../../../client/operator/ceremony-stages.ts'
 import { columns, spanText } from '../../../client/text.ts'
 import type { CeremonyStatus, OperatorStatus } from '../status.ts'
 
-const name = ({ poolId, round, attempt }: CeremonyStatus): string =>
-  `pool ${poolId}, ${attempt === 0 ? 'key generation' : 'rotation'}, draw ${round}${attempt > 1 ? `, try ${attempt}` : ''}`
+const name = ({ poolId, round, attempt, isRotation }: CeremonyStatus): string =>
+  `pool ${poolId}, ${isRotation ? 'rotation' : 'key generation'}, draw ${round}${attempt > 1 ? `, attempt ${attempt}` : ''}`
 
 /** Returns a member by its place, with its producer if that is known. */
 function memberText({ members, oldMembers }: CeremonyStatus, index: MemberIndex): string {
@@ -32,19 +32,6 @@ function quarrels(ceremony: CeremonyStatus): readonly (readonly [string, string]
   return [...complaints, ...ceremony.faults.map(({ rule, reason }) => ['fault', `${reason} (${rule})`] as const)]
 }
 
-/** Returns who has answered the roll call, and who is named as absent. */
-function rollCalled(ceremony: CeremonyStatus): readonly (readonly [string, string])[] {
-  const { rollCall } = ceremony
-  if (rollCall === undefined) return []
-  const { answered, absent, namedBy } = rollCall
-  if (absent.length === 0) return [['roll call', 'all have answered']]
-  const naming = namedBy.length === 0 ? 'named by nobody yet' : `named by ${membersText(ceremony, namedBy)}`
-  return [
-    ['roll call', `answered by ${membersText(ceremony, answered)}`],
-    ['absent', `${membersText(ceremony, absent)}; ${naming}`],
-  ]
-}
-
 function underWay(ceremony: CeremonyStatus, now: number): string[] {
   const { producerId, stage, since, members, oldMembers, roster, qualified, deadlineAt } = ceremony
   const clusterText = (ids: readonly ProducerId[], from: number): string =>
@@ -58,7 +45,6 @@ function underWay(ceremony: CeremonyStatus, now: number): string[] {
     ['waits for', waitsFor(ceremony, now)],
     ...quarrels(ceremony),
     ...(deadlineAt === null ? [] : [['time left', deadlineAt > now ? spanText(deadlineAt - now) : 'none: its deadline is over']]),
-    ...rollCalled(ceremony),
   ]
   return [name(ceremony), ...columns(rows).map((line) => `  ${line}`), '']
 }
@@ -67,8 +53,7 @@ function underWay(ceremony: CeremonyStatus, now: number): string[] {
 function ended(ceremony: CeremonyStatus): readonly string[] {
   const { outcome = '', stage } = ceremony
   const [failed, told] = [outcome !== 'registered', quarrels(ceremony).filter(([, text]) => !outcome.includes(text))]
-  const called = failed ? rollCalled(ceremony) : []
-  const rows = [...told, ...called].map(([kind, text]) => `    ${kind.padEnd('complaint'.length)}  ${text}`)
+  const rows = told.map(([kind, text]) => `    ${kind.padEnd('complaint'.length)}  ${text}`)
   return [`  ${name(ceremony)}: ${failed ? `failed at "${stage}": ` : ''}${outcome}`, ...rows]
 }
 

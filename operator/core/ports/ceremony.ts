@@ -2,21 +2,22 @@ import type { BlsSignature, Hex, MemberIndex, PoolId, Root } from '../../../clie
 import type { PoolShareInfo } from './signer.ts'
 
 /**
- * Identifies a ceremony and its cluster. Every message, key derivation and proof of the ceremony
+ * Identifies one attempt at a ceremony. Every message, key derivation and proof of the attempt
  * contains it (docs/dkg.md).
  */
-export type CeremonyContext = {
+export type AttemptName = {
   readonly chainId: bigint
-  /** `KeyGeneration`. */
+  /** `Ceremonies`. */
   readonly contract: Hex
   readonly poolId: PoolId
-  /** The number of the draw that completed the cluster. */
+  /** The number of the draw of the cluster that gets the shares. */
   readonly round: number
-  /**
-   * 0: the cluster generates the key. From 1: the number of the try to rotate the key. The
-   * contracts call it `kind`.
-   */
+  /** From 1. Each attempt has keys, dealings and shares of its own. */
   readonly attempt: number
+}
+
+/** An attempt, with the cluster that gets the shares and this producer's number. */
+export type CeremonyContext = AttemptName & {
   readonly size: number
   readonly threshold: number
   readonly self: MemberIndex
@@ -103,14 +104,12 @@ export type CeremonySecrets = {
    * the others.
    */
   reveal(context: CeremonyContext, agreed: readonly (Root | null)[]): Promise<Reveal>
-  /** Signs the root of the deposit message with the share that is about to be stored. */
-  sign(context: CeremonyContext, signingRoot: Root): Promise<BlsSignature>
+  /** Signs the digest of the result with the new share. This shows that the member has it. */
+  sign(context: CeremonyContext, digest: Root): Promise<BlsSignature>
   /** Stores the share as an encrypted keystore. */
   commit(context: CeremonyContext, result: Pick<PoolShareInfo, 'groupKey' | 'publicShares' | 'members'>): Promise<void>
-  /** Returns whether the share is stored. */
-  isCommitted(context: CeremonyContext): Promise<boolean>
-  /** Forgets everything about this ceremony except a stored share. */
-  erase(context: CeremonyContext): Promise<void>
-  /** Returns the ceremonies that this node has begun and not erased. */
-  begun(): readonly CeremonyContext[]
+  /** Forgets everything about an attempt at either ceremony, except a stored share. */
+  erase(attempt: AttemptName): Promise<void>
+  /** Returns the attempts at both ceremonies that this node has begun and not erased. */
+  begun(): readonly AttemptName[]
 }

@@ -9,7 +9,6 @@ import type { Complaint, Dealing } from './ceremony.ts'
 export type DealingDispute = {
   readonly poolId: PoolId
   readonly round: number
-  /** 0 for a key generation. From 1: the number of the try to rotate the key. */
   readonly attempt: number
   /** The next cluster, in the order of its places. */
   readonly members: readonly ProducerId[]

@@ -33,7 +33,7 @@ export type RotationContext = RotationView & {
 
 /**
  * The secret half of a rotation. Shares, polynomials and ephemeral keys never leave it. Steps are
- * recorded and can be repeated, like those of `CeremonySecrets`.
+ * recorded and can be repeated, like those of `CeremonySecrets`, which also erases them.
  */
 export type RotationSecrets = {
   /** Returns this producer's public ephemeral key (G1). Makes it at the first call. */
@@ -71,8 +71,4 @@ export type RotationSecrets = {
    * signs the result.
    */
   pledge(view: RotationView): Promise<void>
-  /** Forgets everything about this rotation except a stored share. */
-  erase(context: Pick<RotationContext, 'chainId' | 'contract' | 'poolId' | 'round' | 'attempt'>): Promise<void>
-  /** Returns the rotations that this node has begun and not erased. */
-  begun(): readonly Pick<RotationContext, 'chainId' | 'contract' | 'poolId' | 'round' | 'attempt'>[]
 }

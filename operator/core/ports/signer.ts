@@ -79,7 +79,7 @@ export type OperatorKey = {
   recall(instance: Pick<OnceKey, 'domain' | 'instance' | 'slot'>): readonly RecordedMessage[]
 }
 
-/** Signs for the producer with its BLS key: results of ceremonies, and absences. */
+/** Signs for the producer with its BLS key: the results of ceremonies. */
 export type SigningKey = {
   readonly publicKey: PublicKey
   sign(digest: Root): BlsSignature

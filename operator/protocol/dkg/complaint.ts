@@ -1,12 +1,12 @@
 import type { Hex } from '../../../client/ids.ts'
 import { hexToBytes } from '../../../ethereum/core/parse.ts'
-import type { Complaint, Dealing } from '../../core/ports/ceremony.ts'
+import type { AttemptName, Complaint, Dealing } from '../../core/ports/ceremony.ts'
 import type { G1, Scalar } from '../bls/backend.ts'
 import { type DleqStatement, proveDleq, verifyDleq } from '../bls/dleq.ts'
 import { G, H } from '../bls/generators.ts'
 import { g1FromEip2537, g1ToEip2537, multiply } from '../bls/points.ts'
 import { scalarFromBytes } from '../bls/scalars.ts'
-import { bindingOf, type PublicContext } from './context.ts'
+import { bindingOf } from './context.ts'
 import { type CeremonySize, commitmentsOf, joinKeyPoint, sharePad, verifyShare, xorShare } from './dealing.ts'
 import { DkgError } from './errors.ts'
 
@@ -24,7 +24,7 @@ export type Judgement =
 /** The size of the ceremony. In a rotation `presentSize` members of the present cluster deal. */
 export type RotationSize = CeremonySize & { readonly presentSize?: number }
 
-type Place = { readonly context: PublicContext; readonly dealer: number; readonly member: number }
+type Place = { readonly context: AttemptName; readonly dealer: number; readonly member: number }
 type Keys = { readonly dealerKey: G1; readonly memberKey: G1; readonly shared: G1 }
 
 /** The claim that the shared point comes from both join keys. */
@@ -45,7 +45,7 @@ function sharedPointStatement({ context, dealer, member }: Place, { dealerKey, m
  * dealing's fault without a complaint.
  */
 export function makeComplaint(
-  context: PublicContext,
+  context: AttemptName,
   { dealing, member }: { readonly dealing: Dealing; readonly member: Complaint['member'] },
   secrets: { readonly ephemeral: Scalar; readonly nonce: Scalar },
 ): Complaint {
@@ -62,7 +62,7 @@ export function makeComplaint(
  * Judges a complaint exactly as `DkgDisputes.disputeDealing` does. All signatures must be checked
  * before.
  */
-export function judgeComplaint(context: PublicContext & RotationSize, dealing: Dealing, complaint: Complaint): Judgement {
+export function judgeComplaint(context: AttemptName & RotationSize, dealing: Dealing, complaint: Complaint): Judgement {
   const { dealer, member } = complaint
   if (!hasShape(dealing, context)) return { guilty: 'dealer', fault: 'shape' }
   const dealerKey = pointOf(dealing.joinKeys[dealer - 1])
@@ -77,11 +77,15 @@ export function judgeComplaint(context: PublicContext & RotationSize, dealing: D
   ) {
     return { guilty: 'complainer', fault: 'proof' }
   }
-  const fault = faultOf(dealing, place, shared)
+  const fault = faultOf(dealing, place, { shared, base: context.presentSize === undefined ? H : G })
   return fault === 'none' ? { guilty: 'complainer', fault } : { guilty: 'dealer', fault }
 }
 
-function faultOf(dealing: Dealing, { context, dealer, member }: Place, shared: G1): DealingFault {
+function faultOf(
+  dealing: Dealing,
+  { context, dealer, member }: Place,
+  { shared, base }: { readonly shared: G1; readonly base: G1 },
+): DealingFault {
   // If the dealer left the member out, messages and the chain have zeros there.
   const ciphertext = hexToBytes(dealing.ciphertexts[member - 1] ?? `0x${'00'.repeat(32)}`)
   const bytes = xorShare(ciphertext, sharePad(shared, context, dealer, member))
@@ -89,7 +93,7 @@ function faultOf(dealing: Dealing, { context, dealer, member }: Place, shared: G
   if (share === undefined) return 'share-range'
   const commitments = attempt(() => commitmentsOf(dealing))
   if (commitments === undefined) return 'commitment'
-  return verifyShare(share, commitments, member, context.attempt === 0 ? H : G) ? 'none' : 'share'
+  return verifyShare(share, commitments, member, base) ? 'none' : 'share'
 }
 
 const hasShape = ({ joinKeys, commitments, ciphertexts }: Dealing, { size, threshold, presentSize = 0 }: RotationSize): boolean =>

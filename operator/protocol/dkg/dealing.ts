@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto'
 import type { Hex } from '../../../client/ids.ts'
-import type { CeremonyContext, Dealing } from '../../core/ports/ceremony.ts'
+import type { AttemptName, CeremonyContext, Dealing } from '../../core/ports/ceremony.ts'
 import type { G1, Scalar } from '../bls/backend.ts'
 import { H } from '../bls/generators.ts'
 import { g1FromEip2537, multiply } from '../bls/points.ts'
 import { evaluateCommitments } from '../bls/polynomials.ts'
-import { bindingOf, type PublicContext } from './context.ts'
+import { bindingOf } from './context.ts'
 import { DkgError } from './errors.ts'
 
 /** How many members a ceremony has, and how many of them make a key. */
@@ -50,7 +50,7 @@ export function commitmentsOf({ dealer, commitments }: Pick<Dealing, 'dealer' | 
  * Returns the key stream that hides a share: SHA-256(compressed Diffie–Hellman point ‖ context ‖
  * dealer ‖ receiver).
  */
-export function sharePad(shared: G1, context: PublicContext, dealer: number, receiver: number): Uint8Array {
+export function sharePad(shared: G1, context: AttemptName, dealer: number, receiver: number): Uint8Array {
   return hash('sha256', Buffer.concat([shared.serialize(), bindingOf(context, dealer, receiver)]), 'buffer')
 }
 

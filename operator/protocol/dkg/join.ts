@@ -1,8 +1,8 @@
 import type { Hex, MemberIndex } from '../../../client/ids.ts'
-import type { Dleq } from '../../core/ports/ceremony.ts'
+import type { AttemptName, Dleq } from '../../core/ports/ceremony.ts'
 import { type DleqStatement, verifyDleq } from '../bls/dleq.ts'
 import { G } from '../bls/generators.ts'
-import { bindingOf, type PublicContext } from './context.ts'
+import { bindingOf } from './context.ts'
 import { joinKeyPoint } from './dealing.ts'
 
 /**
@@ -10,7 +10,7 @@ import { joinKeyPoint } from './dealing.ts'
  * Otherwise a member could join with a copy of another member's key, and deal badly. Complaints
  * about it would then open shares of that other member.
  */
-export function possessionStatement(context: PublicContext, member: number, joinKey: Hex): DleqStatement {
+export function possessionStatement(context: AttemptName, member: number, joinKey: Hex): DleqStatement {
   return { label: 'open-pools/dkg/join-key', binding: bindingOf(context, member), pairs: [[G, joinKeyPoint(joinKey, member)]] }
 }
 
@@ -19,7 +19,7 @@ export function possessionStatement(context: PublicContext, member: number, join
  * passes too. Its member signed it, and is named for it.
  */
 export function mayHold(
-  context: PublicContext,
+  context: AttemptName,
   { member, joinKey, proof }: { readonly member: MemberIndex; readonly joinKey: Hex; readonly proof: Dleq },
 ): boolean {
   let statement: DleqStatement

@@ -1,20 +1,20 @@
 import type { Hex } from '../../../client/ids.ts'
-import type { Reveal } from '../../core/ports/ceremony.ts'
+import type { AttemptName, Reveal } from '../../core/ports/ceremony.ts'
 import type { G1 } from '../bls/backend.ts'
 import { type DleqStatement, verifyDleq } from '../bls/dleq.ts'
 import { G, H } from '../bls/generators.ts'
 import { g1FromEip2537 } from '../bls/points.ts'
-import { bindingOf, type PublicContext } from './context.ts'
+import { bindingOf } from './context.ts'
 import { DkgError } from './errors.ts'
 
 /** The claim that G^{f(0)} belongs to the constant term that the dealer committed to. */
-export function constantTermStatement(context: PublicContext, dealer: number, commitment: G1, point: G1): DleqStatement {
+export function constantTermStatement(context: AttemptName, dealer: number, commitment: G1, point: G1): DleqStatement {
   const pairs = [[H, commitment] as const, [G, point] as const]
   return { label: 'open-pools/dkg/constant-term', binding: bindingOf(context, dealer), pairs }
 }
 
 /** The claim that G^{x} belongs to the share that the good dealings gave a member. */
-export function publicShareStatement(context: PublicContext, member: number, committed: G1, point: G1): DleqStatement {
+export function publicShareStatement(context: AttemptName, member: number, committed: G1, point: G1): DleqStatement {
   const pairs = [[H, committed] as const, [G, point] as const]
   return { label: 'open-pools/dkg/public-share', binding: bindingOf(context, member), pairs }
 }
@@ -28,7 +28,7 @@ export type RevealedPoints = { readonly constantTerm: G1 | null; readonly public
  */
 export function verifyReveal(
   reveal: Reveal,
-  against: { readonly context: PublicContext; readonly commitment: G1 | undefined; readonly committed: G1 },
+  against: { readonly context: AttemptName; readonly commitment: G1 | undefined; readonly committed: G1 },
 ): RevealedPoints {
   const { member } = reveal
   const { context, commitment, committed } = against

@@ -1,10 +1,10 @@
 import type { Hex, MemberIndex, Root } from '../../../client/ids.ts'
 import { keccak256 } from '../../../ethereum/core/keccak.ts'
-import type { CeremonyContext, Dealing } from '../../core/ports/ceremony.ts'
+import type { AttemptName, CeremonyContext, Dealing } from '../../core/ports/ceremony.ts'
 import { CodecError, packed, unpacked } from '../messages/bytes.ts'
 import { dealingHash } from '../messages/ceremony.ts'
 import { G1, HASH } from '../messages/lengths.ts'
-import { contextBytes, type PublicContext } from './context.ts'
+import { contextBytes } from './context.ts'
 import { DkgError } from './errors.ts'
 
 /** What the members agree on before anybody reveals. */
@@ -22,7 +22,7 @@ export type Transcript = {
 
 /** The dealings of a ceremony, and the good dealers. */
 export type Qualified = {
-  readonly context: PublicContext & Pick<CeremonyContext, 'size' | 'threshold'>
+  readonly context: AttemptName & Pick<CeremonyContext, 'size' | 'threshold'>
   /** In the order of places. Null if there is none. */
   readonly dealings: readonly (Dealing | null)[]
   /** The good dealers, in ascending order. */
@@ -81,6 +81,6 @@ export function decodeTranscript(bytes: Uint8Array, size: number): Transcript {
 }
 
 /** Returns keccak256(context ‖ encoded transcript). The members sign it as `transcriptRoot`. */
-export function transcriptRootOf(context: PublicContext, transcript: Transcript): Root {
+export function transcriptRootOf(context: AttemptName, transcript: Transcript): Root {
   return keccak256(Buffer.concat([contextBytes(context), encodeTranscript(transcript)])) as Root
 }

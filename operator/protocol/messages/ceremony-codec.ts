@@ -1,10 +1,9 @@
-import type { BlsSignature, EcdsaSignature, MemberIndex, PoolId, Root } from '../../../client/ids.ts'
-import type { Complaint, Reveal } from '../../core/ports/ceremony.ts'
-import type { PublicContext } from '../dkg/context.ts'
+import type { BlsSignature, EcdsaSignature, MemberIndex, PoolId, PublicKey, Root } from '../../../client/ids.ts'
+import type { AttemptName, Complaint, Reveal } from '../../core/ports/ceremony.ts'
 import { transcriptBytes } from '../dkg/transcript.ts'
 import type { QbftMessage } from '../qbft/types.ts'
-import type { CeremonyStatement } from './ceremony.ts'
-import { G1, HASH, SCALAR } from './lengths.ts'
+import type { CeremonyResult, CeremonyStatement } from './ceremony.ts'
+import { G1, HASH, PUBLIC_KEY, SCALAR } from './lengths.ts'
 import { qbftMessage } from './qbft-codec.ts'
 import {
   bls,
@@ -21,9 +20,9 @@ import {
   mapped,
   member,
   members,
+  root,
   someOf,
   uint,
-  uint256,
   unframed,
   union,
 } from './ssz.ts'
@@ -31,36 +30,23 @@ import {
 /** A statement with the signature of the operator key. */
 export type SignedCeremonyStatement = CeremonyStatement & { readonly signature: EcdsaSignature }
 
-/** A member's two signatures of the result. */
-export type ParticipationMessage = {
-  readonly kind: 'participation'
-  readonly member: MemberIndex
-  /** The share's signature of the deposit message. */
-  readonly partial: BlsSignature
-  /** The BLS key's signature of `DkgResult`. */
-  readonly participation: BlsSignature
-}
+/** The result, signed by the new share of a member. This shows that the member has it. */
+export type ResultMessage = CeremonyResult & { readonly kind: 'result'; readonly member: MemberIndex; readonly partial: BlsSignature }
+
+/** A producer's signature of the result for which enough members have shown their shares. */
+export type SignatureMessage = { readonly kind: 'signature'; readonly member: MemberIndex; readonly signature: BlsSignature }
+
+/** The last two messages of both ceremonies. Only their author may bring them. */
+export type Endorsement = ResultMessage | SignatureMessage
 
 /** A complaint, signed by its member. The signature names the dealing too. */
 export type ComplaintMessage = { readonly kind: 'complaint'; readonly complaint: Complaint; readonly signature: EcdsaSignature }
-
-/**
- * Says that a member is there after the deadline, or names the absent. `absent`: 0, or one bit for
- * each member.
- */
-export type AbsenceMessage = {
-  readonly kind: 'absence'
-  readonly member: MemberIndex
-  readonly absent: bigint
-  readonly signature: BlsSignature
-}
 
 /** Everything that members of a key generation send each other. */
 export type CeremonyMessage =
   | SignedCeremonyStatement
   | ComplaintMessage
-  | ParticipationMessage
-  | AbsenceMessage
+  | Endorsement
   | { readonly kind: 'qbft'; readonly about: Subject; readonly message: QbftMessage }
 
 /**
@@ -71,12 +57,12 @@ export const SUBJECTS = ['roster', 'transcript'] as const
 export type Subject = (typeof SUBJECTS)[number]
 
 /** Says to which ceremony a message belongs. */
-export type CeremonyHeader = Pick<PublicContext, 'poolId' | 'round' | 'attempt'>
+export type CeremonyHeader = Pick<AttemptName, 'poolId' | 'round' | 'attempt'>
 
 export type CeremonyShape = { readonly size: number; readonly threshold: number }
 
 /** The beginning of each message of a key generation or a rotation. */
-export const ceremonyHeader = container({ poolId: uint<PoolId>(4, () => 1), attempt: uint(1), round: uint(4) })
+export const ceremonyHeader = container({ poolId: uint<PoolId>(4, () => 1), round: uint(4), attempt: uint(4, () => 1) })
 export const point = hex(G1)
 export const proof = container({ challenge: hex(SCALAR), response: hex(SCALAR) })
 /** The fields of a dealing beside its dealer. */
@@ -84,6 +70,18 @@ export const dealt = {
   joinKeys: list(hexOrNull(G1), members),
   commitments: list(point, ({ threshold }) => threshold),
   ciphertexts: list(hexOrNull(SCALAR), members),
+}
+
+export const publicKey = hex<PublicKey>(PUBLIC_KEY)
+/** In a rotation the numbers of present members follow those of the next ones. */
+export const anybody = uint<MemberIndex>(
+  1,
+  () => 1,
+  ({ size, presentSize }) => size + presentSize,
+)
+export const endorsements = {
+  result: container({ member, groupKey: publicKey, publicShares: list(publicKey, members), transcriptRoot: root, partial: bls }),
+  signature: container({ member: anybody, signature: bls }),
 }
 
 const proven = container({ point, proof })
@@ -106,25 +104,18 @@ const body: Codec<CeremonyMessage> = union({
   join,
   dealing: container({ dealing: container({ dealer: member, ...dealt }), signature: ecdsa }),
   reveal: container({ reveal: container({ member, constantTerm, publicShare: proven }), signature: ecdsa }),
-  participation: container({ member, partial: bls, participation: bls }),
   qbft: container({ about: subject, message: qbftMessage }),
   complaint: container({ complaint: container({ dealer: member, member, sharedPoint: point, proof }), signature: ecdsa }),
   checked: container({ member, dealings: list(hexOrNull<Root>(HASH), members), signature: ecdsa }),
-  absence: container({ member, absent: uint256, signature: bls }),
+  ...endorsements,
 })
 
 /** Returns a message as bytes. */
 export const encodeCeremony = (header: CeremonyHeader, message: CeremonyMessage): Uint8Array =>
   framed(encode(ceremonyHeader, header), encode(body, message))
 
-function open(bytes: Uint8Array): readonly [CeremonyHeader, Uint8Array] {
-  const [header, rest] = unframed(ceremonyHeader, bytes)
-  expect(header.attempt === 0, `a key generation, got attempt ${header.attempt} of a rotation`)
-  return [header, rest]
-}
-
-/** Reads to which ceremony a message belongs. Throws `CodecError`. */
-export const peekCeremony = (bytes: Uint8Array): CeremonyHeader => open(bytes)[0]
+/** Reads to which attempt a message of either ceremony belongs. Throws `CodecError`. */
+export const peekCeremony = (bytes: Uint8Array): CeremonyHeader => unframed(ceremonyHeader, bytes)[0]
 
 /**
  * Reads a message. Throws `CodecError` if it has another form. Does not check points and
@@ -132,7 +123,7 @@ export const peekCeremony = (bytes: Uint8Array): CeremonyHeader => open(bytes)[0
  */
 export function decodeCeremony(bytes: Uint8Array, { size, threshold }: CeremonyShape): CeremonyMessage {
   const maxValueBytes = Math.max(...SUBJECTS.map((about) => agreedBytes(about, size)))
-  const read = decode(body, open(bytes)[1], { size, threshold, maxValueBytes })
+  const read = decode(body, unframed(ceremonyHeader, bytes)[1], { size, threshold, maxValueBytes })
   if (read.kind === 'qbft') expect((read.message.value?.length ?? 0) <= agreedBytes(read.about, size), `a shorter ${read.about}`)
   return read
 }

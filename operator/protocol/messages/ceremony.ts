@@ -1,31 +1,30 @@
 import type { Hex, MemberIndex, PublicKey, Root } from '../../../client/ids.ts'
-import { keccak256 } from '../../../ethereum/core/keccak.ts'
-import { hexToBytes } from '../../../ethereum/core/parse.ts'
-import type { Complaint, Dealing, Dleq, Reveal } from '../../core/ports/ceremony.ts'
+import type { AttemptName, Complaint, Dealing, Dleq, Reveal } from '../../core/ports/ceremony.ts'
 import type { OnceKey } from '../../core/ports/signer.ts'
-import { publicKeyToEip2537 } from '../bls/points.ts'
-import { ceremonyId, type PublicContext } from '../dkg/context.ts'
+import { ceremonyId } from '../dkg/context.ts'
 import { domainSeparatorOf, structHasher, typedDigest } from './eip712.ts'
+import { publicSharesHash } from './public-shares.ts'
 
 // Points are in EIP-2537 form, and lists are joined, so that the chain can judge the signed bytes
 // as they are.
-export const JOIN_TYPE = 'Join(uint32 poolId,uint8 kind,uint32 round,uint32 member,bytes joinKey)'
+export const JOIN_TYPE = 'Join(uint32 poolId,uint32 round,uint32 attempt,uint32 member,bytes joinKey)'
 export const DEALING_TYPE =
-  'Dealing(uint32 poolId,uint8 kind,uint32 round,uint32 dealer,bytes joinKeys,bytes commitments,bytes ciphertexts)'
-export const CHECKED_TYPE = 'Checked(uint32 poolId,uint8 kind,uint32 round,uint32 member,bytes dealingHashes)'
+  'Dealing(uint32 poolId,uint32 round,uint32 attempt,uint32 dealer,bytes joinKeys,bytes commitments,bytes ciphertexts)'
+export const CHECKED_TYPE = 'Checked(uint32 poolId,uint32 round,uint32 attempt,uint32 member,bytes dealingHashes)'
 export const REVEAL_TYPE =
-  'Reveal(uint32 poolId,uint8 kind,uint32 round,uint32 member,bytes constantTerm,bytes constantTermProof,bytes publicShare,bytes publicShareProof)'
-export const DKG_RESULT_TYPE = 'DkgResult(uint32 poolId,uint32 round,bytes groupKey,bytes32 publicSharesHash,bytes32 transcriptRoot)'
+  'Reveal(uint32 poolId,uint32 round,uint32 attempt,uint32 member,bytes constantTerm,bytes constantTermProof,bytes publicShare,bytes publicShareProof)'
+export const RESULT_TYPE =
+  'CeremonyResult(uint32 poolId,uint32 round,uint32 attempt,bytes groupKey,bytes32 publicSharesHash,bytes32 transcriptRoot)'
 
 export const COMPLAINT_TYPE =
-  'Complaint(uint32 poolId,uint8 kind,uint32 round,uint32 dealer,uint32 member,bytes32 dealingHash,bytes sharedPoint,bytes proof)'
+  'Complaint(uint32 poolId,uint32 round,uint32 attempt,uint32 dealer,uint32 member,bytes32 dealingHash,bytes sharedPoint,bytes proof)'
 
 const hashJoin = structHasher(JOIN_TYPE)
 const hashDealing = structHasher(DEALING_TYPE)
 const hashChecked = structHasher(CHECKED_TYPE)
 const hashReveal = structHasher(REVEAL_TYPE)
 const hashComplaint = structHasher(COMPLAINT_TYPE)
-const hashResult = structHasher(DKG_RESULT_TYPE)
+const hashResult = structHasher(RESULT_TYPE)
 
 const NO_POINT: Hex = `0x${'00'.repeat(128)}`
 const NO_HASH: Hex = `0x${'00'.repeat(32)}`
@@ -47,10 +46,10 @@ export type CeremonyStatement =
 
 // Hashes of dealings that are remembered. A dealing is the longest message, and each step needs its
 // hash.
-const dealingHashes = new WeakMap<Dealing, Pick<PublicContext, 'poolId' | 'round' | 'attempt'> & { readonly hash: Root }>()
+const dealingHashes = new WeakMap<Dealing, Pick<AttemptName, 'poolId' | 'round' | 'attempt'> & { readonly hash: Root }>()
 
 /** Returns the struct hash of a dealing. Transcripts name it by this hash. */
-export function dealingHash(context: PublicContext, dealing: Dealing): Root {
+export function dealingHash(context: AttemptName, dealing: Dealing): Root {
   const { poolId, round, attempt } = context
   const known = dealingHashes.get(dealing)
   if (known !== undefined && known.poolId === poolId && known.attempt === attempt && known.round === round) return known.hash
@@ -59,11 +58,11 @@ export function dealingHash(context: PublicContext, dealing: Dealing): Root {
   return hash
 }
 
-function computeDealingHash(context: PublicContext, dealing: Dealing): Root {
+function computeDealingHash(context: AttemptName, dealing: Dealing): Root {
   return hashDealing([
     context.poolId,
-    context.attempt,
     context.round,
+    context.attempt,
     dealing.dealer,
     join(dealing.joinKeys.map((key) => key ?? NO_POINT)),
     join(dealing.commitments),
@@ -71,8 +70,8 @@ function computeDealingHash(context: PublicContext, dealing: Dealing): Root {
   ])
 }
 
-function structHashOf(context: PublicContext, statement: CeremonyStatement): Root {
-  const place = [context.poolId, context.attempt, context.round] as const
+function structHashOf(context: AttemptName, statement: CeremonyStatement): Root {
+  const place = [context.poolId, context.round, context.attempt] as const
   switch (statement.kind) {
     case 'join':
       return hashJoin([...place, statement.member, statement.joinKey])
@@ -96,7 +95,7 @@ function structHashOf(context: PublicContext, statement: CeremonyStatement): Roo
 }
 
 /** Returns the EIP-712 digest of a statement, which the operator key signs. */
-export function ceremonyDigest(context: PublicContext, statement: CeremonyStatement): Root {
+export function ceremonyDigest(context: AttemptName, statement: CeremonyStatement): Root {
   return typedDigest(domainSeparatorOf(context), structHashOf(context, statement))
 }
 
@@ -104,20 +103,23 @@ export function ceremonyDigest(context: PublicContext, statement: CeremonyStatem
  * Returns the EIP-712 digest of a complaint about the dealing with this hash. The member's operator
  * key signs it.
  */
-export function complaintDigest(context: PublicContext, complaint: Complaint, aboutDealing: Root): Root {
+export function complaintDigest(context: AttemptName, complaint: Complaint, aboutDealing: Root): Root {
   const { dealer, member, sharedPoint, proof } = complaint
-  const place = [context.poolId, context.attempt, context.round] as const
+  const place = [context.poolId, context.round, context.attempt] as const
   const structHash = hashComplaint([...place, dealer, member, aboutDealing, sharedPoint, join([proof.challenge, proof.response])])
   return typedDigest(domainSeparatorOf(context), structHash)
 }
 
-/** Returns the place in which a statement is on record: one of each kind in a round. */
-export function ceremonyOnceKey(context: PublicContext, kind: CeremonyStatement['kind']): OnceKey {
-  return { domain: 'Ceremony', instance: ceremonyId(context), round: context.round, type: kind }
+/**
+ * Returns the place in which a statement is on record: one of each kind in an attempt. In a
+ * rotation a producer may be two members, which speak apart.
+ */
+export function ceremonyOnceKey(context: AttemptName, kind: CeremonyStatement['kind'], member: MemberIndex): OnceKey {
+  return { domain: 'Ceremony', instance: ceremonyId(context), round: context.round, type: `${kind}/${member}` }
 }
 
 /** Returns the place in which a complaint is on record: one about each dealing. */
-export function complaintOnceKey(context: PublicContext, dealer: MemberIndex, aboutDealing: Root): OnceKey {
+export function complaintOnceKey(context: AttemptName, dealer: MemberIndex, aboutDealing: Root): OnceKey {
   return { domain: 'Ceremony', instance: ceremonyId(context), round: context.round, type: `complaint/${dealer}/${aboutDealing}` }
 }
 
@@ -125,14 +127,11 @@ export function complaintOnceKey(context: PublicContext, dealer: MemberIndex, ab
 export type CeremonyResult = { readonly groupKey: PublicKey; readonly publicShares: readonly PublicKey[]; readonly transcriptRoot: Root }
 
 /**
- * Returns the EIP-712 digest of the result. The members' BLS keys sign it, and
- * `KeyGeneration.completeDkg` checks it.
+ * Returns the EIP-712 digest of the result. The members' BLS keys sign it, and `Ceremonies` checks
+ * it.
  */
-export function dkgResultDigest(context: PublicContext, result: CeremonyResult): Root {
-  const publicSharesHash = keccak256(hexToBytes(join(result.publicShares))) as Root
-  const groupKey = publicKeyToEip2537(result.groupKey)
-  return typedDigest(
-    domainSeparatorOf(context),
-    hashResult([context.poolId, context.round, groupKey, publicSharesHash, result.transcriptRoot]),
-  )
+export function resultDigest(context: AttemptName, { groupKey, publicShares, transcriptRoot }: CeremonyResult): Root {
+  const { poolId, round, attempt } = context
+  const structHash = hashResult([poolId, round, attempt, groupKey, publicSharesHash(publicShares), transcriptRoot])
+  return typedDigest(domainSeparatorOf(context), structHash)
 }

@@ -1,13 +1,12 @@
 import type { Hex, MemberIndex, PublicKey } from '../../../client/ids.ts'
 import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
-import type { Dealing } from '../../core/ports/ceremony.ts'
+import type { AttemptName, Dealing } from '../../core/ports/ceremony.ts'
 import type { RotationContext } from '../../core/ports/rotation.ts'
 import { type G1, herumi, type Scalar } from '../bls/backend.ts'
 import { G } from '../bls/generators.ts'
 import { g1ToCompressed, g1ToEip2537, multiply } from '../bls/points.ts'
 import { assertDistinct } from '../bls/polynomials.ts'
 import { evaluate, fieldId, scalarFromBytes, scalarToBytes } from '../bls/scalars.ts'
-import type { PublicContext } from '../dkg/context.ts'
 import { commitmentsOf, joinKeyPoint, sharePad, verifyShare, xorShare } from '../dkg/dealing.ts'
 import { DkgError } from '../dkg/errors.ts'
 import { RotationError } from './errors.ts'
@@ -17,7 +16,7 @@ import { RotationError } from './errors.ts'
  * the next cluster have the numbers from 1 on. Those of the present cluster follow, and they deal.
  * `size` and `threshold` are the next cluster's.
  */
-export type Rotation = PublicContext &
+export type Rotation = AttemptName &
   Pick<RotationContext, 'size' | 'threshold' | 'presentSize' | 'presentThreshold' | 'groupKey' | 'presentPublicShares'>
 
 /**

@@ -1,9 +1,9 @@
-import type { MemberIndex, PublicKey, Root } from '../../../client/ids.ts'
+import type { MemberIndex, Root } from '../../../client/ids.ts'
 import { keccak256 } from '../../../ethereum/core/keccak.ts'
 import type { Dealing } from '../../core/ports/ceremony.ts'
 import { contextBytes } from '../dkg/context.ts'
 import { packed, unpacked } from '../messages/bytes.ts'
-import { dealingHash } from '../messages/ceremony.ts'
+import { type CeremonyResult, dealingHash } from '../messages/ceremony.ts'
 import { HASH } from '../messages/lengths.ts'
 import { RotationError } from './errors.ts'
 import { newCommitments, newPublicShares, type Rotation } from './resharing.ts'
@@ -38,14 +38,11 @@ export function choiceOf(rotation: Rotation, dealings: readonly Dealing[]): Chos
   return dealings.map((dealing) => ({ dealer: dealing.dealer, hash: dealingHash(rotation, dealing) }))
 }
 
-/** The public result of a rotation. The group key is the same as before. */
-export type RotationResult = { readonly groupKey: PublicKey; readonly publicShares: readonly PublicKey[]; readonly transcriptRoot: Root }
-
 /**
  * Returns the result of the chosen dealings. Everybody gets the same. Throws `DkgError` or
  * `RotationError`.
  */
-export function rotationResult(rotation: Rotation, dealings: readonly Dealing[]): RotationResult {
+export function rotationResult(rotation: Rotation, dealings: readonly Dealing[]): CeremonyResult {
   const commitments = newCommitments(rotation, dealings)
   const transcript = encodeChoice(rotation, choiceOf(rotation, dealings))
   return {

@@ -1,5 +1,5 @@
 import type { Epoch } from '../../../client/ids.ts'
-import { type OpenCeremony, type Pool, TAKEOVER_DELAY, type Term } from '../../../upkeep/core/network.ts'
+import { type Pool, TAKEOVER_DELAY, type Term } from '../../../upkeep/core/network.ts'
 
 /** Returns the term of an epoch. Undefined before there is a key. */
 export function termAt({ terms }: Pick<Pool, 'terms'>, epoch: Epoch): Term | undefined {
@@ -26,18 +26,10 @@ export function signingTerm(
  */
 export const lastCertainEpoch = (finalizedEpoch: Epoch): Epoch => (finalizedEpoch - 1 + TAKEOVER_DELAY) as Epoch
 
-/** What a pool shows of its rotations. */
-export type RotatingPool = Pick<Pool, 'terms' | 'ceremony' | 'isEnding' | 'isClosed'> & {
-  readonly replacement: Pick<Pool['replacement'], 'lastDraw'>
-}
-
 /**
- * Returns where a state of the chain has an attempt to rotate a pool's key. Numbers of draws and
- * attempts only grow, so an older state never passes for the end.
+ * Returns whether a state shows that the ceremony of a round is over, with a result or without.
+ * Numbers of draws only grow, and a retired pool has no more. So an older state never passes for
+ * the end.
  */
-export function phaseOf(pool: RotatingPool, { round, attempt }: Pick<OpenCeremony, 'round' | 'attempt'>): 'to come' | 'open' | 'over' {
-  const { ceremony, terms, replacement } = pool
-  if (pool.isEnding || pool.isClosed || replacement.lastDraw > round || terms.some((term) => term.round === round)) return 'over'
-  if (replacement.lastDraw < round || ceremony === undefined || ceremony.attempt < attempt) return 'to come'
-  return ceremony.attempt === attempt ? 'open' : 'over'
-}
+export const isRoundOver = ({ terms, clusterStage }: Pick<Pool, 'terms' | 'clusterStage'>, round: number): boolean =>
+  clusterStage === 'retired' || terms.some((term) => term.round >= round)

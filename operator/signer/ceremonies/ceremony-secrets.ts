@@ -134,7 +134,8 @@ function makeReveal({ context, state, draw }: Step, agreed: readonly (Root | nul
  * Keeps the secrets of key generations (docs/dkg.md). Each step is recorded before others can hear
  * of it. Steps of one ceremony may overlap.
  */
-export function createCeremonySecrets(states: CeremonyStates, shares: ShareStore, draw: Draw = randomScalar): CeremonySecrets {
+export function createCeremonySecrets(all: CeremonyStates, shares: ShareStore, draw: Draw = randomScalar): CeremonySecrets {
+  const states = all.keygens
   const revealedOf = (state: CeremonyState): NonNullable<CeremonyState['revealed']> => {
     if (state.revealed === undefined) throw new CeremonyError('CONFLICTING_STEP', 'expected the reveal before this step')
     return state.revealed
@@ -149,9 +150,8 @@ export function createCeremonySecrets(states: CeremonyStates, shares: ShareStore
       }
       const ephemeral = toHex(draw())
       const joinKey = g1ToEip2537(publicPoint(ephemeral))
-      const { size, threshold, self } = context
-      const joinProof = proveDleq(possessionStatement(context, self, joinKey), fromHex(ephemeral), draw())
-      await states.save(context, { size, threshold, self, ephemeral, joinKey, joinProof, received: {} })
+      const joinProof = proveDleq(possessionStatement(context, context.self, joinKey), fromHex(ephemeral), draw())
+      await states.save(context, { ephemeral, joinKey, joinProof, received: {}, complaints: {} })
       return joinKey
     },
     possession: async (context) => states.get(context).joinProof,
@@ -190,7 +190,7 @@ export function createCeremonySecrets(states: CeremonyStates, shares: ShareStore
       const state = states.get(context)
       const hash = dealingHash(context, dealing)
       const complaint = complainAbout({ context, state, draw, shared }, dealing, possession)
-      const made = state.complaints?.[hash]
+      const made = state.complaints[hash]
       if (complaint === null) return null
       if (made === undefined) await states.save(context, { ...state, complaints: { ...state.complaints, [hash]: complaint } })
       else await states.settle(context)
@@ -212,15 +212,10 @@ export function createCeremonySecrets(states: CeremonyStates, shares: ShareStore
       await states.save(context, { ...state, revealed })
       return revealed.reveal
     },
-    sign: async (context, signingRoot) => {
-      const state = states.get(context)
-      const { share } = revealedOf(state)
-      if (state.signedRoot !== undefined && state.signedRoot !== signingRoot) {
-        throw new CeremonyError('CONFLICTING_STEP', `already signed ${state.signedRoot}, asked for ${signingRoot}`)
-      }
-      if (state.signedRoot === undefined) await states.save(context, { ...state, signedRoot: signingRoot })
-      else await states.settle(context)
-      return signRootWith(nativeKey(share), signingRoot)
+    sign: async (context, digest) => {
+      const { share } = revealedOf(states.get(context))
+      await states.signOnce(context, digest)
+      return signRootWith(nativeKey(share), digest)
     },
     commit: async (context, result) => {
       const state = states.get(context)
@@ -239,12 +234,10 @@ export function createCeremonySecrets(states: CeremonyStates, shares: ShareStore
       const info = { poolId, round, attempt, members, memberIndex, groupKey, publicShares }
       await shares.add({ info, origin: 'generated', secret })
     },
-    isCommitted: async (context) => shares.get(context.poolId, context.round) !== undefined,
-    erase: async (context) => {
-      const state = states.find(context)
-      if (state !== undefined) shared.forget(state.joinKey)
-      await states.erase(context)
+    erase: async (attempt) => {
+      const joinKey = await all.erase(attempt)
+      if (joinKey !== undefined) shared.forget(joinKey)
     },
-    begun: () => states.begun(),
+    begun: all.begun,
   }
 }

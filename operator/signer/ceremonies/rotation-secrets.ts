@@ -19,7 +19,7 @@ import { choiceOf, encodeChoice, rotationResult } from '../../protocol/resharing
 import { CeremonyError } from '../errors.ts'
 import type { Share, ShareStore } from '../keys/share-store.ts'
 import { signRootWith } from '../keys/signing-key.ts'
-import type { RotationState, RotationStates } from './rotation-state.ts'
+import type { CeremonyStates, RotationState } from './ceremony-state.ts'
 import { fromHex, nativeKey, publicPoint, randomScalar, toHex } from './secret-scalars.ts'
 
 function receiverOf({ receiver }: RotationContext): MemberIndex {
@@ -79,7 +79,7 @@ function openFor(context: RotationContext, state: RotationState, dealing: Dealin
  * Keeps the secrets of rotations (docs/rotation.md). Each step is recorded before others can hear
  * of it.
  */
-export function createRotationSecrets(states: RotationStates, shares: ShareStore): RotationSecrets {
+export function createRotationSecrets({ rotations: states }: CeremonyStates, shares: ShareStore): RotationSecrets {
   const combinedOf = (context: RotationContext): NonNullable<RotationState['combined']> => {
     const { combined } = states.get(context)
     if (combined === undefined) throw new CeremonyError('CONFLICTING_STEP', 'expected the dealings to be combined before this step')
@@ -98,8 +98,7 @@ export function createRotationSecrets(states: RotationStates, shares: ShareStore
       const possessions = Object.fromEntries(
         seats.map((member) => [member, proveDleq(possessionStatement(context, member, joinKey), fromHex(ephemeral), randomScalar())]),
       )
-      const [receiver, dealer] = [context.receiver ?? 0, context.dealer ?? 0]
-      await states.save(context, { receiver, dealer, ephemeral, joinKey, possessions, received: {}, complaints: {} })
+      await states.save(context, { ephemeral, joinKey, possessions, received: {}, complaints: {} })
       return joinKey
     },
     possession: async (context, member) => {
@@ -177,12 +176,7 @@ export function createRotationSecrets(states: RotationStates, shares: ShareStore
     },
     sign: async (context, digest) => {
       const { share } = combinedOf(context)
-      const state = states.get(context)
-      if (state.signed !== undefined && state.signed !== digest) {
-        throw new CeremonyError('CONFLICTING_STEP', `already signed ${state.signed}, asked for ${digest}`)
-      }
-      if (state.signed === undefined) await states.save(context, { ...state, signed: digest })
-      else await states.settle(context)
+      await states.signOnce(context, digest)
       return signRootWith(nativeKey(share), digest)
     },
     commit: async (context, { publicShares, members }) => {
@@ -201,7 +195,5 @@ export function createRotationSecrets(states: RotationStates, shares: ShareStore
       if (state.isPledged) await states.settle(view)
       else await states.save(view, { ...state, isPledged: true })
     },
-    erase: async (context) => states.erase(context),
-    begun: () => states.begun(),
   }
 }

@@ -20,9 +20,8 @@ export function yieldBetweenSteps(secrets: CeremonySecrets): CeremonySecrets {
     complain: (context, dealing, possession) => yieldTurn(secrets.complain(context, dealing, possession)),
     check: (context, dealings) => yieldTurn(secrets.check(context, dealings)),
     reveal: (context, agreed) => yieldTurn(secrets.reveal(context, agreed)),
-    sign: (context, signingRoot) => yieldTurn(secrets.sign(context, signingRoot)),
+    sign: (context, digest) => yieldTurn(secrets.sign(context, digest)),
     commit: (context, result) => yieldTurn(secrets.commit(context, result)),
-    isCommitted: (context) => secrets.isCommitted(context),
     erase: (context) => yieldTurn(secrets.erase(context)),
     begun: () => secrets.begun(),
   }

@@ -1,14 +1,12 @@
 import type { Epoch, Hex, PoolId } from '../../../client/ids.ts'
 import { isClosed, type Term } from '../../../upkeep/core/network.ts'
+import type { AttemptName } from '../../core/ports/ceremony.ts'
 import type { KnownTerms } from '../../core/ports/signer.ts'
 import { publicSharesHash } from '../../protocol/messages/public-shares.ts'
-import { lastCertainEpoch, signingTerm } from '../../protocol/state/terms.ts'
+import { isRoundOver, lastCertainEpoch, signingTerm } from '../../protocol/state/terms.ts'
 import type { SlashingRule } from '../errors.ts'
 import type { Share, ShareStore } from '../keys/share-store.ts'
 import type { SlashingProtection } from './slashing-protection.ts'
-
-/** A rotation whose result this node may have signed for the present cluster. */
-export type SignedRotation = { readonly poolId: PoolId; readonly round: number; readonly attempt: number }
 
 export type Refusal = { readonly rule: SlashingRule; readonly reason: string }
 
@@ -23,7 +21,7 @@ const otherTerm = (reason: string): Refusal => ({ rule: 'OTHER_TERM', reason })
 export function createShareTerms(sources: {
   readonly shares: ShareStore
   readonly protection: SlashingProtection
-  readonly pledges: () => readonly SignedRotation[]
+  readonly pledges: () => readonly AttemptName[]
   /**
    * The slot in which the records came back from a backup, which has no pledges. Below 0 if they
    * never did.
@@ -36,10 +34,13 @@ export function createShareTerms(sources: {
   const finalTerms = (poolId: PoolId): readonly Term[] => known?.finalized.get(poolId)?.terms ?? []
   const termOf = ({ info }: Share): Term | undefined => finalTerms(info.poolId).find(({ round }) => round === info.round)
 
-  /** Returns whether it is final that a round takes no result any more. */
-  const isSettled = ({ poolId, round }: SignedRotation): boolean => {
+  /**
+   * Returns whether it is final that a ceremony has ended. The pledge of an attempt without a
+   * result ends sooner: the workflow erases it when finality has passed that attempt.
+   */
+  const isSettled = ({ poolId, round }: Pick<AttemptName, 'poolId' | 'round'>): boolean => {
     const pool = known?.finalized.get(poolId)
-    return pool !== undefined && (pool.clusterStage === 'retired' || pool.terms.some((term) => term.round >= round))
+    return pool !== undefined && isRoundOver(pool, round)
   }
 
   /** Returns whether this node may have signed a result before its records came back. */
@@ -47,8 +48,8 @@ export function createShareTerms(sources: {
     if (restoredIn < 0) return false
     // A member signs a result only after its draw is final. So every later head has that draw.
     const head = known?.head.get(info.poolId)
-    const isLastDraw = head?.terms.at(-1)?.round === info.round && (head.clusterStage === 'serving' || head.clusterStage === 'drawing')
-    if ((known?.headSlot ?? -1) > restoredIn && isLastDraw) return false
+    const isUndrawn = head?.terms.at(-1)?.round === info.round && (head.clusterStage === 'serving' || head.clusterStage === 'drawing')
+    if ((known?.headSlot ?? -1) > restoredIn && isUndrawn) return false
     if (known === undefined || known.finalizedEpoch * known.slotsPerEpoch <= restoredIn) return true
     const ceremony = known.finalized.get(info.poolId)?.ceremony
     return ceremony !== undefined && ceremony.since * known.slotsPerEpoch <= restoredIn

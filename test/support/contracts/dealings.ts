@@ -2,14 +2,13 @@ import { concat } from 'ethers'
 import { thresholdOf } from '../../../client/cluster.ts'
 import type { Hex, MemberIndex } from '../../../client/ids.ts'
 import { bytesToHex, hexToBytes, toAddress, toPoolId } from '../../../ethereum/core/parse.ts'
-import type { Complaint, Dealing } from '../../../operator/core/ports/ceremony.ts'
+import type { AttemptName, Complaint, Dealing } from '../../../operator/core/ports/ceremony.ts'
 import type { Scalar } from '../../../operator/protocol/bls/backend.ts'
 import { G, H } from '../../../operator/protocol/bls/generators.ts'
 import { g1ToEip2537, multiply } from '../../../operator/protocol/bls/points.ts'
 import { evaluate, scalarFromBigInt, scalarToBytes } from '../../../operator/protocol/bls/scalars.ts'
 import { wordsOf } from '../../../operator/protocol/bls/words.ts'
 import { makeComplaint } from '../../../operator/protocol/dkg/complaint.ts'
-import type { PublicContext } from '../../../operator/protocol/dkg/context.ts'
 import { joinKeyPoint, sharePad, xorShare } from '../../../operator/protocol/dkg/dealing.ts'
 import { ceremonyDigest, complaintDigest, dealingHash } from '../../../operator/protocol/messages/ceremony.ts'
 import { signEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
@@ -42,7 +41,7 @@ export function makeCeremony({ pools, producers }: { readonly pools: Judged; rea
   const { poolId, attempt = 0, round = 0, members, presentMembers = [] } = choices
   const everyone = [...members, ...presentMembers]
   const judge = pools.judgeOf('keyGeneration')
-  const context: PublicContext = {
+  const context: AttemptName = {
     chainId: judge.chainId,
     contract: toAddress(judge.verifyingContract.toLowerCase()),
     poolId: toPoolId(Number(poolId)),

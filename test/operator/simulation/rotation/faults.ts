@@ -1,13 +1,13 @@
 import type { Hex, MemberIndex, ProducerId, PublicKey } from '../../../../client/ids.ts'
 import { hexToBytes } from '../../../../ethereum/core/parse.ts'
-import type { Dealing, Dleq, OpenedDealing } from '../../../../operator/core/ports/ceremony.ts'
+import type { AttemptName, Dealing, Dleq, OpenedDealing } from '../../../../operator/core/ports/ceremony.ts'
 import type { RotationContext } from '../../../../operator/core/ports/rotation.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
 import { G } from '../../../../operator/protocol/bls/generators.ts'
 import { g1ToEip2537, multiply } from '../../../../operator/protocol/bls/points.ts'
 import { scalarFromBigInt, scalarFromBytes } from '../../../../operator/protocol/bls/scalars.ts'
 import { makeComplaint } from '../../../../operator/protocol/dkg/complaint.ts'
-import { ceremonyId, type PublicContext } from '../../../../operator/protocol/dkg/context.ts'
+import { ceremonyId } from '../../../../operator/protocol/dkg/context.ts'
 import { possessionStatement } from '../../../../operator/protocol/dkg/join.ts'
 import { type CeremonyStatement, ceremonyDigest } from '../../../../operator/protocol/messages/ceremony.ts'
 import { addressOf, signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
@@ -73,7 +73,7 @@ function badFor(victim: number, { ciphertexts }: Dealing): Partial<Dealing> {
 type Shown = { readonly publicShares: readonly PublicKey[] }
 
 /** Another join of a member, with a proof that holds. */
-function otherJoin(context: PublicContext, member: MemberIndex, secret: bigint) {
+function otherJoin(context: AttemptName, member: MemberIndex, secret: bigint) {
   const joinKey = g1ToEip2537(multiply(G, scalarFromBigInt(secret)))
   const proof = proveDleq(possessionStatement(context, member, joinKey), scalarFromBigInt(secret), scalarFromBigInt(secret + 1n))
   return { kind: 'join', member, joinKey, proof } as const
@@ -125,11 +125,11 @@ export function tamperOf(
       return makeComplaint(context, { dealing, member: context.receiver as MemberIndex }, { ephemeral, nonce: scalarFromBigInt(5n) })
     }
     type Statement = Extract<CeremonyStatement, { kind: 'dealing' }> | (Extract<CeremonyStatement, { kind: 'join' }> & Shown)
-    const signed = (context: PublicContext, statement: Statement): Uint8Array =>
+    const signed = (context: AttemptName, statement: Statement): Uint8Array =>
       encodeRotation(context, { ...statement, signature: sign(ceremonyDigest(context, statement)) })
     /** The key of each of the dealer's cluster-mates, as it joined. */
     const heard = new Map<string, { readonly joinKey: Hex; readonly proof: Dleq }>()
-    const stolen = (context: PublicContext, member: number) =>
+    const stolen = (context: AttemptName, member: number) =>
       [...heard].find(([place]) => place.startsWith(`${context.round}/`) && place !== `${context.round}/${member}`)?.[1]
     /** What leaves, for whom: nothing, one message or several. */
     const outgoing = (to: ProducerId, bytes: Uint8Array): readonly Uint8Array[] => {

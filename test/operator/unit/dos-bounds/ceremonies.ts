@@ -4,7 +4,7 @@ import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../../ethereum/core/ports/log.ts'
 import { RollCall } from '../../../../operator/ceremonies/roll-call.ts'
 import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
-import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
+import type { AttemptName, Dealing } from '../../../../operator/core/ports/ceremony.ts'
 import { Agreement } from '../../../../operator/keygen/agreement.ts'
 import { keygenRoll } from '../../../../operator/keygen/roll.ts'
 import { KeygenSession } from '../../../../operator/keygen/session.ts'
@@ -13,7 +13,6 @@ import { G } from '../../../../operator/protocol/bls/generators.ts'
 import { g1ToEip2537, multiply } from '../../../../operator/protocol/bls/points.ts'
 import { aggregateSignatures, verifyEach, verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
 import { makeComplaint } from '../../../../operator/protocol/dkg/complaint.ts'
-import type { PublicContext } from '../../../../operator/protocol/dkg/context.ts'
 import { possessionStatement } from '../../../../operator/protocol/dkg/join.ts'
 import { type CeremonyStatement, ceremonyDigest, complaintDigest, dealingHash } from '../../../../operator/protocol/messages/ceremony.ts'
 import {
@@ -69,7 +68,7 @@ function portsOf(log: Log) {
 }
 
 /** A join of this member with a key of its own each time, well proven. */
-function joinAt(context: PublicContext, member: MemberIndex, at: number): Extract<CeremonyStatement, { kind: 'join' }> {
+function joinAt(context: AttemptName, member: MemberIndex, at: number): Extract<CeremonyStatement, { kind: 'join' }> {
   const secret = scalar(1, at)
   const joinKey = g1ToEip2537(multiply(G, secret))
   return { kind: 'join', member, joinKey, proof: proveDleq(possessionStatement(context, member, joinKey), secret, scalar(2, at)) }

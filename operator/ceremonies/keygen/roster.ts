@@ -1,13 +1,15 @@
-import type { Hex, MemberIndex } from '../../client/ids.ts'
-import { logged } from '../../ethereum/core/background.ts'
-import { slotsInMs } from '../../ethereum/core/slots.ts'
-import { CodecError } from '../protocol/messages/bytes.ts'
-import { decodeRoster, encodeRoster, type SignedJoin } from '../protocol/messages/ceremony-codec.ts'
-import { Agreement } from './agreement.ts'
-import { type KeygenRun, pause, waitForSlots } from './run.ts'
+import type { Hex, MemberIndex } from '../../../client/ids.ts'
+import { logged } from '../../../ethereum/core/background.ts'
+import { slotsInMs } from '../../../ethereum/core/slots.ts'
+import { CodecError } from '../../protocol/messages/bytes.ts'
+import { decodeRoster, encodeRoster, type SignedJoin } from '../../protocol/messages/ceremony-codec.ts'
+import type { Agreement } from '../agreement.ts'
+import { membersTo, pause, waitForMembers, waitForSlots } from '../run.ts'
+import type { KeygenRun } from './session.ts'
 
 /**
- * Slots in which members can join. If all join in time, no agreement on the participants is needed.
+ * Slots in which the last members can join, once enough are there. If all join in time, no
+ * agreement on the participants is needed.
  */
 const JOIN_SLOTS = 4
 /** Slots in which a message reaches all members. */
@@ -35,9 +37,7 @@ export class Roster {
     this.#run = run
     const { session } = run
     const { size, threshold } = run.ceremony.context
-    this.#agreement = new Agreement({
-      run,
-      about: 'roster',
+    this.#agreement = session.agreeOn('roster', {
       input: () => (session.board.got('join').size < threshold ? undefined : encodeRoster(session.board.got('join'), size)),
       isValid: (value, vouched) => this.#isValid(value, vouched),
     })
@@ -62,8 +62,12 @@ export class Roster {
   async settle(isNeedless: () => boolean): Promise<void> {
     const { session, progress } = this.#run
     const { board } = session
-    progress.enter('join', slotsInMs(this.#run.ports, JOIN_SLOTS))
     const isKnown = (): true | undefined => (this.#joins !== undefined || isNeedless() ? true : undefined)
+    const all = membersTo(this.#run.ceremony.context.size)
+    progress.enter('join')
+    // Nobody deals or agrees while too few members are there for a result.
+    await waitForMembers(this.#run, () => (isKnown() ? all : [...board.got('join').keys()]))
+    progress.enter('join', slotsInMs(this.#run.ports, JOIN_SLOTS))
     await waitForSlots(
       this.#run,
       () => {
@@ -90,10 +94,6 @@ export class Roster {
     }, this.#run.signal)
   }
 
-  close(): void {
-    this.#agreement.close()
-  }
-
   /**
    * Takes part in the agreement for members that heard of the last join late. They cannot know that
    * the others have begun.
@@ -104,7 +104,7 @@ export class Roster {
       if (this.#run.session.board.missing('dealing').length > 0) this.#agreement.start()
       await this.#decided
     } catch {
-      // The round is over.
+      // The attempt is over.
     }
   }
 

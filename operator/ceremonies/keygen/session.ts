@@ -1,28 +1,31 @@
-import { reasonOf } from '../../client/errors.ts'
-import type { Hex, MemberIndex, ProducerId, Root } from '../../client/ids.ts'
-import { slotsInMs } from '../../ethereum/core/slots.ts'
-import { Board, type Posting } from '../ceremonies/board.ts'
-import { type CeremonyFault, FaultLog, type JudgedComplaint } from '../ceremonies/faults.ts'
-import type { Ceremony, CeremonyPorts } from '../ceremonies/types.ts'
-import { VAIN_JOINS, VerificationBudget } from '../ceremonies/verification-budget.ts'
-import type { Dealing } from '../core/ports/ceremony.ts'
-import type { DealingDispute } from '../core/ports/disputes.ts'
-import { judgeComplaint } from '../protocol/dkg/complaint.ts'
-import { joinKeyPoint } from '../protocol/dkg/dealing.ts'
-import { mayHold } from '../protocol/dkg/join.ts'
-import { ceremonyDigest, complaintDigest, dealingHash } from '../protocol/messages/ceremony.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { Hex, MemberIndex, ProducerId, Root } from '../../../client/ids.ts'
+import { logged } from '../../../ethereum/core/background.ts'
+import { slotsInMs } from '../../../ethereum/core/slots.ts'
+import type { Dealing } from '../../core/ports/ceremony.ts'
+import type { DealingDispute } from '../../core/ports/disputes.ts'
+import { judgeComplaint } from '../../protocol/dkg/complaint.ts'
+import { joinKeyPoint } from '../../protocol/dkg/dealing.ts'
+import { mayHold } from '../../protocol/dkg/join.ts'
+import { ceremonyDigest, complaintDigest, dealingHash } from '../../protocol/messages/ceremony.ts'
 import {
-  type AbsenceMessage,
+  agreedBytes,
   type CeremonyMessage,
   type ComplaintMessage,
   decodeCeremony,
+  type Endorsement,
   encodeCeremony,
-  type ParticipationMessage,
   type SignedCeremonyStatement,
   type SignedJoin,
   type Subject,
-} from '../protocol/messages/ceremony-codec.ts'
-import type { DecidedMessage, QbftMessage } from '../protocol/qbft/types.ts'
+} from '../../protocol/messages/ceremony-codec.ts'
+import { type DecidedMessage, INSTANCE_CODES, type QbftMessage } from '../../protocol/qbft/types.ts'
+import { Agreement, type AgreementOptions } from '../agreement.ts'
+import { Board, type Posting } from '../board.ts'
+import { type CeremonyFault, FaultLog } from '../faults.ts'
+import { endorsementPosting, type Run } from '../run.ts'
+import type { Ceremony, CeremonyPorts } from '../types.ts'
+import { VAIN_JOINS, VerificationBudget } from '../verification-budget.ts'
 import { LateMembers } from './late-members.ts'
 import type { DkgKinds, StatementOf } from './statements.ts'
 
@@ -31,14 +34,7 @@ import type { DkgKinds, StatementOf } from './statements.ts'
  */
 const JUDGED_A_MEMBER = 4
 
-/** What a session reports beside its board. */
-export type SessionEvents = {
-  /** A member broke a rule. */
-  readonly onFault: (fault: CeremonyFault) => void
-  readonly onComplaint: (complaint: JudgedComplaint) => void
-  /** The chain can convict a member by this evidence. */
-  readonly onEvidence: (dispute: DealingDispute) => void
-}
+export type KeygenRun = Run<KeygenSession>
 
 const authorOf = (message: SignedCeremonyStatement): MemberIndex =>
   message.kind === 'dealing' ? message.dealing.dealer : message.kind === 'reveal' ? message.reveal.member : message.member
@@ -53,19 +49,16 @@ export class KeygenSession {
   readonly faults = new FaultLog()
   readonly #ceremony: Ceremony
   readonly #ports: CeremonyPorts
-  readonly #events: SessionEvents
-  readonly #agreements = new Map<Subject, (from: MemberIndex, message: QbftMessage) => void>()
+  readonly #agreements = new Map<Subject, Agreement>()
   readonly #lateMembers: LateMembers
   readonly #complaintBudget: VerificationBudget
   readonly #joinBudget: VerificationBudget
   /** The complaints that were judged, by digest and signature. */
   readonly #judged = new Set<string>()
-  #onAbsence: (from: ProducerId, message: AbsenceMessage) => void = () => {}
 
-  constructor(ports: CeremonyPorts, ceremony: Ceremony, events: SessionEvents) {
+  constructor(ports: CeremonyPorts, ceremony: Ceremony) {
     this.#ports = ports
     this.#ceremony = ceremony
-    this.#events = events
     this.#complaintBudget = new VerificationBudget(JUDGED_A_MEMBER * ceremony.context.size)
     this.#joinBudget = new VerificationBudget(VAIN_JOINS)
     this.board = new Board({
@@ -87,14 +80,10 @@ export class KeygenSession {
   }
 
   /** Posts a signed statement of this node. */
-  say(message: SignedCeremonyStatement | ParticipationMessage): void {
+  say(message: SignedCeremonyStatement | Endorsement): void {
     const bytes = encodeCeremony(this.#ceremony.context, message)
-    if (message.kind === 'participation') {
-      this.board.say({ kind: message.kind, author: message.member, body: message, bytes, sealed: null })
-      this.#lateMembers.helpSoon()
-    } else {
-      this.board.say(this.#posting(message, bytes))
-    }
+    if (message.kind === 'result' || message.kind === 'signature') this.board.say(endorsementPosting(message, bytes))
+    else this.board.say(this.#posting(message, bytes))
   }
 
   /** Posts a complaint of this node, and judges it like any other. */
@@ -102,20 +91,25 @@ export class KeygenSession {
     this.#receiveComplaint(this.#ports.self, message, encodeCeremony(this.#ceremony.context, message))
   }
 
-  sayQbft(about: Subject, message: QbftMessage, to?: MemberIndex): void {
+  #sayQbft(about: Subject, message: QbftMessage, to?: MemberIndex): void {
     const bytes = encodeCeremony(this.#ceremony.context, { kind: 'qbft', about, message })
     if (to === undefined) this.board.broadcast(bytes)
     else this.board.send(to, bytes)
   }
 
-  /** Sets the handler for messages of an agreement. */
-  listen(about: Subject, handler: (from: MemberIndex, message: QbftMessage) => void): void {
-    this.#agreements.set(about, handler)
-  }
-
-  /** Sets the handler for messages of the roll call. */
-  listenForAbsence(handler: (from: ProducerId, message: AbsenceMessage) => void): void {
-    this.#onAbsence = handler
+  /** Returns an agreement that gets the messages about a subject. */
+  agreeOn(about: Subject, rules: Pick<AgreementOptions, 'input' | 'isValid'>): Agreement {
+    const agreement = new Agreement({
+      ...rules,
+      run: { ports: this.#ports, ceremony: this.#ceremony },
+      subject: about === 'roster' ? INSTANCE_CODES.roster : INSTANCE_CODES.ceremony,
+      maxValueBytes: agreedBytes(about, this.#ceremony.context.size),
+      // All members have all messages by then, so the first round is short.
+      firstRoundSlots: 1,
+      say: (message, to) => this.#sayQbft(about, message, to),
+    })
+    this.#agreements.set(about, agreement)
+    return agreement
   }
 
   /** Keeps a decision, to send it to members that have not heard it. */
@@ -186,7 +180,6 @@ export class KeygenSession {
     const { context, members } = this.#ceremony
     const producer = members[fault.member - 1]?.id
     this.#ports.log.warn('ceremony rule broken', { pool: context.poolId, round: context.round, ...fault, producer })
-    this.#events.onFault(fault)
     this.board.wake()
   }
 
@@ -210,21 +203,18 @@ export class KeygenSession {
       return
     }
     if (message.kind === 'qbft') {
-      this.#agreements.get(message.about)?.(index, message.message)
-    } else if (message.kind === 'absence') {
-      this.#onAbsence(from, message)
+      this.#agreements.get(message.about)?.receive(index, message.message)
     } else if (message.kind === 'complaint') {
       this.#receiveComplaint(from, message, bytes)
-    } else if (message.kind === 'participation') {
-      const posting = { kind: message.kind, author: message.member, body: message, bytes, sealed: null }
-      if (this.board.receive(from, posting) === 'new') this.#lateMembers.helpSoon()
+    } else if (message.kind === 'result' || message.kind === 'signature') {
+      this.board.receive(from, endorsementPosting(message, bytes))
     } else {
       this.#receiveStatement(from, message, bytes)
     }
   }
 
   close(): void {
-    this.#lateMembers.close()
+    for (const agreement of this.#agreements.values()) agreement.close()
     this.board.close()
   }
 
@@ -344,7 +334,7 @@ export class KeygenSession {
           }
         : { member, rule: 'FALSE_COMPLAINT', reason: `member ${member} complained falsely about member ${dealer} (${fault})` }
     if (this.faults.has(breach.member, breach.rule)) return undefined
-    this.#events.onComplaint({ dealer, member, guilty, fault })
+    this.faults.judged({ dealer, member, guilty, fault })
     this.accuse(breach)
     return breach.member
   }
@@ -353,7 +343,9 @@ export class KeygenSession {
     const { poolId, attempt, round } = this.#ceremony.context
     const members = this.#ceremony.members.map(({ id }) => id)
     const guilty = members[member - 1]
-    if (guilty !== undefined) this.#events.onEvidence({ poolId, attempt, round, members, presentMembers: [], guilty, ...evidence })
+    if (guilty === undefined) return
+    const { disputes, log } = this.#ports
+    disputes.raise({ poolId, attempt, round, members, presentMembers: [], guilty, ...evidence }).catch(logged(log, 'keeping evidence'))
   }
 
   #drop(from: ProducerId, reason: string): void {

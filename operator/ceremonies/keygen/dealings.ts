@@ -1,11 +1,11 @@
-import type { MemberIndex, Root } from '../../client/ids.ts'
-import type { Dealing } from '../core/ports/ceremony.ts'
-import { checkDealing, commitmentsOf } from '../protocol/dkg/dealing.ts'
-import { DkgError } from '../protocol/dkg/errors.ts'
-import { complaintDigest, complaintOnceKey } from '../protocol/messages/ceremony.ts'
-import type { SignedCeremonyStatement } from '../protocol/messages/ceremony-codec.ts'
+import type { MemberIndex, Root } from '../../../client/ids.ts'
+import type { Dealing } from '../../core/ports/ceremony.ts'
+import { checkDealing, commitmentsOf } from '../../protocol/dkg/dealing.ts'
+import { DkgError } from '../../protocol/dkg/errors.ts'
+import { complaintDigest, complaintOnceKey } from '../../protocol/messages/ceremony.ts'
+import type { SignedCeremonyStatement } from '../../protocol/messages/ceremony-codec.ts'
 import type { Roster } from './roster.ts'
-import type { KeygenRun } from './run.ts'
+import type { KeygenRun } from './session.ts'
 
 type SignedDealing = Extract<SignedCeremonyStatement, { kind: 'dealing' }>
 

@@ -1,29 +1,49 @@
 import type { MemberIndex } from '../../client/ids.ts'
 import { slotsInMs } from '../../ethereum/core/slots.ts'
-import { EarlyMessages } from '../ceremonies/early-messages.ts'
-import { levelOf } from '../ceremonies/faults.ts'
-import { agreedBytes, type Subject } from '../protocol/messages/ceremony-codec.ts'
+import type { AttemptName } from '../core/ports/ceremony.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
 import { leaderOf, type QbftIdentity, qbftIdentity } from '../protocol/qbft/identity.ts'
 import { justifyDecision } from '../protocol/qbft/justify.ts'
 import { QbftSession, valueRoot } from '../protocol/qbft/session.ts'
-import { type DecidedMessage, INSTANCE_CODES, type QbftMessage } from '../protocol/qbft/types.ts'
-import type { KeygenRun } from './run.ts'
+import type { DecidedMessage, QbftInstance, QbftMessage } from '../protocol/qbft/types.ts'
+import { EarlyMessages } from './early-messages.ts'
+import { levelOf } from './faults.ts'
+import type { Run } from './run.ts'
 
 /** Messages that are kept of each member before this node takes part. */
 const EARLY_MESSAGES = 8
 
+/** The attempts of one round that have instances of their own: more than any clock reaches. */
+const ATTEMPTS = 2 ** 20
+
+/**
+ * Returns the QBFT instance of an attempt. Each attempt has its own, so that values of an earlier
+ * one bind nobody.
+ */
+export const instanceOf = ({ poolId, round, attempt }: Pick<AttemptName, 'poolId' | 'round' | 'attempt'>, duty: number): QbftInstance => ({
+  poolId,
+  height: round * ATTEMPTS + attempt,
+  duty,
+})
+
 export type AgreementOptions = {
-  readonly run: Pick<KeygenRun, 'ports' | 'ceremony' | 'session'>
-  readonly about: Subject
+  readonly run: Pick<Run, 'ports' | 'ceremony'>
+  /** One of `INSTANCE_CODES`. */
+  readonly subject: number
+  readonly maxValueBytes: number
+  readonly firstRoundSlots: number
+  /** Sends a message to one member of the drawn cluster, or to all. */
+  readonly say: (message: QbftMessage, to?: MemberIndex) => void
   /** Returns the value that this node would propose now. Undefined while there is none. */
   readonly input: () => Uint8Array | undefined
   /** See `QbftSettings.isValid`. */
   readonly isValid: (value: Uint8Array, vouched: boolean) => boolean
+  /** Called when a round begins, before this node proposes. */
+  readonly onRound?: (round: number) => void
 }
 
 /**
- * Agrees by QBFT with the members of a key generation. It listens from the beginning, and takes
+ * Agrees by QBFT with the members of the drawn cluster. It listens from the beginning, and takes
  * part from `start` on. What a member would sign may change as it hears more. Then `reconsider`
  * judges all proposals again.
  */
@@ -43,19 +63,19 @@ export class Agreement {
 
   constructor(options: AgreementOptions) {
     this.#options = options
-    const { run, about } = options
-    const { ports, ceremony, session } = run
+    const { run, subject, maxValueBytes, say } = options
+    const { ports, ceremony } = run
     const { members, context } = ceremony
-    const { poolId, round: height, size, threshold, self } = context
+    const { size, threshold, self } = context
     const { log } = ports
-    const instance = { poolId, height, duty: about === 'roster' ? INSTANCE_CODES.roster : INSTANCE_CODES.ceremony }
+    const instance = instanceOf(context, subject)
     this.#identity = qbftIdentity({
       instance,
       domainSeparator: domainSeparatorOf(context),
       key: ports.operatorKey,
-      members: members.map(({ operator }) => operator),
+      members: members.slice(0, size).map(({ operator }) => operator),
       verifyEcdsa: ports.verifyEcdsa,
-      limits: { size, maxValueBytes: agreedBytes(about, size) },
+      limits: { size, maxValueBytes },
       onRefused: (reason) => log.error('the gate refused a message of an agreement', { ...instance, reason: String(reason) }),
     })
     this.#session = new QbftSession({
@@ -63,22 +83,21 @@ export class Agreement {
       quorum: threshold,
       self,
       leaderOf: leaderOf(instance, size),
-      // All members have all messages by then, so the first round is short.
-      firstRoundMs: slotsInMs(run.ports, 1),
+      firstRoundMs: slotsInMs(ports, options.firstRoundSlots),
       isValid: (value, vouched) => this.#within(() => options.isValid(value, vouched)),
       identity: this.#identity,
       clock: ports.clock,
-      broadcast: (message) => session.sayQbft(about, message),
-      send: (to, message) => session.sayQbft(about, message, to),
+      broadcast: (message) => say(message),
+      send: (to, message) => say(message, to),
       onDecided: ({ proof, value }) => this.#decide({ kind: 'decided', proof, value }),
       onFault: ({ member, fault }) =>
         log[levelOf(fault)]('fault in an agreement', { ...instance, producer: members[member - 1]?.id, fault }),
       onRound: (round) => {
         if (round > 1) log.info('round change in an agreement', { ...instance, round })
+        this.#within(() => options.onRound?.(round))
         this.#propose()
       },
     })
-    session.listen(about, (from, message) => this.#receive(from, message))
   }
 
   /** The decision as a message, for members that have not heard it. */
@@ -99,7 +118,7 @@ export class Agreement {
     this.#early.listen((from, message) => this.#step(() => this.#session.receive(from, message)))
   }
 
-  #receive(from: MemberIndex, message: QbftMessage): void {
+  receive(from: MemberIndex, message: QbftMessage): void {
     if (this.#started) this.#step(() => this.#session.receive(from, message))
     else if (message.kind === 'decided') this.#learn(from, message)
     else this.#early.receive(from, message)

@@ -1,18 +1,18 @@
 import type { MemberIndex, Milliseconds } from '../../client/ids.ts'
-import type { CeremonyStage } from '../../client/operator/ceremony-stages.ts'
-import type { FaultLog, JudgedComplaint } from '../ceremonies/faults.ts'
-import type { Ceremony, CeremonyPorts, CeremonyProgress } from '../ceremonies/types.ts'
+import { type CeremonyStage, STAGES } from '../../client/operator/ceremony-stages.ts'
+import type { FaultLog } from './faults.ts'
+import type { Ceremony, CeremonyPorts, CeremonyProgress } from './types.ts'
 
 type Changing = Pick<CeremonyProgress, 'stage' | 'since' | 'waitingFor' | 'patienceUntil' | 'roster' | 'qualified'>
 
 /** Keeps how a ceremony goes, and tells the observer about each change. */
 export class Progress {
-  /** Why the result is not on chain, if the contract has said that. */
+  /** Why the result is not on chain, if all members have done their part. */
   hindrance: string | undefined
+  readonly began: Milliseconds
   readonly #ports: Pick<CeremonyPorts, 'observer' | 'clock'>
   readonly #ceremony: Ceremony
   readonly #faults: FaultLog
-  readonly #complaints: JudgedComplaint[] = []
   #changing: Changing
   #told = ''
 
@@ -20,15 +20,28 @@ export class Progress {
     this.#ports = ports
     this.#ceremony = ceremony
     this.#faults = faults
-    this.#changing = { stage: 'join', since: ports.clock.now(), waitingFor: [], patienceUntil: null, roster: null, qualified: null }
+    faults.onChange = () => this.#tell()
+    this.began = ports.clock.now()
+    this.#changing = { stage: 'join', since: this.began, waitingFor: [], patienceUntil: null, roster: null, qualified: null }
   }
 
   get state(): CeremonyProgress {
-    return { ...this.#changing, deadline: this.#ceremony.deadline, complaints: [...this.#complaints], faults: this.#faults.all() }
+    const { deadline, rotation } = this.#ceremony
+    return {
+      ...this.#changing,
+      isRotation: rotation !== undefined,
+      deadline,
+      complaints: this.#faults.complaints(),
+      faults: this.#faults.all(),
+    }
   }
 
-  /** Begins a stage that waits `patienceMs` for members. Null: as long as it takes. */
+  /**
+   * Begins a stage that waits `patienceMs` for members. Null: as long as it takes. A producer with
+   * two seats is in two stages at once. The later one is shown.
+   */
   enter(stage: CeremonyStage, patienceMs: number | null = null): void {
+    if (STAGES.indexOf(stage) < STAGES.indexOf(this.#changing.stage)) return
     const since = this.#ports.clock.now()
     const patienceUntil = patienceMs === null ? null : ((since + patienceMs) as Milliseconds)
     this.#set({ stage, since, patienceUntil, waitingFor: [] })
@@ -45,13 +58,7 @@ export class Progress {
     this.#set(what)
   }
 
-  judged(complaint: JudgedComplaint): void {
-    this.#complaints.push(complaint)
-    this.tell()
-  }
-
-  /** Tells the observer about new faults. */
-  tell(): void {
+  #tell(): void {
     const state = this.state
     const text = JSON.stringify(state)
     if (text === this.#told) return
@@ -59,20 +66,20 @@ export class Progress {
     this.#ports.observer.onProgress(this.#ceremony.context, state)
   }
 
-  /** Returns why there is no key, in a sentence or two. */
+  /** Returns why there is no result, in a sentence or two. */
   reason(): string {
     const { stage, waitingFor } = this.#changing
     const missing =
       waitingFor.length === 0 ? [] : [`no ${WHAT[stage]} of member${waitingFor.length > 1 ? 's' : ''} ${waitingFor.join(', ')}`]
     const broken = this.#faults.all().map(({ rule, reason }) => `${reason} (${rule})`)
     const late =
-      stage === 'publish' || stage === 'confirm' ? 'its result was not on chain by the deadline' : `not past the stage "${stage}" in time`
-    return [...broken, ...missing].join('; ') || this.hindrance || late
+      stage === 'publish' || stage === 'confirm' ? 'its result was not on chain in time' : `not past the stage "${stage}" in time`
+    return [...broken, ...missing, ...(this.hindrance === undefined ? [] : [this.hindrance])].join('; ') || late
   }
 
   #set(change: Partial<Changing>): void {
     this.#changing = { ...this.#changing, ...change }
-    this.tell()
+    this.#tell()
   }
 }
 
@@ -84,7 +91,7 @@ const WHAT: Readonly<Record<CeremonyStage, string>> = {
   agree: 'agreement on a transcript',
   reveal: 'reveal',
   result: 'result',
-  participate: 'signature',
+  participate: 'proof of the share',
   publish: 'signature on the result',
   confirm: 'confirmation',
 }

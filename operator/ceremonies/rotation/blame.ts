@@ -1,33 +1,32 @@
-import { OpenPoolsError } from '../../client/errors.ts'
-import type { EcdsaSignature, Hex, MemberIndex, PublicKey } from '../../client/ids.ts'
-import { logged } from '../../ethereum/core/background.ts'
-import type { Board } from '../ceremonies/board.ts'
-import type { CeremonyFault, JudgedComplaint } from '../ceremonies/faults.ts'
-import type { Dealing } from '../core/ports/ceremony.ts'
-import type { DealingDispute } from '../core/ports/disputes.ts'
-import type { RotationContext } from '../core/ports/rotation.ts'
-import { g1FromEip2537 } from '../protocol/bls/points.ts'
-import { judgeComplaint } from '../protocol/dkg/complaint.ts'
-import { joinKeyPoint } from '../protocol/dkg/dealing.ts'
-import { packedShares, publicSharesHash } from '../protocol/messages/public-shares.ts'
-import { checkRotationDealing } from '../protocol/resharing/resharing.ts'
-import type { ComplaintBody, Kinds } from './postings.ts'
-import type { RotationPorts, RotationSetup } from './types.ts'
+import { OpenPoolsError } from '../../../client/errors.ts'
+import type { EcdsaSignature, Hex, MemberIndex, PublicKey } from '../../../client/ids.ts'
+import { logged } from '../../../ethereum/core/background.ts'
+import type { Dealing } from '../../core/ports/ceremony.ts'
+import type { DealingDispute } from '../../core/ports/disputes.ts'
+import type { RotationContext } from '../../core/ports/rotation.ts'
+import { g1FromEip2537 } from '../../protocol/bls/points.ts'
+import { judgeComplaint } from '../../protocol/dkg/complaint.ts'
+import { joinKeyPoint } from '../../protocol/dkg/dealing.ts'
+import { packedShares, publicSharesHash } from '../../protocol/messages/public-shares.ts'
+import { checkRotationDealing } from '../../protocol/resharing/resharing.ts'
+import type { Board } from '../board.ts'
+import { type CeremonyFault, FaultLog } from '../faults.ts'
+import type { CeremonyPorts } from '../types.ts'
+import type { ComplaintBody, Kinds, RotationSetup } from './postings.ts'
 
 /**
  * Judges who is at fault in a rotation, by the statements on the board. A dealer at fault is left
  * out, and the chain gets the evidence.
  */
 export class Blame {
-  readonly #ports: Pick<RotationPorts, 'log' | 'disputes'>
+  readonly faults = new FaultLog()
+  readonly #ports: Pick<CeremonyPorts, 'log' | 'disputes'>
   readonly #setup: RotationSetup
   readonly #board: Board<Kinds>
-  readonly #faults = new Map<MemberIndex, CeremonyFault>()
-  readonly #complaints: JudgedComplaint[] = []
   readonly #judged = new Set<ComplaintBody>()
   #context: RotationContext | undefined
 
-  constructor(ports: Pick<RotationPorts, 'log' | 'disputes'>, setup: RotationSetup, board: Board<Kinds>) {
+  constructor(ports: Pick<CeremonyPorts, 'log' | 'disputes'>, setup: RotationSetup, board: Board<Kinds>) {
     this.#ports = ports
     this.#setup = setup
     this.#board = board
@@ -49,18 +48,6 @@ export class Blame {
     for (const dealer of this.#board.authors()) for (const { dealing } of this.#board.said('dealing', dealer)) this.look(dealing)
     this.#board.wake()
     return true
-  }
-
-  faultOf(member: MemberIndex): CeremonyFault | undefined {
-    return this.#faults.get(member)
-  }
-
-  faults(): readonly CeremonyFault[] {
-    return [...this.#faults.values()]
-  }
-
-  complaints(): readonly JudgedComplaint[] {
-    return this.#complaints
   }
 
   /**
@@ -89,12 +76,12 @@ export class Blame {
   }
 
   blame(member: MemberIndex, rule: CeremonyFault['rule'], what: string): void {
-    if (this.#faults.has(member)) return
+    if (this.faults.of(member) !== undefined) return
     const fault = { member, rule, reason: `member ${member} ${what}` }
-    this.#faults.set(member, fault)
+    this.faults.add(fault)
     const { poolId, round } = this.#setup.view
     const producer = this.#setup.members[member - 1]?.id
-    this.#ports.log.warn('rotation rule broken', { pool: poolId, round, ...fault, producer })
+    this.#ports.log.warn('ceremony rule broken', { pool: poolId, round, ...fault, producer })
     this.#board.wake()
   }
 
@@ -120,8 +107,8 @@ export class Blame {
     const { guilty, fault } = judgeComplaint(this.#setup.view, dealing, complaint)
     const atFault = guilty === 'dealer' ? dealer : member
     // Only a complaint that says something new is sent to all. A liar can make up any number.
-    if (!this.#faults.has(atFault)) this.#board.show(`complaint/${dealer}`, member)
-    this.#complaints.push({ member, dealer, guilty, fault })
+    if (this.faults.of(atFault) === undefined) this.#board.show(`complaint/${dealer}`, member)
+    this.faults.judged({ member, dealer, guilty, fault })
     if (guilty === 'dealer') this.blame(dealer, 'BAD_SHARE', `dealt a bad share to member ${member}: judged by its complaint (${fault})`)
     else this.blame(member, 'FALSE_COMPLAINT', `complained falsely about member ${dealer} (${fault})`)
     this.#raise(atFault, dealing, { complaint, signature: body.signature, memberJoin })

@@ -1,8 +1,7 @@
-import type { MemberIndex, Milliseconds, ProducerId } from '../../client/ids.ts'
-import { slotsInMs } from '../../ethereum/core/slots.ts'
-import type { Board } from '../ceremonies/board.ts'
-import type { Ceremony, CeremonyPorts } from '../ceremonies/types.ts'
-import type { Subject } from '../protocol/messages/ceremony-codec.ts'
+import type { MemberIndex, ProducerId } from '../../../client/ids.ts'
+import type { Subject } from '../../protocol/messages/ceremony-codec.ts'
+import type { Board } from '../board.ts'
+import type { Ceremony, CeremonyPorts } from '../types.ts'
 import type { DkgKinds } from './statements.ts'
 
 /** Members that send nothing hear only every fourth repetition. */
@@ -16,7 +15,6 @@ export class LateMembers {
   readonly #decisions = new Map<Subject, Uint8Array>()
   readonly #heard = new Set<ProducerId>()
   #repetitions = 0
-  #cancel: () => void = () => {}
 
   constructor(ports: CeremonyPorts, ceremony: Ceremony, board: Board<DkgKinds>) {
     this.#ports = ports
@@ -34,18 +32,6 @@ export class LateMembers {
     this.#decisions.set(about, bytes)
   }
 
-  /**
-   * Helps late members half a slot after t members have signed the outcome. The outcome may be
-   * published half a slot later, without their signatures.
-   */
-  helpSoon(): void {
-    const { context } = this.#ceremony
-    const { clock, beacon } = this.#ports
-    if (context.size - this.#board.missing('participation').length !== context.threshold) return
-    this.#cancel()
-    this.#cancel = clock.at((clock.now() + slotsInMs({ clock, beacon }, 1 / 2)) as Milliseconds, () => this.help())
-  }
-
   /** Sends each member what it seems to lack. Members that send nothing get it more rarely. */
   help(): void {
     this.#repetitions += 1
@@ -55,10 +41,6 @@ export class LateMembers {
       this.#passOnTo(to)
     }
     this.#heard.clear()
-  }
-
-  close(): void {
-    this.#cancel()
   }
 
   #passOnTo(to: MemberIndex): void {
@@ -74,6 +56,6 @@ export class LateMembers {
       decided('roster')
       decided('transcript')
     }
-    if (lacks('participation')) this.#board.passOn(to, 'reveal')
+    if (lacks('result')) this.#board.passOn(to, 'reveal')
   }
 }

@@ -1,21 +1,15 @@
-import type { MemberIndex, Root } from '../../client/ids.ts'
-import { toRoot } from '../../ethereum/core/parse.ts'
-import { slotsInMs } from '../../ethereum/core/slots.ts'
-import { FIRST_DEPOSIT } from '../../upkeep/core/network.ts'
-import type { Dealing } from '../core/ports/ceremony.ts'
-import { receiversOf, type Transcript } from '../protocol/dkg/transcript.ts'
-import {
-  type CeremonyResult,
-  type CeremonyStatement,
-  ceremonyDigest,
-  ceremonyOnceKey,
-  dkgResultDigest,
-} from '../protocol/messages/ceremony.ts'
+import type { MemberIndex, Root } from '../../../client/ids.ts'
+import { toRoot } from '../../../ethereum/core/parse.ts'
+import { slotsInMs } from '../../../ethereum/core/slots.ts'
+import type { Dealing } from '../../core/ports/ceremony.ts'
+import { receiversOf, type Transcript } from '../../protocol/dkg/transcript.ts'
+import { type CeremonyStatement, ceremonyDigest, ceremonyOnceKey } from '../../protocol/messages/ceremony.ts'
+import { showShare } from '../publish.ts'
+import { pause, waitForSlots } from '../run.ts'
 import { Dealings } from './dealings.ts'
-import { publish } from './publish.ts'
 import { Reveals } from './reveals.ts'
 import { Roster } from './roster.ts'
-import { type KeygenRun, pause, waitForSlots } from './run.ts'
+import type { KeygenRun } from './session.ts'
 import { Transcripts } from './transcripts.ts'
 
 /** Slots in which all that take part can deal. */
@@ -24,53 +18,46 @@ const DEAL_SLOTS = 4
 const CHECK_SLOTS = 4
 /** Slots in which members reveal. */
 const REVEAL_SLOTS = 1
-/** The first 12 bytes of compounding withdrawal credentials. An address follows. */
-const CREDENTIALS_PREFIX = `0x02${'00'.repeat(11)}`
 
 type Stages = { readonly roster: Roster; readonly dealings: Dealings; readonly transcripts: Transcripts }
 
 /**
- * Runs a key generation from its first message to its publication (docs/dkg.md). join → deal →
- * verify → agree → reveal → result → participate → publish → confirm. Bad and silent members are
- * left out on the way. A restarted or late member goes on where the others are. Rejects with the
- * signal's reason when the round is over.
+ * Makes a key and this member's share of it (docs/dkg.md). join → deal → verify → agree → reveal →
+ * result. Bad and silent members are left out on the way. Never resolves: rejects with the signal's
+ * reason.
  */
-export async function runCeremony(run: KeygenRun): Promise<never> {
+export async function generateKey(run: KeygenRun): Promise<never> {
   const roster = new Roster(run)
   const dealings = new Dealings(run, roster)
   const transcripts = new Transcripts(run, roster, dealings)
-  try {
-    return await Promise.race([dealings.run(), runStages(run, { roster, dealings, transcripts })])
-  } finally {
-    roster.close()
-    transcripts.agreement.close()
-  }
+  return Promise.race([dealings.run(), runStages(run, { roster, dealings, transcripts })])
 }
 
 async function runStages(run: KeygenRun, stages: Stages): Promise<never> {
-  const { ports, session, signal } = run
-  const began = ports.clock.now()
+  const { ports, ceremony, session, signal } = run
+  const { context } = ceremony
   await join(run, stages)
   await deal(run, stages)
   await verify(run, stages)
   const transcript = await agree(run, stages)
   const { reveals, holdsShare } = await reveal(run, stages, transcript)
-  // Late reveals are judged too, so that the author of a wrong one is named.
-  session.board.until(() => (reveals.judge().size === run.ceremony.members.length ? true : undefined), signal).catch(() => undefined)
-
   run.progress.enter('result')
-  const result = reveals.result()
-  // A member without a share has nothing to sign with. The others do the rest.
-  if (!holdsShare) return session.board.until<never>(() => undefined, signal)
-  const outcome = await participate(run, result)
-  ports.observer.onSigned(run.ceremony.context, ports.clock.now() - began)
-  return publish(run, { outcome, participants: receiversOf(transcript) })
+  // A member without a share has nothing to show. The others do the rest.
+  if (holdsShare) {
+    const { secrets } = ports
+    await showShare(run, reveals.result(), {
+      sign: (digest) => secrets.sign(context, digest),
+      commit: (info) => secrets.commit(context, info),
+    })
+  }
+  // Late reveals are judged too, so that the author of a wrong one is named.
+  return session.board.until<never>(() => void reveals.judge(), signal)
 }
 
 function say({ ports, ceremony, session, signal }: KeygenRun, statement: CeremonyStatement): void {
   signal.throwIfAborted()
   const { context } = ceremony
-  const signature = ports.operatorKey.signOnce(ceremonyOnceKey(context, statement.kind), ceremonyDigest(context, statement))
+  const signature = ports.operatorKey.signOnce(ceremonyOnceKey(context, statement.kind, context.self), ceremonyDigest(context, statement))
   session.say({ ...statement, signature })
 }
 
@@ -190,20 +177,4 @@ const NONE: Root = toRoot(`0x${'00'.repeat(32)}`)
 
 function dealingAt({ session }: KeygenRun, at: number, hash: Root | null): Dealing | null {
   return hash === null ? null : (session.dealingOf((at + 1) as MemberIndex, hash)?.dealing ?? null)
-}
-
-async function participate(run: KeygenRun, result: CeremonyResult) {
-  const { ports, ceremony, session, signal, progress } = run
-  const { context } = ceremony
-  const { secrets } = ports
-  progress.enter('participate')
-  const withdrawalCredentials: Root = toRoot(`${CREDENTIALS_PREFIX}${ports.contracts.addresses.stakingPool.slice(2)}`)
-  const depositRoot = ports.beacon.signingRoots.deposit({ publicKey: result.groupKey, withdrawalCredentials, amount: FIRST_DEPOSIT })
-  const resultDigest = dkgResultDigest(context, result)
-  const partial = await secrets.sign(context, depositRoot)
-  // The share is on disk before anyone may count on this member to sign with it.
-  await secrets.commit(context, { ...result, members: ceremony.members.map(({ id }) => id) })
-  signal.throwIfAborted()
-  session.say({ kind: 'participation', member: context.self, partial, participation: ports.signingKey.sign(resultDigest) })
-  return { result, depositRoot, resultDigest }
 }

@@ -1,12 +1,12 @@
-import type { MemberIndex } from '../../client/ids.ts'
-import { logged } from '../../ethereum/core/background.ts'
-import { DkgError } from '../protocol/dkg/errors.ts'
-import { decodeTranscript, encodeTranscript, receiversOf, type Transcript, transcriptOf } from '../protocol/dkg/transcript.ts'
-import { CodecError } from '../protocol/messages/bytes.ts'
-import { Agreement } from './agreement.ts'
+import type { MemberIndex } from '../../../client/ids.ts'
+import { logged } from '../../../ethereum/core/background.ts'
+import { DkgError } from '../../protocol/dkg/errors.ts'
+import { decodeTranscript, encodeTranscript, receiversOf, type Transcript, transcriptOf } from '../../protocol/dkg/transcript.ts'
+import { CodecError } from '../../protocol/messages/bytes.ts'
+import type { Agreement } from '../agreement.ts'
 import type { Dealings } from './dealings.ts'
 import type { Roster } from './roster.ts'
-import type { KeygenRun } from './run.ts'
+import type { KeygenRun } from './session.ts'
 
 /**
  * Agrees on the dealings that make the key, by QBFT. A member signs what it would propose, or what
@@ -28,9 +28,7 @@ export class Transcripts {
     this.#run = run
     this.#roster = roster
     this.#dealings = dealings
-    this.agreement = new Agreement({
-      run,
-      about: 'transcript',
+    this.agreement = run.session.agreeOn('transcript', {
       input: () => this.#candidate(),
       isValid: (value, vouched) => this.#isValid(value, vouched),
     })

@@ -1,4 +1,4 @@
-import type { Hex, MemberIndex } from '../../client/ids.ts'
+import type { Hex, MemberIndex } from '../../../client/ids.ts'
 import type { Candidate } from './session.ts'
 
 type JoinKeys = readonly (Hex | null)[]

@@ -1,43 +1,34 @@
-import { reasonOf } from '../../client/errors.ts'
-import type { Hex, MemberIndex, ProducerId, Root } from '../../client/ids.ts'
-import type { CeremonyStage } from '../../client/operator/ceremony-stages.ts'
-import { Board } from '../ceremonies/board.ts'
-import { EarlyMessages } from '../ceremonies/early-messages.ts'
-import { VAIN_JOINS, VerificationBudget } from '../ceremonies/verification-budget.ts'
-import type { Dealing } from '../core/ports/ceremony.ts'
-import { joinKeyPoint } from '../protocol/dkg/dealing.ts'
-import { mayHold } from '../protocol/dkg/join.ts'
-import type { AbsenceMessage } from '../protocol/messages/ceremony-codec.ts'
-import { decodeRotation, encodeRotation } from '../protocol/messages/rotation-codec.ts'
-import type { QbftMessage } from '../protocol/qbft/types.ts'
+import { reasonOf } from '../../../client/errors.ts'
+import type { Hex, MemberIndex, ProducerId, Root } from '../../../client/ids.ts'
+import { slotsInMs } from '../../../ethereum/core/slots.ts'
+import type { Dealing } from '../../core/ports/ceremony.ts'
+import { joinKeyPoint } from '../../protocol/dkg/dealing.ts'
+import { mayHold } from '../../protocol/dkg/join.ts'
+import { decodeRotation, encodeRotation } from '../../protocol/messages/rotation-codec.ts'
+import type { QbftMessage } from '../../protocol/qbft/types.ts'
+import type { Agreement } from '../agreement.ts'
+import { Board } from '../board.ts'
+import type { FaultLog } from '../faults.ts'
+import { membersTo, type Run } from '../run.ts'
+import type { CeremonyPorts } from '../types.ts'
+import { VAIN_JOINS, VerificationBudget } from '../verification-budget.ts'
 import { Blame } from './blame.ts'
-import { type BoardMessage, type Kinds, post } from './postings.ts'
-import type { RotationPorts, RotationSetup } from './types.ts'
-
-/** Messages that are kept of each member before this node begins to agree. */
-const EARLY_QBFT_MESSAGES = 8
+import { type BoardMessage, type Kinds, post, type RotationSetup } from './postings.ts'
 
 /** A dealing without a visible fault. Its dealer has proven that it holds its join key. */
 export type Candidate = { readonly dealing: Dealing; readonly hash: Root }
 
-/** One rotation as it runs. */
-export type RotationRun = {
-  readonly setup: RotationSetup
-  readonly session: RotationSession
-  readonly enter: (stage: CeremonyStage, waitingFor?: readonly MemberIndex[]) => void
-}
-
-/** Returns `size` member numbers, from the first one on. */
-export const membersTo = (size: number, from = 1): readonly MemberIndex[] =>
-  Array.from({ length: size }, (_, at) => (from + at) as MemberIndex)
+export type RotationRun = Run<RotationSession>
 
 /** Exchanges the messages of one rotation, and passes on what others lack. */
 export class RotationSession {
   readonly board: Board<Kinds>
   readonly blame: Blame
-  readonly qbft = new EarlyMessages<MemberIndex, QbftMessage>(EARLY_QBFT_MESSAGES)
-  readonly #setup: RotationSetup
-  readonly #log: RotationPorts['log']
+  readonly faults: FaultLog
+  /** The next cluster's agreement. Undefined for a member that has no seat there. */
+  agreement: Pick<Agreement, 'receive' | 'close'> | undefined
+  readonly setup: RotationSetup
+  readonly #log: CeremonyPorts['log']
   readonly #joinBudget = new VerificationBudget(VAIN_JOINS)
   /**
    * `dealer/member`: the dealer names another key for the member than the member's join does, and
@@ -45,43 +36,34 @@ export class RotationSession {
    */
   readonly #otherKeysShown = new Set<string>()
   #chosen: readonly MemberIndex[] = []
-  #onAbsence: (from: ProducerId, message: AbsenceMessage) => void = () => {}
   #repeats = 0
 
-  constructor(
-    ports: Pick<RotationPorts, 'network' | 'clock' | 'verifyEcdsa' | 'log' | 'disputes'>,
-    setup: RotationSetup,
-    repeatMs: number,
-  ) {
-    this.#setup = setup
+  constructor(ports: Pick<CeremonyPorts, 'network' | 'clock' | 'beacon' | 'verifyEcdsa' | 'log' | 'disputes'>, setup: RotationSetup) {
+    this.setup = setup
     this.#log = ports.log
     const { network, clock, verifyEcdsa } = ports
-    const participants = setup.members
+    const [participants, repeatMs] = [setup.members, slotsInMs(ports, 1)]
     // A member may complain about two dealings of one dealer.
     const isEvidence = (kind: string): boolean => !kind.startsWith('complaint/')
     this.board = new Board<Kinds>({ participants, network, clock, verifyEcdsa, repeatMs, isEvidence, onRepeat: () => this.#passOn() })
     this.blame = new Blame(ports, setup, this.board)
+    this.faults = this.blame.faults
     this.board.onConflict((author, kind, digests) =>
       this.blame.blame(author, 'EQUIVOCATION', `signed two different ${kind}s: ${digests.join(' and ')}`),
     )
   }
 
   say(message: BoardMessage): void {
-    post(this.#setup, { message, bytes: encodeRotation(this.#setup.view, message) }, (posting) => this.board.say(posting))
+    post(this.setup.view, { message, bytes: encodeRotation(this.setup.view, message) }, (posting) => this.board.say(posting))
     this.blame.judgeComplaints()
   }
 
   sayQbft(message: QbftMessage, to?: MemberIndex): void {
-    const { view } = this.#setup
+    const { view } = this.setup
     const bytes = encodeRotation(view, { kind: 'qbft', message })
     for (const member of membersTo(view.size)) {
       if ((to === undefined || to === member) && member !== view.receiver) this.board.send(member, bytes)
     }
-  }
-
-  /** Sets the handler for messages of the roll call. */
-  listenForAbsence(handler: (from: ProducerId, message: AbsenceMessage) => void): void {
-    this.#onAbsence = handler
   }
 
   /**
@@ -89,23 +71,22 @@ export class RotationSession {
    */
   receive(from: ProducerId, bytes: Uint8Array): void {
     try {
-      const message = decodeRotation(bytes, this.#setup.view)
+      const message = decodeRotation(bytes, this.setup.view)
       if (message.kind === 'qbft') this.#receiveQbft(from, message.message)
-      else if (message.kind === 'absence') this.#onAbsence(from, message)
       else this.#receive(from, message, bytes)
     } catch (error) {
-      this.#log.debug('rotation message dropped', { from, reason: reasonOf(error) })
+      this.#log.debug('ceremony message dropped', { from, reason: reasonOf(error) })
     }
   }
 
   /** Returns the join keys of next members, by number. Null if none has come, or two. */
   joinKeys(): readonly (Hex | null)[] {
-    return membersTo(this.#setup.view.size).map((member) => this.#joinKeyOf(member) ?? null)
+    return membersTo(this.setup.view.size).map((member) => this.#joinKeyOf(member) ?? null)
   }
 
   /** Returns the next members that have joined. */
   joined(): readonly MemberIndex[] {
-    return membersTo(this.#setup.view.size).filter((member) => this.#joinKeyOf(member) !== undefined)
+    return membersTo(this.setup.view.size).filter((member) => this.#joinKeyOf(member) !== undefined)
   }
 
   /**
@@ -113,16 +94,11 @@ export class RotationSession {
    * of a dealer that signed two.
    */
   candidates(all = false): readonly Candidate[] {
-    const { size, presentSize } = this.#setup.view
+    const { size, presentSize } = this.setup.view
     return membersTo(presentSize, size + 1).flatMap((dealer) => {
-      if (!all && this.blame.faultOf(dealer) !== undefined) return []
+      if (!all && this.faults.of(dealer) !== undefined) return []
       return this.board.said('dealing', dealer).filter(({ dealing }) => this.blame.isFit(dealing))
     })
-  }
-
-  /** Returns the agreed dealers. Null before the agreement. */
-  chosen(): readonly MemberIndex[] | null {
-    return this.#chosen.length === 0 ? null : this.#chosen
   }
 
   /**
@@ -140,6 +116,7 @@ export class RotationSession {
   }
 
   close(): void {
+    this.agreement?.close()
     this.board.close()
   }
 
@@ -156,7 +133,7 @@ export class RotationSession {
 
   #receive(from: ProducerId, message: BoardMessage, bytes: Uint8Array): void {
     if (message.kind === 'join' && !this.#isFitToJoin(from, message)) return
-    const received = post(this.#setup, { message, bytes }, (posting) => this.board.receive(from, posting))
+    const received = post(this.setup.view, { message, bytes }, (posting) => this.board.receive(from, posting))
     if (received !== 'new' && received !== 'conflict') return
     if (message.kind === 'dealing') {
       this.blame.look(message.dealing)
@@ -172,7 +149,7 @@ export class RotationSession {
     for (const dealer of this.board.authors()) for (const { dealing } of this.board.said('dealing', dealer)) this.#showOtherKeys(dealing)
     if (isNew) this.#passOnJoin(member)
     // A member that has just come has missed what was said before.
-    if (this.#setup.members[member - 1]?.id === from) this.board.greet(member)
+    if (this.setup.members[member - 1]?.id === from) this.board.greet(member)
   }
 
   /**
@@ -182,21 +159,21 @@ export class RotationSession {
   #isFitToJoin(from: ProducerId, join: Extract<BoardMessage, { kind: 'join' }>): boolean {
     // Present members bring the public shares of their cluster. So a member that has a dealer's
     // join can judge its dealing.
-    if (join.member > this.#setup.view.size && !this.blame.learn(join.publicShares)) return false
+    if (join.member > this.setup.view.size && !this.blame.learn(join.publicShares)) return false
     const held = this.board.said('join', join.member)
     if (held.some(({ joinKey }) => joinKey === join.joinKey)) return true
     // The board keeps only two statements of an author that signed many.
     if (!this.#joinBudget.has(from) || this.board.isFull('join', join.member, join)) return false
-    if (mayHold(this.#setup.view, join)) return true
+    if (mayHold(this.setup.view, join)) return true
     this.#joinBudget.spend(from)
     const reason = `member ${join.member} does not show that it holds its join key`
-    this.#log.debug('rotation message dropped', { from, reason })
+    this.#log.debug('ceremony message dropped', { from, reason })
     return false
   }
 
   #receiveQbft(from: ProducerId, message: QbftMessage): void {
-    const at = this.#setup.members.slice(0, this.#setup.view.size).findIndex(({ id }) => id === from)
-    if (at >= 0) this.qbft.receive((at + 1) as MemberIndex, message)
+    const at = this.setup.members.slice(0, this.setup.view.size).findIndex(({ id }) => id === from)
+    if (at >= 0) this.agreement?.receive((at + 1) as MemberIndex, message)
   }
 
   /**
@@ -206,7 +183,7 @@ export class RotationSession {
    */
   #showOtherKeys(dealing: Dealing): void {
     const { dealer, joinKeys } = dealing
-    const differ = membersTo(this.#setup.view.size).filter((member) => {
+    const differ = membersTo(this.setup.view.size).filter((member) => {
       const [named, held] = [joinKeys[member - 1], this.board.said('join', member)]
       const isOther = typeof named === 'string' && held.length > 0 && held.every(({ joinKey }) => joinKey !== named)
       return isOther && !this.#otherKeysShown.has(`${dealer}/${member}`)
@@ -223,7 +200,7 @@ export class RotationSession {
    * all.
    */
   #passOnJoin(member: MemberIndex): void {
-    const { size, receiver } = this.#setup.view
+    const { size, receiver } = this.setup.view
     if (receiver === undefined || member > size) return
     const isAwaited = (to: MemberIndex): boolean => to <= size || !this.board.has('dealing', to)
     for (const to of this.board.authors()) if (to !== receiver && isAwaited(to)) this.board.passOn(to, 'join', [member])
@@ -234,7 +211,7 @@ export class RotationSession {
    * get the chosen dealings.
    */
   #passOn(): void {
-    const { size, presentSize, receiver } = this.#setup.view
+    const { size, presentSize, receiver } = this.setup.view
     this.#repeats += 1
     for (const to of this.board.missing('dealing', membersTo(presentSize, size + 1))) this.board.passOn(to, 'join', membersTo(size))
     if (receiver === undefined) return

@@ -1,11 +1,11 @@
-import type { MemberIndex } from '../../client/ids.ts'
-import type { Dealing, Reveal } from '../core/ports/ceremony.ts'
-import { DkgError } from '../protocol/dkg/errors.ts'
-import { openReveal, type Polynomials, polynomialsOf, resultFrom } from '../protocol/dkg/result.ts'
-import type { RevealedPoints } from '../protocol/dkg/reveal.ts'
-import type { Transcript } from '../protocol/dkg/transcript.ts'
-import type { CeremonyResult } from '../protocol/messages/ceremony.ts'
-import type { KeygenRun } from './run.ts'
+import type { MemberIndex } from '../../../client/ids.ts'
+import type { Dealing, Reveal } from '../../core/ports/ceremony.ts'
+import { DkgError } from '../../protocol/dkg/errors.ts'
+import { openReveal, type Polynomials, polynomialsOf, resultFrom } from '../../protocol/dkg/result.ts'
+import type { RevealedPoints } from '../../protocol/dkg/reveal.ts'
+import type { Transcript } from '../../protocol/dkg/transcript.ts'
+import type { CeremonyResult } from '../../protocol/messages/ceremony.ts'
+import type { KeygenRun } from './session.ts'
 
 /** Checks the reveals as they come. Ignores a wrong one, and names its author. */
 export class Reveals {

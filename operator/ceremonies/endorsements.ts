@@ -1,0 +1,113 @@
+import type { BlsSignature, MemberIndex, ProducerId, PublicKey, Root } from '../../client/ids.ts'
+import { g1FromCompressed, g1FromPublicShare } from '../protocol/bls/points.ts'
+import { haveDegreeBelow } from '../protocol/bls/polynomials.ts'
+import { type CeremonyResult, resultDigest } from '../protocol/messages/ceremony.ts'
+import type { Endorsement, ResultMessage } from '../protocol/messages/ceremony-codec.ts'
+import { membersTo, type Run } from './run.ts'
+
+/** A result, and the digest that members sign. */
+export type Shown = { readonly result: CeremonyResult; readonly digest: Root }
+
+/** The members that have signed a result, and the sum of their signatures. */
+export type Signed = { readonly members: readonly MemberIndex[]; readonly signature: BlsSignature }
+
+/** Judges who has shown a new share, and who has signed the result. Checks each message once. */
+export class Endorsements {
+  readonly #run: Pick<Run, 'ports' | 'ceremony' | 'session'>
+  readonly #digests = new Map<ResultMessage, Root>()
+  readonly #verdicts = new Map<Endorsement, boolean>()
+  /** The result that t members name. No two results can have so many. */
+  #named: (Shown & { readonly isOfKey: boolean }) | undefined
+
+  constructor(run: Pick<Run, 'ports' | 'ceremony' | 'session'>) {
+    this.#run = run
+  }
+
+  /** Returns the result for which t members have shown their shares. Undefined until then. */
+  shown(): Shown | undefined {
+    this.#named ??= this.#findNamed()
+    return this.#named?.isOfKey && this.holders().length >= this.#run.ceremony.context.threshold ? this.#named : undefined
+  }
+
+  /** Returns the drawn members that have shown their shares of that result. */
+  holders(): readonly MemberIndex[] {
+    const named = this.#named
+    const holds = (said: ResultMessage): boolean =>
+      this.#digestOf(said) === named?.digest && this.#isGood(said, said.publicShares[said.member - 1], said.partial)
+    return this.#results().flatMap((said) => (holds(said) ? [said.member] : []))
+  }
+
+  /** Returns the members of whose producer no signature has come. */
+  unsigned(): readonly MemberIndex[] {
+    const { members } = this.#run.ceremony
+    const heard = new Set([...this.#run.session.board.got('signature').keys()].map((member) => members[member - 1]?.id))
+    return membersTo(members.length).filter((member) => !heard.has(members[member - 1]?.id))
+  }
+
+  /**
+   * Returns the signatures of that result. Undefined while a cluster lacks t of them. A drawn
+   * member counts only if it holds its share. A producer in both clusters is added twice.
+   */
+  signed(): Signed | undefined {
+    const { ports, ceremony, session } = this.#run
+    const { context, members, rotation } = ceremony
+    const byProducer = new Map<ProducerId, BlsSignature>()
+    for (const said of session.board.got('signature').values()) {
+      const producer = members[said.member - 1]
+      if (producer !== undefined && this.#isGood(said, producer.signingKey, said.signature)) byProducer.set(producer.id, said.signature)
+    }
+    const holders = this.holders()
+    const counted = members.flatMap(({ id }, at) => {
+      const [member, signature] = [(at + 1) as MemberIndex, byProducer.get(id)]
+      return signature !== undefined && (member > context.size || holders.includes(member)) ? [{ member, signature }] : []
+    })
+    const drawn = counted.filter(({ member }) => member <= context.size).length
+    if (drawn < context.threshold || counted.length - drawn < (rotation?.view.presentThreshold ?? 0)) return undefined
+    return { members: counted.map(({ member }) => member), signature: ports.scheme.aggregate(counted.map(({ signature }) => signature)) }
+  }
+
+  #results(): readonly ResultMessage[] {
+    return [...this.#run.session.board.got('result').values()]
+  }
+
+  #digestOf(said: ResultMessage): Root {
+    const digest = this.#digests.get(said) ?? resultDigest(this.#run.ceremony.context, said)
+    this.#digests.set(said, digest)
+    return digest
+  }
+
+  #findNamed(): (Shown & { readonly isOfKey: boolean }) | undefined {
+    const { poolId, round, threshold } = this.#run.ceremony.context
+    const all = this.#results()
+    if (all.length < threshold) return undefined
+    const result = all.find((one) => all.filter((other) => this.#digestOf(other) === this.#digestOf(one)).length >= threshold)
+    if (result === undefined) return undefined
+    const isOfKey = this.#isOfKey(result)
+    if (!isOfKey) this.#run.ports.log.error('the drawn members show shares of another key', { pool: poolId, round })
+    return { result, digest: this.#digestOf(result), isOfKey }
+  }
+
+  /** Returns whether any t of the public shares sign for the key, which a rotation has to keep. */
+  #isOfKey({ groupKey, publicShares }: CeremonyResult): boolean {
+    const { context, rotation } = this.#run.ceremony
+    if (rotation !== undefined && groupKey !== rotation.view.groupKey) return false
+    try {
+      return haveDegreeBelow(context.threshold, [g1FromCompressed(groupKey), ...publicShares.map(g1FromPublicShare)])
+    } catch {
+      return false
+    }
+  }
+
+  #isGood(said: Endorsement, key: PublicKey | undefined, signature: BlsSignature): boolean {
+    const known = this.#verdicts.get(said)
+    if (known !== undefined || this.#named === undefined) return known === true
+    const { ports, ceremony } = this.#run
+    const isGood = key !== undefined && ports.scheme.verify(key, this.#named.digest, signature)
+    this.#verdicts.set(said, isGood)
+    if (isGood) return true
+    const { poolId, round } = ceremony.context
+    const facts = { pool: poolId, round, kind: said.kind, producer: ceremony.members[said.member - 1]?.id }
+    ports.log.warn('invalid signature of a ceremony result', facts)
+    return false
+  }
+}

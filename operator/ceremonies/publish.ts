@@ -1,0 +1,146 @@
+import { bitsOf } from '../../client/cluster.ts'
+import { reasonOf } from '../../client/errors.ts'
+import type { BlsSignature, MemberIndex, ProducerId, Root } from '../../client/ids.ts'
+import { epochAt } from '../../ethereum/core/slots.ts'
+import { type Call, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
+import { TURN_BLOCKS } from '../../upkeep/core/turns.ts'
+import type { RotationView } from '../core/ports/rotation.ts'
+import { waitForBlocks } from '../core/wait-for-blocks.ts'
+import { publicKeyToEip2537, signatureToEip2537 } from '../protocol/bls/points.ts'
+import { wordsOf } from '../protocol/bls/words.ts'
+import { type CeremonyResult, resultDigest } from '../protocol/messages/ceremony.ts'
+import { packedShares } from '../protocol/messages/public-shares.ts'
+import { lastCertainEpoch } from '../protocol/state/terms.ts'
+import { Endorsements, type Signed } from './endorsements.ts'
+import { pause, type Run, waitForMembers } from './run.ts'
+
+/** The last two steps of the signer in either ceremony. */
+type NewShare = {
+  sign(digest: Root): Promise<BlsSignature>
+  commit(result: CeremonyResult & { readonly members: readonly ProducerId[] }): Promise<void>
+}
+
+/** Stores this member's new share, and shows all that it has it. */
+export async function showShare(run: Run, result: CeremonyResult, share: NewShare): Promise<void> {
+  const { ports, ceremony, session, progress, signal } = run
+  const { context, members } = ceremony
+  const partial = await share.sign(resultDigest(context, result))
+  // The share is on disk before anyone may count on this member to sign with it.
+  await share.commit({ ...result, members: members.slice(0, context.size).map(({ id }) => id) })
+  signal.throwIfAborted()
+  ports.observer.onSigned(context, ports.clock.now() - progress.began)
+  session.say({ kind: 'result', member: context.self, ...result, partial })
+}
+
+/**
+ * Runs the last three stages of both ceremonies. A producer signs the result when enough drawn
+ * members have shown their shares. So a pool never goes to members that could not sign for it. Then
+ * the producers take turns at sending the result. Never resolves: rejects with the signal's reason.
+ */
+export async function publish(run: Run): Promise<never> {
+  const { ports, ceremony, session, progress, signal } = run
+  const { context, members, rotation } = ceremony
+  const endorsements = new Endorsements(run)
+  // A drawn member signs once it has its share. A present member needs no new share for that.
+  const isPresentMember = rotation?.view.dealer !== undefined
+  const maySign = (): boolean => isPresentMember || session.board.has('result', context.self)
+  const { result, digest } = await session.board.until(() => (maySign() ? endorsements.shown() : undefined), signal)
+  progress.enter('participate')
+  await waitForMembers(run, () => endorsements.holders())
+  if (rotation !== undefined && isPresentMember) await pledge(run, rotation.view)
+  session.say({ kind: 'signature', member: context.self, signature: ports.signingKey.sign(digest) })
+
+  progress.enter('publish')
+  const signed = await session.board.until(() => {
+    progress.waitFor(endorsements.unsigned())
+    return endorsements.signed()
+  }, signal)
+  progress.waitFor([])
+  const producers = [...new Set(members.map(({ id }) => id))]
+  // In each round another producer has the first turn.
+  const turn = (producers.indexOf(ports.self) + context.round) % producers.length
+  await waitForBlocks(ports, turn * TURN_BLOCKS, signal)
+  // A reorganization can take the result back. Then it is sent again.
+  for (;;) {
+    if (ports.chain.view().head.pools.get(context.poolId)?.ceremony?.round === context.round) await send(run, result, signed)
+    await waitForBlocks(ports, producers.length * TURN_BLOCKS, signal)
+  }
+}
+
+/**
+ * Binds a present member to the result. From then on it signs duties only while finality is close.
+ * So it waits until the result can be sent, and until the chain finalizes. Otherwise the pledge
+ * would silence the pool, or a reorganization could date the takeover back
+ * (test/proofs/takeover.pml).
+ */
+async function pledge(run: Run, view: RotationView): Promise<void> {
+  const { ports, progress, signal } = run
+  const { beacon, clock, chain } = ports
+  const isFinalityClose = (): boolean =>
+    epochAt(beacon.spec, clock.now()) < lastCertainEpoch(epochAt(beacon.spec, chain.view().finalizedTimestamp * 1000))
+  for (;;) {
+    // The evidence takes time, so finality is asked last.
+    const isReady = isFinalityClose() && (await evidenceFor(run)) !== undefined
+    signal.throwIfAborted()
+    if (!isFinalityClose()) progress.hindrance = 'the chain does not finalize'
+    else if (isReady) break
+    await pause(run, 1)
+  }
+  progress.hindrance = undefined
+  await ports.rotationSecrets.pledge(view)
+  signal.throwIfAborted()
+}
+
+/** Returns what ends the present term. Undefined while it is missing: `progress` then says why. */
+async function evidenceFor({ ports, ceremony, progress, signal }: Run): Promise<readonly unknown[] | undefined> {
+  try {
+    const evidence = await ports.termEvidence.argumentsFor(ceremony.context.poolId, signal)
+    if (evidence === undefined) progress.hindrance = 'too few present members have signed the attendance'
+    return evidence
+  } catch (error) {
+    signal.throwIfAborted()
+    progress.hindrance = `no proof of the balance: ${reasonOf(error)}`
+    return undefined
+  }
+}
+
+/** Returns the call that ends the ceremony. Undefined while a rotation lacks its evidence. */
+async function callOf(run: Run, { groupKey, publicShares, transcriptRoot }: CeremonyResult, signed: Signed): Promise<Call | undefined> {
+  const { context, rotation } = run.ceremony
+  const { poolId, attempt, size } = context
+  const result = {
+    attempt,
+    publicShares: packedShares(publicShares),
+    transcriptRoot,
+    members: bitsOf(signed.members.filter((member) => member <= size)),
+    dealers: bitsOf(signed.members.flatMap((member) => (member > size ? [(member - size) as MemberIndex] : []))),
+    signature: wordsOf(signatureToEip2537(signed.signature)),
+  }
+  if (rotation === undefined)
+    return { contract: 'ceremonies', method: 'completeDkg', args: [poolId, wordsOf(publicKeyToEip2537(groupKey)), result] }
+  const evidence = await evidenceFor(run)
+  return evidence && { contract: 'ceremonies', method: 'endTerm', args: [poolId, result, ...evidence] }
+}
+
+/** Sends the result once, and logs what became of it. */
+async function send(run: Run, result: CeremonyResult, signed: Signed): Promise<void> {
+  const { ports, ceremony, progress, signal } = run
+  const { poolId: pool, round, attempt } = ceremony.context
+  const facts = { pool, round, attempt, signers: signed.members.length }
+  try {
+    const call = await callOf(run, result, signed)
+    // All signatures of this node must be on record before they leave.
+    await ports.operatorKey.settled()
+    const sent = call && (await ports.contracts.send({ ...call, urgency: HAS_DEADLINE }, signal))
+    if (sent?.status === 'included') {
+      progress.hindrance = undefined
+      progress.enter('confirm')
+      return ports.log.info('ceremony published', { ...facts, gasUsed: sent.gasUsed.toString() })
+    }
+    if (sent !== undefined) progress.hindrance = `the contract refused the result (${sent.error})`
+  } catch (error) {
+    signal.throwIfAborted()
+    progress.hindrance = `the result was not sent: ${reasonOf(error)}`
+  }
+  ports.log.warn('ceremony not published yet', { ...facts, reason: progress.hindrance })
+}

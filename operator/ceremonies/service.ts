@@ -1,0 +1,149 @@
+import { memberIndexOf, thresholdOf } from '../../client/cluster.ts'
+import { reasonOf } from '../../client/errors.ts'
+import type { Epoch, MemberIndex, PoolId, ProducerId } from '../../client/ids.ts'
+import { logged } from '../../ethereum/core/background.ts'
+import { epochAt, slotsInMs, timeOfEpoch } from '../../ethereum/core/slots.ts'
+import { sleep } from '../../ethereum/core/time.ts'
+import type { Pool } from '../../upkeep/core/network.ts'
+import type { AttemptName } from '../core/ports/ceremony.ts'
+import { peekCeremony } from '../protocol/messages/ceremony-codec.ts'
+import { type FinalPool, finalAttempt, isAttemptOver, spanOf } from './attempts.ts'
+import { sendAfterSync } from './outbox.ts'
+import { beginAttempt } from './pipeline.ts'
+import type { Session } from './run.ts'
+import type { Ceremony, CeremonyPorts } from './types.ts'
+
+const keyOf = ({ poolId, round, attempt }: Pick<AttemptName, 'poolId' | 'round' | 'attempt'>): string => `${poolId}/${round}/${attempt}`
+
+/**
+ * Takes part in the key generations and rotations of this producer's clusters. An attempt runs from
+ * the moment that finality has reached it, until its time is up or its outcome is final. All that
+ * follows from the chain and the signer's disk, so a restart loses nothing.
+ */
+export function startCeremonies(given: CeremonyPorts, signal: AbortSignal): void {
+  const ports: CeremonyPorts = { ...given, network: sendAfterSync(given) }
+  const { chain, clock, contracts, network, secrets, log, observer, restoredIn } = ports
+  const { spec } = ports.beacon
+  const { ceremonyDeadline } = contracts.parameters
+  /** The attempts that run, or that pause after an error. */
+  const busy = new Set<string>()
+  const sessions = new Map<string, { readonly session: Session; readonly producers: ReadonlySet<ProducerId> }>()
+
+  const finalEpoch = (): Epoch => epochAt(spec, chain.view().finalizedTimestamp * 1000)
+  const isOver = (attempt: AttemptName): boolean => {
+    const pool = chain.view().finalized.pools.get(attempt.poolId)
+    return pool !== undefined && isAttemptOver({ pool, epoch: finalEpoch() }, attempt, ceremonyDeadline)
+  }
+  const atHead = (poolId: PoolId): Pool | undefined => chain.view().head.pools.get(poolId)
+  const hasResult = ({ poolId, round }: AttemptName): boolean => atHead(poolId)?.terms.some((term) => term.round === round) ?? false
+  /** Returns whether the pool has lapsed or was asked to exit. A reorganization may undo that. */
+  const isGivenUp = (attempt: AttemptName): boolean => atHead(attempt.poolId)?.clusterStage === 'retired' && !hasResult(attempt)
+
+  function beginOpen(): void {
+    const epoch = finalEpoch()
+    for (const pool of chain.view().finalized.pools.values()) {
+      const ceremony = ceremonyOf(ports, { pool, epoch })
+      if (ceremony === undefined || signal.aborted) continue
+      const key = keyOf(ceremony.context)
+      if (busy.has(key) || clock.now() >= timeOfEpoch(spec, ceremony.until) || isGivenUp(ceremony.context)) continue
+      // This node may have spoken in the attempt, and no longer knows what it said.
+      if (restoredIn !== undefined && ceremony.from <= restoredIn / spec.slotsPerEpoch) continue
+      busy.add(key)
+      takePart(ceremony)
+        .finally(() => busy.delete(key))
+        .then(beginOpen)
+        .catch(logged(log, 'taking part in a ceremony', signal))
+    }
+  }
+
+  /**
+   * Runs one attempt. It goes on while its result is not final: late members still get their
+   * shares, and a reorganization may take the result back.
+   */
+  async function takePart(ceremony: Ceremony): Promise<void> {
+    const { context, members, until } = ceremony
+    const over = new AbortController()
+    const { session, progress, running } = beginAttempt(ports, ceremony, AbortSignal.any([signal, over.signal]))
+    sessions.set(keyOf(context), { session, producers: new Set(members.map(({ id }) => id)) })
+    let isTold = false
+    const look = (): void => {
+      if (hasResult(context) && !isTold) observer.onEnded(context, { registered: true })
+      isTold = hasResult(context)
+      if (isOver(context) || isGivenUp(context)) over.abort()
+    }
+    const stops = [chain.onChange(look), clock.at(timeOfEpoch(spec, until), () => over.abort())]
+    const failure = await running.catch((error: unknown) => error)
+    const hasFailed = !over.signal.aborted
+    over.abort() // ends what still waits
+    for (const stop of stops) stop()
+    session.close()
+    sessions.delete(keyOf(context))
+    if (signal.aborted) return
+    if (!hasResult(context)) {
+      const reason = isGivenUp(context) ? 'the pool has lapsed, or was asked to exit' : progress.reason()
+      observer.onEnded(context, { registered: false, reason: hasFailed ? reasonOf(failure) : reason })
+    }
+    if (!hasFailed) return
+    log.error('ceremony failed', { pool: context.poolId, round: context.round, attempt: context.attempt, reason: reasonOf(failure) })
+    await sleep(clock, slotsInMs(ports, spec.slotsPerEpoch), signal)
+  }
+
+  /** Erases the secrets of attempts that are over for good. That ends their pledges too. */
+  async function forgetEnded(): Promise<void> {
+    for (const begun of secrets.begun()) {
+      const isOurs = begun.chainId === contracts.chainId && begun.contract === contracts.addresses.ceremonies
+      if (isOurs && isOver(begun)) await secrets.erase(begun)
+    }
+  }
+
+  const stopListening = network.onMessage('ceremony', (from, bytes) => {
+    try {
+      const found = sessions.get(keyOf(peekCeremony(bytes)))
+      if (found?.producers.has(from)) found.session.receive(from, bytes)
+    } catch (error) {
+      log.debug('ceremony message dropped', { from, reason: reasonOf(error) })
+    }
+  })
+  const keepUp = (): void => {
+    beginOpen()
+    forgetEnded().catch(logged(log, 'forgetting ceremonies', signal))
+  }
+  const stopWatching = chain.onChange(keepUp)
+  signal.addEventListener('abort', () => {
+    stopListening()
+    stopWatching()
+  })
+  keepUp()
+}
+
+/** Returns the attempt at a pool's ceremony. Undefined if this producer has no seat in one. */
+function ceremonyOf({ self, contracts, chain }: CeremonyPorts, final: FinalPool): Ceremony | undefined {
+  const { pool } = final
+  const { ceremony, groupKey, publicSharesHash } = pool
+  const attempt = finalAttempt(final, contracts.parameters.ceremonyDeadline)
+  if (ceremony === undefined || attempt === undefined) return undefined
+  const ids = [...ceremony.members, ...pool.members]
+  const size = ceremony.members.length
+  const [receiver, place] = [memberIndexOf(ceremony.members, self), memberIndexOf(pool.members, self)]
+  const dealer = place === undefined ? undefined : ((size + place) as MemberIndex)
+  const seat = receiver ?? dealer
+  if (seat === undefined) return undefined
+  const members = ids.flatMap((id) => chain.view().head.producers.get(id) ?? [])
+  if (members.length < ids.length) return undefined
+
+  const name = { chainId: contracts.chainId, contract: contracts.addresses.ceremonies, poolId: pool.id, round: ceremony.round }
+  const cluster = { ...name, attempt: attempt.number, size, threshold: thresholdOf(size) }
+  const span = spanOf(pool, ceremony, contracts.parameters)
+  const found = { context: { ...cluster, self: seat }, members, ...span, from: attempt.from, until: attempt.until }
+  const present = pool.terms.at(-1)
+  // A late rotation still counts. A key is of no use once its pool can no longer deposit.
+  if (!ceremony.isRotation) return { ...found, until: Math.min(attempt.until, span.deadline + 1) as Epoch }
+  if (present === undefined || groupKey === undefined || publicSharesHash === undefined) return undefined
+  const presentSize = pool.members.length
+  const view = {
+    ...{ ...cluster, groupKey, presentRound: present.round, presentSize, presentThreshold: thresholdOf(presentSize) },
+    ...(receiver !== undefined && { receiver }),
+    ...(dealer !== undefined && { dealer }),
+  }
+  return { ...found, rotation: { view, publicSharesHash } }
+}
