@@ -10,7 +10,6 @@ export type CeremonySummary = {
   readonly poolId: number
   readonly round: number
   readonly attempt: number
-  readonly isRotation: boolean
   readonly stage: CeremonyStage
   /** Places in `members`, and then in `oldMembers`, from 1. */
   readonly waitingFor: readonly number[]
