@@ -60,7 +60,7 @@ export async function benchPage({ days = 730, visits = 10 }: Choices = {}): Prom
     }
     figures.push(...(await measure(screen, open, leave)))
   }
-  const requests = (await chain.stakingPool.moment()).lastRequestId
+  const requests = await chain.stakingPool.lastRequestId()
   await visit.close()
   chain.close()
   return {

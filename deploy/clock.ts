@@ -34,6 +34,6 @@ export function clockText(source: ClockSource, address: string): string {
   if (source === 'slotNumber') return 'The clock reads the slot with SLOTNUM (EIP-7843), so shorter slots do it no harm.'
   const data = Clock__factory.createInterface().encodeFunctionData('adoptSlotNumber')
   const chain = source === 'adoptable' ? 'This chain has SLOTNUM (EIP-7843).' : 'This chain has no SLOTNUM (EIP-7843) yet.'
-  const when = source === 'adoptable' ? 'Call' : 'Once it has, call'
-  return `${chain} The clock computes the slot from the time. ${when} adoptSlotNumber before slots get shorter: any account sends ${data} to ${address}.`
+  const call = `Operators call adoptSlotNumber once it works. So can any account, by sending ${data} to ${address}.`
+  return `${chain} Until the clock adopts it, it computes the slot from the time. ${call}`
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { type BaseWallet, formatEther } from 'ethers'
-import { eth } from '../../dapp/src/format.ts'
+import { day, eth } from '../../dapp/src/format.ts'
 import { Cdt__factory } from '../../typechain-types/factories/contracts/tokens/Cdt__factory.ts'
 import { WrappedBondEther__factory } from '../../typechain-types/factories/contracts/tokens/WrappedBondEther__factory.ts'
 import { g1, newKey, operatorSignature, proofOfPossession } from '../support/contracts/signatures.ts'
@@ -29,13 +29,16 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
   it('shows where each pool stands, and who holds its key', async () => {
     await visit.to('network')
     const stageOf = (pool: number) => visit.page.locator('.map li').filter({ has: visit.button(new RegExp(`^Pool ${pool}$`)) })
-    await stageOf(1).getByText('Active').waitFor()
-    await stageOf(2).getByText('Making its key').waitFor()
-    await stageOf(3).getByText('Waiting for a draw').waitFor()
+    await stageOf(1).getByText('Validating').waitFor()
+    await stageOf(2).getByText('In the entry queue').waitFor()
+    await stageOf(3).getByText('Making its key').waitFor()
+    await visit.button('Pool 4').click()
+    await visit.says('is being drawn')
     await visit.button('Pool 1').click()
     await visit.says('got 96 ETH')
     await visit.says((await chain.clusters.clusterOf(1)).join(', '))
-    await visit.says('9 block producers')
+    await visit.says(/^ends \w+ \d+/)
+    await visit.says('9 block producers, 9 of them can be drawn')
   })
 
   it('warns of a deployment with parameters that nobody has published', async () => {
@@ -50,8 +53,13 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
     const { address: operator, privateKey } = randomWallet()
     const printed = async (owner: string) => {
       const registration = { owner, operator, key }
-      const args = [owner, operator, operatorSignature(chain.judged, registration, privateKey), g1(key.toPublicKey())] as const
-      const possession = proofOfPossession(chain.judged, registration)
+      const args = [
+        owner,
+        operator,
+        operatorSignature(chain.judge(chain.producers), registration, privateKey),
+        g1(key.toPublicKey()),
+      ] as const
+      const possession = proofOfPossession(chain.judge(chain.producers), registration)
       const { to, data } = await chain.producers.register.populateTransaction(
         ...args,
         possession,
@@ -70,6 +78,7 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
     await visit.button('Register a producer').click()
     await visit.says('Your producer')
     await visit.says('/ip4/203.0.113.7/tcp/9000')
+    await visit.says('Its operator checks in by itself while it is ready to work.')
     assert.equal((await chain.producers.producer(10)).owner, person.address)
   })
 
@@ -97,12 +106,13 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
   })
 
   it('names the reason of a charge, and restores the bond', async () => {
-    await chain.producers.connect(await chain.as(chain.addresses.rotations)).charge([10], ETH, 2)
+    await chain.producers.connect(await chain.as(chain.addresses.payroll)).charge([10], ETH, 4)
     await visit.to('producer')
-    await visit.says('was absent from a ceremony')
+    await visit.says('the balance of its pool fell during a term')
     await visit.button(/^Top up with/).click()
     await visit.says('Done. The bond is whole again.')
-    const { shares } = await chain.producers.producer(10)
+    const { shares, charged } = await chain.producers.producer(10)
+    assert.equal(charged, 0n)
     const bond = (shares * (await chain.stakingPool.totalSupply())) / (await chain.stakingPool.totalShares())
     assert.ok(bond + 10n ** 9n >= chain.parameters.bond, `expected a whole bond, got ${bond}`)
   })
@@ -112,32 +122,26 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
     await visit.page.getByLabel('I want producer 10 to leave for ever').check()
     await visit.button(/^Leave$/).click()
     await visit.button('Take the bond').waitFor()
-    assert.ok((await chain.producers.producer(10)).leaving < 2n ** 32n - 1n)
+    await visit.says(`Its bond is free on ${day(Number((await chain.producers.producer(10)).bondFreeAt))}`)
+    assert.ok(await visit.button('Take the bond').isDisabled())
   })
 
-  it('shows a producer its seats, and what the last pay sheet says of each', async () => {
+  it('shows a producer its seats, and what its terms have paid', async () => {
     const { producers, payroll, clusters, stakingPool } = chain
     const member = (await clusters.clusterOf(1))[1] ?? 0n
     await producers.connect(await chain.as((await producers.producer(member)).owner)).offerOwner(member, person.address)
     await (await producers.connect(person).acceptOwner(member)).wait()
     await visit.to('producer')
-    await visit.says('not paid yet')
-    const pay = async (attendance: readonly number[]) => {
-      await chain.toSheet()
-      await chain.earn(ETH / 10n)
-      await payroll.payBySheet(1, await chain.sheetOf({ attendance }), await chain.proveBalance())
-      await visit.to('producer')
-    }
-    await pay([10_000, 9_750, 10_000, 10_000])
-    const seat = visit.page.getByRole('row', { name: 'Pool 1' })
+    await visit.page.getByRole('row', { name: /^Pool 1 ends/ }).waitFor()
+    await visit.says(/^yes, until/)
+    await chain.live({ epochs: chain.parameters.term })
+    await chain.rotate(1, { attendance: [10_000, 9_750, 10_000, 10_000] })
+    await visit.to('producer')
+    const seat = visit.page.getByRole('row', { name: /^Pool 1 paid on/ })
     await seat.getByText('97.50 %').waitFor()
     const { shares } = await payroll.payOf(member)
     const earned = formatEther((shares * (await stakingPool.totalSupply())) / (await stakingPool.totalShares()))
     await seat.getByText(earned.slice(0, earned.indexOf('.') + 7)).waitFor()
-    assert.equal(await visit.page.getByText('Below 50 %').count(), 0)
-    await pay([10_000, 4_000, 10_000, 10_000])
-    await seat.getByText('40.00 %').waitFor()
-    await visit.says('Below 50 % twice in a row, the seat goes to another producer.')
   })
 
   it('locks CDT, and gives it back', async () => {
@@ -154,7 +158,7 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
     await visit.button('Claim what it earned').click()
     await visit.says('Done. It is in your stake.')
     assert.ok((await chain.stakingPool.sharesOf(person.address)) > before)
-    await chain.toEpoch(BigInt(await chain.epochNow()) + 3n)
+    await chain.wait({ epochs: 3 })
     await chain.earn(ETH / 10n)
     await visit.to('cdt')
     await visit.button('Unlock, and claim what it earned').click()
@@ -169,7 +173,7 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
     await (await chain.withdrawalQueue.connect(person).requestWithdrawal(ETH / 2n)).wait()
     const wrapper = WrappedBondEther__factory.connect(chain.addresses.wrappedBondEther, person)
     await (await wrapper.depositEth(person.address, { value: ETH })).wait()
-    await chain.toEpoch(BigInt(await chain.epochNow()) + 1_001n)
+    await chain.wait({ epochs: 1_001 })
     await chain.windDown.declare()
     await visit.to('stake')
     await visit.says('This network has ended')

@@ -7,14 +7,14 @@ import { after, before, describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { gzipSync } from 'node:zlib'
-import { type BaseWallet, parseEther } from 'ethers'
+import { type BaseWallet, parseEther, toQuantity } from 'ethers'
 import { openNetwork } from '../../client/network.ts'
 import { withoutSettings } from '../../devnet/life/processes.ts'
 import { StakingPool__factory } from '../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
 import { until } from '../support/adapters/wait.ts'
 import { CHROMIUM } from './support/browser.ts'
 import { lieTo, misdirect } from './support/lying-node.ts'
-import { startNetwork, type TestNetwork } from './support/network.ts'
+import { type ServedNetwork, serveNetwork } from './support/network.ts'
 import { openVisit, type Visit } from './support/visit.ts'
 import { installWallet, OTHER_CHAIN } from './support/wallet.ts'
 import { serveFolder } from './support/web-host.ts'
@@ -24,12 +24,12 @@ const HOUR = 3_600
 
 /** One person with one wallet and one tab. Each test goes on where the one before ended. */
 describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"' }, () => {
-  let chain: TestNetwork
+  let chain: ServedNetwork
   let visit: Visit
   let person: BaseWallet
 
   before(async () => {
-    chain = await startNetwork()
+    chain = await serveNetwork()
     person = await chain.personWith(100n * ETH)
     visit = await openVisit({ ...chain, directory: chain.addresses.directory, person })
   })
@@ -40,6 +40,11 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
 
   const pool = () => StakingPool__factory.connect(chain.addresses.stakingPool, chain.provider)
   const balanceOf = () => pool().balanceOf(person.address)
+  it('tells a newcomer the cover and the risks, without a wallet', async () => {
+    await visit.says(/^128\.\d+ ETH, 26\.\d\d % of all$|^128 ETH, 26\.\d\d % of all$/)
+    await visit.says('Nobody has audited these contracts.')
+  })
+
   it('takes a stake by keyboard alone, and says before what would be refused', async () => {
     await visit.says('Balances proven')
     await visit.tabTo('Connect')
@@ -48,19 +53,22 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await visit.page.keyboard.press('Enter')
     await visit.says('You have 100 ETH')
     await visit.tabTo('Amount')
-    await visit.page.keyboard.type('40')
-    await visit.says('Only 31.99 ETH fit in now.')
+    await visit.page.keyboard.type('4000')
+    await visit.says(/^Only 259\d(\.\d+)? ETH fit in now\. Stakes are limited by the producers’ bonds/)
     await visit.page.keyboard.press('Control+A')
     await visit.page.keyboard.type('0.001')
     await visit.says('The smallest deposit is 0.01 ETH.')
     assert.equal(visit.wallet.asked, 0)
     await visit.page.keyboard.press('Control+A')
     await visit.page.keyboard.type('1.5')
+    await visit.says('ETH earns nothing in Ethereum’s entry queue')
+    await visit.says('at most 24 times the producers’ bonds')
     await visit.tabTo('Stake 1.5 ETH')
     await visit.page.keyboard.press('Enter')
     await visit.says('Done. 1.5 ETH are staked')
     await visit.says('Your stake')
-    assert.equal(await balanceOf(), (3n * ETH) / 2n)
+    // Shares are whole numbers.
+    assert.ok((await balanceOf()) >= (3n * ETH) / 2n - 2n)
   })
 
   it('says that nothing was sent when the person declines', async () => {
@@ -77,18 +85,17 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await visit.says('Your wallet is on Ethereum. This page is for chain 31337.')
     await visit.button('Switch to chain 31337').click()
     await visit.button('Stake').waitFor()
-    assert.equal(visit.wallet.chainId, chain.chainId)
+    assert.equal(visit.wallet.chainId, toQuantity(chain.chainId))
   })
 
   it('shows the balance grow with each block', async () => {
     const shown = async () => Number((await visit.page.locator('.growing').textContent())?.replace(/[^\d.]/g, ''))
-    await chain.pass(20 * HOUR)
+    await chain.wait({ seconds: 20 * HOUR })
     await chain.earn(ETH)
-    await chain.count()
     await visit.to('stake')
     await visit.page.locator('.growing .unit').waitFor()
     const before = await shown()
-    await chain.pass(HOUR)
+    await chain.wait({ seconds: HOUR })
     while ((await shown()) <= before) await visit.page.waitForTimeout(100)
   })
 
@@ -100,10 +107,9 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
   })
 
   it('shows every reward, to the wei', async () => {
-    await chain.pass(20 * HOUR)
+    await chain.wait({ seconds: 20 * HOUR })
     await chain.earn(ETH / 1_000n)
-    await chain.count()
-    await chain.pass(24 * HOUR)
+    await chain.wait({ seconds: 24 * HOUR })
     await chain.count()
     await visit.to('rewards')
     await visit.says('You have earned')
@@ -117,7 +123,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     const read = rows.map((row) => row.split(',').slice(1).map(parseEther))
     const balance = await balanceOf()
     assert.ok(balance > (3n * ETH) / 2n)
-    assert.equal(read.at(-1)?.[1], balance)
+    assert.equal(read.at(-1)?.[2], balance)
     assert.equal(
       read.reduce((sum, [gain = 0n]) => sum + gain, 0n),
       balance - (3n * ETH) / 2n,
@@ -141,10 +147,13 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     const asked = visit.wallet.asked
     await visit.tabTo('Amount')
     await visit.page.keyboard.type('0.5')
-    await visit.says('The ETH is there.')
+    await visit.says(/^The ETH is there\..*at least 1 hour after the request/)
+    await visit.says('0.49975 ETH, or less')
+    await visit.says('0.00025 ETH (0.05 %)')
+    await visit.says('A request earns nothing, and cannot be taken back.')
     await visit.tabTo('Ask for 0.5 ETH')
     await visit.page.keyboard.press('Enter')
-    await visit.says('Done. Your 0.5 ETH are on the list below.')
+    await visit.says('Done. Your request is on the list below.')
     assert.equal(visit.wallet.asked, asked + 1, 'one signature')
     await visit.page.locator('[aria-current=step]').filter({ hasText: 'Counted' }).waitFor()
   })
@@ -154,42 +163,46 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await visit.button(/^Remind me on/).click()
     const file = readFileSync(await (await downloading).path(), 'utf8')
     const [, day = ''] = /DTSTART;VALUE=DATE:(\d{8})\r\n/.exec(file) ?? []
-    const due = (await chain.now()) + 48 * HOUR
-    assert.equal(day, new Date(due * 1_000).toISOString().slice(0, 10).replaceAll('-', ''), 'two count intervals after the last count')
-    assert.match(file, /SUMMARY:Claim 0\.5 ETH from Open Pools\r\n/)
+    const due = (await chain.networkHelpers.time.latest()) + 48 * HOUR + 3_840
+    assert.equal(day, new Date(due * 1_000).toISOString().slice(0, 10).replaceAll('-', ''), 'two count intervals after requestAge')
+    assert.match(file, /SUMMARY:Claim 0\.4997 ETH from Open Pools\r\n/)
     await visit.page.getByText('I do not want to wait for the count').click()
     await visit.says(`./openpools count --rpc-url … --beacon-url … --directory ${chain.addresses.directory}`)
   })
 
   it('pays a request that was counted', async () => {
-    await chain.pass(HOUR)
+    await chain.wait({ seconds: 2 * HOUR })
     await chain.count()
     await visit.to('withdraw')
     const before = await chain.provider.getBalance(person.address)
-    await visit.button('Claim 0.5 ETH').waitFor()
-    await visit.tabTo('Claim 0.5 ETH')
+    await visit.button('Claim 0.4997 ETH').waitFor()
+    await visit.tabTo('Claim 0.4997 ETH')
     await visit.page.keyboard.press('Enter')
-    await visit.says('Done. 0.5 ETH are in your account.')
+    await visit.says('Done. 0.4997 ETH are in your account.')
     const paid = (await chain.provider.getBalance(person.address)) - before
     assert.ok(paid > (ETH * 49n) / 100n, `expected 0.5 ETH less gas, got ${paid} wei`)
   })
 
+  it('takes the exit fee off the rewards', async () => {
+    await visit.to('rewards')
+    await visit.says('with 0.00025 ETH of exit fees taken off')
+  })
+
   it('leaves nothing behind when all is asked for, wbETH too', async () => {
     await chain.earn(ETH / 1_000n)
-    await chain.count()
     await visit.to('withdraw')
     await visit.says(/You have 1\.0/)
     // The last count's gain flows into the balance meanwhile.
     await visit.button('Max').click()
-    await chain.pass(HOUR)
+    await chain.wait({ seconds: HOUR })
     await visit.button(/^Ask for/).click()
-    await visit.says('are on the list below.')
+    await visit.says('is on the list below.')
     assert.equal(await balanceOf(), 0n)
     assert.equal(await pool().sharesOf(chain.addresses.wrappedBondEther), 0n)
   })
 
   it('stakes all but the gas, for wbETH', async () => {
-    await chain.setBalance(person.address, ETH)
+    await chain.networkHelpers.setBalance(person.address, ETH)
     await visit.to('stake')
     await visit.says('You have 1 ETH')
     await visit.page.getByLabel('wbETH').check()
@@ -235,14 +248,14 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     const asked: string[] = []
     const host = await serveFolder(folder, asked)
     const page = await visit.browser.newPage()
-    const wallet = await installWallet(page, person, chain.chainId)
+    const wallet = await installWallet(page, person, toQuantity(chain.chainId))
     // Some people forbid all pages to store anything.
     await page.addInitScript("Object.defineProperty(window, 'localStorage', { get: () => { throw new DOMException('denied') } })")
     const button = (name: string) => page.getByRole('button', { name }).first()
     await page.goto(`${host.url}/stake/#network`)
     await button('Connect a wallet').click()
     await button('Test Wallet').click()
-    await page.getByText('All stakes together').waitFor()
+    await page.getByText('The life of pools').waitFor()
     assert.ok(
       asked.every((path) => /^\/stake\/[\w./-]*$/.test(path) && !path.endsWith('/rpc')),
       asked.join(),
@@ -261,7 +274,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
   })
 
   it('sends nothing when the wallet has changed its network and said nothing', async () => {
-    await chain.setBalance(person.address, 10n * ETH)
+    await chain.networkHelpers.setBalance(person.address, 10n * ETH)
     await visit.to('stake')
     await visit.says('You have 10 ETH')
     await visit.page.getByLabel('Amount').fill('1')
@@ -296,7 +309,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
   })
 
   it('shows in each tab what was done in another, and what a reorganization has undone', async () => {
-    const undo = await chain.remember()
+    const undo = await chain.save()
     const tab = await visit.tab()
     await tab.to('stake')
     await tab.connect()

@@ -6,8 +6,9 @@ import type { Page } from 'playwright-core'
 import { StakingPool__factory } from '../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
 import { WrappedBondEther__factory } from '../../typechain-types/factories/contracts/tokens/WrappedBondEther__factory.ts'
 import { until } from '../support/adapters/wait.ts'
+import { SMALL } from '../support/network/network.ts'
 import { CHROMIUM } from './support/browser.ts'
-import { startNetwork, type TestNetwork } from './support/network.ts'
+import { type ServedNetwork, serveNetwork } from './support/network.ts'
 import { createSafe, openAsSafeApp } from './support/safe.ts'
 import { openVisit, type Tab, type TabChoices, type Visit } from './support/visit.ts'
 import { type RpcError, UPGRADE_DECLINED } from './support/wallet.ts'
@@ -19,13 +20,13 @@ const HOUR = 3_600
 describe('the page with real wallets', {
   skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
 }, () => {
-  let chain: TestNetwork
+  let chain: ServedNetwork
   let visit: Visit
   let stranger: BaseWallet
   const pages: Page[] = []
 
   before(async () => {
-    chain = await startNetwork()
+    chain = await serveNetwork({ parameters: SMALL })
     stranger = await chain.personWith(100n * ETH)
     visit = await openVisit({ ...chain, directory: chain.addresses.directory, person: stranger })
     await visit.page.close()
@@ -61,35 +62,30 @@ describe('the page with real wallets', {
     assert.ok(await page.getByText(text).isVisible(), `expected "${text}", got "${await page.locator('main').textContent()}"`)
   }
   const gain = async (amount: bigint) => {
-    await chain.pass(20 * HOUR)
+    await chain.wait({ seconds: 20 * HOUR })
     await chain.earn(amount)
-    await chain.count()
   }
 
-  it('stakes though a count or another deposit comes between the estimate and the block', async (t) => {
+  it('stakes though a count comes between the estimate and the block', async (t) => {
     const tab = await newTab()
     await enter(tab)
     const { broadcast } = tab.wallet
-    // The deposit that makes 31 ETH free notes the time, and that costs more gas.
-    const gap = parseEther('30.95') - (await pool().freeEther())
-    const comings = { '0.1': () => pool().deposit({ value: gap }), '0.2': () => gain(gap) }
-    for (const [amount, comeFirst] of Object.entries(comings)) {
-      const undo = await chain.remember()
-      const estimates: bigint[] = []
-      const estimate = async () => estimates.push(await pool(tab.person).deposit.estimateGas({ value: parseEther(amount) }))
-      tab.wallet.broadcast = async (signed, transaction) => {
-        await estimate()
-        await comeFirst()
-        await estimate()
-        t.diagnostic(`gas before and after: ${estimates.join(', ')}; limit: ${transaction.gasLimit}`)
-        return broadcast(signed, transaction)
-      }
-      await stake(tab, amount)
-      await tab.says(`Done. ${amount} ETH are staked`).finally(undo)
-      const [first = 0n, needed = 0n] = estimates
-      assert.ok(needed > first, 'expected a bare estimate to be too little')
-      await tab.page.reload()
+    // A count with a gain lets the reserve flow again, and that makes a deposit cost more gas.
+    await pool().deposit({ value: ETH })
+    await chain.earn(-(await pool().reserve()) - ETH / 100n)
+    const estimates: bigint[] = []
+    const estimate = async () => estimates.push(await pool(tab.person).deposit.estimateGas({ value: ETH }))
+    tab.wallet.broadcast = async (signed, transaction) => {
+      await estimate()
+      await gain(ETH)
+      await estimate()
+      t.diagnostic(`gas before and after: ${estimates.join(', ')}; limit: ${transaction.gasLimit}`)
+      return broadcast(signed, transaction)
     }
+    await stake(tab, '1')
+    await tab.says('Done. 1 ETH are staked')
+    const [first = 0n, needed = 0n] = estimates
+    assert.ok(needed > first, 'expected a bare estimate to be too little')
   })
 
   it('follows a deposit that is sped up or cancelled, in the public pool or sent in private', async () => {
@@ -153,7 +149,7 @@ describe('the page with real wallets', {
       await app.getByText('Waiting for Ethereum').waitFor()
       if (isRejected) Object.assign(safe.proposals[0] ?? {}, { status: 'CANCELLED' })
       else await safe.execute()
-      await app.getByText(isRejected ? 'This transaction was cancelled' : 'Done. Your 0.5 ETH').waitFor()
+      await app.getByText(isRejected ? 'This transaction was cancelled' : 'Done. Your request').waitFor()
     }
     assert.equal(safe.proposals[1]?.calls.length, 2)
   })
@@ -222,10 +218,10 @@ describe('the page with real wallets', {
     const { person } = tab
     await wrapper(person).depositEth(person.address, { value: 3n * ETH })
     await gain(ETH / 1_000n)
-    await chain.pass(5 * HOUR)
+    await chain.wait({ seconds: 5 * HOUR })
     await wrapper(person).redeem(ETH, person.address, person.address)
     await gain(ETH / 1_000n)
-    await chain.pass(30 * HOUR)
+    await chain.wait({ seconds: 30 * HOUR })
     await chain.count()
     const shares = (await pool().sharesOf(person.address)) + (await wrapper().balanceOf(person.address))
     const whole = await pool().getPooledEthByShares(shares)
@@ -239,12 +235,12 @@ describe('the page with real wallets', {
     const read = rows.map((row) => row.split(',').slice(1).map(parseEther))
     const earned = read.reduce((sum, [reward = 0n]) => sum + reward, 0n)
     assert.ok(whole > 3n * ETH)
-    assert.deepEqual([earned, read.at(-1)?.[1]], [whole - 3n * ETH, whole])
+    assert.deepEqual([earned, read.at(-1)?.[2]], [whole - 3n * ETH, whole])
     await tab.page.getByRole('link', { name: 'Withdraw' }).click()
     await tab.page.getByLabel('Amount').fill('2')
     await tab.button('Ask for 2 ETH').click()
-    await tab.says('Done. Your 2 ETH are on the list below.')
-    await tab.page.locator('.request', { hasText: /^(2|1\.9999) ETH/ }).waitFor()
+    await tab.says('Done. Your request is on the list below.')
+    await tab.page.locator('.request', { hasText: /^1\.99(9|89) ETH/ }).waitFor()
     await tab.says('You have 1.00')
   })
 

@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { encryptKeystoreJson, HDNodeWallet, type JsonRpcProvider } from 'ethers'
-import { readChainFacts } from '../../../deploy/chain.ts'
-import { deployNetwork } from '../../../deploy/deploy.ts'
-import { readParameters } from '../../../deploy/parameters.ts'
+import { openNetwork } from '../../../client/network.ts'
 import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
 import { withoutSettings } from '../../../devnet/life/processes.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
 import { transact } from '../../../ethereum/transactions/transact.ts'
 import { badLine } from '../../support/adapters/bad-line.ts'
+import { until } from '../../support/adapters/wait.ts'
+import { deployLive } from '../../support/network/live-network.ts'
 
 const PASSWORD = 'correct horse battery staple'
 const NOWHERE = 'http://127.0.0.1:9'
@@ -88,12 +88,9 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     chain = await startChain()
     provider = await connectProvider(chain.executionUrl)
     const wallet = (place: number) => HDNodeWallet.fromPhrase(chain.mnemonic, undefined, `m/44'/60'/0'/0/${place}`)
-    const facts = await readChainFacts(chain.beaconUrl)
-    const { addresses } = await deployNetwork({
-      signer: wallet(0).connect(provider),
-      chain: facts,
-      parameters: readParameters('devnet'),
-    })
+    const { addresses, register } = await deployLive({ provider, beaconUrl: chain.beaconUrl })
+    // Its bond makes room for stakes.
+    await register()
     const [keyFile, passwordFile] = [join(folder, 'key.json'), join(folder, 'password')]
     const { privateKey } = wallet(1)
     address = wallet(1).address
@@ -120,7 +117,7 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
   it('is refused in sentences with amounts in ETH', async () => {
     await refuses(['withdraw', '--amount', 'all'], /^openpools: 0x\w{40} holds no bETH: stake first/, env)
     await refuses(['stake', '--amount', '0.001'], /^openpools: The smallest deposit is 0\.01 ETH\.\n/, env)
-    await refuses(['stake', '--amount', '40'], /^openpools: Only 31\.99 ETH fit in now\./, env)
+    await refuses(['stake', '--amount', '100'], /^openpools: Only 91\.99 ETH fit in now\. Stakes are limited/, env)
     await refuses(['stake', '--amount', '99999999999'], /^openpools: 0x\w{40} holds \S+ ETH, less than the 99999999999 ETH to send/, env)
     writeFileSync(join(folder, 'empty'), '')
     await refuses(
@@ -155,8 +152,9 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
   }
 
   it('shows the cost, and sends nothing without a yes', async () => {
-    const summary = /^Stake 0\.5 ETH\. You receive 0\.5 ETH as bETH\..*\n.*\n {2}sends +0\.5 ETH\n {2}gas +about .* gas at .*\n.*add --yes/
+    const summary = /^Stake 0\.5 ETH\. You receive 0\.5 ETH as bETH\.\n(.*\n)+ {2}sends +0\.5 ETH\n {2}gas +about .* gas at .*\n.*add --yes/
     await refuses(['stake', '--amount', '0.5'], summary, env)
+    await refuses(['stake', '--amount', '0.5'], /entry queue(.*\n)+Room: 91\.9\d+ ETH fit in now\. .* 24 times the producers’ bonds/, env)
     for (const args of [['rescue'], ['count'], ['cancel', '--nonce', '0']]) await refuses(args, / {2}gas +about .*\n.*add --yes/, env)
     assert.equal(await provider.getTransactionCount(address, 'pending'), 0)
   })
@@ -187,20 +185,30 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
 
   it('queues a request, and pays it after a count that the staker makes', async () => {
     await refuses(['withdraw', '--amount', '0.6'], /^openpools: You have 0\.5 ETH staked, less than 0\.6 ETH\.\n/, env)
-    await refuses(['withdraw', '--amount', '0.000000000000000001'], /^openpools: The smallest withdrawal is 0\.000000001 ETH\.\n/, env)
+    await refuses(
+      ['withdraw', '--amount', '0.000000000000000001'],
+      /^openpools: The smallest withdrawal is 0\.000000001 ETH, after the exit fee\.\n/,
+      env,
+    )
+    const told = /^You receive: 0\.49975 ETH.*\nExit fee: 0\.00025 ETH .*\nWait: The ETH is there\..*\nFinal: .*cannot be taken back/m
+    await refuses(['withdraw', '--amount', 'all'], told, env)
     const requested = await stake(['withdraw', '--yes', '--amount', 'all'], env)
-    assert.match(requested.stdout, /^request 1 for 0\.5 ETH is queued; "openpools requests" tells how far it is/, requested.stderr)
+    assert.match(requested.stdout, /^request 1 for 0\.49975 ETH is queued; "openpools requests" tells how far it is/, requested.stderr)
     const expected =
-      /^request 1 for 0\.5 ETH waits for the next count, ready (between 20\S+ \d\d:\d\d UTC and|at about) 20\S+ \d\d:\d\d UTC\n$/
+      /^request 1 for 0\.49975 ETH waits for a count, ready (between 20\S+ \d\d:\d\d UTC and|at about) 20\S+ \d\d:\d\d UTC\n$/
     assert.match((await stake(['requests'], env)).stdout, expected)
-    await refuses(['claim'], /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.5 ETH waits for the next count\n/, env)
+    await refuses(['claim'], /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.49975 ETH waits for a count\n/, env)
     await refuses(['claim', '--request', '1'], /^openpools: The ETH of this request is not here yet\.\n/, env)
 
+    const { requestAge } = await openNetwork(provider, env.OPENPOOLS_DIRECTORY)
+    const timeNow = async () => (await provider.getBlock('latest'))?.timestamp ?? 0
+    const ripe = (await timeNow()) + requestAge
+    await until('requestAge', async () => (await timeNow()) >= ripe, 60_000)
     const counted = await stake(['count', '--yes'], env)
     assert.match(counted.stdout, /^counted all pools in 2 transactions, for \S+ ETH of gas\n/, counted.stderr)
     const [request] = (await json('requests')).requests as readonly { readonly stage: string }[]
     assert.equal(request?.stage, 'ready')
-    assert.match((await stake(['claim', '--yes'], env)).stdout, /^0\.5 ETH paid to 0x\w{40} \(gas: /)
+    assert.match((await stake(['claim', '--yes'], env)).stdout, /^0\.49975 ETH paid to 0x\w{40} \(gas: /)
     assert.deepEqual((await json('requests')).requests, [])
   })
 
@@ -211,7 +219,7 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     const log = join(folder, 'loaded')
     const watched = { ...env, LOADED_LOG: log, NODE_OPTIONS: '--import=./test/support/log-loaded.ts' }
     const { stdout, stderr } = await stake(['rescue', '--yes', '--json'], watched)
-    assert.match(stderr, /^Rescue 0\.4 ETH of your stake, and 0\.1 ETH of open requests\./)
+    assert.match(stderr, /^Rescue 0\.4 ETH of your stake, and 0\.09995 ETH of open requests\./)
     const { paid } = JSON.parse(stdout)
     const loaded = readFileSync(log, 'utf8')
     assert.match(loaded, /upkeep\/rescue\/keeper\.ts/)

@@ -81,6 +81,7 @@ describe('a deployment on a real chain', { timeout: 120_000 }, () => {
     addresses = JSON.parse(stdout) as NetworkAddresses
     // Known before anything is sent: whatever happens then, one can look there.
     assert.ok(stderr.includes(`\nThe directory will be ${addresses.directory}.`), stderr)
+    assert.match(stderr, new RegExp(`adoptSlotNumber.* to ${addresses.clock}\\.`))
     assert.deepEqual(Object.keys(addresses).sort(), [...CONTRACT_NAMES].sort())
   })
 
@@ -92,7 +93,9 @@ describe('a deployment on a real chain', { timeout: 120_000 }, () => {
     for (const name of CONTRACT_NAMES) assert.match(stdout, new RegExp(`^${name} +${addresses[name]} +0x[0-9a-f]{64} +as compiled$`, 'm'))
     assert.match(stdout, /^poolMax +96 ETH$/m)
     assert.match(stdout, /^fee +10 %$/m)
-    assert.match(stdout, /^meanSeats +6 seats$/m)
+    assert.match(stdout, /^term +20 epochs$/m)
+    assert.match(stdout, /^bondWait +\d+ s \(\d+ minutes; 40 epochs at genesis\)$/m)
+    assert.match(stdout, /SLOTNUM \(EIP-7843\).*adoptSlotNumber/)
     assert.match(stdout, /^cdtEmission +150000000 CDT a year$/m)
     assert.match(stdout, /^slotsPerEpoch +4 slots$/m)
     const { parameters } = JSON.parse((await run(['verify', ...flags, '--json'])).stdout) as { readonly parameters: Record<string, string> }

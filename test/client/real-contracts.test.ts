@@ -1,0 +1,135 @@
+import assert from 'node:assert/strict'
+import { after, before, beforeEach, describe, it } from 'node:test'
+import { parseEther } from 'ethers'
+import { dateOfEpoch } from '../../client/epochs.ts'
+import { gains, movements, prices } from '../../client/history.ts'
+import { latest, type Network, openNetwork } from '../../client/network.ts'
+import { life, poolStates } from '../../client/pool-lifecycle.ts'
+import { paidTerms, payOf } from '../../client/producers.ts'
+import { coverOf, exitFeeOf, overview, requests } from '../../client/queries.ts'
+import { depositRefusal, explain } from '../../client/refusals.ts'
+import { type ServedNetwork, serveNetwork } from '../dapp/support/network.ts'
+import { at } from '../support/at.ts'
+import { SMALL } from '../support/network/network.ts'
+
+const ETH = parseEther('1')
+const DAY = 86_400
+
+describe('the client and the real contracts', () => {
+  let chain: ServedNetwork
+  let network: Network
+  let restore: () => Promise<void>
+
+  before(async () => {
+    chain = await serveNetwork({ parameters: { ...SMALL, poolMax: 96n * ETH }, pools: 3 })
+    network = await openNetwork(chain.provider, chain.addresses.directory)
+    restore = await chain.save()
+  })
+  beforeEach(() => restore())
+  after(() => chain?.close())
+
+  async function look() {
+    const moment = await latest(network)
+    return { moment, seen: await overview(network, moment) }
+  }
+  /** Returns what the client says before a deposit, and what it says of the contract's refusal. */
+  async function refusalsOf(amount: bigint) {
+    const { seen } = await look()
+    const sent = chain.provider.call({ to: chain.addresses.stakingPool, data: '0xd0e30db0', value: amount, from: chain.staker.address })
+    return [depositRefusal(network, seen, amount), await sent.then(() => undefined, explain)] as const
+  }
+
+  it('read the same stages and amounts from packed pools as from the views', async () => {
+    await chain.stake(192n * ETH)
+    await chain.makePools()
+    await chain.requestPool()
+    const { moment, seen } = await look()
+    const states = await poolStates(moment)
+    const stages = ['indexed', 'indexed', 'indexed', 'deposited', 'requested']
+    assert.deepEqual(
+      states,
+      stages.map((stage, place) => ({ id: place + 1, stage, sent: 96n * ETH })),
+    )
+    assert.deepEqual(
+      (await life(network, moment, seen)).pools.map(({ id, stage, sent }) => ({ id, stage, sent })),
+      states,
+    )
+    assert.equal(seen.setAside, 96n * ETH)
+  })
+
+  it('agree on the exit fee to the wei, and on the count that pays a request', async () => {
+    await chain.stake(10n * ETH)
+    await chain.request(ETH)
+    const stageNow = async () => {
+      const { moment, seen } = await look()
+      return at(await requests(moment, seen, chain.staker.address), 0)
+    }
+    await chain.count()
+    assert.equal((await stageNow()).stage, 'asked')
+    await chain.wait({ seconds: network.requestAge })
+    await chain.count()
+    const { stage, claimable } = await stageNow()
+    assert.deepEqual([stage, claimable], ['ready', ETH - exitFeeOf(network, ETH)])
+    const { moment, seen } = await look()
+    const moved = await movements(network, moment, chain.staker.address)
+    const rows = gains(await prices(moment), moved, seen)
+    const paidIn = moved.reduce((sum, { amount = 0n }) => sum + (amount > 0n ? amount : 0n), 0n)
+    const earned = rows.reduce((sum, { gain, exitFee }) => sum + gain - exitFee, 0n)
+    assert.equal(paidIn + earned, claimable + (await chain.stakingPool.balanceOf(chain.staker)))
+  })
+
+  it('agree on the room, and on a price that is out of date', async () => {
+    const { room } = (await look()).seen
+    assert.deepEqual(await refusalsOf(room), [undefined, undefined])
+    const [before, after] = await refusalsOf(room + ETH)
+    assert.match(before ?? '', /fit in now/)
+    assert.equal(after, before)
+    await chain.wait({ seconds: network.staleAfter + DAY })
+    for (const said of await refusalsOf(ETH)) assert.match(said ?? '', /^Balances have not been counted for too long/)
+  })
+
+  it('agree on a price in doubt', async () => {
+    for (const poolId of [1, 2, 3]) chain.beacon.slash(await chain.pools.publicKey(poolId))
+    await chain.wait({ epochs: 1 })
+    await chain.reportAll()
+    await chain.count()
+    assert.equal((await look()).seen.isInDoubt, true)
+    for (const said of await refusalsOf(ETH)) assert.match(said ?? '', /^The price is in doubt/)
+  })
+
+  it('agree on the cover: stakers bear only what a loss exceeds it by', async () => {
+    const lose = async (amount: bigint) => {
+      await chain.stake(amount)
+      const before = await chain.stakingPool.balanceOf(chain.staker)
+      await chain.earn(-amount)
+      return before - (await chain.stakingPool.balanceOf(chain.staker))
+    }
+    await chain.count()
+    const cover = coverOf((await look()).seen)
+    assert.ok((await lose(cover - ETH / 100n)) <= 0n)
+    await restore()
+    assert.ok((await lose(cover + ETH / 100n)) > 0n)
+  })
+
+  it('agree on the end of a term, and on what it has paid each member', async () => {
+    const first = await look()
+    const { termEnd = 0, members } = at((await life(network, first.moment, first.seen)).pools, 0)
+    await chain.live({ seconds: termEnd - chain.ethereum.now - 600 })
+    await assert.rejects(chain.clusters.requestDraw(1), /TooEarly/)
+    await chain.wait({ seconds: termEnd - chain.ethereum.now })
+    await chain.rotate(1, { attendance: [10_000, 9_750, 10_000, 10_000] })
+    const { moment, seen } = await look()
+    const [term, ...others] = await paidTerms(network, moment, seen, at(members, 1))
+    assert.deepEqual([term?.poolId, term?.attendance, others], [1, 0.975, []])
+    const missing = (term?.ether ?? 0n) - (await payOf(moment, seen, at(members, 1))).ether
+    assert.ok((term?.ether ?? 0n) > 0n && missing >= 0n && missing <= 2n, `${missing} wei differ`)
+    const stranger = [1, 2, 3, 4, 5, 6].find((id) => !members.includes(id)) ?? 0
+    assert.deepEqual(await paidTerms(network, moment, seen, stranger), [])
+  })
+
+  it('date an epoch by the clock', async () => {
+    const { anchor } = (await look()).seen
+    assert.equal(anchor.epoch, Number(await chain.clock.epoch()))
+    assert.equal(dateOfEpoch(anchor, anchor.epoch + 10), chain.ethereum.timeOf((anchor.epoch + 10) * network.slotsPerEpoch))
+  })
+})
