@@ -25,6 +25,7 @@ export function initCommand(): Command {
     description: [
       'Asks for your nodes, your address and the owner of the bond, and tries each answer at once. Then it makes the keys, and writes',
       '"settings.env" into the data folder, ~/.openpools unless you name another. All commands read that file.',
+      'A producer is drawn only while its operator runs and checks in. Its bond bears a loss of any pool before stakers do.',
       'A flag answers a question. With --yes, or without a terminal, nothing is asked.',
       '',
       'The keys come from a recovery phrase, which is shown once. So does their password, unless its file is there already.',

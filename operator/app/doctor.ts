@@ -4,10 +4,12 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { ethText } from '../../client/amounts.ts'
 import { fetchReasonOf, reasonOf } from '../../client/errors.ts'
 import type { Address } from '../../client/ids.ts'
+import { CHECK_IN_OBSTACLES } from '../../client/operator/check-ins.ts'
 import { statusSentence } from '../../client/rpc/http-status.ts'
 import { toAmount } from '../../client/rpc/quantity.ts'
 import { readText } from '../../client/rpc/read-text.ts'
 import { shownUrl } from '../../client/rpc/url.ts'
+import { timeText } from '../../client/text.ts'
 import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
 import { toPublicKey, toRoot } from '../../ethereum/core/parse.ts'
 import type { ChainSpec } from '../../ethereum/core/ports/beacon.ts'
@@ -22,7 +24,7 @@ import { callTo, readNetwork } from './node/execution.ts'
 import { relaysOf } from './relays.ts'
 import { freeBytes } from './status/disk-space.ts'
 import { LOW_BALANCE, portFinding, readStatus } from './status/table.ts'
-import type { OperatorStatus } from './status.ts'
+import type { OperatorStatus, ProducerStatus } from './status.ts'
 
 export type Checkup = {
   readonly dataDir: string
@@ -53,7 +55,7 @@ const GIB = 2 ** 30
  */
 export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
   const { address, relayUrl, directory } = checkup
-  const { reached = null, notReady = [] } = (await statusOf(checkup)) ?? {}
+  const { reached = null, notReady = [], producers = [] } = (await statusOf(checkup)) ?? {}
   const signal = AbortSignal.timeout(60_000)
   const beacons = named('beacon node', checkup.beaconUrls, (url) => loadBeaconSpec(url, signal))
   const clients = named('execution client', checkup.rpcUrls, (url) => ChainRpc.connect({ url }, signal))
@@ -74,6 +76,7 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
       ? []
       : [['port', () => dialFinding(address, nodesOf(checkup.directory, clients, signal))] as const]),
     ...notReady.map(({ reason }) => ['operator', () => ({ what: 'operator', found: 'is not ready', advice: reason })] as const),
+    ['check-in', () => producers.filter(({ bondFreeAt }) => bondFreeAt === null).map(checkInFinding)],
     ['disk', () => diskFinding(checkup.dataDir)],
     ['memory', memoryFinding],
   ]
@@ -155,6 +158,15 @@ async function gasFinding(rpc: ChainRpc, dataDir: string): Promise<Finding> {
   const finding = { what: 'gas', found: `the operator key holds ${ethText(balance)}` }
   return balance < LOW_BALANCE
     ? { ...finding, advice: `send ETH to ${operatorAddress}, or let "register --fund-operator" do that` }
+    : finding
+}
+
+function checkInFinding({ producerId, checkedInAt, checkInObstacle }: ProducerStatus): Finding {
+  const last = checkedInAt === null ? 'has never checked in' : `checked in at ${timeText(checkedInAt)}`
+  const finding = { what: 'check-in', found: `producer ${producerId} ${last}. It is drawn only while it checks in` }
+  if (checkInObstacle !== null) return { ...finding, advice: CHECK_IN_OBSTACLES[checkInObstacle] }
+  return checkedInAt === null
+    ? { ...finding, advice: 'the operator does it within minutes, if it has ETH and gas is not too dear' }
     : finding
 }
 

@@ -47,11 +47,12 @@ export class Payouts {
   }
 
   /** Has a last term paid, if it is this member's turn. */
-  async endLastTerm(pool: Pool, signed: SignedAttendance, { headBlock }: ChainView): Promise<void> {
+  async endLastTerm(pool: Pool, signed: SignedAttendance, view: ChainView, epoch: Epoch): Promise<void> {
     const rank = rankOf({ taskId: `endLastTerm/${pool.id}`, self: this.#ports.self, producers: pool.members })
-    if (untilTurn({ rank, count: pool.members.length }, headBlock) !== 0) return
-    // A refusal costs nothing. After `deadline` anybody can give this pay back to the fee.
+    if (untilTurn({ rank, count: pool.members.length }, view.headBlock) !== 0) return
+    // After `deadline` anybody can give this pay back to the fee.
     await this.#send({ method: 'endLastTerm', args: [pool.id, attendanceArgs(signed)], urgency: HAS_DEADLINE })
+    await this.#read(pool, view, epoch)
   }
 
   /** Has this producer's pay sent to its owner, for all its pools together. */

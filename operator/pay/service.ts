@@ -99,7 +99,7 @@ class PayService implements TermEvidence {
       known.onBlock()
       const { signed } = known
       if (signed !== undefined && this.#payouts.isWaiting(pool))
-        this.#run(`ending the last term of pool ${pool.id}`, () => this.#payouts.endLastTerm(pool, signed, view))
+        this.#run(`ending the last term of pool ${pool.id}`, () => this.#payouts.endLastTerm(pool, signed, view, this.#epoch()))
       return
     }
     this.#ends.delete(pool.id)

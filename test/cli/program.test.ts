@@ -32,20 +32,7 @@ describe('openpools', { concurrency: 2 }, () => {
   it('teaches with examples', async () => {
     const help = await openpools(['--help'])
     assert.equal(help.status, 0)
-    for (const command of [
-      'init',
-      'register',
-      'run',
-      'status',
-      'ceremony',
-      'doctor',
-      'backup',
-      'restore',
-      'lost-share',
-      'add-bond',
-      'leave',
-      'signer',
-    ]) {
+    for (const command of ['init', 'register', 'run', 'status', 'ceremony', 'doctor', 'backup', 'restore', 'add-bond', 'leave', 'signer']) {
       assert.match(help.stdout, new RegExp(`^ {2}${command}`, 'm'))
       const own = await openpools([command, '--help'])
       assert.equal(own.status, 0)

@@ -112,3 +112,9 @@ export function poolsOf({ pools }: NetworkState, producer: ProducerId): readonly
     (pool) => !isClosed(pool) && (pool.members.includes(producer) || pool.ceremony?.members.includes(producer)),
   )
 }
+
+/**
+ * Returns whether a producer still needs an operator. A seat can outlast its bond, and anybody can
+ * have a bond that is free sent to its owner.
+ */
+export const isAround = (state: NetworkState, { id, isGone }: Producer): boolean => !isGone || poolsOf(state, id).length > 0

@@ -113,7 +113,7 @@ async function askNetwork(flags: InitFlags, called: Command, mayAsk: boolean) {
         if (url === undefined) return '!! directory: not tried, as there is no execution client'
         const { chain, parameters } = await onDeployment({ rpcUrl: url, directory: at }, async ({ deployment }) => deployment)
         for (const spec of specs) assertSameClock(spec, chain)
-        return `ok network: ${at}, with a bond of ${ethText(parameters.bond)} for each producer`
+        return `ok network: ${at}, with a bond of ${ethText(parameters.bond)} for each producer. Bonds bear losses before stakers do`
       },
     },
     flags.directory ?? (published === undefined ? undefined : toAddress(published)),

@@ -15,7 +15,7 @@ export function leavingText(leaving: Leaving): readonly string[] {
   const { producerId, owner, standing, bond, refusal } = leaving
   if (standing === 'gone')
     return [
-      `Producer ${producerId} has left, and its owner ${owner} has the bond. Its operator can be stopped if it serves no other producer.`,
+      `Producer ${producerId} has left, and its owner ${owner} has the bond. Its operator can be stopped when "openpools status" says so.`,
     ]
   return [
     `Producer ${producerId} is ${standing}. Its bond is ${ethText(bond)}.`,

@@ -1,5 +1,6 @@
 import type { Epoch, ProducerId } from '../../../client/ids.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { isAround } from '../../../upkeep/core/network.ts'
 import type { Call, ChainFollower, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
 import { HAS_DEADLINE } from '../../../upkeep/core/ports/chain.ts'
 import { addressToRegister } from '../../adapters/p2p/identity.ts'
@@ -32,12 +33,13 @@ export async function keepAddresses<P extends { readonly self: ProducerId }>(
   signal: AbortSignal,
 ): Promise<void> {
   if (address !== undefined) assertReachable(address, chainId)
-  const known = chain.view().head.producers
+  const { head } = chain.view()
+  const known = head.producers
   const place = address ?? placeIn(producers.flatMap(({ self }) => known.get(self)?.peerAddress ?? [])[0])
   for (const producer of producers) {
     const { self } = producer
     const registered = known.get(self)
-    if (registered === undefined || registered.isGone || place === undefined) continue
+    if (registered === undefined || !isAround(head, registered) || place === undefined) continue
     const { operator, peerAddress } = registered
     const wanted = withProtocolVersion(movedTo(await addressToRegister({ address: place, seed, operator }), peerAddress), epoch)
     if (peerAddress === wanted) continue

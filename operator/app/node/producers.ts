@@ -1,6 +1,6 @@
 import type { Address, ProducerId } from '../../../client/ids.ts'
 import type { Store } from '../../../ethereum/core/ports/store.ts'
-import type { NetworkState } from '../../../upkeep/core/network.ts'
+import { isAround, type NetworkState } from '../../../upkeep/core/network.ts'
 import type { RegisteredPeer } from '../../adapters/p2p/address-book.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
 import { addressIn } from '../../protocol/state/protocols.ts'
@@ -29,9 +29,9 @@ export function registeredOf<K extends Pick<OwnKeys, 'operator'>>(keys: readonly
   throw new AppError('NOT_REGISTERED', message, { operator })
 }
 
-/** Returns all producers to talk to. Those that have taken their bonds are gone. */
+/** Returns all producers to talk to. */
 export function peersOf(state: NetworkState): readonly RegisteredPeer[] {
   return [...state.producers.values()]
-    .filter(({ isGone }) => !isGone)
+    .filter((producer) => isAround(state, producer))
     .map(({ id, operator, peerAddress }) => ({ producer: id, operator, address: addressIn(peerAddress) }))
 }

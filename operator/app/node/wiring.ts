@@ -147,8 +147,8 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   let met: unknown
   const meet = (): void => {
     const { head } = chain.view()
-    if (head.producers !== met) network.setPeers(peersOf(head))
-    met = head.producers
+    if (head !== met) network.setPeers(peersOf(head))
+    met = head
   }
   meet()
   chain.onChange(meet)

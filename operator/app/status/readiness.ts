@@ -5,6 +5,7 @@ import type { Clock } from '../../../ethereum/core/ports/clock.ts'
 import type { EndpointHealth } from '../../../ethereum/core/ports/health.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { slotAt, slotMsAt, timeOfSlot } from '../../../ethereum/core/slots.ts'
+import { isAround } from '../../../upkeep/core/network.ts'
 import type { ChainFollower } from '../../../upkeep/core/ports/chain.ts'
 import { placeOf } from '../../adapters/p2p/identity.ts'
 import type { P2pNetwork } from '../../adapters/p2p/network.ts'
@@ -138,10 +139,10 @@ export class Readiness {
     const { selves, chain, network, beacon, faults, lost = [] } = this.#sources
     const obstacles: Obstacle[] = lost.map((reason) => ({ code: 'RECORDS_LOST', reason }))
     if (network !== undefined && lost.length === 0) obstacles.push(...unserved(this.#sources, network.peerId))
-    if (selves?.every((self) => chain?.view().head.producers.get(self)?.isGone)) {
+    if (chain !== undefined && selves?.every((self) => isDone(chain, self))) {
       obstacles.push({
         code: 'PRODUCER_LEFT',
-        reason: 'the producer has left and taken its bond: this operator can be stopped',
+        reason: 'the producer has taken its bond and has no seat: this operator can be stopped',
       })
     }
     obstacles.push(...endpointObstacles('BEACON_NODE', 'the beacon node', this.healthOf('beacon')))
@@ -184,6 +185,12 @@ export class Readiness {
     this.#headDelays.push(clock.now() - timeOfSlot(beacon.spec, slot))
     if (this.#headDelays.length > HEADS_TIMED) this.#headDelays.shift()
   }
+}
+
+function isDone(chain: ChainFollower, self: ProducerId): boolean {
+  const { head } = chain.view()
+  const producer = head.producers.get(self)
+  return producer !== undefined && !isAround(head, producer)
 }
 
 /** Finds producers that this node does not serve, although their address proves its peer id. */

@@ -96,7 +96,7 @@ const rotationMessages: readonly RotationMessage[] = [
   { kind: 'absence', member, absent: 5n, signature: bls },
   ...votes.slice(0, 1).map((message): RotationMessage => ({ kind: 'qbft', message })),
 ]
-const period = { poolId: 7 as PoolId, since: 100 as Epoch, until: 6_400 as Epoch }
+const term = { poolId: 7 as PoolId, termStart: 100 as Epoch }
 
 type Place = { readonly poolId: number; readonly round: number; readonly attempt?: number }
 /** A message of another pool or round goes elsewhere. */
@@ -216,8 +216,10 @@ export const DECODERS: readonly Decoder[] = [
   {
     name: 'pay',
     samples: [
-      encodePayMessage({ period, kind: 'seen', seen: [{ place: member, attendance: [10_000, 0, 9_999], signature }] }),
-      encodePayMessage({ period, kind: 'signed', attendance: [10_000, 0, 5], signature }),
+      encodePayMessage({ term, kind: 'seen', seen: [{ place: member, attendance: [10_000, 0, 9_999], signature }] }),
+      encodePayMessage({ term, kind: 'vote', signature }),
+      encodePayMessage({ term, kind: 'signed', attendance: [10_000, 0, 5], votes: [{ place: member, signature }] }),
+      encodePayMessage({ term, kind: 'request' }),
     ],
     decode: decodePayMessage,
     encode: encodePayMessage,

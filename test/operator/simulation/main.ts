@@ -16,7 +16,7 @@ const HELP = `Runs clusters of shipped duty services on a simulated clock, netwo
   --members N   4 or 7 (both, in turn); with --ceremony also 24
   --rotation    rotations of a key between clusters of 4, instead of duties (200 schedules)
   --ceremony    key generations with up to f liars (5000 schedules of 4 members, 2000 of 7, 50 of 24), instead of duties
-  --pay         pay sheets that clusters agree on, instead of duties (1000 schedules)
+  --pay         the attendance that ends a term, instead of duties (1000 schedules)
   --exits       pools that nobody serves, or that liars say so of, on the real contracts (50 schedules)
   --storm       bad networks last up to two epochs and a half, not a few slots
   --bls         real BLS and secp256k1 signatures instead of keyed hashes`
@@ -54,7 +54,7 @@ function lastOf(standard: number): number {
 
 /** A size of cluster that is simulated. */
 function membersOf(text: string): number {
-  const sizes = values.ceremony ? ['4', '7', '24'] : ['4', '7']
+  const sizes = values.ceremony ? ['4', '7', '24'] : values.pay ? ['4', '7', '16'] : ['4', '7']
   return sizes.includes(text) ? Number(text) : refuse(`--members: expected one of ${sizes.join(', ')}, got ${text}`)
 }
 
@@ -63,7 +63,7 @@ async function pay(size: number | undefined): Promise<number> {
   const last = only ?? lastOf(1000)
   const total = { schedules: 0, failed: 0 }
   for (let seed = only ?? from; seed <= last; seed++) {
-    const members = size ?? (seed % 2 === 0 ? 4 : 7)
+    const members = size ?? (seed % 10 === 0 ? 16 : seed % 2 === 0 ? 4 : 7)
     const { violations } = await runPay({ seed, size: members })
     total.schedules += 1
     if (violations.length === 0) continue

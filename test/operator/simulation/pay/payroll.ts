@@ -1,80 +1,48 @@
-import { thresholdOf } from '../../../../client/cluster.ts'
-import type { Address, Epoch, Hex, PoolId, ProducerId, Root } from '../../../../client/ids.ts'
-import { addressOf, type signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { placesIn, thresholdOf } from '../../../../client/cluster.ts'
+import type { Address, EcdsaSignature, Epoch, Hex, PoolId, ProducerId } from '../../../../client/ids.ts'
+import { addressOf, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712.ts'
-import { type PayPeriod, payDigest } from '../../../../operator/protocol/messages/pay.ts'
-import type { Call, ChainFacts, TransactionOutcome } from '../../../../upkeep/core/ports/chain.ts'
-import type { Proofs } from '../../../../upkeep/core/ports/proofs.ts'
+import { type attendanceArgs, attendanceDigest, FULL, type TermId } from '../../../../operator/protocol/messages/pay.ts'
 import { sha } from '../crypto.ts'
 
-type Compact = { readonly r: Hex; readonly vs: Hex }
-export type Sheet = {
-  readonly until: Epoch
-  readonly attendance: readonly number[]
-  readonly signers: bigint
-  readonly signatures: readonly Compact[]
-}
+export type AttendanceArgs = ReturnType<typeof attendanceArgs>
 
-/** A cluster whose sheet is due, and where it is judged. */
+/** A term that is over, and where its attendance is judged. */
 export type PayCase = {
   readonly chainId: bigint
   readonly payroll: Address
-  readonly chain: Pick<ChainFacts, 'genesisTime' | 'secondsPerSlot' | 'slotsPerEpoch'>
-  readonly period: PayPeriod
+  readonly term: TermId
   readonly members: readonly ProducerId[]
   readonly keyOf: (id: ProducerId) => Uint8Array
 }
 
-/** The payroll of a simulation: the contract, or a model of it. */
-export type Payroll = {
-  readonly case: PayCase
-  read(call: Call): Promise<unknown>
-  /** Returns the error's name, or undefined when the members are paid. */
-  payBySheet(sheet: Sheet, balance: unknown): Promise<string | undefined>
-  readonly balanceProof: Proofs['balanceProof']
+/** Returns a term of these members, with made-up keys. */
+export const caseOf = (members: readonly ProducerId[]): PayCase => ({
+  chainId: 7n,
+  payroll: `0x${'99'.repeat(20)}` as Address,
+  term: { poolId: 1 as PoolId, termStart: 68 as Epoch },
+  members,
+  keyOf: (id) => Buffer.from(sha('operator', id).slice(2), 'hex'),
+})
+
+/**
+ * Judges an attendance as the contract does. Returns the reason why it is refused.
+ * `test/contracts/staking/pay-by-operators.test.ts` compares both.
+ */
+export function refusalOf({ chainId, payroll, term, members, keyOf }: PayCase, args: AttendanceArgs): string | undefined {
+  const { attendance, signers, signatures } = args
+  if (attendance.length !== members.length || attendance.some((part) => part > FULL)) return 'WrongAttendance'
+  if (signers >> BigInt(members.length) !== 0n) return 'NoSuchPlace'
+  const signed = placesIn(signers).flatMap((place) => members[place - 1] ?? [])
+  if (signed.length < thresholdOf(members.length)) return 'TooFewSigners'
+  const digest = attendanceDigest('Attendance', domainSeparatorOf({ chainId, contract: payroll }), { ...term, attendance })
+  const isOf = (id: ProducerId, at: number) => verifyEcdsa({ digest, signature: expanded(signatures[at]), address: addressOf(keyOf(id)) })
+  return signed.length === signatures.length && signed.every(isOf) ? undefined : 'InvalidClusterSignature'
 }
 
-/** Judges a sheet as the contract does. Returns the reason why it is refused. */
-export function refusalOf({ chainId, payroll, period, members, keyOf }: PayCase, sheet: Sheet): string | undefined {
-  const { until, attendance, signers, signatures } = sheet
-  if (until < period.until) return 'SheetNotDue'
-  const places = members.filter((_, at) => (signers >> BigInt(at)) & 1n)
-  if (places.length < thresholdOf(members.length) || places.length !== signatures.length) return 'TooFewSigners'
-  const domain = domainSeparatorOf({ chainId, contract: payroll })
-  const digest = payDigest('sheet', domain, { period: { ...period, until }, members, attendance })
-  const isSigned = places.every((id, at) => verifyEcdsa({ digest, signature: expanded(signatures[at]), address: addressOf(keyOf(id)) }))
-  return isSigned ? undefined : 'InvalidClusterSignature'
-}
-
-/** EIP-2098 read backwards. */
-function expanded(signature: Compact | undefined): ReturnType<typeof signEcdsa> {
+/** Reads EIP-2098 backwards. */
+function expanded(signature: { readonly r: Hex; readonly vs: Hex } | undefined): EcdsaSignature {
   const vs = BigInt(signature?.vs ?? 0)
   const s = (vs & ((1n << 255n) - 1n)).toString(16).padStart(64, '0')
-  return `${signature?.r}${s}${vs >> 255n === 1n ? '1c' : '1b'}` as ReturnType<typeof signEcdsa>
+  return `${signature?.r}${s}${vs >> 255n === 1n ? '1c' : '1b'}` as EcdsaSignature
 }
-
-/** A model of the contract. `test/contracts/staking/pay-by-operators.test.ts` compares both. */
-export function modelPayroll(members: readonly ProducerId[]): Payroll {
-  const period: PayPeriod = { poolId: 1 as PoolId, since: 68 as Epoch, until: 100 as Epoch }
-  const chain = { genesisTime: 0, secondsPerSlot: 2, slotsPerEpoch: 8 }
-  const keyOf = (id: ProducerId): Uint8Array => Buffer.from(sha('operator', id).slice(2), 'hex')
-  const known: PayCase = { chainId: 7n, payroll: `0x${'99'.repeat(20)}` as Address, chain, period, members, keyOf }
-  let isPaid = false
-  return {
-    case: known,
-    async read({ method }) {
-      if (method !== 'sheetDue') return { shares: 0n, cdt: 0n }
-      const since = isPaid ? period.until : period.since
-      return { since: BigInt(since), dueEpoch: BigInt(since + period.until - period.since) }
-    },
-    async payBySheet(sheet) {
-      const refusal = isPaid ? 'SheetNotDue' : refusalOf(known, sheet)
-      isPaid ||= refusal === undefined
-      return refusal
-    },
-    // The state is always new enough.
-    balanceProof: async () => ({ timestamp: 0, state: { header: { slot: Number.MAX_SAFE_INTEGER } }, proof: {} }) as never,
-  }
-}
-
-export const INCLUDED: TransactionOutcome = { status: 'included', hash: sha('transaction') as Root, blockNumber: 1, gasUsed: 1n }

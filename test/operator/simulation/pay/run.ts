@@ -1,188 +1,173 @@
-import { faultsOf } from '../../../../client/cluster.ts'
-import type { ProducerId, Root, ValidatorIndex } from '../../../../client/ids.ts'
-import type { Network } from '../../../../operator/core/ports/network.ts'
-import type { OperatorKey } from '../../../../operator/core/ports/signer.ts'
+import { faultsOf, thresholdOf } from '../../../../client/cluster.ts'
+import type { Epoch, ProducerId, Slot, ValidatorIndex } from '../../../../client/ids.ts'
+import type { Store } from '../../../../ethereum/core/ports/store.ts'
+import type { TermEvidence } from '../../../../operator/core/ports/term.ts'
+import { Attendance } from '../../../../operator/pay/attendance.ts'
 import { startPay } from '../../../../operator/pay/service.ts'
-import { addressOf, signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
-import { decodePayMessage, encodePayMessage, FULL } from '../../../../operator/protocol/messages/pay.ts'
-import type { Call, ChainFollower, ChainView, Contracts, TransactionOutcome } from '../../../../upkeep/core/ports/chain.ts'
+import { addressOf, signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { FULL } from '../../../../operator/protocol/messages/pay.ts'
+import type { Call, ChainView, Contracts, TransactionOutcome } from '../../../../upkeep/core/ports/chain.ts'
 import { recordingLog } from '../../../support/adapters/log.ts'
+import { poolWith, producerWith } from '../../../support/network-state.ts'
+import { memoryStore } from '../../unit/pay/support.ts'
+import { sha } from '../crypto.ts'
 import { SimNetwork } from '../network.ts'
 import { Random } from '../random.ts'
 import { ProcessClock, Scheduler } from '../scheduler.ts'
-import { verifyEcdsa } from '../verifiers.ts'
-import { INCLUDED, modelPayroll, type Payroll, type Sheet } from './payroll.ts'
+import { FAULTS, lying } from './liars.ts'
+import { type AttendanceArgs, caseOf, type PayCase, refusalOf } from './payroll.ts'
 
-/** How long the network may be bad, and how long members then have. Epochs. */
-const [STORM, CALM] = [6, 12]
-
-/**
- * How a member lies. silent: says nothing. slanderer: saw nobody but itself. flatterer: saw everybody. omitter: slanders, and leaves out of
- * its proposals what others saw. garbler: changes, cuts and repeats frames.
- */
-const FAULTS = ['silent', 'slanderer', 'flatterer', 'omitter', 'garbler'] as const
-type Fault = (typeof FAULTS)[number]
+const SPEC = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 }
+const EPOCH_MS = SPEC.slotDurationMs * SPEC.slotsPerEpoch
+/** Epochs of the term, and its duties. */
+const TERM = 20
+/** Epochs in which members crash or are late, and epochs that they then have. */
+const [STORM, CALM] = [3, 3]
+/** Epochs that they have if the network never heals. An attempt at a rotation lasts 48. */
+const LOSSY = 24
 
 export type PayOutcome = {
   readonly violations: readonly string[]
-  /** The attendance that the members were paid by. */
-  readonly paid: readonly number[] | undefined
+  /** What the members have signed: the first that would have ended the term. */
+  readonly paid: AttendanceArgs | undefined
+  /** Blocks from the end of all outages until everybody had what it needs. */
+  readonly blocks: number
 }
 
-/** One pay sheet of a cluster, wholly decided by its seed. A model of the payroll judges it, unless another payroll is given. */
-export async function runPay({
-  seed,
-  size,
-  payroll: given,
-}: {
-  readonly seed: number
-  readonly size: number
-  readonly payroll?: Payroll
-}): Promise<PayOutcome> {
+/**
+ * Runs the end of one term, wholly decided by its seed. Before a rotation every honest member of
+ * both clusters has to get a signed attendance. After a pool's end one member has to send it.
+ */
+export async function runPay({ seed, size, given }: { seed: number; size: number; given?: PayCase }): Promise<PayOutcome> {
   const random = new Random(seed)
-  const payroll = given ?? modelPayroll(random.shuffle(Array.from({ length: size }, (_, at) => (at + 1) as ProducerId)))
-  const { members, keyOf, period, chain: facts, chainId, payroll: address } = payroll.case
-  const slotMs = facts.secondsPerSlot * 1_000
-  const epochMs = slotMs * facts.slotsPerEpoch
-  const start = facts.genesisTime * 1_000 + period.until * epochMs
+  const ids = Array.from({ length: 2 * size }, (_, at) => (at + 1) as ProducerId)
+  const known = given ?? caseOf(random.shuffle(ids).slice(0, size))
+  const { members, keyOf, term } = known
+  const next = given !== undefined || random.chance(0.25) ? [] : random.shuffle(ids).slice(0, size)
+  const everybody = [...new Set([...members, ...next])]
+  const start = (term.termStart + TERM) * EPOCH_MS
   const scheduler = new Scheduler(start)
-  const refused: string[] = []
-  let paid: readonly number[] | undefined
-  const bad = random.shuffle(members).slice(0, random.int(0, faultsOf(size)))
-  const faults = new Map(bad.map((id) => [id, random.pick(FAULTS)] as const))
-  const calm = random.chance(0.3)
-  const healAt = start + (calm ? 0 : STORM * epochMs)
-  const weather = {
-    drop: random.next() * 0.5,
-    duplicate: random.next() * 0.3,
-    maxDelayMs: random.int(10, 4 * slotMs),
-    partitions: random.int(0, 3),
-  }
-  const network = new SimNetwork({ scheduler, random: random.fork(), weather, start, healAt, size: Math.max(...members) })
 
-  // What members did, and what each honest member saw of it: never quite the same.
-  const earned = new Map(members.map((id) => [id, random.chance(0.6) ? FULL : random.int(0, FULL - 300)] as const))
-  const seenBy = (observer: ProducerId): readonly number[] => {
-    const fault = faults.get(observer)
-    if (fault === 'flatterer') return members.map(() => FULL)
-    if (fault !== undefined) return members.map((id) => (id === observer ? FULL : 0))
-    return members.map((id) => (id === observer ? FULL : Math.max(0, (earned.get(id) ?? 0) - random.int(0, 200))))
-  }
-  const saw = new Map(members.map((id) => [id, seenBy(id)] as const))
+  const liarsOf = (some: readonly ProducerId[]) => random.shuffle(some).slice(0, random.chance(0.6) ? faultsOf(size) : 0)
+  const liars = [...liarsOf(members), ...liarsOf(next.filter((id) => !members.includes(id)))]
+  const faults = new Map(liars.map((id) => [id, random.pick(FAULTS)] as const))
+  const honest = everybody.filter((id) => !faults.has(id))
+  const climate = random.pick(['calm', 'stormy', 'lossy'] as const)
+  const upAt = start + (climate === 'calm' ? 0 : STORM * EPOCH_MS)
+  const end = upAt + (climate === 'lossy' ? LOSSY : CALM) * EPOCH_MS
+  const weather = { drop: random.next() * 0.5, duplicate: random.next() * 0.3, maxDelayMs: random.int(10, 48_000), partitions: 0 }
+  const healAt = climate === 'lossy' ? end : upAt
+  const network = new SimNetwork({ scheduler, random: random.fork(), weather, start, healAt, size: Math.max(...everybody) })
 
-  // The execution chain: a block each slot, but some are missed.
-  const listeners = new Set<(view: ChainView) => void>()
-  const producers = new Map(members.map((id) => [id, { id, operator: addressOf(keyOf(id)), isGone: false }]))
-  const pool = { id: period.poolId, members, validatorIndex: 0 as ValidatorIndex, isClosed: false }
-  const state = { producers, pools: new Map([[pool.id, pool]]) } as unknown as ChainView['head']
-  let view: ChainView = { head: state, finalized: state, headBlock: 1_000, finalizedBlock: 900, finalizedTimestamp: 0 }
-  const produce = (): void => {
-    if (random.chance(0.9)) {
-      view = { ...view, headBlock: view.headBlock + 1 }
-      for (const listener of [...listeners]) listener(view)
+  // The duties that each member did. An honest observer overlooks the first at times.
+  const shareless = random.chance(0.5) ? random.pick(members) : undefined
+  const did = new Map(members.map((id) => [id, id === shareless ? 0 : random.chance(0.6) ? TERM : random.int(0, TERM)] as const))
+  const pool = poolWith({
+    ...{ id: term.poolId, members, termStart: term.termStart, validatorIndex: 0 as ValidatorIndex, stage: 'stopped' },
+    ...(next.length > 0 && { stage: 'indexed', ceremony: { round: 2, isRotation: true, members: next, since: 0 as Epoch } }),
+  })
+  const attendanceIn = (store: Store) => new Attendance({ store, slotsPerEpoch: SPEC.slotsPerEpoch, poolOf: () => pool })
+  const recordsOf = (observer: ProducerId): Store => {
+    const [store, fault] = [memoryStore(), faults.get(observer)]
+    if (!members.includes(observer) || observer === shareless || fault === 'flatterer') return store
+    const attendance = attendanceIn(store)
+    for (let at = 0; at < TERM; at++) {
+      const duty = {
+        poolId: term.poolId,
+        type: 'attestation',
+        slot: ((term.termStart + at) * SPEC.slotsPerEpoch) as Slot,
+        members,
+      } as const
+      const signers = members.filter((id) => at < (did.get(id) ?? 0) && (at > 0 || random.chance(0.8)))
+      attendance.signed(duty, fault === undefined ? signers : [observer])
+      attendance.included(duty)
     }
-    scheduler.at(scheduler.now + slotMs, produce)
+    attendance.save()
+    return store
+  }
+
+  // The execution chain has a block in most slots.
+  const listeners = new Set<(view: ChainView) => void>()
+  const producers = new Map(everybody.map((id) => [id, producerWith({ id, operator: addressOf(keyOf(id)) })]))
+  const state = { producers, pools: new Map([[pool.id, pool]]) }
+  let view: ChainView = { head: state, finalized: state, headBlock: 1_000, finalizedBlock: 900, finalizedTimestamp: 0 }
+  const violations: string[] = []
+  const signed: AttendanceArgs[] = []
+  const judge = (args: AttendanceArgs): void => {
+    const refusal = refusalOf(known, args)
+    if (refusal === undefined) signed.push(args)
+    else violations.push(`the contract would refuse: ${refusal}`)
+  }
+  const contracts = {
+    ...{ chainId: known.chainId, addresses: { payroll: known.payroll }, parameters: { term: TERM, proofAge: 225 } },
+    read: async ({ method }: Call) => ({ shares: method === 'earned' && signed.length === 0 ? 1n : 0n, cdt: 0n }),
+    async send({ method, args }: Call): Promise<TransactionOutcome> {
+      if (method !== 'endLastTerm' || next.length > 0) violations.push(`${method} was sent`)
+      judge(args[1] as AttendanceArgs)
+      return { status: 'included', hash: sha('transaction'), blockNumber: 1, gasUsed: 1n }
+    },
+  } as unknown as Contracts
+
+  const evidence = new Map<ProducerId, TermEvidence>()
+  const live = (self: ProducerId, store: Store): (() => void) => {
+    const controller = new AbortController()
+    const port = network.port(self, () => !controller.signal.aborted)
+    const onChange = (listener: (view: ChainView) => void) => {
+      listeners.add(listener)
+      return () => listeners.delete(listener)
+    }
+    const started = startPay(
+      {
+        ...{ self, contracts, verifyEcdsa, clock: new ProcessClock(scheduler), beacon: { spec: SPEC }, log: recordingLog() },
+        chain: { view: () => view, onChange },
+        network: lying(port, { fault: faults.get(self), random, known }),
+        operatorKey: { signOnce: (_, digest) => signEcdsa(digest, keyOf(self)) },
+        shares: { pools: () => (self === shareless ? [] : [term]) },
+        proofs: { balanceProof: async () => ({ state: { header: { slot: scheduler.now / SPEC.slotDurationMs } } }) as never },
+        attendance: attendanceIn(store),
+      },
+      controller.signal,
+    )
+    evidence.set(self, started)
+    return () => controller.abort()
+  }
+
+  for (const id of everybody) {
+    const store = recordsOf(id)
+    const fate = climate === 'calm' || faults.has(id) ? 'steady' : random.pick(['steady', 'late', 'crashes', 'loses its disk'] as const)
+    const at = random.int(start, upAt)
+    if (fate === 'late') scheduler.at(at, () => live(id, store))
+    else if (fate === 'steady') live(id, store)
+    else {
+      scheduler.at(at, live(id, store))
+      scheduler.at(random.int(at, upAt), () => live(id, fate === 'crashes' ? store : memoryStore()))
+    }
+  }
+
+  const lacking = new Set(next.length > 0 ? honest : [])
+  const produce = (): void => {
+    scheduler.at(scheduler.now + SPEC.slotDurationMs, produce)
+    if (random.chance(0.1)) return
+    view = { ...view, headBlock: view.headBlock + 1 }
+    for (const listener of [...listeners]) listener(view)
+    for (const id of scheduler.now > upAt ? lacking : []) {
+      const asked = evidence.get(id)?.argumentsFor(term.poolId)
+      asked?.then((args) => args !== undefined && lacking.delete(id) && judge(args[0] as AttendanceArgs)).catch(String)
+    }
   }
   scheduler.at(start + 100, produce)
+  await scheduler.run(end, () => signed.length > 0 && lacking.size === 0)
 
-  async function send({ method, args }: Call): Promise<TransactionOutcome> {
-    const sheet = args[1] as Sheet
-    const error = method === 'payBySheet' ? await payroll.payBySheet(sheet, args[2]) : `${method} before its time`
-    if (error === undefined) {
-      paid = sheet.attendance
-      return INCLUDED
-    }
-    refused.push(error)
-    return { status: 'refused', error, args: {} }
-  }
-
-  const live = (self: ProducerId): (() => void) => {
-    const clock = new ProcessClock(scheduler)
-    const controller = new AbortController()
-    const { signal } = controller
-    const chain: ChainFollower = {
-      view: () => view,
-      onChange(listener) {
-        listeners.add(listener)
-        return () => listeners.delete(listener)
-      },
-    }
-    const contracts = {
-      chainId,
-      addresses: { payroll: address },
-      chain: facts,
-      parameters: { payPeriod: period.until - period.since, retryWait: 1_000 },
-      read: (call: Call) => scheduler.hold(payroll.read(call)),
-      send: (call: Call) => scheduler.hold(send(call)),
-    } as unknown as Contracts
-    const operatorKey = { signOnce: (_: unknown, digest: Root) => signEcdsa(digest, keyOf(self)) } as unknown as OperatorKey
-    startPay(
-      {
-        self,
-        clock,
-        beacon: { spec: { genesisTimeMs: facts.genesisTime * 1_000, slotDurationMs: slotMs, slotsPerEpoch: facts.slotsPerEpoch } },
-        chain,
-        contracts,
-        network: lying(
-          network.port(self, () => !signal.aborted),
-          { fault: faults.get(self), random },
-        ),
-        operatorKey,
-        verifyEcdsa,
-        proofs: { balanceProof: (validator) => scheduler.hold(payroll.balanceProof(validator)) },
-        attendance: { of: () => saw.get(self) ?? [], save: () => {} },
-        log: recordingLog(),
-      },
-      signal,
-    )
-    return () => {
-      clock.stop()
-      controller.abort()
-    }
-  }
-
-  for (const id of members) {
-    if (faults.get(id) === 'silent') continue
-    let kill = live(id)
-    // An honest member restarts, and saw a little less than it thought: what was not on disk is lost.
-    if (calm || faults.has(id) || random.chance(0.5)) continue
-    const at = random.int(start + 1, healAt - 10)
-    scheduler.at(at, () => kill())
-    scheduler.at(random.int(at + 1, healAt), () => {
-      saw.set(id, seenBy(id))
-      kill = live(id)
-    })
-  }
-  await scheduler.run(healAt + CALM * epochMs, () => paid !== undefined)
-
-  const violations: string[] = []
-  if (paid === undefined) violations.push(`no sheet was paid; refused: ${refused.join()}`)
-  for (const error of refused) if (error !== 'SheetNotDue') violations.push(`the contract refused: ${error}`)
+  if (signed.length === 0 || lacking.size > 0) violations.push(`no attendance in a ${climate} network for: ${[...lacking].join() || 'all'}`)
   for (const [at, id] of members.entries()) {
-    const [got, due] = [paid?.[at] ?? 0, earned.get(id) ?? 0]
-    const member = `member ${id}${faults.has(id) ? ` (${faults.get(id)})` : ''}`
-    // Honest members saw up to 200 less than there was.
-    if (paid !== undefined && got < due - 200) violations.push(`${member} earned ${due} and was paid ${got}`)
-    if (paid !== undefined && calm && faults.size === 0 && got > due) violations.push(`${member} earned ${due}, but was paid ${got}`)
+    const due = ((did.get(id) ?? 0) * FULL) / TERM
+    // A member without a share can only speak against itself.
+    const witnesses = members.filter((one) => !faults.has(one) && (one !== shareless || one === id)).length
+    const most = climate === 'calm' && witnesses >= thresholdOf(size) ? due : FULL
+    for (const got of new Set(signed.map(({ attendance }) => attendance[at] ?? 0))) {
+      if (got < due - FULL / TERM || got > most)
+        violations.push(`member ${id} (${faults.get(id) ?? 'honest'}) earned ${due} and got ${got}`)
+    }
   }
-  return { violations, paid }
-}
-
-/** A liar's network: changes what its own service sends. */
-function lying(port: Network, { fault, random }: { readonly fault: Fault | undefined; readonly random: Random }): Network {
-  if (fault !== 'omitter' && fault !== 'garbler') return port
-  return {
-    ...port,
-    send(to, channel, bytes) {
-      if (fault === 'omitter') return port.send(to, channel, withoutSome(bytes, random))
-      const changed = Uint8Array.from(bytes)
-      for (let i = random.int(0, 3); i > 0; i--) changed[random.int(0, changed.length - 1)] = random.int(0, 255)
-      port.send(to, channel, random.chance(0.2) ? changed.subarray(0, random.int(0, changed.length)) : changed)
-    },
-  }
-}
-
-function withoutSome(bytes: Uint8Array, random: Random): Uint8Array {
-  const message = decodePayMessage(bytes)
-  return message.kind === 'signed' ? bytes : encodePayMessage({ ...message, seen: message.seen.filter(() => random.chance(0.7)) })
+  return { violations, paid: signed[0], blocks: Math.max(0, Math.ceil((scheduler.now - upAt) / SPEC.slotDurationMs)) }
 }

@@ -145,11 +145,11 @@ describe('doctor', () => {
     assert.match((await portAt('127.0.0.2'))?.advice ?? '', /^open TCP port/)
   })
 
-  it('tells why the running operator is not ready', async (t) => {
+  it('tells why the running operator is not ready, or does not check in', async (t) => {
     const { dataDir } = await newSigner(t)
     const status = {
       operator: publicKeysOf(dataDir).operatorAddress,
-      producers: [],
+      producers: [{ producerId: 3, checkedInAt: 0, checkInObstacle: 'CHARGED', bondFreeAt: null }],
       notReady: [{ code: 'NOT_SERVED', reason: 'restart it' }],
     }
     const running = new TestServer((_, response) => sendJson(response, status))
@@ -157,6 +157,7 @@ describe('doctor', () => {
     t.after(() => running.stop())
     const findings = await findingsWith(t, { head_slot: slotNow() }, { dataDir, url: running.url })
     assert.deepEqual(findings.get('operator'), { what: 'operator', found: 'is not ready', advice: 'restart it' })
+    assert.match(Object.values(findings.get('check-in') ?? {}).join(), /producer 3 .* drawn only while it checks in,.*add-bond/)
   })
 
   it('believes what others tell the running operator about its port, more than a dial from here', async (t) => {

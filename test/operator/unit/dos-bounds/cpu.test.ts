@@ -44,7 +44,7 @@ const ROWS: readonly (readonly [string, Row])[] = [
   ...rowsOf('duty', 'duty', ofDuties, dutyFloods()),
   ...rowsOf('ceremony', 'key generation', () => openCeremony(), ceremonyFloods()),
   ...rowsOf('ceremony', 'rotation', () => openRotation(), rotationFloods()),
-  ...rowsOf('pay', 'pay sheet', openPay, payFloods()),
+  ...rowsOf('pay', 'attendance', openPay, payFloods()),
 ]
 
 describe('the work that one peer can cause is bounded, whatever it sends', () => {

@@ -1,39 +1,49 @@
-import type { Epoch, MemberIndex, Milliseconds, PoolId, ProducerId, ValidatorIndex } from '../../../../client/ids.ts'
+import { thresholdOf } from '../../../../client/cluster.ts'
+import type { Epoch, MemberIndex, Milliseconds, PoolId, ProducerId } from '../../../../client/ids.ts'
 import type { MessageHandler } from '../../../../operator/core/ports/network.ts'
 import { startPay } from '../../../../operator/pay/service.ts'
 import { addressOf, signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712.ts'
-import { encodePayMessage, FULL, type PayMessage, payDigest, type Seen } from '../../../../operator/protocol/messages/pay.ts'
-import type { ChainView, Contracts } from '../../../../upkeep/core/ports/chain.ts'
+import {
+  attendanceDigest,
+  encodePayMessage,
+  FULL,
+  type PayMessage,
+  type Seen,
+  type Statement,
+} from '../../../../operator/protocol/messages/pay.ts'
+import type { Contracts } from '../../../../upkeep/core/ports/chain.ts'
+import { poolWith, producerWith } from '../../../support/network-state.ts'
 import { recordingLog, settle } from '../duties/support.ts'
 import { faultyKey } from '../keygen/support/world.ts'
 import { operatorKey } from './duties.ts'
 import { type Flood, PEER, SELF, SIZE } from './qbft.ts'
 
-/** Clusters that have both members, and a sheet due at once. */
+/** Clusters that have both members, and whose terms end at once. */
 const POOLS = 4
 const PAYROLL = `0x${'99'.repeat(20)}` as const
-const [SINCE, UNTIL] = [10 as Epoch, 42 as Epoch]
+const [START, NOW] = [10 as Epoch, 42 as Epoch]
 const members = Array.from({ length: SIZE }, (_, at) => at + 1) as readonly number[] as readonly ProducerId[]
 const domain = domainSeparatorOf({ chainId: 7n, contract: PAYROLL })
-const periodAt = (at: number) => ({ poolId: (1 + (at % POOLS)) as PoolId, since: SINCE, until: UNTIL })
+const termAt = (at: number) => ({ poolId: (1 + (at % POOLS)) as PoolId, termStart: START })
 
-/** A node whose pools have a sheet due. */
+/** A node whose pools are about to rotate. */
 export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array) => void }> {
   let handler: MessageHandler = () => {}
-  const producers = new Map(members.map((id) => [id, { id, operator: addressOf(faultyKey(id)), isGone: false }]))
-  const pools = Array.from({ length: POOLS }, (_, at) => ({ id: periodAt(at).poolId, members, validatorIndex: 7 as ValidatorIndex }))
-  const state = { producers, pools: new Map(pools.map((pool) => [pool.id, pool])) } as unknown as ChainView['head']
+  const producers = new Map(members.map((id) => [id, producerWith({ id, operator: addressOf(faultyKey(id)) })]))
+  const ceremony = { round: 2, isRotation: true, members, since: NOW }
+  const pools = Array.from({ length: POOLS }, (_, at) => poolWith({ id: termAt(at).poolId, members, termStart: START, ceremony }))
+  const state = { producers, pools: new Map(pools.map((pool) => [pool.id, pool])) }
   const contracts = {
     chainId: 7n,
     addresses: { payroll: PAYROLL },
-    parameters: { payPeriod: UNTIL - SINCE, retryWait: 1_000 },
-    read: async () => ({ since: BigInt(SINCE), dueEpoch: BigInt(UNTIL), shares: 0n, cdt: 0n }),
+    parameters: { term: NOW - START },
+    read: async () => ({ shares: 0n, cdt: 0n }),
   } as unknown as Contracts
   startPay(
     {
       self: SELF as ProducerId,
-      clock: { now: () => (UNTIL * 32 * 12_000) as Milliseconds, at: () => () => {} },
+      clock: { now: () => (NOW * 32 * 12_000) as Milliseconds, at: () => () => {} },
       chain: {
         view: () => ({ head: state, finalized: state, headBlock: 1, finalizedBlock: 1, finalizedTimestamp: 0 }),
         onChange: () => () => {},
@@ -51,7 +61,8 @@ export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array)
       operatorKey: operatorKey(SELF),
       verifyEcdsa,
       proofs: { balanceProof: async () => undefined },
-      attendance: { of: () => members.map(() => 0), save: () => {} },
+      shares: { pools: () => [] },
+      attendance: { of: () => members.map(() => 0), kept: () => undefined, keep: () => {}, save: () => {} },
       log: recordingLog().log,
     },
     new AbortController().signal,
@@ -60,17 +71,28 @@ export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array)
   return { receive: (bytes) => handler(PEER as ProducerId, bytes) }
 }
 
-/** All that a member can say about pay sheets: each time it saw something else, and it tells what all others signed as well. */
+/** All that a member can say about attendance: each time it saw something else, and its last signature is the only bad one. */
 export function payFloods(): Readonly<Record<PayMessage['kind'], Flood<Uint8Array>>> {
-  const signedBy = (id: number, at: number, kind: 'seen' | 'sheet'): Omit<Seen, 'place'> => {
+  const signedBy = (id: number, at: number, kind: Statement): Seen => {
     const attendance = members.map(() => at % FULL)
-    return { attendance, signature: signEcdsa(payDigest(kind, domain, { period: periodAt(at), members, attendance }), faultyKey(id)) }
+    const signature = signEcdsa(attendanceDigest(kind, domain, { ...termAt(at), attendance }), faultyKey(id))
+    return { place: id as MemberIndex, attendance, signature }
   }
-  const seenAt = (at: number): readonly Seen[] =>
-    members.map((id) => ({ place: id as number as MemberIndex, ...signedBy(id, id === PEER ? at : at % POOLS, 'seen') }))
+  const seenAt = (at: number) => members.map((id) => signedBy(id, id === PEER ? at : at % POOLS, 'SeenAttendance'))
+  const votesAt = (at: number) =>
+    members.slice(0, thresholdOf(SIZE)).map((id) => signedBy(id, id === thresholdOf(SIZE) ? at + 1 : at, 'Attendance'))
+  const seen: Flood<Uint8Array> = (at) => encodePayMessage({ term: termAt(at), kind: 'seen', seen: seenAt(at) })
   return {
-    seen: (at) => encodePayMessage({ period: periodAt(at), kind: 'seen', seen: seenAt(at) }),
-    proposal: (at) => encodePayMessage({ period: periodAt(at), kind: 'proposal', seen: seenAt(at) }),
-    signed: (at) => encodePayMessage({ period: periodAt(at), kind: 'signed', ...signedBy(PEER, at, 'sheet') }),
+    seen,
+    vote: (at) => encodePayMessage({ term: termAt(at), kind: 'vote', ...signedBy(PEER, at, 'Attendance') }),
+    signed: (at) => encodePayMessage({ term: termAt(at), kind: 'signed', attendance: members.map(() => at % FULL), votes: votesAt(at) }),
+    // A request costs something only once the attendance is signed.
+    request(at) {
+      const votes = members.slice(0, thresholdOf(SIZE)).map((id) => signedBy(id, at, 'Attendance'))
+      return encodePayMessage({
+        term: termAt(at),
+        ...(at < POOLS ? { kind: 'signed', attendance: members.map(() => at), votes } : { kind: 'request' }),
+      })
+    },
   }
 }

@@ -12,17 +12,19 @@ const dutyIn = (epoch: number, change: Partial<WitnessedDuty> = {}): WitnessedDu
   ...{ poolId: 1 as PoolId, type: 'attestation', slot: (epoch * SLOTS + 5) as Slot, members },
   ...change,
 })
-const periodOf = (since: number, until: number, poolId = 1) => ({ poolId: poolId as PoolId, since: since as Epoch, until: until as Epoch })
+const termFrom = (epoch: number, poolId = 1) => ({ poolId: poolId as PoolId, termStart: epoch as Epoch })
+const TERM = termFrom(10)
 
-function setUp(payPeriod = 32) {
+function setUp() {
   const store = memoryStore()
-  const open = (): Attendance => new Attendance({ store, slotsPerEpoch: SLOTS, payPeriod })
+  const pool = { termStart: 10 as Epoch, terms: [{ round: 1, from: 0 as Epoch }] }
+  const open = (): Attendance => new Attendance({ store, slotsPerEpoch: SLOTS, poolOf: () => pool })
   const attendance = open()
   const take = (duty: WitnessedDuty, signers: readonly ProducerId[]): void => {
     attendance.signed(duty, signers)
     attendance.included(duty)
   }
-  return { store, open, attendance, take }
+  return { store, pool, open, attendance, take }
 }
 
 describe('attendance', () => {
@@ -33,7 +35,7 @@ describe('attendance', () => {
     take(dutyIn(12), ids(4, 2, 11))
     // The chain does not have it, so nobody was late.
     attendance.signed(dutyIn(13), ids(4))
-    assert.deepEqual(attendance.of(periodOf(10, 20), members), [10_000, 10_000, 6_666, 6_666])
+    assert.deepEqual(attendance.of(TERM, members), [10_000, 10_000, 6_666, 6_666])
   })
 
   it('counts a duty once both halves of it are known, in either order, and no other pool’s, slot’s or kind’s', () => {
@@ -42,38 +44,45 @@ describe('attendance', () => {
     attendance.signed(dutyIn(10, { type: 'proposal' }), ids(4))
     attendance.signed(dutyIn(10, { poolId: 2 as PoolId }), ids(4))
     attendance.signed(dutyIn(11), ids(4))
-    assert.deepEqual(attendance.of(periodOf(0, 32), members), [10_000, 10_000, 10_000, 10_000])
+    assert.equal(attendance.of(TERM, members), undefined)
     attendance.signed(dutyIn(10), ids(4, 2, 9))
-    assert.deepEqual(attendance.of(periodOf(0, 32), members), [10_000, 10_000, 10_000, 0])
+    assert.deepEqual(attendance.of(TERM, members), [10_000, 10_000, 10_000, 0])
   })
 
-  it('is of a period, and of a producer in whatever place of whatever cluster', () => {
-    const { attendance, take } = setUp()
-    take(dutyIn(9), ids(4, 2, 9))
-    take(dutyIn(10), members)
-    take(dutyIn(19, { members: ids(11, 5, 4, 2) }), ids(5, 4, 2))
-    take(dutyIn(20), ids(4, 2, 9))
-    assert.deepEqual(attendance.of(periodOf(10, 20), ids(11, 5, 4, 2)), [5_000, 10_000, 10_000, 10_000])
-    assert.deepEqual(attendance.of(periodOf(10, 20, 2), members), [10_000, 10_000, 10_000, 10_000])
+  it('gives a member of both clusters nothing for what it signed with its old share', () => {
+    const { attendance, pool, take } = setUp()
+    take(dutyIn(29), members)
+    Object.assign(pool, { termStart: 30, terms: [...pool.terms, { round: 2, from: 34 }] })
+    take(dutyIn(33), members)
+    const next = ids(11, 5, 4, 2)
+    take(dutyIn(34, { members: next }), ids(5, 4, 2))
+    assert.deepEqual(attendance.of(termFrom(30), next), [0, 10_000, 10_000, 10_000])
+    assert.deepEqual(attendance.of(TERM, members), [10_000, 10_000, 10_000, 10_000])
   })
 
-  it('outlives a restart', () => {
-    const { attendance, take, open } = setUp(6_300)
-    take(dutyIn(1_000), ids(4, 2, 9))
-    attendance.save(1_001 as Epoch)
-    take(dutyIn(1_002), members)
-    attendance.save(1_003 as Epoch)
-    assert.deepEqual(open().of(periodOf(900, 7_200), members), [10_000, 10_000, 10_000, 5_000])
+  it('begins again when the same cluster begins a last term', () => {
+    const { attendance, pool, take } = setUp()
+    take(dutyIn(29), members)
+    pool.termStart = 80 as Epoch
+    take(dutyIn(79), members)
+    take(dutyIn(80), ids(4, 2, 9))
+    assert.deepEqual(attendance.of(termFrom(80), members), [10_000, 10_000, 10_000, 0])
   })
 
-  it('takes no more room than two pay periods of each pool do, however long the node runs', () => {
-    const { store, attendance, take } = setUp(64)
-    for (let epoch = 0; epoch < 2_000; epoch++) {
-      take(dutyIn(epoch), members)
-      attendance.signed(dutyIn(epoch, { type: 'proposal' }), members)
-      attendance.save(epoch as Epoch)
+  it('outlives restarts through a whole term of mainnet in one record, which goes when the term is paid', () => {
+    const { store, open } = setUp()
+    for (let first = 10; first < 12_610; first += 900) {
+      const attendance = open()
+      for (let epoch = first; epoch < first + 900; epoch++) {
+        attendance.signed(dutyIn(epoch), epoch % 2 === 0 ? members : ids(4, 2, 9))
+        attendance.included(dutyIn(epoch))
+      }
+      attendance.save(() => false)
     }
-    assert.ok(store.size() <= 2 * 32 + 1, `${store.size()} entries`)
-    assert.ok(store.size() > 32)
+    const signed = { attendance: [1, 2, 3, 4], votes: [] }
+    open().keep(TERM, signed)
+    assert.deepEqual([open().of(TERM, members), open().kept(TERM), store.size()], [[10_000, 10_000, 10_000, 5_000], signed, 1])
+    open().save(({ poolId, termStart }) => poolId === 1 && termStart === 10)
+    assert.equal(store.size(), 0)
   })
 })

@@ -1,100 +1,84 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Milliseconds, PoolId, ProducerId, ValidatorIndex } from '../../../../client/ids.ts'
-import { ChainError } from '../../../../client/rpc/errors.ts'
+import type { Epoch, MemberIndex, Milliseconds, ProducerId, ValidatorIndex } from '../../../../client/ids.ts'
 import type { MessageHandler } from '../../../../operator/core/ports/network.ts'
-import type { OperatorKey } from '../../../../operator/core/ports/signer.ts'
+import { Attendance } from '../../../../operator/pay/attendance.ts'
 import { startPay } from '../../../../operator/pay/service.ts'
-import { decodePayMessage } from '../../../../operator/protocol/messages/pay.ts'
+import { addressOf, signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712.ts'
+import { attendanceDigest, decodePayMessage, encodePayMessage, type PayMessage } from '../../../../operator/protocol/messages/pay.ts'
+import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
+import type { Pool } from '../../../../upkeep/core/network.ts'
 import type { Call, ChainView, Contracts } from '../../../../upkeep/core/ports/chain.ts'
 import { recordingLog } from '../../../support/adapters/log.ts'
+import { poolWith, producerWith } from '../../../support/network-state.ts'
+import { type AttendanceArgs, caseOf, refusalOf } from '../../simulation/pay/payroll.ts'
 import { settle } from '../duties/support.ts'
+import { memoryStore } from './support.ts'
 
-const [SLOTS, PAY_PERIOD, RETRY_WAIT] = [8, 32, 7]
-const SELF = 2 as ProducerId
-const MEMBERS = [4, 2, 3, 1] as readonly number[] as readonly ProducerId[]
+const [SLOTS, TERM, PROOF_AGE] = [8, 32, 6]
+const ids = (...some: readonly number[]) => some as readonly ProducerId[]
+const KNOWN = caseOf(ids(4, 2, 3, 1))
+const { term, members, keyOf } = KNOWN
+const ROTATION = { ceremony: { round: 2, isRotation: true, members: ids(5, 6, 7, 1), since: 100 as Epoch } }
 
-/** A node of four producers, on a chain whose payroll says what the test says. */
-function setUp() {
-  const world = {
-    epoch: 10,
-    block: 0,
-    /** By pool; none has earned anything otherwise. */
-    due: new Map<number, { since: number; dueEpoch: number }>(),
-    payable: 0n,
-    earned: new Map<number, bigint>(),
-    pools: [{ id: 1 as PoolId, members: MEMBERS, validatorIndex: 7 as ValidatorIndex, isClosed: false, publicKey: '0x01' }],
-    reads: [] as string[],
-    sent: [] as string[],
-    proofs: 0,
-    refusal: undefined as string | undefined,
-  }
-  const envelopes: { readonly to: ProducerId; readonly kind: string }[] = []
-  let onView = (_: ChainView): void => {}
-  let onMessage: MessageHandler = () => {}
-  const view = (): ChainView => {
-    const producers = new Map(MEMBERS.map((id) => [id, { id, operator: `0x${String(id).repeat(40)}`, isGone: false }]))
-    const state = { producers, pools: new Map(world.pools.map((pool) => [pool.id, pool])) } as unknown as ChainView['head']
-    return { head: state, finalized: state, headBlock: world.block, finalizedBlock: 0, finalizedTimestamp: 0 }
-  }
+/** Returns the message with an attendance that the members at these places have signed. */
+function signedBy(places: readonly number[], of = term): PayMessage {
+  const attendance = [1, 2, 3, 4]
+  const digest = attendanceDigest('Attendance', domainSeparatorOf({ ...KNOWN, contract: KNOWN.payroll }), { ...of, attendance })
+  const votes = places.map((at) => ({ place: at as MemberIndex, signature: signEcdsa(digest, keyOf(members[at - 1] as ProducerId)) }))
+  return { term, kind: 'signed', attendance, votes }
+}
+
+/** Returns a producer's node, on a chain that says what the test says. */
+function setUp(own: number, change: Partial<Pool> = {}) {
+  const self = own as ProducerId
+  const pool = poolWith({ stage: 'indexed', members, termStart: term.termStart, validatorIndex: 7 as ValidatorIndex, ...change })
+  const world = { block: 100 * SLOTS, pool, final: pool, payable: 0n, earned: 0n, proofAge: 0, hasShare: true }
+  const [reads, sent, told] = [[] as string[], [] as Call[], [] as (PayMessage & { to: ProducerId })[]]
+  const store = memoryStore()
+  const handlers = { view: (_: ChainView): void => {}, message: (() => {}) as MessageHandler }
+  const producers = new Map(ids(1, 2, 3, 4, 5, 6, 7, 8).map((id) => [id, producerWith({ id, operator: addressOf(keyOf(id)) })]))
+  const view = (): ChainView => ({
+    head: { producers, pools: new Map([[pool.id, world.pool]]) },
+    finalized: { producers, pools: new Map([[pool.id, world.final]]) },
+    ...{ headBlock: world.block, finalizedBlock: world.block - 2 * SLOTS, finalizedTimestamp: 0 },
+  })
   const contracts = {
-    chainId: 1n,
-    addresses: { payroll: `0x${'99'.repeat(20)}` },
-    parameters: { payPeriod: PAY_PERIOD, retryWait: RETRY_WAIT },
-    read: async ({ method, args }: Call) => {
-      world.reads.push(`${method} ${args}`)
-      if (method === 'payOf') return { shares: world.payable, cdt: 0n }
-      if (method === 'earned') return { shares: world.earned.get(Number(args[0])) ?? 0n, cdt: 0n }
-      const due = world.due.get(Number(args[0]))
-      if (due === undefined) throw new ChainError('REFUSED', 'execution reverted: NothingEarned', { rpcCode: 3 })
-      return { since: BigInt(due.since), dueEpoch: BigInt(due.dueEpoch) }
+    ...{ chainId: KNOWN.chainId, addresses: { payroll: KNOWN.payroll }, parameters: { term: TERM, proofAge: PROOF_AGE } },
+    async read({ method }: Call) {
+      reads.push(method)
+      return { shares: method === 'payOf' ? world.payable : world.earned, cdt: 0n }
     },
-    send: async ({ method, args }: Call) => {
-      world.sent.push(`${method} ${args[0]}`)
-      if (world.refusal === undefined) world.due.delete(Number(args[0]))
-      return world.refusal === undefined
-        ? { status: 'included', hash: '0x', blockNumber: 1, gasUsed: 1n }
-        : { status: 'refused', error: world.refusal, args: {} }
+    async send(call: Call) {
+      sent.push(call)
+      if (call.method === 'endLastTerm') world.earned = 0n
+      return { status: 'included', hash: '0x', blockNumber: 1, gasUsed: 1n }
     },
   } as unknown as Contracts
+  const listen =
+    <Name extends keyof typeof handlers>(name: Name) =>
+    (handler: (typeof handlers)[Name]) => {
+      handlers[name] = handler
+      return () => Object.assign(handlers, { [name]: () => {} })
+    }
   const controller = new AbortController()
-  const start = (): void =>
+  const start = () =>
     startPay(
       {
-        self: SELF,
+        ...{ self, contracts, verifyEcdsa, log: recordingLog() },
         beacon: { spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: SLOTS } },
-        clock: { now: () => (world.epoch * SLOTS * 12_000) as Milliseconds, at: () => () => {} },
-        chain: {
-          view,
-          onChange(listener) {
-            onView = listener
-            return () => {
-              onView = () => {}
-            }
-          },
-        },
-        contracts,
+        clock: { now: () => (world.block * 12_000) as Milliseconds, at: () => () => {} },
+        chain: { view, onChange: listen('view') },
         network: {
-          self: SELF,
-          send: (to, channel, bytes) => {
-            assert.equal(channel, 'pay')
-            envelopes.push({ to, kind: decodePayMessage(bytes).kind })
-          },
-          onMessage(_, handler) {
-            onMessage = handler
-            return () => {}
-          },
+          self,
+          send: (to, _, bytes) => void told.push({ ...decodePayMessage(bytes), to }),
+          onMessage: (_, handler) => listen('message')(handler),
         },
-        operatorKey: { signOnce: () => `0x${'11'.repeat(65)}` } as unknown as OperatorKey,
-        verifyEcdsa: () => false,
-        proofs: {
-          balanceProof: async () => {
-            world.proofs++
-            return { timestamp: 0, state: { header: { slot: world.epoch * SLOTS } }, proof: {} } as never
-          },
-        },
-        attendance: { of: (_, members) => members.map(() => 10_000), save: () => {} },
-        log: recordingLog(),
+        operatorKey: { signOnce: (_, digest) => signEcdsa(digest, keyOf(self)) },
+        shares: { pools: () => (world.hasShare ? [term] : []) },
+        proofs: { balanceProof: async () => ({ state: { header: { slot: world.block - world.proofAge * SLOTS } } }) as never },
+        attendance: new Attendance({ store, slotsPerEpoch: SLOTS, poolOf: () => world.pool }),
       },
       controller.signal,
     )
@@ -102,87 +86,137 @@ function setUp() {
   const pass = async (epochs: number): Promise<void> => {
     for (let i = 0; i < epochs * SLOTS; i++) {
       world.block++
-      if (world.block % SLOTS === 0) world.epoch++
-      onView(view())
+      handlers.view(view())
       await settle()
     }
   }
-  return { world, envelopes, start, pass, controller, receive: (from: number, bytes: Uint8Array) => onMessage(from as ProducerId, bytes) }
+  const receive = (from: number, message: PayMessage | Uint8Array): void =>
+    handlers.message(from as ProducerId, message instanceof Uint8Array ? message : encodePayMessage(message))
+  return { world, store, reads, sent, told, start, pass, controller, receive }
 }
 
 describe('the pay service', () => {
-  it('asks once an epoch whether sheets of its own pools are due, and then tells the other members what it saw', async () => {
-    const { world, envelopes, start, pass } = setUp()
-    world.pools.push({ ...world.pools[0], id: 2, members: [1, 3, 4, 5] } as never)
+  it('is silent during a term, and tells the members what it saw once the next cluster is drawn', async () => {
+    const { world, told, start, pass } = setUp(2)
     start()
-    await pass(4)
+    await pass(2)
+    assert.equal(told.length, 0)
+    world.pool = { ...world.pool, ...ROTATION }
+    await pass(1 / SLOTS)
     assert.deepEqual(
-      world.reads.filter((read) => read.startsWith('sheetDue')),
-      Array.from({ length: 5 }, () => 'sheetDue 1'),
-    )
-    world.due.set(1, { since: 0, dueEpoch: 16 })
-    await pass(1)
-    assert.deepEqual(envelopes, [])
-    await pass(1)
-    assert.deepEqual(
-      envelopes.slice(0, 3),
-      [4, 3, 1].map((to) => ({ to, kind: 'seen' })),
+      told.map(({ to, kind }) => `${kind} ${to}`),
+      ['seen 4', 'seen 3', 'seen 1'],
     )
   })
 
-  it('has members paid half when no sheet was signed in time, with one proof an epoch while that is refused', async () => {
-    const { world, start, pass } = setUp()
-    world.due.set(1, { since: 0, dueEpoch: 10 })
-    world.refusal = 'BalanceNotGrown'
-    start()
-    await pass(RETRY_WAIT)
-    assert.deepEqual(world.sent, [])
-    await pass(10)
-    assert.ok(world.sent.length > 1)
-    assert.ok(world.proofs <= 11, `${world.proofs} proofs`)
-    assert.deepEqual([...new Set(world.sent)], ['payHalf 1'])
-    world.refusal = undefined
-    const { length } = world.sent
-    await pass(4)
-    assert.equal(world.sent.length, length + 1)
+  it('has nothing against the others without records, and admits that it has no share', () => {
+    const reports = [true, false].map((hasShare) => {
+      const { world, told, start } = setUp(2, ROTATION)
+      world.hasShare = hasShare
+      start()
+      return told[0]?.kind === 'seen' && told[0].seen[0]?.attendance.join()
+    })
+    assert.deepEqual(reports, ['10000,10000,10000,10000', '10000,0,10000,10000'])
   })
 
-  it('claims its own pay once a pay period, if there is any', async () => {
-    const { world, start, pass } = setUp()
+  it('gives empty arguments for a pool without an index, and is ready when the index comes', async () => {
+    const { world, start, receive } = setUp(2, { ...ROTATION, stage: 'deposited', validatorIndex: undefined })
+    const evidence = start()
+    const [, , ...types] = INTERFACES.ceremonies.getFunction('endTerm')?.inputs ?? []
+    INTERFACES.ceremonies.getAbiCoder().encode(types, (await evidence.argumentsFor(term.poolId)) ?? [])
+    world.pool = { ...world.pool, stage: 'indexed', validatorIndex: 7 as ValidatorIndex }
+    assert.equal(await evidence.argumentsFor(term.poolId), undefined)
+    receive(3, signedBy([1, 2, 3]))
+    assert.equal(refusalOf(KNOWN, (await evidence.argumentsFor(term.poolId))?.[0] as AttendanceArgs), undefined)
+  })
+
+  it('gives no proof of a balance that would be too old in the next epoch', async () => {
+    const { world, start, receive } = setUp(2, ROTATION)
+    const evidence = start()
+    receive(3, signedBy([1, 2, 3]))
+    world.proofAge = PROOF_AGE - 1
+    assert.notEqual(await evidence.argumentsFor(term.poolId), undefined)
+    world.proofAge = PROOF_AGE
+    assert.equal(await evidence.argumentsFor(term.poolId), undefined)
+  })
+
+  it('asks all others in turn as a next member, and takes only what the contract would take', async () => {
+    const { told, start, pass, receive } = setUp(6, ROTATION)
+    const evidence = start()
+    await pass(1)
+    assert.deepEqual(
+      [...new Set(told.map(({ to, kind }) => `${kind} ${to}`))].sort().join(),
+      [1, 2, 3, 4, 5, 7].map((to) => `request ${to}`).join(),
+    )
+    receive(1, signedBy([1, 2]))
+    receive(2, signedBy([1, 1, 2]))
+    receive(3, signedBy([1, 2, 3], { ...term, termStart: 67 as Epoch }))
+    receive(8, signedBy([1, 2, 3]))
+    for (let i = 0; i < 200; i++) receive(1 + (i % 8), new Uint8Array(i).fill(i % 5))
+    assert.equal(await evidence.argumentsFor(term.poolId), undefined)
+    receive(5, signedBy([1, 3, 4]))
+    assert.notEqual(await evidence.argumentsFor(term.poolId), undefined)
+  })
+
+  it('keeps the signed attendance on disk until the next term is final, and answers a peer a few times in a block', async () => {
+    const { world, store, told, start, pass, receive } = setUp(2, ROTATION)
     start()
-    await pass(PAY_PERIOD)
-    assert.deepEqual(world.sent, [])
+    receive(3, signedBy([1, 2, 3]))
+    told.length = 0
+    const restarted = start()
+    for (let i = 0; i < 50; i++) for (const from of [6, 8]) receive(from, { term, kind: 'request' })
+    assert.deepEqual(told, Array(4).fill({ ...signedBy([1, 2, 3]), to: 6 }))
+
+    // A reorganization removes the end of the term.
+    world.pool = { ...world.pool, ceremony: undefined, termStart: 101 as Epoch }
+    await pass(2)
+    world.pool = world.final
+    await pass(1)
+    assert.notEqual(await restarted.argumentsFor(term.poolId), undefined)
+    world.pool = { ...world.pool, ceremony: undefined, termStart: 103 as Epoch }
+    world.final = world.pool
+    await pass(1)
+    assert.equal(store.size(), 0)
+  })
+
+  it('uses no attendance of an overdue term for the last term that follows it', async () => {
+    const { world, sent, told, start, pass, receive } = setUp(2, ROTATION)
+    start()
+    receive(3, signedBy([1, 2, 3]))
+    world.pool = { ...world.pool, ceremony: undefined, stage: 'stopped', termStart: 101 as Epoch }
+    world.earned = 9n
+    await pass(2)
+    assert.deepEqual([sent, told.at(-1)?.term.termStart], [[], 101])
+  })
+
+  for (const stage of ['stopped', 'closed'] as const) {
+    it(`ends the last term of a ${stage} pool in its turn, and then forgets the pool`, async () => {
+      const { world, store, reads, sent, start, pass, receive } = setUp(2, { stage })
+      world.earned = 9n
+      start()
+      await pass(1)
+      receive(3, signedBy([1, 2, 3]))
+      await pass(1)
+      assert.deepEqual([sent[0]?.method, refusalOf(KNOWN, sent[0]?.args[1] as AttendanceArgs)], ['endLastTerm', undefined])
+      await pass(4)
+      const counts = () => [sent.length, reads.filter((method) => method === 'earned').length]
+      const before = counts()
+      await pass(4)
+      assert.deepEqual([counts(), sent.length, store.size()], [before, 1, 0])
+    })
+  }
+
+  it('claims its own pay twice a term, if there is any, until it is stopped', async () => {
+    const { world, sent, start, pass, controller } = setUp(2)
+    start()
+    await pass(TERM)
     world.payable = 5n
-    await pass(2 * PAY_PERIOD)
-    assert.deepEqual(world.sent, ['claimPay 2', 'claimPay 2'])
-  })
-
-  it('gives back to the fee what a closed pool has earned, in its turn', async () => {
-    const { world, start, pass } = setUp()
-    world.pools = world.pools.map((pool) => ({ ...pool, members: [], isClosed: true }))
-    world.pools.push({ ...world.pools[0], id: 2 } as never)
-    world.earned.set(1, 9n)
-    start()
-    await pass(MEMBERS.length - 1)
-    assert.deepEqual(world.sent, ['returnPay 1'])
-    world.earned.clear()
-    await pass(1)
-    const { length } = world.reads
-    await pass(5)
-    assert.equal(world.reads.length, length)
-  })
-
-  it('survives any bytes, and hears only members about what is due', async () => {
-    const { world, envelopes, start, pass, receive, controller } = setUp()
-    world.due.set(1, { since: 0, dueEpoch: 10 })
-    start()
-    await pass(1)
-    const { length } = envelopes
-    for (let i = 0; i < 200; i++) receive(1 + (i % 6), new Uint8Array(i).fill(i % 3))
-    assert.equal(envelopes.length, length)
+    await pass(TERM)
     controller.abort()
-    const { sent } = world
-    await pass(20)
-    assert.deepEqual([envelopes.length, world.sent], [length, sent])
+    await pass(TERM)
+    assert.deepEqual(
+      sent.map(({ method, args }) => `${method} ${args}`),
+      ['claimPay 2', 'claimPay 2'],
+    )
   })
 })

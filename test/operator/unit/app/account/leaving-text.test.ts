@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import type { Milliseconds } from '../../../../../client/ids.ts'
 import { toAddress, toProducerId } from '../../../../../ethereum/core/parse.ts'
 import type { Leaving } from '../../../../../operator/app/account/leave.ts'
 import { leavingText } from '../../../../../operator/app/account/leaving-text.ts'
@@ -9,8 +10,7 @@ const LEAVING: Leaving = {
   owner: toAddress(`0x${'ab'.repeat(20)}`),
   standing: 'leaving',
   bond: 10n ** 18n,
-  seats: 0,
-  answersUntil: null,
+  bondFreeAt: Date.UTC(2027, 2, 13, 9, 30) as Milliseconds,
   refusal: null,
 }
 
@@ -18,6 +18,12 @@ it('a producer that leaves is named in the next command: its folder can have sev
   assert.match(leavingText(LEAVING).join(' '), /"openpools leave --take-bond --producer 9" does/)
 })
 
-it('an operator can be stopped only if it serves no other producer', () => {
-  assert.match(leavingText({ ...LEAVING, standing: 'gone' }).join(' '), /can be stopped if it serves no other producer\.$/)
+it('a producer sees the date on which its bond is free, before and after it leaves', () => {
+  for (const refusal of ['HasNotLeft', 'BondNotFree'])
+    assert.match(leavingText({ ...LEAVING, refusal }).join(' '), /free from 2027-03-13 09:30 UTC on/)
+  assert.match(leavingText({ ...LEAVING, refusal: 'PriceInDoubt' }).join(' '), /No bond leaves until/)
+})
+
+it('a taken bond does not say that the operator can be stopped: it may have a seat, or other producers', () => {
+  assert.match(leavingText({ ...LEAVING, standing: 'gone' }).join(' '), /can be stopped when "openpools status" says so\.$/)
 })

@@ -1,17 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Address } from '../../../../../client/ids.ts'
+import type { Address, ProducerId } from '../../../../../client/ids.ts'
 import type { ChainSpec } from '../../../../../ethereum/core/ports/beacon.ts'
 import { assertSameChain, assertSameClock } from '../../../../../operator/app/node/execution.ts'
 import { findRegistered, peersOf, registeredOf } from '../../../../../operator/app/node/producers.ts'
 import { type NetworkState, NO_NETWORK } from '../../../../../upkeep/core/network.ts'
 import type { ChainFacts } from '../../../../../upkeep/core/ports/chain.ts'
+import { poolWith } from '../../../../support/network-state.ts'
 
 const operator = (id: number) => `0x${String(id).repeat(40)}` as Address
-const producers = [1, 2, 3, 4].map((id) => [
-  id,
-  { id, operator: operator(id), peerAddress: `/ip4/127.0.0.1/tcp/${id}`, leaving: id < 3 ? undefined : 7, isGone: id === 4 },
-])
+const producers = [1, 2, 3, 4].map((id) => [id, { id, operator: operator(id), peerAddress: `/ip4/127.0.0.1/tcp/${id}`, isGone: id === 4 }])
 const state: NetworkState = { ...NO_NETWORK, producers: new Map(producers as never) }
 
 describe('registration', () => {
@@ -32,6 +30,14 @@ describe('registration', () => {
       [1, 2, 3],
     )
     assert.deepEqual(peers[0], { producer: 1, operator: operator(1), address: '/ip4/127.0.0.1/tcp/1' })
+  })
+
+  it('meets a producer whose seat outlasts its bond, until its pool is closed', () => {
+    const peersAt = (stage: 'exiting' | 'closed') => {
+      const pool = poolWith({ stage, members: [4 as ProducerId] })
+      return peersOf({ ...state, pools: new Map([[pool.id, pool]]) }).length
+    }
+    assert.deepEqual([peersAt('exiting'), peersAt('closed')], [4, 3])
   })
 })
 

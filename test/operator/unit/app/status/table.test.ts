@@ -11,7 +11,10 @@ const NOW = Date.UTC(2026, 0, 2)
 const PRODUCER = {
   producerId: 3,
   operator: `0x${'cd'.repeat(20)}`,
-  leaving: null,
+  checkedInAt: Date.UTC(2026, 0, 1),
+  drawable: { from: 0, until: Date.UTC(2026, 0, 29) },
+  checkInObstacle: null,
+  bondFreeAt: null,
   earned: { pooledEth: '1500000000000000000', cdt: '20000000000000000000' },
 }
 
@@ -62,7 +65,7 @@ describe('status table', () => {
     const consensusMs = Array.from({ length: 100 }, (_, at) => at + 1)
     const pool = {
       ...{ poolId: 1, producerId: 3, phase: 'active', members: [3, 1, 7, 5] },
-      ...{ publicKey: KEY, validatorIndex: 17, share: true, paidUntil: 24 },
+      ...{ publicKey: KEY, validatorIndex: 17, share: true, termEndsAt: Date.UTC(2026, 1, 3, 4, 5), rotationDeadlineAt: null },
     }
     const attestations = { due: 40, done: 39, missed: 1, included: 38, notIncluded: 0 }
     const missed = {
@@ -83,11 +86,11 @@ describe('status table', () => {
     assert.match(text, /^peers +5 of 6 connected$/m)
     assert.match(text, /^port +reached by 3 of 3 other operators$/m)
     assert.match(text, /^head +slot 120, block 118$/m)
-    assert.match(text, /^ +3 +0x(cd){20} +1 +1\.5 ETH as bETH, 20 CDT$/m)
+    assert.match(text, /^ +3 +0x(cd){20} +1 +1\.5 ETH as bETH, 20 CDT +2026-01-01 00:00 UTC +can be drawn until 2026-01-29 00:00 UTC$/m)
     assert.match(text, /^last count +1 min 20 s ago$/m)
     assert.match(text, /^consensus +51 ms, 95 % within 96 ms \(100\)$/m)
     assert.match(text, /^signature +–$/m)
-    assert.match(text, /^ +1 +3 +active +3 1 7 5 +17 +yes +24 +0x8a8a8a8a8a…010101$/m)
+    assert.match(text, /^ +1 +3 +active +3 1 7 5 +17 +yes +2026-02-03 04:05 UTC +0x8a8a8a8a8a…010101$/m)
     assert.match(text, /^ +attestations +40 +39 +1 +38 +0$/m)
     assert.doesNotMatch(text, /proposals/)
     assert.match(text, /^ +attestation +1 +3 +99 +yes +NO_CONSENSUS +no quorum$/m)
@@ -115,13 +118,13 @@ describe('status table', () => {
     assert.match(portOf(null) ?? '', /^port +–$/)
   })
 
-  it('says which producer has left, among several', () => {
-    const producers = [PRODUCER, { ...PRODUCER, producerId: 5, leaving: 30, earned: null }]
-    const text = statusTable(statusWith({ producers })).join('\n')
-    assert.match(
-      text,
-      /^ +3 +0x\w+ +0 +1\.5 ETH as bETH, 20 CDT\n +5 +0x\w+ +0 +– +leaving since epoch 30: "openpools leave --status --producer 5" shows/m,
-    )
+  it('says whether a producer can be drawn, why it does not check in, and when its bond is free', () => {
+    const lineOf = (change: object) =>
+      statusTable(statusWith({ producers: [{ ...PRODUCER, ...change }] }), NOW).find((line) => line.includes('0xcdcd')) ?? ''
+    assert.match(lineOf({ checkedInAt: null, drawable: null }), /never +cannot be drawn until it checks in$/)
+    assert.match(lineOf({ drawable: { from: Date.UTC(2026, 0, 15), until: Date.UTC(2026, 0, 29) } }), /from 2026-01-15 00:00 UTC on$/)
+    assert.match(lineOf({ drawable: { from: 0, until: NOW }, checkInObstacle: 'CHARGED' }), /cannot be drawn .*"openpools add-bond"$/)
+    assert.match(lineOf({ bondFreeAt: Date.UTC(2026, 2, 20) }), /from 2026-03-20 00:00 UTC on, "openpools leave --take-bond --producer 3"/)
   })
 
   it('says why an operator is not ready, and what is not known yet', () => {

@@ -1,30 +1,26 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
-import { Signature, solidityPackedKeccak256, TypedDataEncoder } from 'ethers'
-import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, ProducerId, Root } from '../../../../../client/ids.ts'
+import { Signature, TypedDataEncoder } from 'ethers'
+import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, Root } from '../../../../../client/ids.ts'
 import { CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
-import { signEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
+import { compactSignature, signEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../../../../operator/protocol/messages/eip712.ts'
-import {
-  compactSignature,
-  decodePayMessage,
-  encodePayMessage,
-  type PayMessage,
-  payDigest,
-} from '../../../../../operator/protocol/messages/pay.ts'
+import { attendanceDigest, decodePayMessage, encodePayMessage, type PayMessage } from '../../../../../operator/protocol/messages/pay.ts'
 
-const period = { poolId: 7 as PoolId, since: 100 as Epoch, until: 6_400 as Epoch }
+const term = { poolId: 7 as PoolId, termStart: 100 as Epoch }
 const signature = `0x${'ab'.repeat(64)}1b` as EcdsaSignature
 const attendance = [10_000, 0, 9_999, 5_000]
-const seen = [1, 4].map((place) => ({ place: place as MemberIndex, attendance, signature }))
+const votes = [1, 4].map((place) => ({ place: place as MemberIndex, signature }))
+const seen = votes.map((vote) => ({ ...vote, attendance }))
 const messages: readonly PayMessage[] = [
-  { period, kind: 'seen', seen },
-  { period, kind: 'proposal', seen: [] },
-  { period, kind: 'signed', attendance, signature },
+  { term, kind: 'seen', seen },
+  { term, kind: 'vote', signature },
+  { term, kind: 'signed', attendance, votes },
+  { term, kind: 'request' },
 ]
 
-describe('messages about pay sheets', () => {
+describe('messages about attendance', () => {
   it('are read as they were written', () => {
     for (const message of messages) assert.deepEqual(decodePayMessage(encodePayMessage(message)), message)
   })
@@ -32,36 +28,33 @@ describe('messages about pay sheets', () => {
   it('are refused when they are cut, longer, of another kind, or say what cannot be', () => {
     const [first] = messages
     const bytes = encodePayMessage(first as PayMessage)
-    const cases = [bytes.subarray(0, -1), Uint8Array.from([...bytes, 0]), Uint8Array.from([4, ...bytes.subarray(1)])]
+    const cases = [bytes.subarray(0, -1), Uint8Array.from([...bytes, 0]), Uint8Array.from([5, ...bytes.subarray(1)])]
     for (const wrong of cases) assert.throws(() => decodePayMessage(wrong), CodecError)
-    const twice = encodePayMessage({ period, kind: 'seen', seen: [...seen, ...seen] })
+    const twice = encodePayMessage({ term, kind: 'seen', seen: [...seen, ...seen] })
     assert.throws(() => decodePayMessage(twice), /expected places in ascending order/)
-    const over = encodePayMessage({ period, kind: 'signed', attendance: [10_001], signature })
+    const doubled = encodePayMessage({ term, kind: 'signed', attendance, votes: [...votes, ...votes] })
+    assert.throws(() => decodePayMessage(doubled), /expected places in ascending order/)
+    const over = encodePayMessage({ term, kind: 'signed', attendance: [10_001], votes })
     assert.throws(() => decodePayMessage(over), /expected a number from 0 to 10000, got 10001/)
     for (let i = 0; i < 500; i++) assert.throws(() => decodePayMessage(randomBytes(i)), CodecError)
   })
 
-  it('are signed as the contract hashes a sheet', () => {
-    const members = [4, 2, 9, 11] as readonly number[] as readonly ProducerId[]
+  it('are signed as the contract hashes an attendance', () => {
     const verifyingContract = `0x${'99'.repeat(20)}` as Hex
     const types = {
-      PaySheet: [
+      Attendance: [
         { name: 'poolId', type: 'uint32' },
-        { name: 'cluster', type: 'bytes32' },
-        { name: 'since', type: 'uint32' },
-        { name: 'until', type: 'uint32' },
+        { name: 'termStart', type: 'uint32' },
         { name: 'attendance', type: 'uint16[]' },
       ],
     }
-    const cluster = solidityPackedKeccak256(['uint256[]'], [members])
     const expected = TypedDataEncoder.hash({ name: 'Open Pools', version: '1', chainId: 5n, verifyingContract }, types, {
-      ...period,
-      cluster,
+      ...term,
       attendance,
     })
     const domain = domainSeparatorOf({ chainId: 5n, contract: verifyingContract })
-    assert.equal(payDigest('sheet', domain, { period, members, attendance }), expected)
-    assert.notEqual(payDigest('seen', domain, { period, members, attendance }), expected)
+    assert.equal(attendanceDigest('Attendance', domain, { ...term, attendance }), expected)
+    assert.notEqual(attendanceDigest('SeenAttendance', domain, { ...term, attendance }), expected)
   })
 
   it('have signatures that EIP-2098 shortens', () => {

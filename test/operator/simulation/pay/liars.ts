@@ -1,0 +1,57 @@
+import { memberIndexOf } from '../../../../client/cluster.ts'
+import type { Network } from '../../../../operator/core/ports/network.ts'
+import { signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712.ts'
+import { attendanceDigest, decodePayMessage, encodePayMessage, FULL, type PayMessage } from '../../../../operator/protocol/messages/pay.ts'
+import type { Random } from '../random.ts'
+import type { PayCase } from './payroll.ts'
+
+/**
+ * How a member lies.
+ * - silent: says nothing
+ * - slanderer: saw nobody but itself
+ * - flatterer: saw everybody
+ * - omitter: slanders, and leaves out what others saw
+ * - garbler: changes and cuts frames
+ * - equivocator: tells each member another story each time, and to some none. It never votes
+ * - forger: never votes, and hands on signed attendances with other numbers
+ */
+export const FAULTS = ['silent', 'slanderer', 'flatterer', 'omitter', 'garbler', 'equivocator', 'forger'] as const
+export type Fault = (typeof FAULTS)[number]
+
+type Liar = { readonly fault: Fault | undefined; readonly random: Random; readonly known: PayCase }
+
+/** Returns a liar's network. It changes what the liar's own service sends. */
+export function lying(port: Network, liar: Liar): Network {
+  const { fault, random } = liar
+  if (fault === undefined) return port
+  return {
+    ...port,
+    send(to, channel, bytes) {
+      if (fault === 'garbler') return port.send(to, channel, garbled(bytes, random))
+      const message = changed(decodePayMessage(bytes), port, liar)
+      if (message !== undefined) port.send(to, channel, encodePayMessage(message))
+    },
+  }
+}
+
+function garbled(bytes: Uint8Array, random: Random): Uint8Array {
+  const copy = Uint8Array.from(bytes)
+  for (let i = random.int(0, 3); i > 0; i--) copy[random.int(0, copy.length - 1)] = random.int(0, 255)
+  return random.chance(0.2) ? copy.subarray(0, random.int(0, copy.length)) : copy
+}
+
+function changed(message: PayMessage, { self }: Network, { fault, random, known }: Liar): PayMessage | undefined {
+  const isStubborn = fault === 'equivocator' || fault === 'forger'
+  if (fault === 'silent' || (isStubborn && message.kind === 'vote')) return undefined
+  if (message.kind === 'signed') return isStubborn ? { ...message, attendance: message.attendance.map(() => 1) } : message
+  if (message.kind !== 'seen') return message
+  if (fault === 'omitter') return { ...message, seen: message.seen.filter(() => random.chance(0.7)) }
+  if (fault !== 'equivocator') return message
+  if (random.chance(0.5)) return undefined
+  const attendance = known.members.map(() => random.int(0, FULL))
+  const domain = domainSeparatorOf({ chainId: known.chainId, contract: known.payroll })
+  const signature = signEcdsa(attendanceDigest('SeenAttendance', domain, { ...known.term, attendance }), known.keyOf(self))
+  const own = memberIndexOf(known.members, self)
+  return { ...message, seen: message.seen.map((one) => (one.place === own ? { ...one, attendance, signature } : one)) }
+}

@@ -1,0 +1,180 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { recoverAddress, Signature, TypedDataEncoder } from 'ethers'
+import type { Epoch, PoolId, ProducerId } from '../../../../client/ids.ts'
+import { ChainError } from '../../../../client/rpc/errors.ts'
+import mainnet from '../../../../deploy/parameters/mainnet.json' with { type: 'json' }
+import { type CheckInPorts, startCheckIns } from '../../../../operator/check-ins/service.ts'
+import { addressOf, signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import type { Pool, Producer } from '../../../../upkeep/core/network.ts'
+import type { Call, ChainView } from '../../../../upkeep/core/ports/chain.ts'
+import { recordingLog } from '../../../support/adapters/log.ts'
+import { poolWith, producerWith } from '../../../support/network-state.ts'
+import { settle } from '../duties/support.ts'
+import { memoryStore } from '../pay/support.ts'
+
+const [HOUR, DAY] = [3_600, 86_400]
+const LIFE = mainnet.genesisEpochs.checkInLife * 32 * 12
+const BOND = BigInt(mainnet.wei.bond)
+const START = 1_800_000_000
+const DOMAIN = { name: 'Open Pools', version: '1', chainId: 1n, verifyingContract: `0x${'99'.repeat(20)}` }
+const keyOf = (id: number): Uint8Array => Buffer.alloc(32, id)
+
+/** Returns a process of so many producers that have just registered. A block comes each hour. */
+function setUp(count: number) {
+  const ids = Array.from({ length: count }, (_, at) => (at + 1) as ProducerId)
+  const producers = new Map(ids.map((id) => [id, producerWith({ id, operator: addressOf(keyOf(id)), registered: START })]))
+  const world = { now: START, isReady: true, isReached: false, isGasDear: false, oldestRequest: 2n ** 256n - 1n }
+  const [pools, held, digests] = [new Map<PoolId, Pool>(), [] as { poolId: PoolId; round: number }[], new Set<string>()]
+  const tries: { readonly day: number; readonly who: string; readonly urgency: number | undefined }[] = []
+  const change = (id: number, changes: Partial<Producer>): void =>
+    void producers.set(id as ProducerId, producerWith({ ...producers.get(id as ProducerId), ...changes }))
+  const state = { producers, pools }
+  const view = (): ChainView => ({
+    ...{ head: state, finalized: state, headBlock: (world.now - START) / HOUR, headTimestamp: world.now },
+    ...{ finalizedBlock: 0, finalizedTimestamp: 0 },
+  })
+  async function send({ args, urgency }: Call) {
+    const [timestamp, signatures] = args as [number, { r: string; vs: string }[]]
+    const digest = TypedDataEncoder.hash(DOMAIN, { CheckIn: [{ name: 'timestamp', type: 'uint256' }] }, { timestamp })
+    const signers = signatures.map(({ r, vs }) => recoverAddress(digest, Signature.from({ r, yParityAndS: vs })).toLowerCase())
+    const who = ids.filter((id) => signers.includes(addressOf(keyOf(id))))
+    tries.push({ day: Math.floor((world.now - START) / DAY), who: who.join(), urgency })
+    if (world.isGasDear) throw new ChainError('HELD_BACK', 'gas is dear')
+    for (const id of who) change(id, { checkedIn: timestamp, eligible: { from: 0, until: timestamp + LIFE } })
+    return { status: 'included', hash: '0x' }
+  }
+  let listener = (_: ChainView): void => {}
+  const store = memoryStore()
+  const ports: CheckInPorts = {
+    producers: ids.map((self) => ({
+      ...{ self, store, shares: { pools: () => held } },
+      operatorKey: {
+        signOnce(_, digest) {
+          digests.add(digest)
+          return signEcdsa(digest, keyOf(self))
+        },
+      },
+    })),
+    chain: {
+      view,
+      onChange(given) {
+        listener = given
+        return () => {}
+      },
+    },
+    contracts: {
+      ...{ chainId: 1n, addresses: { producers: DOMAIN.verifyingContract }, chain: { slotsPerEpoch: 32, secondsPerSlot: 12 } },
+      ...{ parameters: { ...mainnet.genesisEpochs, bond: BOND }, read: async () => world.oldestRequest, send },
+    } as unknown as CheckInPorts['contracts'],
+    ...{ isReady: () => world.isReady, isReached: () => world.isReached, log: recordingLog() },
+  }
+  const start = () => startCheckIns(ports, new AbortController().signal)
+  const pass = async (days: number): Promise<void> => {
+    for (let i = 0; i < days * 24; i++) {
+      world.now += HOUR
+      listener(view())
+      await settle()
+    }
+  }
+  return { world, pools, held, digests, tries, change, start, pass }
+}
+
+describe('an operator', () => {
+  it('checks all its producers in with one call: at once, and then every seven days, also after a restart', async () => {
+    const { tries, start, pass } = setUp(3)
+    start()
+    await pass(10)
+    start()
+    await pass(13)
+    assert.deepEqual(
+      tries,
+      [0, 7, 14, 21].map((day) => ({ day, who: '1,2,3', urgency: 1 })),
+    )
+  })
+
+  it('checks in only while it is ready', async () => {
+    const { world, tries, start, pass } = setUp(1)
+    world.isReady = false
+    const obstacleOf = start()
+    await pass(2)
+    assert.deepEqual([tries.length, obstacleOf(1 as ProducerId)], [0, 'NOT_READY'])
+    world.isReady = true
+    await pass(1)
+    assert.deepEqual([tries.length, obstacleOf(1 as ProducerId)], [1, undefined])
+  })
+
+  it('leaves out each producer for which the contract would refuse the whole call', async () => {
+    const { world, tries, change, start, pass } = setUp(5)
+    const after = (days: number) => ({ checkedIn: START - days * DAY - LIFE, eligible: { from: 0, until: START - days * DAY } })
+    change(1, { left: { at: START, bondFreeAt: START } })
+    change(2, { charged: BOND / 2n + 1n })
+    change(3, after(1))
+    change(4, { ...after(2), charged: BOND / 2n })
+    world.oldestRequest = BigInt(START - 2 * DAY)
+    const obstacleOf = start()
+    await pass(1)
+    assert.deepEqual(
+      [1, 2, 3, 4, 5].map((id) => obstacleOf(id as ProducerId)),
+      ['LEFT', 'CHARGED', 'DRAW_OPEN', undefined, undefined],
+    )
+    world.oldestRequest = BigInt(START)
+    await pass(1)
+    assert.deepEqual(
+      tries.map(({ who }) => who),
+      ['4,5', '3,4,5'],
+    )
+  })
+
+  it('offers more for gas towards the end of a check-in’s life, and signs few timestamps meanwhile', async () => {
+    const { world, digests, tries, start, pass } = setUp(1)
+    start()
+    await pass(1)
+    world.isGasDear = true
+    await pass(30)
+    const urgencyOn = (day: number) => tries.find((one) => one.day === day)?.urgency
+    assert.deepEqual([7, 14, 21, 28, 30].map(urgencyOn), [1, 4, 7, 10, 10])
+    assert.ok(digests.size < tries.length / 2, `${digests.size} timestamps in ${tries.length} tries`)
+  })
+})
+
+describe('a producer that got no share', () => {
+  const own = [1 as ProducerId]
+  const drawnIn = (round: number) =>
+    poolWith({ id: round as PoolId, ceremony: { round, isRotation: false, members: own, since: 0 as Epoch } })
+  const seatedIn = (round: number) => poolWith({ id: round as PoolId, members: own, terms: [{ round, from: 0 as Epoch }] })
+
+  it('waits after two ceremonies in a row until a peer has reached it, also after a restart', async () => {
+    const { world, pools, tries, start, pass } = setUp(1)
+    const obstacleOf = start()
+    const obstacleAfter = async (...changed: readonly Pool[]) => {
+      for (const pool of changed) pools.set(pool.id, pool)
+      await pass(1)
+      return obstacleOf(1 as ProducerId)
+    }
+    assert.equal(await obstacleAfter(drawnIn(3), drawnIn(4)), undefined, 'both go on')
+    assert.equal(await obstacleAfter(seatedIn(3)), undefined)
+    assert.equal(await obstacleAfter(poolWith({ id: 4 as PoolId, stage: 'lapsed' })), 'NOT_REACHED')
+    pools.clear()
+    start()
+    await pass(10)
+    assert.equal(tries.length, 1)
+    world.isReached = true
+    await pass(1)
+    assert.equal(tries.length, 2)
+  })
+
+  it('does not wait if one of the two gave it a share, even one that is erased since', async () => {
+    const { pools, held, start, pass } = setUp(1)
+    for (const pool of [2, 3, 4].map(seatedIn)) pools.set(pool.id, pool)
+    held.push({ poolId: 3 as PoolId, round: 3 })
+    const obstacleOf = start()
+    await pass(1)
+    held.length = 0
+    await pass(1)
+    assert.equal(obstacleOf(1 as ProducerId), undefined)
+    pools.set(5 as PoolId, seatedIn(5))
+    await pass(1)
+    assert.equal(obstacleOf(1 as ProducerId), 'NOT_REACHED')
+  })
+})

@@ -1,0 +1,129 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { EcdsaSignature, MemberIndex } from '../../../../client/ids.ts'
+import { Agreement, type AttendanceSigner, agreedAttendance, isValid } from '../../../../operator/pay/agreement.ts'
+import { FULL, type Seen, type Vote } from '../../../../operator/protocol/messages/pay.ts'
+
+const place = (at: number): MemberIndex => at as MemberIndex
+const all = [FULL, FULL, FULL, FULL]
+
+const signatureOf = (kind: string, attendance: readonly number[], by: number) => `0x${[kind, attendance, by].join()}` as EcdsaSignature
+const voteBy = (by: number, attendance: readonly number[] = all): Vote => ({
+  place: place(by),
+  signature: signatureOf('Attendance', attendance, by),
+})
+const seenBy = (by: number, attendance: readonly number[] = all): Seen => ({
+  place: place(by),
+  attendance,
+  signature: signatureOf('SeenAttendance', attendance, by),
+})
+
+/** Returns the first member's side of an agreement. */
+function setUp({ size = 4, attendance = all as readonly number[], patience = 0 } = {}) {
+  const work = { signed: 0 }
+  const signer: AttendanceSigner = {
+    sign(kind, of) {
+      work.signed++
+      return signatureOf(kind, of, 1)
+    },
+    verify: (kind, of, vote) => vote.place <= size && vote.signature === signatureOf(kind, of, vote.place),
+  }
+  return { agreement: new Agreement({ size, self: place(1), attendance, patience, signer }), signer, work }
+}
+
+describe('the agreement on attendance', () => {
+  it('gives each member the t-th lowest of what members saw, what is missing counting as full', () => {
+    const seen = [
+      [FULL, 9_000, 50, 0],
+      [9_500, FULL, 100, 0],
+      [9_400, 9_100, FULL, 0],
+      [0, 0, 0, FULL],
+    ].map((attendance) => ({ attendance }))
+    assert.deepEqual(agreedAttendance(seen, 4), [9_500, 9_100, 100, 0])
+    assert.deepEqual(agreedAttendance(seen.slice(0, 3), 4), [FULL, FULL, FULL, 0])
+    assert.deepEqual(agreedAttendance([], 4), all)
+  })
+
+  it('A78 lets ten liars of sixteen lower nobody, also if they leave honest reports out', () => {
+    const reports = (count: number, value: number) => Array.from({ length: count }, () => ({ attendance: Array(16).fill(value) }))
+    for (let honest = 0; honest <= 6; honest++) {
+      assert.ok(agreedAttendance([...reports(10, 0), ...reports(honest, 9_000)], 16).every((part) => part >= 9_000))
+    }
+    assert.deepEqual(agreedAttendance(reports(11, 0), 16), Array(16).fill(0))
+  })
+
+  it('is complete with t votes, and counts none twice, for another attendance, or by another member', () => {
+    const { agreement } = setUp()
+    assert.equal(agreement.count(voteBy(2)), undefined)
+    assert.equal(agreement.answer(place(2), [seenBy(1), seenBy(2), seenBy(3)]), voteBy(1).signature)
+    agreement.ask()
+    for (const vote of [voteBy(4), voteBy(4), voteBy(3, [0, 0, 0, 0]), { ...voteBy(2), place: place(3) }]) {
+      assert.equal(agreement.count(vote), undefined)
+    }
+    // Votes outlast the next question, so a lossy network only takes longer.
+    agreement.ask()
+    assert.deepEqual(agreement.count(voteBy(3)), { attendance: all, votes: [1, 3, 4].map((by) => voteBy(by)) })
+  })
+
+  it('drops its votes when a new report changes the attendance', () => {
+    const low = [FULL, FULL, FULL, 0]
+    const { agreement } = setUp({ attendance: low })
+    agreement.answer(place(2), [seenBy(2, low), seenBy(4)])
+    agreement.ask()
+    agreement.count(voteBy(2))
+    agreement.answer(place(3), [seenBy(3, low)])
+    agreement.ask()
+    assert.equal(agreement.count(voteBy(3, low)), undefined)
+    assert.deepEqual(agreement.count(voteBy(2, low))?.attendance, low)
+  })
+
+  it('gives no vote if a report that this member knows is left out', () => {
+    const { agreement } = setUp()
+    agreement.answer(place(4), [seenBy(4)])
+    assert.equal(agreement.answer(place(2), [seenBy(1), seenBy(2), seenBy(3)]), undefined)
+    assert.equal(agreement.answer(place(2), [seenBy(2), seenBy(3), seenBy(4)]), undefined)
+    // A member that tells two stories holds nothing up.
+    assert.notEqual(agreement.answer(place(2), [seenBy(1), seenBy(2), seenBy(3), seenBy(4, [0, 0, 0, 0])]), undefined)
+  })
+
+  it('waits for all reports at first, and for t after its patience', () => {
+    const { agreement } = setUp({ patience: 2 })
+    const answers = [0, 1, 2].map(() => {
+      const answer = agreement.answer(place(2), [seenBy(1), seenBy(2), seenBy(3)])
+      agreement.nextBlock()
+      return answer
+    })
+    assert.deepEqual(answers, [undefined, undefined, voteBy(1).signature])
+  })
+
+  it('gives no vote for fewer than t reports, and keeps none that is forged or of another cluster', () => {
+    const { agreement } = setUp()
+    for (const third of [[], [{ ...seenBy(2), place: place(3) }], [seenBy(3, [FULL])], [seenBy(5)]]) {
+      assert.equal(agreement.answer(place(2), [seenBy(1), seenBy(2), ...third]), undefined)
+    }
+    assert.deepEqual(agreement.ask(), [seenBy(1), seenBy(2)])
+  })
+
+  it('signs few attendances for a member that tells new stories, and still votes for the others', () => {
+    const wide = (value: number): readonly number[] => Array(7).fill(value)
+    const { agreement, work } = setUp({ size: 7, attendance: wide(0) })
+    const withStory = (value: number) => [seenBy(1, wide(0)), seenBy(2, wide(value)), ...[3, 4, 5].map((by) => seenBy(by, wide(0)))]
+    for (let block = 0; block < 1_000; block++) {
+      agreement.answer(place(2), withStory(block))
+      agreement.nextBlock()
+    }
+    assert.equal(work.signed, 1 + 8 + 3)
+    assert.equal(agreement.answer(place(3), withStory(5_000)), voteBy(1, wide(5_000)).signature)
+  })
+
+  it('takes a signed attendance only with t good votes on all members', () => {
+    const { signer } = setUp()
+    const judge = (attendance: readonly number[], votes: readonly Vote[]) => isValid({ attendance, votes }, 4, signer)
+    const votesOn = (attendance: readonly number[]) => [1, 2, 4].map((by) => voteBy(by, attendance))
+    assert.equal(judge(all, votesOn(all)), true)
+    assert.equal(judge(all, votesOn(all).slice(1)), false)
+    assert.equal(judge([0, 0, 0, 0], votesOn(all)), false)
+    assert.equal(judge([FULL], votesOn([FULL])), false)
+    assert.equal(judge(all, [seenBy(1), seenBy(2), seenBy(3)]), false, 'a report is no vote')
+  })
+})
