@@ -106,11 +106,11 @@ describe('an operator', () => {
 
   it('leaves out each producer for which the contract would refuse the whole call', async () => {
     const { world, tries, change, start, pass } = setUp(5)
-    const after = (days: number) => ({ checkedIn: START - days * DAY - LIFE, eligible: { from: 0, until: START - days * DAY } })
+    const lapsed = (days: number) => ({ checkedIn: START - days * DAY - LIFE, eligible: { from: 0, until: START - days * DAY } })
     change(1, { left: { at: START, bondFreeAt: START } })
     change(2, { charged: BOND / 2n + 1n })
-    change(3, after(1))
-    change(4, { ...after(2), charged: BOND / 2n })
+    change(3, lapsed(1))
+    change(4, { ...lapsed(2), charged: BOND / 2n })
     world.oldestRequest = BigInt(START - 2 * DAY)
     const obstacleOf = start()
     await pass(1)
