@@ -33,8 +33,9 @@ contract Counts is BeaconReader, ICounts {
     struct Sums {
         uint64 balances;
         uint64 sent; // to pools that have no validator yet
-        uint64 slashed; // of `balances`, in pools whose correlated penalty is still to come
-        uint32 slashedPools;
+        uint64 slashed; // what slashed pools that are not withdrawable had before their penalty
+        uint24 slashedPools;
+        bool isPenaltyDue; // the correlated penalty of one of them is still to come
         uint32 provenPools;
     }
 
@@ -65,6 +66,8 @@ contract Counts is BeaconReader, ICounts {
     IPools private immutable POOLS;
     IPayroll private immutable PAYROLL;
     uint256 private immutable REQUEST_AGE; // seconds
+    /// @dev Epochs from a validator's correlated penalty until it is withdrawable.
+    uint256 private immutable AFTER_PENALTY;
 
     Status private _status;
     mapping(uint256 snapshotId => Snapshot) private _snapshots;
@@ -77,6 +80,7 @@ contract Counts is BeaconReader, ICounts {
         POOLS = IPools(nonZero(addresses.pools));
         PAYROLL = IPayroll(nonZero(addresses.payroll));
         REQUEST_AGE = toSeconds(chain, parameters.requestAge);
+        AFTER_PENALTY = chain.epochsPerSlashingsVector / 2;
     }
 
     /// @inheritdoc ICounts
@@ -227,7 +231,7 @@ contract Counts is BeaconReader, ICounts {
         }
     }
 
-    function _addAll(Batch memory batch, Sums memory sums, uint64[] memory balances, uint256 known, uint256 epoch) private pure {
+    function _addAll(Batch memory batch, Sums memory sums, uint64[] memory balances, uint256 known, uint256 epoch) private view {
         uint256 next = 0;
         // No counter overflows, and all ETH together is far below 2^64 gwei.
         unchecked {
@@ -240,17 +244,25 @@ contract Counts is BeaconReader, ICounts {
                 ++sums.provenPools;
                 if (rule == Rule.Sent) sums.sent += uint64(pool.sent());
                 else sums.balances += balance;
-                if (pool.penaltyEpoch() <= epoch) continue;
-                sums.slashed += balance;
-                ++sums.slashedPools;
+                if (pool.penaltyEpoch() != 0) _addSlashed(sums, pool, balance, epoch);
             }
         }
+    }
+
+    /// @dev A pool that has had its penalty still counts. Otherwise the doubt would end before the
+    ///      last penalties of a mass slashing, and a request could escape them.
+    function _addSlashed(Sums memory sums, PackedPool pool, uint64 balance, uint256 epoch) private view {
+        if (epoch >= pool.penaltyEpoch() + AFTER_PENALTY) return;
+        bool isDue = epoch < pool.penaltyEpoch();
+        sums.slashed += isDue ? balance : uint64(pool.sent());
+        ++sums.slashedPools;
+        if (isDue) sums.isPenaltyDue = true;
     }
 
     function _complete(uint256 snapshotId, Snapshot memory taken, Sums memory sums, uint256 provenBefore) private {
         delete _sums[snapshotId];
         uint256 assets = taken.balance + (uint256(sums.balances) + sums.sent) * 1 gwei;
-        bool isInDoubt = sums.slashedPools >= MASS && 10 * uint256(sums.slashed) * 1 gwei > assets;
+        bool isInDoubt = sums.isPenaltyDue && sums.slashedPools >= MASS && 10 * uint256(sums.slashed) * 1 gwei > assets;
         _status = Status({
             lastCounted: uint32(snapshotId),
             payableUntil: isInDoubt ? 0 : uint40(taken.timestamp - REQUEST_AGE),
