@@ -1,29 +1,26 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import type { Result } from 'ethers'
-import { network } from 'hardhat'
-import { startNetwork } from '../support/network/network.ts'
-
-const connection = await network.create()
+import { young } from '../support/network/worlds.ts'
 
 /** A struct that a contract returned, by the names of its fields. */
 const fieldsOf = (struct: unknown) => (struct as Result).toObject()
 
 describe('Directory', () => {
   it('says with what every contract was constructed, and from which block on there are events', async () => {
-    const { directory, addresses, facts, parameters } = await startNetwork(connection)
+    const { directory, addresses, facts, parameters, ethers } = await young()
     const [contracts, chain, fixed] = await directory.deployment()
     assert.deepEqual(fieldsOf(contracts), addresses)
     assert.deepEqual(fieldsOf(chain), facts)
     assert.deepEqual(fieldsOf(fixed), parameters)
     const first = await directory.deploymentBlock()
-    const { provider } = connection.ethers
+    const { provider } = ethers
     assert.equal(await provider.getCode(addresses.directory, first - 1n), '0x')
     assert.notEqual(await provider.getCode(addresses.directory, first), '0x')
   })
 
   it('stands nowhere but where it says', async () => {
-    const { directory, addresses, facts, parameters, stranger, ethers } = await startNetwork(connection)
+    const { directory, addresses, facts, parameters, stranger, ethers } = await young()
     const factory = await ethers.getContractFactory('contracts/Directory.sol:Directory', stranger)
     await expect(factory.deploy(addresses, facts, parameters)).to.be.revertedWithCustomError(directory, 'WrongAddress')
   })

@@ -1,132 +1,208 @@
 import assert from 'node:assert/strict'
-import { type FunctionFragment, ZeroHash } from 'ethers'
-import { ETH, GWEI, World } from '../../support/network/lives/world.ts'
+import { type FunctionFragment, type Signer, ZeroHash } from 'ethers'
+import { assertAtMost, assertNear, ETH, GWEI, refused } from '../../support/network/checks.ts'
+import { eventsOf, type Network } from '../../support/network/network.ts'
+import { move, priceOf, ripen, running, slash, tenPools, young } from '../../support/network/worlds.ts'
 
-const ALL = 10n ** 27n
+/** Requests all that somebody has. Returns the wei that the next count pays for it. */
+async function takeAll(net: Network, holder: Signer): Promise<bigint> {
+  const requestId = await net.request(undefined, holder)
+  await ripen(net)
+  const { claimable, isPaid } = await net.withdrawalQueue.request(requestId)
+  assert.ok(isPaid, 'the request is not paid')
+  return claimable
+}
+/** Counts. Returns the wei of the gain or loss. */
+const profitOf = async (net: Network): Promise<bigint> => (await eventsOf(net.count(), net.stakingPool, 'ProfitBooked'))[0]?.[0]
+const bondsOf = ({ stakingPool, producers }: Network) => stakingPool.balanceOf(producers)
 
-/** Attacks on what a share is worth. */
-describe('Attacks on the price', function () {
-  this.timeout(600_000)
-  let start: Awaited<ReturnType<typeof World.repeatable>>
-  before(async () => {
-    start = await World.repeatable()
-  })
-
-  /** Asks for all that somebody has, and returns what it got (wei) once it is paid. */
-  async function takeAll(world: World, who: number): Promise<bigint> {
-    const person = world.person(who)
-    await world.request(person, ALL)
-    await world.countAll()
-    const { lastId, claimable } = await lastRequest(world)
-    await world.send(() => world.queue.connect(person).claimWithdrawal(lastId))
-    return claimable
-  }
-  async function lastRequest(world: World) {
-    const { lastRequestId } = await world.stakingPool.moment()
-    const { claimable, isPaid } = await world.queue.request(lastRequestId)
-    assert.ok(isPaid, 'the request is not paid')
-    return { lastId: lastRequestId, claimable }
-  }
-
+describe('Attacks on the price', () => {
   it('A07 a gift before the first deposit takes nothing from the first depositor, and zeroes nobody', async () => {
-    const world = await start()
-    const [thief, alice] = [world.person(0), world.person(1)]
-    await world.deposit(thief, ETH / 100n)
-    await world.money.give(20n * ETH)
-    await world.countAll()
-    await world.tick(3)
-    await world.deposit(alice, ETH)
-    assert.ok((await world.stakingPool.sharesOf(alice)) > (ETH * 99n) / 100n, 'the gift has bought most of her shares')
-    await world.tick()
-    assert.ok((await takeAll(world, 1)) >= ETH - 2n)
-    assert.ok((await takeAll(world, 0)) < ETH)
+    const net = await young()
+    await net.stake(ETH / 100n, net.thief)
+    await net.tip(2_000n * ETH)
+    await net.live({ days: 3 })
+    await net.stake(ETH)
+    assert.equal(await net.stakingPool.sharesOf(net.staker), ETH)
+    assertAtMost(await takeAll(net, net.thief), ETH / 100n)
   })
 
   it('A08 no function but a deposit, a bond and the fee of a count makes shares', async () => {
-    const world = await start()
-    const thief = world.person(0)
-    await world.deposit(thief, 10n * ETH)
-    const pool = world.money.contractOf('stakingPool', thief)
-    const before = await world.stakingPool.totalShares()
+    const { stakingPool, thief, stake } = await young()
+    await stake(10n * ETH, thief)
+    const before = await stakingPool.totalShares()
     const changing: FunctionFragment[] = []
-    pool.interface.forEachFunction((fragment) => {
+    stakingPool.interface.forEachFunction((fragment) => {
       if (!fragment.constant && !['deposit', 'depositFor'].includes(fragment.name)) changing.push(fragment)
     })
     const plain: Readonly<Record<string, unknown>> = { address: thief.address, bytes: '0x', bytes32: ZeroHash }
-    for (const { name, inputs } of changing) {
-      const args = inputs.map(({ type, components }) => (type.endsWith(']') ? [] : (components?.map(() => 1n) ?? plain[type] ?? 1n)))
-      await world.send(() => pool.getFunction(name)(...args)).catch(() => undefined)
+    for (const fragment of changing) {
+      const args = fragment.inputs.map(({ type, components }) =>
+        type.endsWith(']') ? [] : (components?.map(() => 1n) ?? plain[type] ?? 1n),
+      )
+      const data = stakingPool.interface.encodeFunctionData(fragment, args)
+      await thief.sendTransaction({ to: stakingPool, data }).catch(() => undefined)
     }
     assert.ok(changing.length > 15, `only ${changing.length} functions`)
-    assert.equal(await world.stakingPool.totalShares(), before)
+    assert.equal(await stakingPool.totalShares(), before)
   })
 
-  it('A10 ETH forced into any contract moves no rate at once, and blocks nothing', async () => {
-    const world = await start()
-    const { money, stakingPool } = world
-    await world.deposit(world.person(1), 10n * ETH)
-    const before = await stakingPool.getPooledEthByShares(ETH)
-    const { provider } = money.connection.ethers
-    for (const address of Object.values(money.addresses)) {
-      await money.connection.networkHelpers.setBalance(String(address), (await provider.getBalance(String(address))) + 5n * ETH)
+  it('A10 A43 ETH forced into any contract moves no rate at once, blocks nothing, and is not lost', async () => {
+    const net = await running()
+    const { ethers, networkHelpers, stakingPool, parameters } = net
+    for (const address of Object.values(net.addresses)) {
+      await networkHelpers.setBalance(address, (await ethers.provider.getBalance(address)) + 500n * ETH)
     }
-    assert.equal(await stakingPool.getPooledEthByShares(ETH), before)
-    await world.countAll()
-    assert.equal(await stakingPool.getPooledEthByShares(ETH), before)
-    await world.tick()
-    // From now on it flows, no faster than any gain.
-    const after = await stakingPool.getPooledEthByShares(ETH)
-    assert.ok(after > before && after <= before + (before * money.parameters.maxGrowth) / 1_000_000n + 1n)
-    assert.ok((await takeAll(world, 1)) >= 10n * ETH)
+    assert.equal(await profitOf(net), 500n * ETH)
+    assert.deepEqual([await priceOf(net), await stakingPool.reserve()], [ETH, 450n * ETH])
+    await net.wait({ epochs: 100 })
+    assert.equal(await stakingPool.reserve(), 450n * ETH - (100n * 1_440n * ETH * parameters.maxGrowth) / 1_000_000n)
+    await net.request(600n * ETH)
+    await net.ask()
+    await net.live({ days: 2 })
+    assert.equal((await net.withdrawalQueue.request(1)).isPaid, true)
   })
 
   it('A11 A67 a deposit just before a count gains nothing of what the count finds', async () => {
-    const world = await start()
-    await world.deposit(world.person(1), 10n * ETH)
-    await world.money.give(5n * ETH)
-    await world.deposit(world.person(0), 15n * ETH)
-    await world.countAll()
-    assert.ok((await takeAll(world, 0)) <= 15n * ETH)
+    const net = await running()
+    await net.tip(5n * ETH)
+    await net.stake(400n * ETH, net.thief)
+    await net.count()
+    assertAtMost(await takeAll(net, net.thief), 400n * ETH)
   })
 
-  it('A13 deposits, bonds, exits and what they leave behind are no gain', async () => {
-    const world = await start()
-    await world.register(1)
-    const pool = await world.openPool(world.person(1), [1])
-    await world.countAll()
-    await world.tick(6)
-    await world.request(world.person(1), ALL)
-    await world.ask()
-    for (let i = 0; i < 8; i++) {
-      await world.tick()
-      await world.countAll()
-      if ((await world.stakingPool.reserve()) !== 0n) assert.fail(`a gain in epoch ${world.beacon.epoch}`)
+  it('A11 a latecomer with 19,200 ETH for four days leaves a lucky block of 50 ETH to the stakers, with mainnet.json', async () => {
+    const net = await tenPools()
+    const { stakingPool, stranger, staker } = net
+    await net.tip(50n * ETH)
+    await net.count()
+    // Room costs bonds, and a bond stays for 77 days.
+    const bonds = await net.register(200, { checksIn: false })
+    const before = await stakingPool.balanceOf(staker)
+    await net.stake(18_400n * ETH, stranger)
+    for (let day = 0; day < 4; day++) await net.live({ days: 1 })
+    const deposit = await takeAll(net, stranger)
+    const bonded = (await stakingPool.getPooledEthByShares((await net.producers.producer(bonds[0]?.id ?? 0)).shares)) * 200n
+    assertAtMost(deposit + bonded - 19_200n * ETH, (3n * ETH) / 2n, 'a gain')
+    const left = (await stakingPool.reserve()) + (await stakingPool.balanceOf(staker)) - before
+    assert.ok(left > 43n * ETH, `${left}`)
+  })
+
+  it('A13 deposits, bonds, pools, exits and what they leave behind are no gain', async () => {
+    const net = await running()
+    const steps = [
+      () => net.register(),
+      () => net.stake(300n * ETH),
+      () => net.makePools(),
+      () => net.request(500n * ETH),
+      () => net.ask(),
+      () => net.wait({ days: 2 }),
+      () => net.wait({ days: 9 }),
+      () => net.reportAll(),
+    ]
+    for (const step of steps) {
+      await step()
+      assert.equal(await profitOf(net), 0n)
     }
-    await world.close(pool)
-    await world.countAll()
-    const { balance, paidIn } = await world.stakingPool.moment()
-    assert.equal(balance, paidIn)
+    assert.equal((await net.withdrawalQueue.request(1)).isPaid, true)
   })
 
   it('A24 A54 A74 ETH for a validator that has exited is a gift like any other, and hides nothing', async () => {
-    const world = await start({ rules: { exitDelay: 4 } })
-    const { stakingPool, beacon } = world
-    const pool = await world.openPool(world.person(1))
-    await world.tick(6)
-    await world.countAll()
-    const validator = beacon.validators.get(pool)
-    assert.ok(validator !== undefined && beacon.exit(pool))
-    // It loses 10 ETH, and a stranger sends as much.
-    beacon.lose(validator, 10e9)
-    beacon.deposit(pool, 10e9, { isGift: true })
-    await world.tick()
-    const before = await stakingPool.totalSupply()
-    await world.countAll()
-    assert.equal(before - (await stakingPool.totalSupply()), 10n * ETH)
-    await world.tick(8)
-    await world.countAll()
-    const gain = (await stakingPool.reserve()) + (await stakingPool.balanceOf(String(world.money.addresses.payroll)))
-    assert.ok(gain >= 10n * ETH - GWEI && gain <= 10n * ETH)
-    await world.close(pool)
+    const net = await running()
+    const { publicKey, withdrawalCredentials } = await net.validatorOf(1)
+    net.beacon.exit(publicKey)
+    net.beacon.deposit({ publicKey, withdrawalCredentials, amount: 10e9 })
+    await move(net, 1, -10n * ETH)
+    await net.wait({ epochs: 20 })
+    assert.equal(await profitOf(net), -10n * ETH)
+    await net.wait({ days: 11 })
+    await net.report(1)
+    assert.equal(await profitOf(net), 10n * ETH)
+  })
+
+  it('A54 A74 a stranger who gives 31 ETH to a new pool stops neither the price nor any pay, with mainnet.json', async () => {
+    const net = await tenPools()
+    const { stakingPool, payroll, beacon } = net
+    await net.register(4)
+    await net.stake(464n * ETH)
+    const [poolId = 0] = await net.makePools()
+    const withdrawalCredentials = `0x01${'99'.repeat(31)}`
+    beacon.deposit({ publicKey: await net.pools.publicKey(poolId), withdrawalCredentials, amount: 31e9 })
+    await net.live({ days: 1 })
+    for (let days = 0; days < 60; days += 6) {
+      const [price, { shares }] = [await priceOf(net), await payroll.earned(1)]
+      await net.live({ days: 6 })
+      assert.ok((await priceOf(net)) > price && (await payroll.earned(1)).shares > shares, `on day ${days}`)
+    }
+    const all = BigInt(beacon.totalOf(net.addresses.stakingPool)) * GWEI + (await net.ethers.provider.getBalance(stakingPool))
+    assertNear((await stakingPool.totalSupply()) + (await stakingPool.reserve()), all, ETH / 100n)
+    assert.ok((await net.validatorOf(poolId)).balance > 511e9)
+  })
+})
+
+describe('A loss', () => {
+  it('A39 A49 is taken from the reserve, then from all bonds alike, and only then from stakers', async () => {
+    const net = await running()
+    const { stakingPool, producers } = net
+    const { id, owner } = net.memberOf(1)
+    await producers.connect(await net.as(owner)).leaveNetwork(id)
+    await net.tip(10n * ETH)
+    await net.count()
+    await move(net, 1, -8n * ETH)
+    await net.count()
+    assertNear(await stakingPool.reserve(), ETH, ETH / 100n)
+    assert.equal(await producers.allBonds(), 80n * ETH)
+
+    const price = await priceOf(net)
+    await move(net, 1, -41n * ETH)
+    await net.count()
+    assertNear(await priceOf(net), price, ETH / 100_000n)
+    assert.ok((await priceOf(net)) >= price)
+    for (const producerId of [id, 20n]) assertNear((await producers.producer(producerId)).shares, 2n * ETH, ETH / 1_000n)
+
+    await move(net, 1, -176n * ETH)
+    await net.count()
+    assertNear(await priceOf(net), (ETH * 9n) / 10n, ETH / 1_000n)
+  })
+
+  it('A49 voids bonds that have less than a millionth left; later bonds owe them nothing, and leavers get nothing of those', async () => {
+    const net = await running()
+    const { stakingPool, producers, parameters } = net
+    const [leaver, stayer] = [net.memberOf(1), net.memberOf(2)]
+    await producers.connect(await net.as(leaver.owner)).leaveNetwork(leaver.id)
+    const lose = async (amount: bigint) => {
+      await move(net, 1, -amount)
+      return (await eventsOf(net.count(), producers, 'LossBorne')).map((event) => [...event])
+    }
+    const least = (80n * ETH) / 1_000_000n
+    assert.deepEqual(await lose(80n * ETH - least), [[80n * ETH - least, false]])
+    const restore = await net.save()
+    // A new bond beside the least that is left has a million times as many units.
+    await net.register()
+    assertNear((await producers.producer(21)).shares, parameters.bond, 1n)
+    await restore()
+
+    assert.deepEqual(await lose(GWEI), [[least, true]])
+    assert.deepEqual([await bondsOf(net), await producers.stayingBonds(), await stakingPool.room()], [0n, 0n, 0n])
+    await producers.addBond(stayer.id, { value: parameters.bond })
+    await net.register()
+    await slash(net, [2])
+    await net.report(2)
+    await net.live({ epochs: parameters.bondWait }, { counts: false })
+    assert.equal(await producers.takeBond.staticCall(leaver.id), 0n)
+    await producers.takeBond(leaver.id)
+    assertNear(await bondsOf(net), 2n * parameters.bond, parameters.charge + ETH / 2n)
+    assert.deepEqual([await producers.stayingBonds(), await producers.allBonds()], Array(2).fill(await stakingPool.sharesOf(producers)))
+    await refused(producers.bearLoss(1n), 'NotAllowed')
+  })
+
+  it('A39 lifts no price: what members pay for a slashing waits in the reserve, where the loss finds it', async () => {
+    const net = await running()
+    await slash(net, [1])
+    await net.report(1)
+    assert.deepEqual([await priceOf(net), await net.stakingPool.reserve()], [ETH, 4n * net.parameters.charge])
+    await net.count()
+    assert.equal(await priceOf(net), ETH)
+    assert.equal(await bondsOf(net), 80n * ETH - 4n * net.parameters.charge)
   })
 })

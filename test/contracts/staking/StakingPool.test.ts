@@ -1,21 +1,19 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther, ZeroAddress } from 'ethers'
-import { network } from 'hardhat'
-import { startNetwork } from '../../support/network/network.ts'
+import { assertNear, ETH, GWEI, refused } from '../../support/network/checks.ts'
+import { gain, young } from '../../support/network/worlds.ts'
 
 const eth = parseEther
-const connection = await network.create()
 
-/** A staker with 10 ETH, and signers for the contracts that may call the staking pool. */
-const staked = async () => {
-  const all = await startNetwork(connection, { staleAfter: 20n, releaseTime: 1n, maxGrowth: 10_000n })
-  const pool = all.stakingPool.connect(all.staker)
-  await pool.deposit({ value: eth('10') })
-  const callers = { counts: await all.as(all.counts), end: await all.as(all.windDown) }
-  return { ...all, pool, callers }
+/** Returns a staker with 10 ETH beside 24 in bonds, and signers for the contracts that may call the staking pool. */
+async function load() {
+  const net = await young()
+  await net.stake(eth('10'))
+  const [counts, end] = [net.stakingPool.connect(await net.as(net.counts)), net.stakingPool.connect(await net.as(net.windDown))]
+  const book = (profit: bigint) => counts.book(profit, 0n, net.ethereum.now, false)
+  return { ...net, net, pool: net.stakingPool.connect(net.staker), book, end }
 }
-const load = () => connection.networkHelpers.loadFixture(staked)
 
 describe('StakingPool', () => {
   it('is deployed with the ETH of its dead shares, and with every contract that it needs', async () => {
@@ -58,58 +56,67 @@ describe('StakingPool', () => {
     await pool.deposit({ value })
   })
 
-  it('takes deposits up to the room that it names', async () => {
-    const { pool } = await load()
-    const room = await pool.room()
-    await expect(pool.deposit({ value: room + 1n }))
-      .to.be.revertedWithCustomError(pool, 'TooMuchIdle')
-      .withArgs(room, room + 1n)
-    await pool.deposit({ value: room })
+  it('takes deposits until the pot is 24 times the bonds of producers that have not left', async () => {
+    const { net, pool, producers } = await load()
+    const room = 24n * 24n * ETH - (await pool.totalSupply())
+    await refused(pool.deposit({ value: room + 1n }), 'NoRoom', room, room + 1n)
+    await pool.deposit({ value: await pool.room() })
     assert.equal(await pool.room(), 0n)
+    const { id, owner } = net.memberOf(1)
+    await producers.connect(await net.as(owner)).leaveNetwork(id)
+    await net.register()
+    assert.equal(await pool.room(), 0n)
+    await net.register()
+    assert.equal(await pool.room(), 88n * ETH)
+  })
+
+  it('A64 takes a bond when there is no room for deposits', async () => {
+    const { net, pool } = await load()
+    await pool.deposit({ value: await pool.room() })
+    await net.register()
+    assert.equal(await pool.room(), 92n * ETH)
   })
 
   it('sells no shares once the last count is out of date', async () => {
-    const { pool, toEpoch, parameters } = await load()
-    const counted = await pool.countedEpoch()
-    await toEpoch(counted + parameters.staleAfter)
-    await pool.deposit({ value: eth('1') })
-    await toEpoch(counted + parameters.staleAfter + 1n)
+    const { net, pool, parameters } = await load()
+    const counted = await pool.countedAt()
+    const last = Number(counted) + net.secondsOf(parameters.staleAfter)
+    await net.wait({ seconds: last - net.ethereum.now - 12 })
+    await pool.deposit({ value: ETH })
+    await refused(pool.deposit({ value: ETH }), 'PriceOutOfDate', counted, last + 12)
+    await refused(net.register(), 'PriceOutOfDate')
     assert.equal(await pool.room(), 0n)
-    await expect(pool.deposit({ value: eth('1') })).to.be.revertedWithCustomError(pool, 'PriceOutOfDate')
   })
 
   it('sells no shares that are worth next to nothing', async () => {
-    const { pool, callers } = await load()
-    const all = await pool.totalSupply()
-    await pool.connect(callers.counts).book(-all, 0n, 1n)
-    await expect(pool.deposit({ value: eth('1') })).to.be.revertedWithCustomError(pool, 'SharesWorthless')
+    const { net, pool, book } = await load()
+    await book(-(10n ** 30n))
+    await refused(net.register(), 'SharesWorthless')
+    await refused(pool.deposit({ value: ETH }), 'NoRoom')
     assert.deepEqual([await pool.totalSupply(), await pool.getSharesByPooledEth(1n)], [0n, 0n])
   })
 
   it('takes no fee in shares that are worth next to nothing: the whole gain waits in the reserve', async () => {
-    const { pool, callers, payroll } = await load()
-    const counts = pool.connect(callers.counts)
+    const { pool, book, payroll } = await load()
     const all = await pool.totalSupply()
-    await counts.book(1n - all, 0n, 1n)
-    await counts.book(eth('1') - all, 0n, 1n)
-    assert.deepEqual([await pool.sharesOf(payroll), await pool.reserve()], [0n, eth('1') - 1n])
+    await book(1n - all)
+    await book(ETH - all)
+    assert.deepEqual([await pool.sharesOf(payroll), await pool.reserve()], [0n, ETH - 1n])
   })
 
   it('pays a request whole when less than a share is lacking', async () => {
-    const { pool, withdrawalQueue, staker, as, gain, networkHelpers } = await load()
-    await gain(eth('0.01'))
-    await withdrawalQueue.connect(staker).requestWithdrawal(eth('1'))
-    const { shares, value } = await withdrawalQueue.request(1n)
+    const { net, pool, withdrawalQueue, networkHelpers } = await load()
+    await gain(net, ETH)
+    const { shares, value } = await withdrawalQueue.request(await net.request(ETH))
     assert.ok(value > shares)
     await networkHelpers.setBalance(String(pool.target), value - 1n)
-    const queue = pool.connect(await as(withdrawalQueue))
-    const [payments, rest] = await queue.payRequests.staticCall([{ shares, value }])
+    const [payments, rest] = await pool.connect(await net.as(withdrawalQueue)).payRequests.staticCall([{ shares, value }])
     assert.deepEqual([[...payments], [...rest]], [[value - 1n], [0n, 0n]])
   })
 
   it('moves what an account has and no more, by amounts and by shares', async () => {
-    const { pool, staker, stranger, gain } = await load()
-    await gain(eth('0.01'))
+    const { pool, staker, stranger, net } = await load()
+    await gain(net, ETH)
     const [balance, shares] = [await pool.balanceOf(staker), await pool.sharesOf(staker)]
     assert.ok(balance > eth('10'))
     await expect(pool.transfer(stranger, balance * 2n)).to.be.revertedWithCustomError(pool, 'ERC20InsufficientBalance')
@@ -134,17 +141,16 @@ describe('StakingPool', () => {
     assert.deepEqual([await pool.allowance(staker, stranger), await pool.sharesOf(stranger)], [0n, eth('1')])
   })
 
-  it('takes withdrawal requests of a size that is worth paying', async () => {
-    const { pool, withdrawalQueue, staker, parameters } = await load()
-    const queue = withdrawalQueue.connect(staker)
-    await expect(queue.requestWithdrawal(parameters.minRequest - 1n))
-      .to.be.revertedWithCustomError(pool, 'RequestTooSmall')
-      .withArgs(parameters.minRequest, parameters.minRequest - 1n)
-    await queue.requestWithdrawal(parameters.minRequest)
-    assert.equal(await pool.freeEther(), eth('10') + parameters.deadShares - parameters.minRequest)
+  it('takes withdrawal requests of a size that is worth paying, less the exit fee', async () => {
+    const { net, pool, staker, parameters } = await load()
+    const free = await pool.freeEther()
+    await refused(net.request(GWEI), 'RequestTooSmall', parameters.minRequest, 999_500_000n)
+    await net.request(2n * GWEI)
+    assert.equal(await pool.freeEther(), free - 1_999_000_000n)
     // More than there is means all.
-    await queue.requestWithdrawal(eth('1000'))
-    assert.deepEqual([await pool.balanceOf(staker), await pool.freeEther()], [0n, parameters.deadShares])
+    await net.request(eth('1000'))
+    assert.deepEqual([await pool.balanceOf(staker), await pool.lastRequestId()], [0n, 2n])
+    assertNear(await pool.freeEther(), free - eth('9.995'), 0n)
   })
 
   it('A01 obeys the contracts of its deployment alone', async () => {
@@ -155,10 +161,10 @@ describe('StakingPool', () => {
       () => pool.charge(1n, 1n),
       () => pool.openRequest(staker, 1n),
       () => pool.payRequests([ask]),
-      () => pool.book(1n, 0n, 1n),
-      () => pool.depositFirst(key, `0x${'11'.repeat(96)}`),
-      () => pool.fill(key, 1n),
-      () => pool.setSparePools(1n),
+      () => pool.book(1n, 0n, 1n, false),
+      () => pool.depositToBeacon(key, `0x${'11'.repeat(96)}`, 1n),
+      () => pool.setAside(),
+      () => pool.release(1n),
       () => pool.requestWithdrawal(key, 1n),
       () => pool.end(),
       () => pool.returnRequest(staker, ask),
@@ -169,19 +175,19 @@ describe('StakingPool', () => {
   })
 
   it('takes and pays nothing more after the end, and nothing of the end before it', async () => {
-    const { pool, callers, withdrawalQueue, staker } = await load()
-    const end = pool.connect(callers.end)
-    for (const call of [() => end.sweep(), () => end.surrender(staker)])
-      await expect(call()).to.be.revertedWithCustomError(pool, 'NotWoundDown')
+    const { net, pool, book, end, staker } = await load()
+    for (const call of [() => end.sweep(), () => end.surrender(staker)]) await refused(call(), 'NotWoundDown')
     await end.end()
-    const queue = withdrawalQueue.connect(staker)
+    const queue = pool.connect(await net.as(net.withdrawalQueue))
     const calls = [
-      () => pool.deposit({ value: eth('1') }),
-      () => queue.requestWithdrawal(eth('1')),
+      () => net.stake(ETH),
+      () => net.register(),
+      () => net.request(ETH),
+      () => queue.payRequests([]),
       () => end.end(),
-      () => pool.connect(callers.counts).book(1n, 0n, 2n),
+      () => book(1n),
     ]
-    for (const call of calls) await expect(call()).to.be.revertedWithCustomError(pool, 'WoundDown')
+    for (const call of calls) await refused(call(), 'WoundDown')
     assert.deepEqual([await pool.room(), await pool.isEnded()], [0n, true])
   })
 })

@@ -1,128 +1,133 @@
 import assert from 'node:assert/strict'
-import { expect } from 'chai'
-import { parseEther, Wallet } from 'ethers'
-import { network } from 'hardhat'
-import type { StakingPool } from '../../../typechain-types/contracts/staking/StakingPool.ts'
-import type { WithdrawalQueue } from '../../../typechain-types/contracts/staking/WithdrawalQueue.ts'
-import { at } from '../../support/at.ts'
-import { deployMoney } from '../../support/network/money.ts'
+import { parseEther } from 'ethers'
+import { assertNear, ETH, refused } from '../../support/network/checks.ts'
+import { eventsOf } from '../../support/network/network.ts'
+import { gain, move, priceOf, ripen, running, young } from '../../support/network/worlds.ts'
+import { randomWallet } from '../../support/randomness.ts'
 
 const eth = parseEther
-const connection = await network.create({ override: { allowBlocksWithSameTimestamp: true } })
-const { networkHelpers, ethers } = connection
 
-/** A staker with 30 ETH, and no pools. */
-const staked = async () => {
-  const money = await deployMoney(connection, { maxGrowth: 0n }, { shardCommitteePeriod: 4, epochsPerSlashingsVector: 64 })
-  const [owner, friend] = [at(money.signers, 2), at(money.signers, 3)]
-  const pool = money.contractOf('stakingPool', owner) as unknown as StakingPool
-  const queue = money.contractOf('withdrawalQueue', owner) as unknown as WithdrawalQueue
-  await money.next()
-  await pool.deposit({ value: eth('30') })
-  const counts = money.contractOf('counts')
-  /** Takes a snapshot, and returns what counts it and so pays requests. */
-  const snapshot = async () => {
-    money.toEpoch(money.epoch() + 1)
-    await money.next()
-    const id: bigint = await counts.getFunction('snapshot').staticCall()
-    await money.next()
-    await counts.getFunction('snapshot')()
-    const state = await money.publishState({})
-    const proof = { state: state.state, balances: state.balances([]), records: [], payload: [] }
-    return async () => {
-      await money.next()
-      return counts.getFunction('count')(id, 1, 1, proof)
-    }
-  }
-  return { money, pool, queue, owner, friend, snapshot }
+/** Returns a staker with 30 ETH, and no pools. */
+async function load() {
+  const net = await young()
+  await net.stake(eth('30'))
+  return { net, pool: net.stakingPool, queue: net.withdrawalQueue.connect(net.staker), owner: net.staker, friend: net.stranger }
 }
-const load = () => networkHelpers.loadFixture(staked)
 
 describe('WithdrawalQueue', () => {
-  it('pays a request once, to the owner of its token alone', async () => {
-    const { pool, queue, owner, friend, snapshot } = await load()
+  it('pays a request once, to the owner of its token alone; its exit fee goes to the stakers who stay', async () => {
+    const { net, pool, queue, owner, friend } = await load()
     await queue.requestWithdrawal(eth('10'))
-    assert.equal(await pool.sharesOf(queue), eth('10'))
-    assert.equal(await pool.sharesOf(owner), eth('20'))
-    await expect(queue.claimWithdrawal(1n)).to.be.revertedWithCustomError(queue, 'NothingToClaim').withArgs(1n)
-    const count = await snapshot()
-    await expect(count()).to.emit(queue, 'WithdrawalPaid').withArgs(1n, eth('10'), true)
+    assert.deepEqual([await pool.sharesOf(queue), await pool.sharesOf(owner)], [eth('10'), eth('20')])
+    assert.equal(await queue.waitingSince(), BigInt(net.ethereum.now))
+    await refused(queue.claimWithdrawal(1n), 'NothingToClaim', 1)
+    assert.equal(String(await eventsOf(ripen(net), queue, 'WithdrawalPaid')), String([1n, eth('9.995'), true]))
+    assert.deepEqual([await pool.reserve(), await pool.sharesOf(net.payroll), await queue.waitingSince()], [eth('0.005'), 0n, 0n])
     await queue.transferFrom(owner, friend, 1n)
-    await expect(queue.claimWithdrawal(1n))
-      .to.be.revertedWithCustomError(queue, 'NotRequestOwner')
-      .withArgs(1n, friend.address, owner.address)
-    await expect(queue.connect(friend).claimWithdrawal(1n)).to.changeEtherBalance(ethers, friend, eth('10'))
-    await expect(queue.connect(friend).claimWithdrawal(1n)).to.be.revertedWithCustomError(queue, 'ERC721NonexistentToken')
+    await refused(queue.claimWithdrawal(1n), 'NotRequestOwner', 1, friend.address, owner.address)
+    const receiver = randomWallet().address
+    await queue.connect(friend).claimWithdrawals([1n], receiver)
+    assert.equal(await net.ethers.provider.getBalance(receiver), eth('9.995'))
+    await refused(queue.connect(friend).claimWithdrawal(1n), 'ERC721NonexistentToken')
   })
 
   it('pays what there is, and the rest later', async () => {
-    const { money, pool, queue, snapshot } = await load()
-    await queue.requestWithdrawal(eth('20'))
-    const count = await snapshot()
-    // Meanwhile most of the ETH went into pools.
-    await networkHelpers.setBalance(await pool.getAddress(), eth('5'))
-    await expect(count()).to.emit(queue, 'WithdrawalPaid').withArgs(1n, eth('5'), false)
+    const net = await running()
+    const queue = net.withdrawalQueue.connect(net.staker)
+    await net.request(eth('20'))
+    await net.stake(eth('4.9975'))
+    await ripen(net)
     const { claimable, value, shares, isPaid } = await queue.request(1n)
-    assert.deepEqual([claimable, value, shares, isPaid], [eth('5'), eth('15'), eth('15'), false])
-    await expect(queue.claimWithdrawal(1n)).to.emit(queue, 'WithdrawalClaimed').withArgs(1n, at(money.signers, 2).address, eth('5'))
-    await expect(queue.claimWithdrawal(1n)).to.be.revertedWithCustomError(queue, 'NothingToClaim')
-    await money.give(eth('4'))
+    assert.deepEqual([claimable, value, shares, isPaid], [eth('4.9975'), eth('14.9925'), eth('15'), false])
+    assert.equal((await eventsOf(queue.claimWithdrawal(1n), queue, 'WithdrawalClaimed'))[0]?.[2], eth('4.9975'))
+    await refused(queue.claimWithdrawal(1n), 'NothingToClaim')
+    await net.stake(eth('4'))
     await queue.finalize()
-    await money.give(eth('40'))
+    await net.stake(eth('40'))
     assert.equal(await queue.finalize.staticCall(), 1n)
     await queue.finalize()
-    assert.equal((await queue.request(1n)).claimable, eth('15'))
-    assert.equal(await queue.nextRequestId(), 2n)
+    assert.deepEqual([(await queue.request(1n)).claimable, await queue.nextRequestId()], [eth('14.9925'), 2n])
     assert.equal(await queue.finalize.staticCall(), 0n)
   })
 
-  it('pays nothing for a request that is younger than the last counted snapshot', async () => {
-    const { money, queue, snapshot } = await load()
-    const count = await snapshot()
-    await money.next()
-    await queue.requestWithdrawal(eth('10'))
-    await count()
+  it('A12 pays a request only by a snapshot that is requestAge younger, however late that is counted', async () => {
+    const { net, queue } = await load()
+    await net.request(ETH)
+    await net.request(ETH)
+    await net.wait({ seconds: net.secondsOf(net.parameters.requestAge) - 24 })
+    const snapshotId = await net.snapshot()
+    await net.wait({ days: 1 })
+    await net.counts.count(...(await net.countOf(snapshotId)))
     await queue.finalize()
-    assert.equal((await queue.request(1n)).claimable, 0n)
+    assert.deepEqual([(await queue.request(1n)).isPaid, (await queue.request(2n)).claimable], [true, 0n])
+  })
+
+  it('A12 a request shares the losses that are counted before it is paid', async () => {
+    const net = await running()
+    await net.request(eth('100'))
+    await net.stake(eth('120'))
+    // The bonds bear 80 ETH of it.
+    await move(net, 1, -228n * ETH)
+    await ripen(net)
+    assertNear(await priceOf(net), eth('0.9'), 10n ** 6n)
+    assertNear((await net.withdrawalQueue.request(1n)).claimable, eth('89.955'), 10n ** 8n)
+  })
+
+  it('A12 a request shares no gain after it was made: that goes into the reserve', async () => {
+    const { net, pool, queue } = await load()
+    await net.request(eth('27'))
+    await gain(net, eth('6'))
+    const worth = await pool.balanceOf(queue)
+    assert.ok(worth > eth('29'))
+    await ripen(net)
+    assert.deepEqual([(await queue.request(1n)).claimable, await pool.reserve()], [eth('26.9865'), worth - eth('26.9865')])
   })
 
   it('makes requests for somebody else, and finds them by their owner', async () => {
-    const { queue, owner, friend, snapshot } = await load()
+    const { net, queue, owner, friend } = await load()
     await queue.requestWithdrawal(eth('1'))
-    await queue.requestWithdrawals([eth('2'), eth('3')], friend)
+    await queue.requestWithdrawals([eth('4'), eth('6')], friend)
     assert.deepEqual([...(await queue.requestsOf(friend, 1n, 10n))], [2n, 3n])
     assert.deepEqual([...(await queue.requestsOf(owner, 1n, 10n))], [1n])
     assert.deepEqual([...(await queue.requestsOf(friend, 3n, 1n))], [3n])
-    // Others come first.
-    await expect(queue.connect(friend).claimWithdrawal(3n)).to.be.revertedWithCustomError(queue, 'NothingToClaim').withArgs(3n)
-    await (await snapshot())()
-    const receiver = Wallet.createRandom().address
+    await refused(queue.connect(friend).claimWithdrawal(3n), 'NothingToClaim', 3)
+    await ripen(net)
+    const receiver = randomWallet().address
     await queue.connect(friend).claimWithdrawals([2n, 3n], receiver)
-    assert.equal(await ethers.provider.getBalance(receiver), eth('5'))
+    assert.equal(await net.ethers.provider.getBalance(receiver), eth('9.995'))
   })
 
-  it('A29 keeps the ETH of a receiver that refuses it', async () => {
-    const { money, queue, snapshot } = await load()
-    await queue.requestWithdrawal(eth('1'))
-    await (await snapshot())()
-    const refusing = await money.contractOf('counts').getAddress()
-    await expect(queue.claimWithdrawals([1n], refusing))
-      .to.be.revertedWithCustomError(queue, 'PaymentRefused')
-      .withArgs(refusing, eth('1'))
-    assert.equal((await queue.request(1n)).claimable, eth('1'))
+  it('A29 A75 a receiver that refuses ETH, or calls back from inside of a payment, harms itself alone', async () => {
+    const { net, pool, queue } = await load()
+    const thief = await net.ethers.deployContract('Reenterer', net.thief)
+    const claim = (id: number) => queue.interface.encodeFunctionData('claimWithdrawal', [id])
+    await queue.requestWithdrawals([ETH, ETH, ETH], thief)
+    await queue.requestWithdrawal(ETH)
+    await ripen(net)
+    const snapshotId = (await net.counts.lastCounted()) + 1n
+    const inside = [
+      [queue, claim(1), false],
+      [queue, claim(2), false],
+      [net.counts, net.counts.interface.encodeFunctionData('snapshot'), true],
+    ] as const
+    for (const [i, [target, data, isHarmless]] of inside.entries()) {
+      await thief.arm(target, 0n, data)
+      await thief.act(queue, 0n, claim(i + 1))
+      assert.deepEqual([await thief.succeeded(), await net.ethers.provider.getBalance(thief)], [isHarmless, BigInt(i + 1) * eth('0.9995')])
+    }
+    // The snapshot from inside of the payment counts as any other.
+    assert.equal((await eventsOf(net.counts.count(...(await net.countOf(snapshotId))), pool, 'ProfitBooked'))[0]?.[0], 0n)
+    await refused(queue.claimWithdrawals([4n], net.counts), 'PaymentRefused', net.counts.target, eth('0.9995'))
+    await queue.claimWithdrawal(4n)
   })
 
-  it('takes ETH from the staking pool alone, and gives no shares back before the end', async () => {
-    const { pool, queue, owner } = await load()
-    await queue.requestWithdrawal(eth('1'))
-    await expect(queue.receivePayments({ value: 1n }))
-      .to.be.revertedWithCustomError(queue, 'NotAllowed')
-      .withArgs(owner.address)
-    await expect(queue.takeBack(1n)).to.be.revertedWithCustomError(pool, 'NotWoundDown')
+  it('takes ETH from the staking pool alone', async () => {
+    const { queue, owner } = await load()
+    await refused(queue.receivePayments({ value: 1n }), 'NotAllowed', owner.address)
   })
 
   it('describes a request for wallets', async () => {
-    const { queue, snapshot } = await load()
+    const { net, queue } = await load()
     await queue.requestWithdrawal(eth('1'))
     const described = async () => {
       const [head, body = ''] = (await queue.tokenURI(1n)).split(',')
@@ -133,13 +138,13 @@ describe('WithdrawalQueue', () => {
     assert.equal(waiting.name, 'Open Pools withdrawal 1')
     assert.deepEqual(
       waiting.attributes.map(({ value }) => value),
-      ['waiting for ETH', `${eth('1')}`, '0'],
+      ['waiting for ETH', `${eth('0.9995')}`, '0'],
     )
-    await (await snapshot())()
+    await ripen(net)
     assert.deepEqual(
       (await described()).attributes.map(({ value }) => value),
-      ['ready to claim', `${eth('1')}`, `${eth('1')}`],
+      ['ready to claim', `${eth('0.9995')}`, `${eth('0.9995')}`],
     )
-    await expect(queue.tokenURI(2n)).to.be.revertedWithCustomError(queue, 'ERC721NonexistentToken')
+    await refused(queue.tokenURI(2n), 'ERC721NonexistentToken')
   })
 })

@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict'
+import { network } from 'hardhat'
+import { Clock__factory } from '../../typechain-types/index.ts'
+import { DAY } from '../support/ethereum/beacon-rules.ts'
+import { assertNear, ETH, GWEI, refused } from '../support/network/checks.ts'
+import { STAGE } from '../support/network/network.ts'
+import { ripen, tenPools, young } from '../support/network/worlds.ts'
+
+describe('Clock', () => {
+  it('computes slot and epoch from the time while the chain has no SLOTNUM', async () => {
+    const net = await young()
+    const { clock, beacon } = net
+    await refused(clock.adoptSlotNumber(), 'NoSlotNumber')
+    assert.deepEqual(
+      [await clock.slot(), await clock.epoch(), await clock.usesSlotNumber()],
+      [BigInt(beacon.slot), BigInt(beacon.epoch), false],
+    )
+  })
+
+  it('adopts SLOTNUM once, and only a number that neither goes back nor is above the seconds since genesis', async () => {
+    const net = await young()
+    const { clock, ethereum, beacon, networkHelpers } = net
+    const probe = await clock.probe()
+    await ethereum.tellSlotAt(probe)
+    const adoptAt = (numberAt: (timestamp: number) => number) =>
+      ethereum.inSlot(async (timestamp) => {
+        await networkHelpers.setStorageAt(probe, 0, numberAt(timestamp))
+        await clock.adoptSlotNumber()
+      })
+    await refused(
+      adoptAt(() => beacon.slot - 1),
+      'NoSlotNumber',
+    )
+    await refused(
+      adoptAt((timestamp) => timestamp - ethereum.genesisTime + 1),
+      'NoSlotNumber',
+    )
+    await adoptAt((timestamp) => timestamp - ethereum.genesisTime)
+    assert.equal(await clock.slot(), BigInt(ethereum.now - ethereum.genesisTime))
+    await refused(clock.adoptSlotNumber(), 'AlreadyAdopted')
+  })
+
+  it('has a probe that runs the real SLOTNUM of Amsterdam (EIP-7843)', async () => {
+    const { facts, clock: unforked, ethers: before } = await young()
+    const { ethers } = await network.create({ override: { hardfork: 'amsterdam' } })
+    const clock = await new Clock__factory(await ethers.provider.getSigner()).deploy(facts)
+    const probe = { to: await clock.probe() }
+    const { slotNumber } = await ethers.provider.send('eth_getBlockByNumber', ['latest', false])
+    assert.equal(BigInt(await ethers.provider.call(probe)), BigInt(slotNumber))
+    await assert.rejects(before.provider.call({ to: await unforked.probe() }), /invalid opcode/)
+  })
+
+  it('takes one deployment through slots of 12, 10 and 8 s: no count, request, pool or term is lost', async () => {
+    const net = await tenPools()
+    const { clock, beacon, ethereum, stakingPool, withdrawalQueue, windDown, parameters } = net
+    await ethereum.tellSlotAt(await clock.probe())
+    await clock.adoptSlotNumber()
+    beacon.change({ entryQueueDays: 0 })
+    await net.register(14)
+    for (const [i, seconds] of [12, 10, 8].entries()) {
+      // The request, the snapshot and the new pool's draw are all open when the slots change.
+      await net.stake(490n * ETH)
+      const poolId = await net.requestPool()
+      const [requestId, snapshotId] = [await net.request(100n * ETH), await net.snapshot()]
+      await net.ask()
+      beacon.change({ slotSchedule: [...beacon.rules.slotSchedule, { epoch: beacon.epoch + 1, seconds }] })
+      await net.show(1)
+      await net.counts.count(...(await net.countOf(snapshotId)))
+      await net.draw()
+      await net.completeDkg(poolId)
+      await net.deposit(poolId)
+      await net.live({ days: 5 })
+      assert.equal((await withdrawalQueue.request(requestId)).isPaid, true)
+      assert.equal(await clock.slot(), BigInt(beacon.slot))
+
+      // Periods in seconds stay as long as they were.
+      assert.equal(await windDown.declarableFrom(), (await stakingPool.countedAt()) + BigInt(28 * DAY))
+      await net.toEpoch((await net.clusters.cluster(4 + i)).termStart + parameters.term)
+      await net.rotate(4 + i)
+    }
+    await ripen(net)
+    assert.equal((await net.pools.pool(13)).stage, STAGE.deposited)
+    const all = BigInt(beacon.totalOf(net.addresses.stakingPool)) * GWEI + (await net.ethers.provider.getBalance(stakingPool))
+    assertNear((await stakingPool.totalSupply()) + (await stakingPool.reserve()), all, ETH / 100n)
+  })
+})

@@ -1,0 +1,196 @@
+import assert from 'node:assert/strict'
+import { assertAtMost, assertNear, ETH, refused } from '../../support/network/checks.ts'
+import type { Network } from '../../support/network/network.ts'
+import { priceOf, ripen, running, slash, tenPools } from '../../support/network/worlds.ts'
+
+const SIX = [5, 6, 7, 8, 9, 10]
+/** A tenth of Ethereum is slashed too. So each slashed pool loses 30 %, after 18 days. */
+const withStrangers = ({ beacon }: Network) => beacon.slashStrangers(0.1)
+
+/** Counts in the first epoch after each penalty. Returns the wei that a request was paid for 10^18 shares. */
+async function leaveAtTheBestMoment(net: Network, requestId: bigint, poolIds: readonly number[]): Promise<bigint> {
+  const { shares } = await net.withdrawalQueue.request(requestId)
+  const penalties = new Set<bigint>()
+  for (const poolId of poolIds) penalties.add((await net.pools.pool(poolId)).penaltyEpoch)
+  await net.toEpoch(Math.min(...[...penalties].map(Number)) - 1)
+  await net.count()
+  for (const epoch of penalties) {
+    await net.toEpoch(epoch)
+    await net.count()
+  }
+  const { claimable, isPaid } = await net.withdrawalQueue.request(requestId)
+  assert.ok(isPaid)
+  return (claimable * ETH) / shares
+}
+
+describe('After a mass slashing, with mainnet.json', () => {
+  it('A68 a thief that reports three of six pools and counts gets no more than those who stay', async () => {
+    const net = await tenPools()
+    withStrangers(net)
+    await slash(net, [5, 6, 7])
+    await net.wait({ days: 1 })
+    await slash(net, [8, 9, 10])
+    for (const poolId of [5, 6, 7]) await net.report(poolId)
+    await net.count()
+    await net.reportAll()
+    const shares = await net.stakingPool.sharesOf(net.thief)
+    const requestId = await net.request(undefined, net.thief)
+    await net.ask()
+    await net.wait({ epochs: 1 })
+    await net.reportAll()
+    await net.live({ days: 30 })
+    const { isPaid, claimable } = await net.withdrawalQueue.request(requestId)
+    assert.ok(isPaid)
+    assertAtMost((claimable * ETH) / shares, await priceOf(net), 'a price')
+    assertAtMost(claimable, 850n * ETH)
+  })
+
+  it('A12 A68 a thief that is faster than all reports takes no free ETH at the old price', async () => {
+    const net = await tenPools()
+    await net.register(5)
+    await net.stake(400n * ETH)
+    withStrangers(net)
+    await slash(net, SIX)
+    const requestId = await net.request(400n * ETH, net.thief)
+    await net.count()
+    await net.wait({ epochs: net.parameters.requestAge - 1n })
+    await net.count()
+    await net.reportAll()
+    await ripen(net)
+    await net.withdrawalQueue.finalize()
+    assert.equal((await net.withdrawalQueue.request(requestId)).claimable, 0n)
+    assertAtMost(await leaveAtTheBestMoment(net, requestId, SIX), await priceOf(net), 'a price')
+    assertAtMost(await priceOf(net), (ETH * 89n) / 100n)
+  })
+
+  it('A68 a count between two penalties pays nobody, though only two pools still wait for theirs', async () => {
+    const net = await tenPools()
+    await net.register(5)
+    await net.stake(400n * ETH)
+    withStrangers(net)
+    await slash(net, [5, 6, 7, 8])
+    await net.wait({ epochs: 3 })
+    await slash(net, [9, 10])
+    await net.reportAll()
+    const requestId = await net.request(400n * ETH, net.thief)
+    assertAtMost(await leaveAtTheBestMoment(net, requestId, SIX), await priceOf(net), 'a price')
+  })
+
+  it('A68 nobody buys or leaves at a price in doubt, the feed shows it as old, and pools are still asked', async () => {
+    const net = await tenPools()
+    const { stakingPool, producers, rateAdapter, counts, parameters } = net
+    await net.register(10)
+    await net.stake(800n * ETH)
+    const poolId = await net.requestPool()
+    await net.draw()
+    await net.completeDkg(poolId)
+    const { id, owner } = net.memberOf(1)
+    await producers.connect(await net.as(owner)).leaveNetwork(id)
+    const updatedAt = async () => (await rateAdapter.latestRoundData())[3]
+    const lastGood = await updatedAt()
+    withStrangers(net)
+    await slash(net, SIX)
+    await net.reportAll()
+    await net.count()
+    await refused(net.deposit(poolId), 'PriceInDoubt')
+    await net.live({ days: 17 })
+
+    assert.deepEqual([await stakingPool.isInDoubt(), await stakingPool.room(), await counts.payableUntil()], [true, 0n, 0n])
+    assert.equal(await updatedAt(), lastGood)
+    const charged = (await net.clusterOf(5)).findLast((member) => member.id !== id)?.id ?? 0n
+    const topUp = () => producers.addBond(charged, { value: 1n })
+    for (const call of [() => net.stake(40n * ETH), () => net.register(), topUp, () => net.requestPool()])
+      await refused(call(), 'PriceInDoubt')
+    await net.request(2_000n * ETH)
+    await net.ask()
+
+    await net.live({ days: 2 })
+    assert.equal(await stakingPool.isInDoubt(), false)
+    assert.equal(await updatedAt(), await stakingPool.countedAt())
+    await net.register()
+    assertNear(await stakingPool.getPooledEthByShares(await producers.allBonds()), parameters.bond, 10n)
+  })
+
+  it('A68 all pools are slashed on one day, and no staker loses a wei of principal', async () => {
+    const net = await tenPools()
+    const { stakingPool, producers, staker, parameters } = net
+    // The pot is as large as the bonds allow, and nearly all of it is in pools.
+    await net.stake(await stakingPool.room())
+    const poolIds = [1, 2, 3, 4, ...SIX]
+    assertNear(await stakingPool.totalSupply(), (await stakingPool.balanceOf(producers)) * parameters.maxLeverage, ETH / 1_000n)
+    const [price, bonds] = [await priceOf(net), await producers.allBonds()]
+    net.beacon.slashStrangers(0.0128)
+    await slash(net, poolIds)
+    await net.reportAll()
+    for (let days = 0; days < 48; days += 6) {
+      await net.live({ days: 6 })
+      assertAtMost(price, await priceOf(net), 'an old price')
+    }
+    assert.ok((await producers.allBonds()) < bonds / 8n, 'the bonds have borne the loss')
+
+    await net.reportAll()
+    const before = await stakingPool.balanceOf(staker)
+    const requestId = await net.request()
+    await ripen(net)
+    assertNear((await net.withdrawalQueue.request(requestId)).claimable, (before * (10_000n - parameters.exitFee)) / 10_000n, ETH / 1_000n)
+  })
+})
+
+describe('The doubt about the price', () => {
+  it('A68 does not come for one or two slashed pools, however much they have', async () => {
+    const net = await running()
+    await slash(net, [1, 2])
+    await net.reportAll()
+    await net.count()
+    assert.equal(await net.stakingPool.isInDoubt(), false)
+  })
+
+  it('A68 does not come for three pools with a tenth of all ETH or less', async () => {
+    const net = await running()
+    await slash(net, [1, 2, 3])
+    await net.reportAll()
+    const restore = await net.save()
+    for (const [gift, isInDoubt] of [[12_950n * ETH, true] as const, [12_960n * ETH, false] as const]) {
+      await restore()
+      await net.tip(gift)
+      await net.count()
+      assert.equal(await net.stakingPool.isInDoubt(), isInDoubt)
+    }
+  })
+
+  it('A68 does not come back for one more slashed pool, once the earlier ones are withdrawable', async () => {
+    const net = await tenPools()
+    await slash(net, [1, 2, 3])
+    await net.reportAll()
+    await net.toEpoch((await net.validatorOf(1)).withdrawable - 1)
+    await slash(net, [4])
+    await net.report(4)
+    await net.count()
+    assert.equal(await net.stakingPool.isInDoubt(), true)
+    await net.wait({ epochs: 2 })
+    await net.count()
+    assert.equal(await net.stakingPool.isInDoubt(), false)
+  })
+
+  it('lasts for months behind a long exit queue, keeps bonds in, and gives nobody a reason to end the network', async () => {
+    const net = await running()
+    const { stakingPool, producers, windDown, counts, parameters } = net
+    const { id, owner } = net.memberOf(1)
+    await producers.connect(await net.as(owner)).leaveNetwork(id)
+    net.beacon.change({ exitQueueDays: 230 })
+    await net.request(ETH)
+    await slash(net, [1, 2, 3])
+    await net.reportAll()
+    await net.wait({ days: 205 })
+    await net.count()
+    assert.equal(await counts.doubtedAt(), await stakingPool.countedAt())
+    await refused(producers.takeBond(id), 'PriceInDoubt')
+    await refused(windDown.declare(), 'TooEarly')
+
+    // The end lifts the doubt.
+    await net.wait({ epochs: parameters.windDownAfter })
+    await windDown.declare()
+    assert.equal(await stakingPool.isInDoubt(), false)
+    await producers.takeBond(id)
+  })
+})

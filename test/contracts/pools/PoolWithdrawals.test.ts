@@ -1,0 +1,261 @@
+import assert from 'node:assert/strict'
+import systemContracts from '../../../devnet/chain/execution/system-contracts.json' with { type: 'json' }
+import { NEVER } from '../../support/ethereum/beacon-rules.ts'
+import { assertNear, ETH, GWEI, refused } from '../../support/network/checks.ts'
+import { eventsOf, type Network, REQUEST_FEE } from '../../support/network/network.ts'
+import { move, ripen, running, young } from '../../support/network/worlds.ts'
+
+/** Requests what leaves exactly so many wei lacking, after the exit fee. */
+async function lack(net: Network, amount: bigint): Promise<bigint> {
+  const free = await net.stakingPool.freeEther()
+  const requestId = await net.request(((free + amount + ETH / 1_000n) * 10_000n) / (10_000n - net.parameters.exitFee))
+  await net.tip(-(await net.stakingPool.freeEther()) - amount)
+  return requestId
+}
+
+/** Asks pools. Returns the pool, the wei and whether it exits, for each. */
+const asked = async (net: Network, most?: number) =>
+  (await eventsOf(net.ask(most), net.poolWithdrawals, 'WithdrawalAsked')).map((event) => [...event])
+
+describe('Withdrawals from pools', () => {
+  it('takes what is lacking from the oldest pool, if 32 ETH stay in it', async () => {
+    const net = await running()
+    const { poolWithdrawals, parameters, beacon } = net
+    await refused(net.ask(), 'NothingLacking', 0, 0)
+    const requestId = await lack(net, 448n * ETH - 1n)
+    assert.deepEqual(await asked(net), [[1n, 448n * ETH, false]])
+    assert.deepEqual([...(await poolWithdrawals.candidates(8))], [2n, 3n])
+    await net.show(1)
+    const until = BigInt(beacon.pendingPartials[0]?.withdrawable ?? 0)
+    assert.deepEqual([(await poolWithdrawals.asked(1)).until, await poolWithdrawals.coming()], [until, 448n * ETH])
+    const gives = (epoch: bigint, poolId = 1) => poolWithdrawals.mayHaveGiven(poolId, epoch)
+    const last = until + parameters.sweepTime
+    assert.deepEqual([await gives(last), await gives(last + 1n), await gives(0n, 2)], [true, false, false])
+    await net.toEpoch(until + 1n)
+    await net.count()
+    assert.deepEqual([(await net.withdrawalQueue.request(requestId)).isPaid, await poolWithdrawals.coming()], [true, 0n])
+  })
+
+  it('has a pool exit that would keep less, and goes on with the next', async () => {
+    const net = await running()
+    const restore = await net.save()
+    await lack(net, 448n * ETH + 1n)
+    assert.deepEqual(await asked(net), [[1n, 480n * ETH, true]])
+    assert.equal(await net.clusters.isRetired(1), true)
+    await restore()
+    await lack(net, 600n * ETH)
+    assert.deepEqual(await asked(net), [
+      [1n, 480n * ETH, true],
+      [2n, 120n * ETH, false],
+    ])
+  })
+
+  it('A61 a demand of a few wei exits no pool, and the same withdrawal is shown once', async () => {
+    const net = await running()
+    await lack(net, 5n)
+    assert.deepEqual(await asked(net), [[1n, 32n * ETH, false]])
+    await net.show(1)
+    await refused(net.show(1), 'NothingToShow', 1)
+    await refused(net.ask(), 'NothingLacking', -5, 32n * ETH)
+  })
+
+  it('A05 nothing is asked or shown by the proof of another validator, or by a state of before the request', async () => {
+    const net = await running()
+    const { poolWithdrawals, pools, deployer } = net
+    const [first, second] = [(await pools.pool(1)).validator, (await pools.pool(2)).validator]
+    await refused(poolWithdrawals.noteExit(1, 1, true), 'NotAllowed', deployer.address)
+    await lack(net, 40n * ETH)
+    const [timestamp, state, records, balances, fees] = await net.askOf(2)
+    await refused(
+      poolWithdrawals.withdrawFromPools(timestamp, state, records.toReversed(), balances, fees),
+      'WrongValidator',
+      first,
+      second,
+    )
+    await net.toEpoch(net.beacon.epoch + 1)
+    await net.ask()
+    await lack(net, 80n * ETH)
+    await net.ask()
+    await net.wait({ seconds: 36 })
+    const early = await net.ethereum.stateAt()
+    await refused(
+      poolWithdrawals.showWithdrawal(1, early.timestamp, early.state.state, early.state.pendingWithdrawal(0)),
+      'NothingToShow',
+      1,
+    )
+    const [, time, later, withdrawal] = await net.showOf(2)
+    await refused(poolWithdrawals.showWithdrawal(1, time, later, withdrawal), 'WrongValidator', first, second)
+    await refused(poolWithdrawals.showWithdrawal(3, time, later, withdrawal), 'NothingToShow', 3)
+    const larger = { ...withdrawal, withdrawal: { ...withdrawal.withdrawal, amount: 400n * GWEI } }
+    await refused(poolWithdrawals.showWithdrawal(2, time, later, larger), 'LeafNotProven')
+  })
+
+  it('A23 an underpaid request changes nothing, and one that the beacon chain dropped is sent again', async () => {
+    const net = await running()
+    const { poolWithdrawals, beacon, parameters } = net
+    await lack(net, 60n * ETH)
+    const [timestamp, state, records, balances] = await net.askOf()
+    await refused(poolWithdrawals.withdrawFromPools(timestamp, state, records, balances), 'FeeTooLow', 1, 0)
+    const { preset } = beacon.rules
+    beacon.change({ preset: { ...preset, pendingPartialWithdrawalsLimit: 0 } })
+    await poolWithdrawals.withdrawFromPools(timestamp, state, records, balances, { value: REQUEST_FEE })
+    await net.ethereum.mine()
+    beacon.change({ preset })
+    assert.equal(await net.ethers.provider.getBalance(poolWithdrawals), 0n)
+    const last = (await poolWithdrawals.asked(1)).epoch + parameters.showTime
+    await net.toEpoch(last)
+    await refused(net.ask(), 'NothingLacking')
+    await net.toEpoch(last + 1n)
+    assert.deepEqual(await asked(net), [[1n, 60n * ETH, false]])
+    await net.ethereum.mine()
+    assert.deepEqual([beacon.pendingPartials.length, await poolWithdrawals.coming()], [1, 60n * ETH])
+  })
+
+  it('A23 nothing is noted as asked when the system contract of EIP-7002 is missing or refuses, or the rest cannot be sent back', async () => {
+    const net = await running()
+    await lack(net, 60n * ETH)
+    const withoutReceive = net.poolWithdrawals.connect(await net.as(net.counts))
+    await refused(withoutReceive.withdrawFromPools(...(await net.askOf(1))), 'RefundRefused', REQUEST_FEE - 1n)
+    // The second code tells a fee of 0, and refuses every request.
+    for (const code of ['0x', '0x36156008575f5ffd5b60205ff3']) {
+      await net.networkHelpers.setCode(systemContracts.withdrawalRequests.address, code)
+      await refused(net.ask(), 'WithdrawalRequestFailed')
+    }
+    assert.equal(await net.poolWithdrawals.coming(), 0n)
+  })
+
+  it('A23 a pool that exits already is not asked, whether anybody has reported it or not', async () => {
+    const net = await running()
+    for (const poolId of [1, 2]) net.beacon.exit(await net.pools.publicKey(poolId))
+    await net.ethereum.mine()
+    await net.report(1)
+    await lack(net, 60n * ETH)
+    await refused(net.ask(1), 'NoPoolToAsk')
+    assert.deepEqual(await asked(net), [[3n, 60n * ETH, false]])
+  })
+
+  it('asks no pool without an index, and none that is too young to exit', async () => {
+    const net = await young()
+    await net.stake(76n * ETH)
+    await net.makePools()
+    await lack(net, 10n * ETH)
+    await net.wait({ epochs: 16 })
+    assert.deepEqual([...(await net.poolWithdrawals.candidates(8))], [])
+    await refused(net.ask(), 'NoPoolToAsk')
+    await net.report(1)
+    const oldEnough = (await net.validatorOf(1)).active + net.beacon.rules.shardCommitteePeriod
+    await net.toEpoch(oldEnough - 1)
+    await refused(net.ask(), 'NoPoolToAsk')
+    await net.toEpoch(oldEnough)
+    await net.ask()
+    await net.show(1)
+  })
+
+  it('A56 an old proof cannot have ETH asked for that a pool has given since', async () => {
+    const net = await running()
+    await lack(net, 448n * ETH)
+    await net.ask()
+    await net.show(1)
+    const { until } = await net.poolWithdrawals.asked(1)
+    await net.toEpoch(until - 1n)
+    const old = await net.askOf(0)
+    const { state } = await net.ethereum.stateAt()
+    await net.toEpoch(until + 1n)
+    await net.count()
+    await lack(net, 10n * ETH)
+    const { index } = await net.validatorOf(1)
+    const call = net.poolWithdrawals.withdrawFromPools(old[0], old[1], [state.validator(index)], state.balances([index]), { value: 9n })
+    await refused(call, 'NoPoolToAsk')
+    assert.deepEqual(await asked(net), [[1n, 32n * ETH, true]])
+  })
+
+  it('A73 A74 gifts that keep an empty pool from being closed do not hold up requests for long', async () => {
+    const net = await running()
+    await lack(net, 480n * ETH)
+    await net.ask()
+    await net.live({ days: 11 })
+    await move(net, 1, ETH)
+    await net.report(1)
+    await lack(net, 60n * ETH)
+    await refused(net.ask(), 'NothingLacking')
+    await net.toEpoch((await net.poolWithdrawals.asked(1)).until + net.parameters.sweepTime + 1n)
+    assert.equal((await asked(net))[0]?.[0], 2n)
+  })
+
+  it('A73 small withdrawals keep pools from being asked until their own ETH has come, and no longer', async () => {
+    const net = await running()
+    net.beacon.change({ exitQueueDays: 5 })
+    for (const poolId of [1, 2, 3]) {
+      await lack(net, BigInt(poolId) * 32n * ETH)
+      await net.ask()
+      await net.show(poolId)
+    }
+    await net.request(1_000n * ETH)
+    await refused(net.ask(), 'NoPoolToAsk')
+    await net.live({ days: 6.3 })
+    await net.ask()
+    assert.ok((await net.poolWithdrawals.coming()) >= 999n * ETH)
+  })
+
+  it('A26 A71 A76 with all producers gone, one staker alone gets its ETH out', async () => {
+    const net = await running()
+    for (const poolId of [1, 2, 3]) Object.assign(await net.validatorOf(poolId), { isOffline: true })
+    const balance = await net.stakingPool.balanceOf(net.staker)
+    const requestId = await net.request()
+    await net.ask()
+    await net.wait({ days: 11 })
+    await ripen(net)
+    const { isPaid, claimable } = await net.withdrawalQueue.request(requestId)
+    assert.ok(isPaid)
+    assertNear(claimable, (balance * (10_000n - net.parameters.exitFee)) / 10_000n, 1n)
+  })
+})
+
+describe('A pool whose term has not ended in time', () => {
+  /** Returns a network in the last epoch in which the first pool's term may end. */
+  async function inLastEpoch(): Promise<Network> {
+    const net = await running()
+    await net.live({ epochs: net.parameters.term }, { counts: false })
+    await net.clusters.requestDraw(1)
+    await net.draw()
+    await net.toEpoch((await net.clusters.cluster(1)).drawnEpoch + net.parameters.deadline)
+    return net
+  }
+
+  it('A26 exits when anybody asks, by a fresh proof of its own validator', async () => {
+    const net = await inLastEpoch()
+    const { poolWithdrawals, pools, parameters } = net
+    await refused(net.exitPool(1), 'NotOverdue', 1)
+    const old = await net.proofOf(1)
+    await net.wait({ epochs: parameters.proofAge + 1n })
+    await refused(poolWithdrawals.exitPool(1, old, { value: 9n }), 'StateTooOld')
+    const indices = [(await pools.pool(1)).validator, (await pools.pool(2)).validator]
+    await refused(poolWithdrawals.exitPool(1, await net.proofOf(2), { value: 9n }), 'WrongValidator', ...indices)
+    await refused(poolWithdrawals.exitPool(4, await net.proofOf(2), { value: 9n }), 'CannotExit', 4)
+    await net.exitPool(1)
+    await refused(net.exitPool(1), 'CannotExit', 1)
+    assert.notEqual((await net.validatorOf(1)).exit, NEVER)
+    assert.equal(await poolWithdrawals.coming(), 480n * ETH)
+    await net.wait({ epochs: parameters.showTime + 1n })
+    await refused(net.exitPool(1), 'CannotExit', 1)
+  })
+
+  it('A23 is asked again when the beacon chain has dropped the request, and then gives no part', async () => {
+    const net = await inLastEpoch()
+    const { beacon, parameters } = net
+    await net.wait({ epochs: 1 })
+    const drop = async (send: () => Promise<unknown>) => {
+      const { shardCommitteePeriod } = beacon.rules
+      beacon.change({ shardCommitteePeriod: NEVER })
+      await send()
+      await net.ethereum.mine()
+      beacon.change({ shardCommitteePeriod })
+      await net.wait({ epochs: parameters.showTime + 1n })
+    }
+    await drop(() => net.exitPool(1))
+    await drop(() => net.exitPool(1))
+    await lack(net, ETH)
+    assert.deepEqual(await asked(net), [[1n, 480n * ETH, true]])
+    assert.equal(await net.poolWithdrawals.coming(), 480n * ETH)
+  })
+})

@@ -1,0 +1,271 @@
+import assert from 'node:assert/strict'
+import { compressed } from '../../support/contracts/deposits.ts'
+import { withinGas } from '../../support/contracts/gas-bounds.ts'
+import { assertNear, ETH, GWEI, refused } from '../../support/network/checks.ts'
+import { eventsOf, type Network, STAGE } from '../../support/network/network.ts'
+import { scalarOf, secretOf } from '../../support/network/signing.ts'
+import { move, ripen, running, slash, young } from '../../support/network/worlds.ts'
+
+const FAULT = { slashed: 2n, unaskedExit: 3n, fall: 4n }
+
+const stageOf = async ({ pools }: Network, poolId: number) => (await pools.pool(poolId)).stage
+/** Returns the faults for which members were charged so far, and the shares that each paid. */
+const chargesOf = async ({ producers }: Network) =>
+  (await producers.queryFilter(producers.filters.BondCharged())).map(({ args }) => [args[1], args[2]])
+const four = (fault: bigint, { parameters }: Network) => Array(4).fill([fault, parameters.charge])
+
+async function requested(): Promise<Network> {
+  const net = await young()
+  await net.stake(76n * ETH)
+  await net.requestPool()
+  return net
+}
+
+/** Lets a pool's validator exit. Reports that in each of its stages. */
+async function followExit(net: Network, poolId: number): Promise<void> {
+  await net.wait({ epochs: 1 })
+  await net.report(poolId)
+  assert.equal(await stageOf(net, poolId), STAGE.exiting)
+  await refused(net.report(poolId), 'NothingToReport', poolId)
+  await net.toEpoch((await net.validatorOf(poolId)).exit)
+  await net.report(poolId)
+  assert.equal(await stageOf(net, poolId), STAGE.stopped)
+  await net.wait({ days: 11 })
+  await net.report(poolId)
+  assert.equal(await stageOf(net, poolId), STAGE.closed)
+}
+
+describe('A request for a pool', () => {
+  it('sets aside all free ETH in whole gwei, from 32 ETH up to poolMax', async () => {
+    const net = await young()
+    const { stakingPool, pools } = net
+    await net.stake(8n * ETH - GWEI - 1n)
+    await refused(pools.requestPool(), 'NotEnoughFreeEther', 32n * ETH, 32n * ETH - 1n)
+    await net.stake(ETH + 6n)
+    assert.deepEqual([...((await eventsOf(pools.requestPool(), pools, 'PoolRequested'))[0] ?? [])], [1n, 33n * ETH])
+    assert.deepEqual([await stakingPool.setAsideEther(), await stakingPool.freeEther()], [33n * ETH, 5n])
+    await net.stake(500n * ETH)
+    await net.requestPool()
+    assert.deepEqual([(await pools.pool(2)).sent * GWEI, await stakingPool.freeEther()], [480n * ETH, 20n * ETH + 5n])
+  })
+
+  it('needs an eighth of the pot without open requests, and no more than poolMax', async () => {
+    const net = await running()
+    const { stakingPool } = net
+    assert.equal(await stakingPool.leastPool(), 180n * ETH)
+    await net.stake(200n * ETH)
+    await refused(net.requestPool(), 'NotEnoughFreeEther', 205n * ETH, 200n * ETH)
+    await net.request(40n * ETH)
+    assert.equal(await stakingPool.leastPool(), 200n * ETH)
+    await net.register(25)
+    await net.stake(2_400n * ETH)
+    assert.equal(await stakingPool.leastPool(), 480n * ETH)
+  })
+
+  it('A60 takes no ETH that open requests wait for, and no withdrawal takes what it has set aside', async () => {
+    const net = await young()
+    await net.stake(100n * ETH)
+    await net.request(100n * ETH)
+    await refused(net.requestPool(), 'NotEnoughFreeEther')
+    await net.stake(40n * ETH)
+    await net.requestPool()
+    const second = await net.request(40n * ETH)
+    await ripen(net)
+    const [first, last] = [await net.withdrawalQueue.request(1), await net.withdrawalQueue.request(second)]
+    assert.deepEqual([first.isPaid, last.claimable], [true, 0n])
+    await net.draw()
+    await net.completeDkg(1)
+    await net.deposit(1)
+  })
+
+  it('lapses after the deadline: its ETH is free again, and nobody is charged', async () => {
+    const net = await requested()
+    const { pools, stakingPool, parameters } = net
+    await net.draw()
+    await net.completeDkg(1)
+    const last = (await pools.pool(1)).requested + parameters.deadline
+    await net.toEpoch(last)
+    await net.count()
+    await refused(pools.lapse(1), 'TooEarly', last + 1n, last)
+    const restore = await net.save()
+    await net.deposit(1)
+    await restore()
+    await net.toEpoch(last + 1n)
+    await refused(net.deposit(1), 'TooLate', last, last + 1n)
+    await pools.lapse(1)
+    assert.deepEqual([await stageOf(net, 1), await net.clusters.isRetired(1)], [STAGE.lapsed, true])
+    assert.deepEqual([await stakingPool.setAsideEther(), await stakingPool.freeEther()], [0n, 100n * ETH + GWEI])
+    assert.deepEqual(await chargesOf(net), [])
+    for (const poolId of [1, 2]) await refused(pools.lapse(poolId), 'NotRequested', poolId)
+    await refused(net.deposit(1), 'NotRequested', 1)
+  })
+
+  it('lapses at once when its draw finds too few producers', async () => {
+    const net = await young()
+    net.absent.add(1n)
+    await net.live({ epochs: net.parameters.checkInLife })
+    await net.stake(76n * ETH)
+    await net.requestPool()
+    await net.draw()
+    assert.deepEqual([await stageOf(net, 1), await net.stakingPool.setAsideEther()], [STAGE.lapsed, 0n])
+  })
+
+  it('is neither made nor deposited while the price is out of date, or after the end', async () => {
+    const net = await young()
+    await net.stake(540n * ETH)
+    await net.wait({ days: 6 })
+    await net.requestPool()
+    await net.draw()
+    await net.completeDkg(1)
+    await net.wait({ days: 1 })
+    for (const call of [() => net.requestPool(), () => net.deposit(1)]) await refused(call(), 'PriceOutOfDate')
+    await net.stakingPool.connect(await net.as(net.windDown)).end()
+    for (const call of [() => net.requestPool(), () => net.deposit(1)]) await refused(call(), 'WoundDown')
+  })
+})
+
+describe('The deposit of a pool', () => {
+  it('A56 sends all its ETH at once, for the key P + k·G, and only once', async () => {
+    const net = await requested()
+    const { pools, stakingPool, beacon } = net
+    await net.draw()
+    assert.deepEqual([...(await pools.keys(1))].toSorted(), [0n, '0x', '0x'].toSorted())
+    await net.completeDkg(1)
+    await refused(pools.publicKey(1), 'NotDeposited', 1)
+    const [event] = await eventsOf(net.deposit(1), pools, 'PoolDeposited')
+    const [{ groupKey, tweak, publicKey }, groupSecret] = [await pools.keys(1), await net.groupSecretOf(1)]
+    assert.deepEqual([groupKey, publicKey], [compressed(groupSecret), compressed(secretOf(scalarOf(groupSecret) + tweak))])
+    assert.deepEqual([...(event ?? [])], [1n, publicKey, tweak, 100n * ETH + GWEI])
+    assert.deepEqual([await stakingPool.setAsideEther(), await pools.firstDepositAt()], [0n, BigInt(net.ethereum.now)])
+    assert.equal(beacon.totalOf(net.addresses.stakingPool), 100e9 + 1)
+    await refused(net.deposit(1), 'NotRequested', 1)
+    await refused(pools.lapse(1), 'NotRequested', 1)
+  })
+
+  it('fails for little gas when it comes a block late', async () => {
+    const net = await requested()
+    await net.draw()
+    await net.completeDkg(1)
+    const { call } = await net.depositOf(1)
+    await net.ethereum.mine()
+    await refused(net.pools.deposit(...call), 'StaleDeposit')
+    withinGas((await net.ethers.provider.getBlock('latest'))?.gasUsed, 40_000, 'a late deposit')
+  })
+
+  it('A06 takes keys from the ceremonies alone, and gives serial numbers to counts alone', async () => {
+    const { pools, deployer } = await requested()
+    for (const call of [() => pools.setGroupKey(1, `0x${'11'.repeat(48)}`), () => pools.nextSerial()]) {
+      await refused(call(), 'NotAllowed', deployer.address)
+    }
+  })
+})
+
+describe('A report of a pool', () => {
+  it('A05 gives it its index once, by the record of its own key', async () => {
+    const net = await young()
+    await net.stake(540n * ETH)
+    await net.makePools(2)
+    await net.wait({ days: 1 })
+    await refused(net.pools.report(1, await net.proofOf(2)), 'WrongValidator', 1)
+    await refused(net.pools.report(3, await net.proofOf(2)), 'NotDeposited', 3)
+    const proof = await net.proofOf(1)
+    await refused(net.pools.report(1, { ...proof, record: { ...proof.record, index: proof.record.index + 1n } }), 'LeafNotProven')
+    await net.report(1)
+    const { stage, validator } = await net.pools.pool(1)
+    assert.deepEqual([stage, validator, await net.payroll.earningEther()], [STAGE.indexed, proof.record.index, 480n * ETH])
+    await refused(net.report(1), 'NothingToReport', 1)
+  })
+
+  it('A05 refuses a record with its key and other credentials, which only a fork could make', async () => {
+    const net = await running()
+    Object.assign(await net.validatorOf(1), { withdrawalCredentials: `0x02${'11'.repeat(31)}` })
+    await net.ethereum.mine()
+    await refused(net.report(1), 'WrongValidator', 1)
+  })
+
+  it('A25 A46 charges nobody for an exit that the contract asked for, however long the exit queue is', async () => {
+    const net = await running()
+    net.beacon.change({ exitQueueDays: 100 })
+    await net.request(470n * ETH)
+    await net.ask()
+    await followExit(net, 1)
+    assert.deepEqual(await chargesOf(net), [])
+    assert.equal(await net.payroll.earningEther(), 960n * ETH)
+  })
+
+  it('A28 A46 charges each member once for an exit that nobody asked for, and not again for a slashing', async () => {
+    const net = await running()
+    for (const poolId of [1, 2]) net.beacon.exit(await net.pools.publicKey(poolId))
+    await net.ethereum.mine()
+    await net.report(2)
+    await slash(net, [2])
+    await net.report(2)
+    assert.deepEqual(await chargesOf(net), four(FAULT.unaskedExit, net))
+    assert.ok((await net.pools.pool(2)).penaltyEpoch > 0n && (await net.clusters.isRetired(2)))
+    await followExit(net, 1)
+    assert.equal((await chargesOf(net)).length, 8)
+  })
+
+  it('A46 charges as much when the unasked exit is reported only after the withdrawal', async () => {
+    const net = await running()
+    net.beacon.exit(await net.pools.publicKey(1))
+    await net.wait({ days: 11 })
+    await net.report(1)
+    assert.equal(await stageOf(net, 1), STAGE.closed)
+    assert.deepEqual(await chargesOf(net), four(FAULT.fall, net))
+  })
+
+  it('A46 charges an ejected validator its fall, and no fault', async () => {
+    const net = await running()
+    await move(net, 1, -465n * ETH)
+    await net.wait({ epochs: 2 })
+    await net.report(1)
+    assert.deepEqual([await stageOf(net, 1), await chargesOf(net)], [STAGE.exiting, []])
+    await net.wait({ epochs: 8 })
+    await net.report(1)
+    assert.deepEqual(await chargesOf(net), four(FAULT.fall, net))
+  })
+
+  it('stops the pay of a slashed pool at once, and names the first epoch that has its correlated penalty', async () => {
+    const net = await running()
+    net.beacon.slashStrangers(0.01)
+    await slash(net, [1])
+    await net.report(1)
+    await refused(net.report(1), 'NothingToReport', 1)
+    assert.deepEqual([await stageOf(net, 1), await chargesOf(net)], [STAGE.stopped, four(FAULT.slashed, net)])
+    const [{ penaltyEpoch }, validator] = [await net.pools.pool(1), await net.validatorOf(1)]
+    await net.toEpoch(penaltyEpoch - 1n)
+    assertNear(BigInt(validator.lost) * GWEI, 0n, ETH)
+    await net.toEpoch(penaltyEpoch)
+    assertNear(BigInt(validator.lost) * GWEI, 15n * ETH, ETH)
+  })
+
+  it('A56 A58 closes it only when it is withdrawable and has less than 1 ETH, and never takes it back', async () => {
+    const net = await running()
+    net.beacon.exit(await net.pools.publicKey(1))
+    const validator = await net.validatorOf(1)
+    await net.toEpoch(validator.withdrawable - 1)
+    validator.balance = 0
+    await net.ethereum.mine()
+    const old = await net.proofOf(1)
+    await net.report(1)
+    assert.equal(await stageOf(net, 1), STAGE.stopped)
+    await net.toEpoch(validator.withdrawable)
+    await move(net, 1, ETH)
+    await refused(net.report(1), 'NothingToReport', 1)
+    await move(net, 1, -GWEI)
+    await net.report(1)
+    await refused(net.pools.report(1, old), 'NothingToReport', 1)
+    assert.equal(await stageOf(net, 1), STAGE.closed)
+  })
+
+  it('A59 has nothing to say about a pool that only loses, as in an inactivity leak', async () => {
+    const net = await running()
+    net.beacon.stallFinality()
+    Object.assign(await net.validatorOf(1), { isOffline: true })
+    await net.wait({ days: 5 })
+    assert.ok((await net.validatorOf(1)).lost > 10e9)
+    await refused(net.report(1), 'NothingToReport', 1)
+    await refused(net.exitPool(1), 'NotOverdue', 1)
+  })
+})

@@ -1,0 +1,213 @@
+import assert from 'node:assert/strict'
+import { ZeroHash } from 'ethers'
+import { network } from 'hardhat'
+import { withinGas } from '../../support/contracts/gas-bounds.ts'
+import { assertNear, ETH, GWEI, refused } from '../../support/network/checks.ts'
+import { eventsOf, type Network, receiptOf, SMALL, STAGE, startNetwork } from '../../support/network/network.ts'
+import { move, running, young } from '../../support/network/worlds.ts'
+
+/** Completes a count. Returns the wei that it has found. */
+async function assetsOf(net: Network, snapshotId?: bigint): Promise<bigint> {
+  const sent = net.counts.count(...(await net.countOf(snapshotId ?? (await net.snapshot()))))
+  return (await eventsOf(sent, net.counts, 'CountCompleted'))[0]?.[1]
+}
+
+/** Returns the three running pools, and two more that wait in an entry queue of two days. All ETH together are 2,160. */
+async function withQueued(): Promise<Network> {
+  const net = await running()
+  net.beacon.change({ entryQueueDays: 2 })
+  await net.register(4)
+  await net.stake(704n * ETH)
+  await net.makePools(2)
+  await net.wait({ epochs: 1 })
+  return net
+}
+
+describe('Counts', () => {
+  it('A14 A62 a count is refused that is unknown, done, or older than a completed one; open ones delay nothing', async () => {
+    const net = await running()
+    const [old, done, next] = [await net.snapshot(), await net.snapshot(), await net.snapshot()]
+    await net.counts.count(...(await net.countOf(old, 1, 1)))
+    const [, first, length, proof] = await net.countOf(done)
+    await net.counts.count(done, first, length, proof)
+    for (const id of [old, done, next + 1n, 0n]) await refused(net.counts.count(id, first, length, proof), 'VoidSnapshot', id, done)
+    await assetsOf(net, next)
+    assert.equal(await net.counts.lastCounted(), next)
+  })
+
+  it('A42 A56 a count takes no other state than that of its snapshot, and none after 8,191 slots', async () => {
+    const net = await running()
+    const [before, snapshotId, after] = [await net.snapshot(), await net.snapshot(), await net.snapshot()]
+    const own = await net.countOf(snapshotId)
+    for (const other of [before, after]) {
+      const [, ...rest] = await net.countOf(other)
+      await refused(net.counts.count(snapshotId, ...rest), 'HeaderMismatch')
+    }
+    await net.wait({ epochs: 256 })
+    await refused(net.counts.count(...own), 'RootUnavailable')
+  })
+
+  it('A57 no snapshot is counted behind a missing payload, whose withdrawals are neither here nor there', async () => {
+    const net = await running()
+    const [snapshotId, first, length, proof] = await net.countOf(await net.snapshot())
+    await refused(net.counts.count(snapshotId, first, length, { ...proof, payload: [] }), 'BlockHashProofNeeded', true)
+    await net.request(100n * ETH)
+    await net.ask()
+    await net.show(1)
+    await net.ethereum.mine(Number((await net.poolWithdrawals.asked(1)).until) * 32 - 1)
+    await net.ethereum.missPayload()
+    assertNear(BigInt((await net.validatorOf(1)).balance) * GWEI, 380n * ETH, ETH)
+    await refused(net.count(), 'PayloadMissing')
+    assert.equal(await assetsOf(net), 1_440n * ETH)
+  })
+
+  it('A37 ETH that arrives while several counts are open is counted once', async () => {
+    const net = await young()
+    const { stakingPool, counts } = net
+    const booked = async () => (await stakingPool.totalSupply()) + (await stakingPool.reserve()) - GWEI
+    const first = await net.snapshot()
+    await net.tip(ETH)
+    await net.stake(10n * ETH)
+    const [second, third] = [await net.snapshot(), await net.snapshot()]
+    await net.stake(100n * ETH)
+    await assetsOf(net, first)
+    assert.equal(await booked(), 134n * ETH)
+    for (const snapshotId of [second, third]) {
+      await assetsOf(net, snapshotId)
+      assert.equal(await booked(), 135n * ETH)
+    }
+    const history = await counts.history(0n, 100n)
+    assert.equal(history.length, Number(await counts.historyLength()))
+    assert.deepEqual([String(await counts.history(1n, 1n)), (await counts.history(100n, 1n)).length], [String(history[1]), 0])
+    assert.equal(history.at(-1)?.timestamp, (await counts.snapshotOf(third)).timestamp)
+  })
+
+  it('A50 a count in pieces finds what one call would: pieces may overlap, and leave no gap', async () => {
+    const net = await withQueued()
+    await move(net, 2, ETH)
+    const snapshotId = await net.snapshot()
+    const prove = async (first: number, length: number) => net.counts.count(...(await net.countOf(snapshotId, first, length)))
+    await refused(prove(2, 1), 'NothingToProve', 1)
+    await prove(1, 2)
+    await refused(prove(1, 2), 'NothingToProve', 3)
+    await prove(2, 3)
+    assert.equal(await net.stakingPool.reserve(), 0n)
+    assert.deepEqual((await net.counts.provable(snapshotId, 100, 1, 0)).flat(), [])
+    assert.equal(await assetsOf(net, snapshotId), 2_161n * ETH)
+  })
+
+  for (const layout of ['progressive', 'fixed'] as const) {
+    it(`A38 A58 a deposit is counted once at each step from its request to its index, in a ${layout} state`, async () => {
+      const net = await startNetwork(await network.create(), { parameters: SMALL, rules: { layout, entryQueueDays: 1, reward: 0 } })
+      await net.launch()
+      await net.stake(76n * ETH)
+      const all = 100n * ETH + GWEI
+      await net.requestPool()
+      await net.draw()
+      await net.completeDkg(1)
+      const snapshots = [await net.snapshot()]
+      await net.deposit(1)
+      for (let block = 0; block < 3; block++) snapshots.push(await net.snapshot())
+      const queued = async (snapshotId: bigint) => (await net.counts.provable(snapshotId, 1, 1, 0)).queued.length
+      assert.deepEqual(await Promise.all(snapshots.map(queued)), [0, 0, 1, 1])
+      for (const snapshotId of snapshots) assert.equal(await assetsOf(net, snapshotId), all)
+
+      // The pool gets its index after this snapshot, from a later state.
+      await net.wait({ epochs: 200 })
+      const early = await net.snapshot()
+      const prepared = await net.countOf(early)
+      await net.wait({ epochs: 40 })
+      await net.report(1)
+      assert.equal((await eventsOf(net.counts.count(...prepared), net.counts, 'CountCompleted'))[0]?.[1], all)
+      await move(net, 1, ETH)
+      const [snapshotId, first, length, proof] = await net.countOf(await net.snapshot())
+      const payload = layout === 'fixed' ? [{ blockHash: ZeroHash, branch: [] }] : []
+      await refused(net.counts.count(snapshotId, first, length, { ...proof, payload }), 'BlockHashProofNeeded', layout !== 'fixed')
+      assert.equal(await assetsOf(net, snapshotId), all + ETH)
+    })
+  }
+
+  it('A58 a pool without an index counts only by its own entry in the queue', async () => {
+    const net = await withQueued()
+    const withdrawalCredentials = await net.stakingPool.withdrawalCredentials()
+    const own = { publicKey: await net.pools.publicKey(4), withdrawalCredentials, amount: 480e9 }
+    const others = [
+      { ...own, amount: 479e9 },
+      { ...own, withdrawalCredentials: ZeroHash },
+    ]
+    for (const deposit of others) net.beacon.deposit(deposit)
+    const [snapshotId, first, length, proof] = await net.countOf(await net.snapshot())
+    const { state } = await net.ethereum.stateAt()
+    const count = (changes: object) => net.counts.count(snapshotId, first, length, { ...proof, ...changes })
+    const fifth = Number(proof.deposits.deposits[1]?.position)
+    await refused(count({ queued: [5n], deposits: state.pendingDeposits([fifth]) }), 'DepositNotProven', 4)
+    await refused(count({ queued: [5n, 4n] }), 'DepositNotProven', 4)
+    await refused(count({ queued: [4n] }), 'WrongQueuedCount', 2, 1)
+    for (const deposit of others) {
+      const deposits = state.pendingDeposits([fifth, state.positionOf(deposit) ?? 0])
+      await refused(count({ queued: [5n, 4n], deposits }), 'DepositNotProven', 4)
+    }
+    await refused(count({ deposits: { ...proof.deposits, leaves: proof.deposits.leaves.toReversed() } }), 'RootMismatch')
+    // Entries that nobody needs do no harm.
+    const positions = [
+      ...proof.deposits.deposits.map(({ position }) => Number(position)),
+      ...others.map((other) => state.positionOf(other) ?? 0),
+    ]
+    await count({ queued: [4n, 5n, 1n, 99n], deposits: state.pendingDeposits(positions) })
+    assert.equal(await net.counts.lastCounted(), snapshotId)
+  })
+
+  it("A58 A74 a stranger's copy of a deposit counts for no more than the gift that it is, and hides no other pool", async () => {
+    const net = await withQueued()
+    await net.wait({ days: 1 })
+    const withdrawalCredentials = await net.stakingPool.withdrawalCredentials()
+    net.beacon.deposit({ publicKey: await net.pools.publicKey(4), withdrawalCredentials, amount: 480e9 })
+    await net.wait({ days: 1.5 })
+    // Both pools have their validators. The copy lets the prover leave the first of them unreported, and only that.
+    await move(net, 5, -10n * ETH)
+    assert.equal(await assetsOf(net), 2_150n * ETH)
+    assert.deepEqual([(await net.pools.pool(4)).stage, (await net.pools.pool(5)).stage], [STAGE.deposited, STAGE.indexed])
+    await net.wait({ days: 1 })
+    assert.equal(await assetsOf(net), 2_630n * ETH)
+  })
+
+  it('A58 a pool that closes during a count is still in it, and no later count proves it', async () => {
+    const net = await running()
+    net.beacon.change({ sweepDays: 0.1 })
+    net.beacon.exit(await net.pools.publicKey(1))
+    await net.toEpoch((await net.validatorOf(1)).withdrawable - 1)
+    const before = await net.snapshot()
+    await net.wait({ epochs: 30 })
+    await net.report(1)
+    const after = await net.snapshot()
+    const proven = async (snapshotId: bigint) => [...(await net.counts.provable(snapshotId, 1, 3, 2 ** 40)).poolIds]
+    assert.deepEqual(
+      [await proven(before), await proven(after)],
+      [
+        [1n, 2n, 3n],
+        [2n, 3n],
+      ],
+    )
+    for (const snapshotId of [before, after]) assert.equal(await assetsOf(net, snapshotId), 1_440n * ETH)
+  })
+
+  it('A69 A71 nobody moves the price by a false balance, or by a false length of the registry', async () => {
+    const net = await running()
+    const [snapshotId, first, length, proof] = await net.countOf(await net.snapshot())
+    const { leaves } = proof.balances
+    for (const [place, leaf] of leaves.entries()) {
+      const balances = { ...proof.balances, leaves: leaves.with(place, `0xff${leaf.slice(4)}`) }
+      await refused(net.counts.count(snapshotId, first, length, { ...proof, balances }), 'RootMismatch')
+    }
+    // With an empty registry every pool would count as what was sent.
+    const none = (await net.ethereum.stateAt((await net.counts.snapshotOf(snapshotId)).timestamp)).state.balances([])
+    await refused(net.counts.count(snapshotId, first, length, { ...proof, balances: { ...none, leaves: [ZeroHash] } }), 'RootMismatch')
+  })
+
+  it('A62 a count costs no more beside open ones', async () => {
+    const net = await running()
+    const { gasUsed: alone } = await receiptOf(net.count())
+    for (let i = 0; i < 5; i++) await net.counts.count(...(await net.countOf(await net.snapshot(), 1, 1)))
+    withinGas((await receiptOf(net.count())).gasUsed, alone + 1_000n, 'a count')
+  })
+})

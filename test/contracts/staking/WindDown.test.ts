@@ -1,0 +1,117 @@
+import assert from 'node:assert/strict'
+import type { Signer } from 'ethers'
+import { DAY } from '../../support/ethereum/beacon-rules.ts'
+import { assertNear, ETH, GWEI, refused } from '../../support/network/checks.ts'
+import { eventsOf, type Network, REQUEST_FEE } from '../../support/network/network.ts'
+import { ripen, running, tenPools, young } from '../../support/network/worlds.ts'
+
+const redeem = async ({ windDown }: Network, owner: Signer): Promise<bigint> =>
+  (await eventsOf(windDown.connect(owner).redeem(), windDown, 'Redeemed'))[0]?.[1]
+
+/** Asserts that the end cannot be declared a slot before this time, and declares it then. */
+async function declareAt(net: Network, timestamp: bigint): Promise<void> {
+  assert.equal(await net.windDown.declarableFrom(), timestamp)
+  await net.wait({ seconds: Number(timestamp) - net.ethereum.now - 24 })
+  await refused(net.windDown.declare(), 'TooEarly', timestamp, timestamp - 12n)
+  await net.windDown.declare()
+}
+const days = (count: number) => BigInt(count * DAY)
+
+describe('The end of the network', () => {
+  it('A47 comes neither early nor twice, cannot be undone, and pays each holder its part, requests paid in part too', async () => {
+    const net = await running()
+    const { windDown, stakingPool, withdrawalQueue, poolWithdrawals, staker, stranger } = net
+    const queue = withdrawalQueue.connect(staker)
+    await net.stake(20n * ETH, stranger)
+    await net.request(90n * ETH)
+    await ripen(net)
+    await refused(poolWithdrawals.exitAll([1]), 'NotWoundDown')
+    await refused(queue.takeBack(1), 'NotWoundDown')
+    await refused(windDown.redeem(), 'NotWoundDown')
+    assert.equal(await windDown.redeemable(staker), 0n)
+    await declareAt(net, (await stakingPool.countedAt()) + days(28))
+    for (const call of [() => net.ask(), () => windDown.declare(), () => net.stake(ETH), () => net.snapshot(), () => net.request(ETH)]) {
+      await refused(call(), 'WoundDown')
+    }
+
+    const [held, before] = [await stakingPool.sharesOf(queue), await stakingPool.sharesOf(staker)]
+    await queue.takeBack(1)
+    assert.deepEqual([await stakingPool.sharesOf(queue), await stakingPool.sharesOf(staker)], [0n, before + held])
+    await refused(queue.takeBack(1), 'AlreadyPaid', 1)
+    await queue.claimWithdrawal(1)
+    assert.equal(await net.ethers.provider.getBalance(queue), 0n)
+
+    await poolWithdrawals.exitAll([1], { value: REQUEST_FEE })
+    await net.wait({ days: 11 })
+    const due = await windDown.redeemable(staker)
+    // ETH that strangers send there is nobody's.
+    await net.thief.sendTransaction({ to: windDown, value: ETH })
+    assert.deepEqual([await redeem(net, staker), await redeem(net, staker)], [due, 0n])
+    await poolWithdrawals.exitAll([2, 3], { value: REQUEST_FEE })
+    await net.wait({ days: 11 })
+    assertNear(due + (await redeem(net, staker)), before + held, GWEI * 10n ** 7n)
+    assertNear(await redeem(net, stranger), 20n * ETH, ETH / 1_000n)
+
+    // Producers get their bonds at once, and as much for a share as stakers.
+    const { id, owner } = net.memberOf(1)
+    await net.reportAll()
+    await net.producers.takeBond(id)
+    assertNear(await redeem(net, await net.as(owner)), 4n * ETH, ETH / 1_000n)
+  })
+
+  it('A29 keeps the part of a holder that refuses ETH, and gives back the shares of a request that got nothing', async () => {
+    const net = await young()
+    const { windDown, stakingPool, withdrawalQueue, counts } = net
+    await stakingPool.depositFor(counts, { value: 10n * ETH })
+    const holder = await net.as(counts)
+    await net.request(ETH, holder)
+    await declareAt(net, BigInt(net.ethereum.now) + days(200))
+    await refused(withdrawalQueue.takeBack(1), 'NotRequestOwner')
+    await withdrawalQueue.connect(holder).takeBack(1)
+    await refused(withdrawalQueue.ownerOf(1), 'ERC721NonexistentToken')
+    await refused(windDown.connect(holder).redeem(), 'PaymentRefused', counts.target, 10n * ETH)
+    assert.equal(await windDown.redeemable(counts), 10n * ETH)
+  })
+
+  it('A47 takes a year without counts until a pool has deposited, and frees ETH that was set aside', async () => {
+    const net = await young()
+    await net.stake(76n * ETH)
+    await net.requestPool()
+    const restore = await net.save()
+    await declareAt(net, (await net.stakingPool.countedAt()) + 13n * days(28))
+    assert.equal(await redeem(net, net.staker), 76n * ETH)
+
+    await restore()
+    await net.draw()
+    await net.completeDkg(1)
+    await net.deposit(1)
+    assert.equal(await net.windDown.declarableFrom(), BigInt(net.ethereum.now) + days(28))
+  })
+
+  it('A47 can be declared when a request is unpaid for 200 days, because balances can be proven and records cannot', async () => {
+    const net = await tenPools()
+    const { windDown, stakingPool, withdrawalQueue, thief } = net
+    const shares = await stakingPool.sharesOf(thief)
+    const { requestedAt } = await withdrawalQueue.request(await net.request(undefined, thief))
+    // No call below proves a record.
+    for (let day = 0; day < 190; day += 27) {
+      await net.wait({ days: day === 189 ? 1 : 27 })
+      await net.count()
+      await refused(windDown.declare(), 'TooEarly')
+    }
+    await declareAt(net, requestedAt + days(200))
+    await withdrawalQueue.connect(thief).takeBack(1)
+    await net.poolWithdrawals.exitAll([1, 2, 3, 4, 5, 6, 7, 8, 9, 10], { value: REQUEST_FEE })
+    await net.wait({ days: 11 })
+    assert.ok((await redeem(net, thief)) > shares)
+  })
+
+  it('A47 cannot be forced by a request that is paid and never claimed', async () => {
+    const net = await young()
+    await net.stake(ETH)
+    await net.request()
+    await ripen(net)
+    await net.wait({ days: 201 })
+    await refused(net.windDown.declare(), 'TooEarly')
+  })
+})

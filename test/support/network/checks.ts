@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict'
+import { formatEther, Interface, type JsonFragment } from 'ethers'
+import * as bindings from '../../../typechain-types/index.ts'
+
+export const ETH = 10n ** 18n
+export const GWEI = 10n ** 9n
+
+/** The errors of all contracts: one contract passes on those of another. */
+const ERRORS = new Interface(
+  Object.values(bindings).flatMap(
+    ({ abi }: { readonly abi?: readonly JsonFragment[] }) => abi?.filter(({ type }) => type === 'error') ?? [],
+  ),
+)
+
+/** Returns the contract's error behind an exception. Throws the exception if it is none. */
+export function refusalOf(error: unknown): { readonly name: string; readonly args: readonly unknown[] } {
+  const { data } = error as { readonly data?: unknown }
+  const parsed = typeof data === 'string' && data.length >= 10 ? ERRORS.parseError(data) : null
+  if (parsed === null || parsed.name === 'Panic') throw error
+  return parsed
+}
+
+/** Asserts that a contract refuses a call with this error. Arguments are compared if any are given. */
+export async function refused(call: Promise<unknown>, error: string, ...args: readonly unknown[]): Promise<void> {
+  const refusal = await call.then(() => assert.fail(`expected ${error}, but the call went through`), refusalOf)
+  assert.equal(refusal.name, error)
+  if (args.length > 0) assert.deepEqual([...refusal.args].map(String), args.map(String))
+}
+
+/** Asserts that two amounts of wei differ by no more than `most`. */
+export function assertNear(actual: bigint, expected: bigint, most: bigint): void {
+  const difference = actual > expected ? actual - expected : expected - actual
+  assert.ok(difference <= most, `expected about ${formatEther(expected)} ETH, got ${formatEther(actual)}`)
+}
+
+/** Asserts that an amount of wei is no larger than another. */
+export function assertAtMost(actual: bigint, most: bigint, what = 'an amount'): void {
+  assert.ok(actual <= most, `expected ${what} of at most ${formatEther(most)} ETH, got ${formatEther(actual)}`)
+}

@@ -1,0 +1,69 @@
+// Networks that many tests begin with. Each is made once in a process, and taken back for each test.
+import { network } from 'hardhat'
+import { ETH } from './checks.ts'
+import { type Network, type NetworkChoices, NO_QUEUE, SMALL, startNetwork } from './network.ts'
+
+/** Returns a function that gives the prepared network, each time as it was after `prepare`. */
+export function shared(choices: NetworkChoices, prepare: (net: Network) => Promise<unknown>): () => Promise<Network> {
+  let made: { readonly net: Network; readonly restore: () => Promise<void> } | undefined
+  return async () => {
+    if (made === undefined) {
+      const net = await startNetwork(await network.create(), choices)
+      await prepare(net)
+      made = { net, restore: await net.save() }
+    }
+    await made.restore()
+    return made.net
+  }
+}
+
+/** No rewards and no queue: a share is worth one wei until a test changes that. */
+const STILL = { parameters: SMALL, rules: { ...NO_QUEUE, reward: 0 } }
+
+/** Six producers that can be drawn. Their bonds of 24 ETH are all that there is, and make room for 576 ETH. */
+export const young = shared(STILL, (net) => net.launch())
+
+/** Three pools of 480 ETH that are old enough to exit, and 20 producers. `staker` has all that is not a bond. No ETH is free. */
+export const running = shared(STILL, (net) => net.launch({ pools: 3, producers: 20 }))
+
+/** Ten such pools with mainnet.json as it is, mainnet's rewards and queue, and 52 producers. `thief` has 960 bETH. */
+export const tenPools = shared({}, async (net) => {
+  await net.launch({ pools: 10, producers: 52 })
+  await net.stakingPool.connect(net.staker).transfer(net.thief, 960n * ETH)
+})
+
+/** Returns the wei that 10^18 shares are worth. */
+export const priceOf = ({ stakingPool }: Network): Promise<bigint> => stakingPool.getPooledEthByShares(ETH)
+
+/** Waits `requestAge`, and counts. That pays the requests for which there is ETH. */
+export async function ripen(net: Network) {
+  await net.wait({ epochs: net.parameters.requestAge })
+  return net.count()
+}
+
+/** Slashes the validators of pools. The state before the last block shows it. */
+export async function slash(net: Network, poolIds: readonly number[]): Promise<void> {
+  for (const poolId of poolIds) {
+    if (!net.beacon.slash(await net.pools.publicKey(poolId))) throw new Error(`expected that pool ${poolId} can be slashed`)
+  }
+  await net.ethereum.mine()
+}
+
+/** Adds wei to the balance of a pool's validator, or takes them. The state before the last block shows it. */
+export async function move(net: Network, poolId: number, amount: bigint): Promise<void> {
+  const validator = await net.validatorOf(poolId)
+  validator.balance += Number(amount / 10n ** 9n)
+  await net.ethereum.mine()
+}
+
+/** Books a gain of wei, and waits until the price has it. Without pools nothing would flow, so this plays the count. */
+export async function gain(net: Network, amount: bigint): Promise<void> {
+  const { stakingPool, ethereum, parameters } = net
+  await net.tip(amount)
+  const { balance, paidIn } = await stakingPool.moment()
+  const counts = stakingPool.connect(await net.as(net.counts))
+  const pot = await stakingPool.totalSupply()
+  await counts.book(balance - paidIn, pot, ethereum.now, false)
+  await net.wait({ epochs: parameters.releaseTime + (2n * amount * 1_000_000n) / (pot * parameters.maxGrowth) })
+  await counts.book(balance - paidIn, pot, ethereum.now, false)
+}
