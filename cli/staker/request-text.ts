@@ -1,6 +1,7 @@
 import { ethText } from '../../client/amounts.ts'
 import type { Notice, Style } from '../../client/notices.ts'
 import type { WithdrawalRequest } from '../../client/queries.ts'
+import { timeText } from '../../client/text.ts'
 import type { Period } from '../../client/wait-times.ts'
 
 const STAGES: Readonly<Record<WithdrawalRequest['stage'], string>> = {
@@ -15,15 +16,13 @@ export function requestText({ id, stage, amount, claimable }: WithdrawalRequest)
   return `request ${id} for ${ethText(stage === 'ready' ? claimable : amount)} ${STAGES[stage]}${part}`
 }
 
-const timeText = (seconds: number): string => `${new Date(seconds * 1_000).toISOString().slice(0, 16).replace('T', ' ')} UTC`
-
 /** Says when something is expected. */
-export const periodText = ({ from, to }: Period): string =>
-  to === undefined
-    ? `after ${timeText(from)}`
-    : timeText(from) === timeText(to)
-      ? `at about ${timeText(to)}`
-      : `between ${timeText(from)} and ${timeText(to)}`
+export function periodText({ from, to }: Period): string {
+  const first = timeText(from * 1_000)
+  if (to === undefined) return `after ${first}`
+  const last = timeText(to * 1_000)
+  return first === last ? `at about ${last}` : `between ${first} and ${last}`
+}
 
 export const STYLE: Style = { ether: ethText, period: periodText }
 

@@ -1,6 +1,7 @@
 import { STAGES } from '../../client/operator/ceremony-stages.ts'
-import type { CeremonySummary, OperatorSummary, ServerSummary } from '../../client/operator/status.ts'
-import { eth } from './format.ts'
+import { CHECK_IN_OBSTACLES } from '../../client/operator/check-ins.ts'
+import type { CeremonySummary, OperatorSummary, ProducerSummary, SeatSummary, ServerSummary } from '../../client/operator/status.ts'
+import { day, eth, moment } from './format.ts'
 
 const GIB = 2 ** 30
 
@@ -28,6 +29,37 @@ export function ceremonyState({ stage, waitingFor, members, oldMembers, outcome 
   return `step ${STAGES.indexOf(stage) + 1} of ${STAGES.length}, ${stage}${missing.length > 0 ? `, waits for producer ${missing.join(', ')}` : ''}`
 }
 
+const dateText = (ms: number): string => moment(ms / 1_000)
+
+function drawText({ drawable }: ProducerSummary, nowMs: number): string {
+  if (drawable === null || drawable.until <= nowMs) return 'no'
+  return drawable.from > nowMs ? `from ${dateText(drawable.from)}` : `yes, until ${dateText(drawable.until)}`
+}
+
+function seatText({ termEndsAt, rotationDeadlineAt }: SeatSummary): string {
+  if (rotationDeadlineAt !== null) return `next cluster by ${dateText(rotationDeadlineAt)}, or the pool exits`
+  return termEndsAt === null ? 'no end of a term is known' : `term ends ${dateText(termEndsAt)}`
+}
+
+/** Returns the facts of a producer: its check-in, its draws, its terms and its bond. */
+export function producerFacts(producer: ProducerSummary, seats: readonly SeatSummary[], nowMs: number): Readonly<Record<string, string>> {
+  const { producerId, checkedInAt, checkInObstacle, bondFreeAt } = producer
+  const own = seats.filter((seat) => seat.producerId === producerId)
+  return {
+    'Last check-in': checkedInAt === null ? 'never' : dateText(checkedInAt),
+    ...(checkInObstacle === null ? {} : { 'No check-in, because': CHECK_IN_OBSTACLES[checkInObstacle] }),
+    'Can be drawn': drawText(producer, nowMs),
+    ...(bondFreeAt === null ? {} : { 'Bond is free on': day(bondFreeAt / 1_000) }),
+    ...Object.fromEntries(own.map((seat) => [`Pool ${seat.poolId}`, seatText(seat)])),
+  }
+}
+
+function titleOf({ ready, producers, duties }: OperatorSummary): string {
+  const isShutOut = producers.some(({ checkInObstacle }) => checkInObstacle === 'CHARGED' || checkInObstacle === 'NOT_REACHED')
+  if (!ready || isShutOut) return 'Something needs you'
+  return duties.proposals.missed > 0 ? 'Ready, but it has missed blocks' : 'All is well'
+}
+
 const producersText = (producers: OperatorSummary['producers']): string =>
   producers.length === 1 ? `producer ${producers[0]?.producerId}` : `${producers.length} producers`
 
@@ -35,7 +67,7 @@ const producersText = (producers: OperatorSummary['producers']): string =>
  * Returns the first sentences and the facts that *This operator* shows for an answer of /status.
  */
 export function operatorFacts(seen: OperatorSummary) {
-  const { ready, producers, state, peersConnected, peersKnown, endpoints, pools, balance, diskFree, version } = seen
+  const { producers, state, peersConnected, peersKnown, endpoints, pools, balance, diskFree, version } = seen
   const facts: Readonly<Record<string, string>> = {
     'Other operators': `${peersConnected} of ${peersKnown} connected`,
     ...serverFacts('Beacon node', endpoints.beacon),
@@ -46,7 +78,7 @@ export function operatorFacts(seen: OperatorSummary) {
     ...(balance === null ? {} : { 'ETH for gas': eth(BigInt(balance)) }),
   }
   return {
-    title: ready ? 'All is well' : 'Something needs you',
+    title: titleOf(seen),
     lead: producers.length === 0 ? state : `Operator of ${producersText(producers)}: ${state}`,
     facts,
   }

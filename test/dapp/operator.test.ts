@@ -11,20 +11,32 @@ import { CHROMIUM, openBrowser } from './support/browser.ts'
 import { assertKeyboard, assertReadable } from './support/checks.ts'
 
 const up = { name: 'http://127.0.0.1:5052', state: 'up', since: 0, reason: '', version: 'Lighthouse/v8.0.1-d2a1b3c/x86_64-linux' }
-const ceremony = { attempt: 0, waitingFor: [], members: [4, 2, 1, 3], oldMembers: [] }
+const DAY_MS = 86_400_000
+const producer = {
+  producerId: 2,
+  checkedInAt: Date.now(),
+  drawable: { from: 0, until: Date.now() + 28 * DAY_MS },
+  checkInObstacle: null,
+  bondFreeAt: null,
+}
+const seat = { producerId: 2, termEndsAt: Date.now() + 56 * DAY_MS, rotationDeadlineAt: null }
+const ceremony = { attempt: 1, waitingFor: [], members: [4, 2, 1, 3], oldMembers: [] }
 /** What an operator told in the life of a network, as far as the page reads it. */
 const STATUS = {
   state: 'running',
   ready: true,
   notReady: [],
-  producers: [{ producerId: 2 }],
+  producers: [producer],
   version: '0.1.0 (238da3f3)',
   diskFree: 180 * 2 ** 30,
   balance: '49998300000000000000',
   peersConnected: 3,
   peersKnown: 3,
   endpoints: { beacon: [up, { ...up, state: 'down' }], execution: [{ ...up, version: `Geth/${'v1.16.7-stable-'.repeat(6)}` }] },
-  pools: [{ poolId: 1 }, { poolId: 2 }],
+  pools: [
+    { ...seat, poolId: 1 },
+    { ...seat, poolId: 2, rotationDeadlineAt: Date.now() + 7 * DAY_MS },
+  ],
   ceremonies: [
     { ...ceremony, poolId: 1, round: 1, stage: 'confirm', outcome: 'registered' },
     { ...ceremony, poolId: 2, round: 2, stage: 'deal', waitingFor: [2, 4] },
@@ -71,7 +83,7 @@ describe('this operator, at its own page', { skip: CHROMIUM === undefined && 'th
 
   it('names the reason of each missed duty, and the producers for which a key waits', async () => {
     await page.goto(`${url}#operator`)
-    await says('All is well')
+    await says('Ready, but it has missed blocks')
     const missed = page.getByRole('row', { name: /201/ })
     assert.match((await missed.textContent()) ?? '', /^no decision in timeproposal: no quorum1201$/)
     await page.getByText('What that means').click()
@@ -86,6 +98,16 @@ describe('this operator, at its own page', { skip: CHROMIUM === undefined && 'th
       '0.1.0 (238da3f3)',
     ])
       await says(fact)
+  })
+
+  it('tells when terms end, and why a producer does not check in', async () => {
+    for (const fact of [/^yes, until/, /^term ends/, /^next cluster by .*, or the pool exits$/]) await says(fact)
+    const duties = { ...STATUS.duties, proposals: { ...STATUS.duties.proposals, missed: 0 } }
+    status = { ...STATUS, duties }
+    await says('All is well')
+    status = { ...STATUS, duties, producers: STATUS.producers.map((each) => ({ ...each, checkInObstacle: 'NOT_REACHED' })) }
+    await says('Something needs you')
+    await says(/no peer reaches it: open its port$/)
   })
 
   it('follows it, and says what is wrong', async () => {

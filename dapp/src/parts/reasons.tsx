@@ -19,11 +19,11 @@ export function Reasons() {
     <>
       <section class="card">
         <h2>What is different here</h2>
-        <Notices label="What is different here" notices={DIFFERENT} />
+        <Notices notices={DIFFERENT} />
       </section>
       <section class="card">
         <h2>What can go wrong</h2>
-        <Notices label="What can go wrong" notices={RISKS} />
+        <Notices notices={RISKS} />
       </section>
     </>
   )

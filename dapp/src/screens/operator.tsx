@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { REASONS } from '../../../client/operator/missed-duties.ts'
 import type { OperatorSummary } from '../../../client/operator/status.ts'
-import { ceremonyName, ceremonyState, operatorFacts } from '../operator-facts.ts'
+import { ceremonyName, ceremonyState, operatorFacts, producerFacts } from '../operator-facts.ts'
 import { Fact } from '../parts/fact.tsx'
 
 /** A ceremony takes seconds. */
@@ -56,6 +56,14 @@ function Missed({ duties }: Pick<OperatorSummary, 'duties'>) {
       </details>
     </>
   )
+}
+
+function Named({ facts }: { readonly facts: Readonly<Record<string, string>> }) {
+  return Object.entries(facts).map(([name, value]) => (
+    <Fact key={name} name={name}>
+      {value}
+    </Fact>
+  ))
 }
 
 /** Ceremonies that are shown. */
@@ -146,13 +154,17 @@ export function OperatorScreen() {
             </table>
             <Missed duties={seen.duties} />
           </section>
+          {seen.producers.map((producer) => (
+            <section key={producer.producerId} class="card">
+              <h2>Producer {producer.producerId}</h2>
+              <dl class="facts inside">
+                <Named facts={producerFacts(producer, seen.pools, Date.now())} />
+              </dl>
+            </section>
+          ))}
           <Ceremonies ceremonies={seen.ceremonies} />
           <dl class="facts">
-            {Object.entries(shown?.facts ?? {}).map(([name, value]) => (
-              <Fact key={name} name={name}>
-                {value}
-              </Fact>
-            ))}
+            <Named facts={shown?.facts ?? {}} />
           </dl>
         </>
       )}

@@ -9,10 +9,10 @@ import { span } from '../../../client/text.ts'
 import { eth, percent } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { Amount } from '../parts/amount.tsx'
+import { BeforeSigning, STYLE } from '../parts/before-signing.tsx'
 import { Convert } from '../parts/convert.tsx'
 import { Facts } from '../parts/facts.tsx'
 import { LiveBalance } from '../parts/live-balance.tsx'
-import { Notices, STYLE } from '../parts/notices.tsx'
 import { Reasons } from '../parts/reasons.tsx'
 import { account, balance, history, network, now } from '../state.ts'
 import { parseAmount } from '../typed-amount.ts'
@@ -47,8 +47,16 @@ const received = ({ pooled, shares }: Overview, amount: bigint, token: 'bETH' | 
 /** Days over which the first screen tells the rate. */
 const RATE_DAYS = 30
 
-/** Greets a newcomer with the rate, as soon as one is measured. */
-function Welcome() {
+/** Shows a staker its stake. Greets a newcomer with the rate, as soon as one is measured. */
+function Hero() {
+  if (balance.value > 0n || (connection.value !== undefined && account.value === undefined)) {
+    return (
+      <section class="hero">
+        <h1>Your stake</h1>
+        {account.value === undefined ? <p class="growing">…</p> : <LiveBalance />}
+      </section>
+    )
+  }
   const [known, rate] = [network.value, netRate(history.value, RATE_DAYS)]
   const isKnown = known !== undefined && rate !== undefined && isYearly(known, rate) && now.value?.isInDoubt === false
   return (
@@ -79,17 +87,14 @@ export function Stake() {
     if (refused !== undefined) return refused
     return held !== undefined && amount >= held.ether ? 'Your account has too little ETH for this and the network fee.' : undefined
   }
+  const callsOf = (owner: string) => {
+    if (known === undefined || amount === undefined) return []
+    return [token.value === 'bETH' ? deposit(known, amount) : depositWrapped(known, amount, owner)]
+  }
   const plain = seen !== undefined && held !== undefined ? valueOfShares(seen, held.shares) : 0n
   return (
     <>
-      {balance.value > 0n || (connection.value !== undefined && held === undefined) ? (
-        <section class="hero">
-          <h1>Your stake</h1>
-          {held === undefined ? <p class="growing">…</p> : <LiveBalance />}
-        </section>
-      ) : (
-        <Welcome />
-      )}
+      <Hero />
       {held !== undefined && held.wrapped > 0n && (
         <p class="aside">
           held as {plain >= DUST && `${eth(plain)} bETH and `}
@@ -117,18 +122,15 @@ export function Stake() {
           ))}
         </fieldset>
         {!!amount && known !== undefined && seen !== undefined && refusal() === undefined && (
-          <Notices
-            label="Before you sign"
+          <BeforeSigning
             notices={[['You receive', received(seen, amount, token.value)], ...depositNotices(known, seen, STYLE)]}
+            calls={held === undefined ? [] : callsOf(held.address)}
           />
         )}
         <Action
           refusal={refusal()}
           isWaiting={!amount}
-          calls={({ account: owner }) => {
-            if (known === undefined || amount === undefined) return []
-            return [token.value === 'bETH' ? deposit(known, amount) : depositWrapped(known, amount, owner)]
-          }}
+          calls={({ account: owner }) => callsOf(owner)}
           onDone={() => {
             text.value = ''
             return `Done. ${eth(amount ?? 0n)} ETH are staked, and share in all rewards from now on.`

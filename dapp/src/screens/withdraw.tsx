@@ -7,8 +7,8 @@ import { countPeriod, readyPeriod, type Waits, waits } from '../../../client/wai
 import { day, eth, period } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { Amount } from '../parts/amount.tsx'
+import { BeforeSigning, STYLE } from '../parts/before-signing.tsx'
 import { CountNow } from '../parts/count-now.tsx'
-import { Notices, STYLE } from '../parts/notices.tsx'
 import { calendarOf, save } from '../save.ts'
 import { account, balance, history, network, now, useReading } from '../state.ts'
 import { parseAmount } from '../typed-amount.ts'
@@ -136,7 +136,7 @@ export function Withdraw() {
       <section class={hasNothing ? '' : 'card'}>
         {!hasNothing && <Amount label="Amount" unit="ETH" text={text} held={held && balance.value} most={most} />}
         {known && seen && held && expected && !hasNothing && refusal() === undefined && (
-          <Notices label="Before you sign" notices={requestNotices(known, seen, expected, amount || balance.value, STYLE)} />
+          <BeforeSigning calls={calls} notices={requestNotices(known, seen, expected, amount || balance.value, STYLE)} />
         )}
         {calls.length > 1 && refusal() === undefined && (
           <p class="note">This turns wbETH into bETH on the way. Your wallet may ask you twice.</p>

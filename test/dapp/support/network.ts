@@ -20,8 +20,14 @@ export async function serveNetwork({
   await net.launch({ pools, producers })
   const { url: rpcUrl, close } = await serveRpc(connection)
   const provider = new JsonRpcProvider(rpcUrl, undefined, { staticNetwork: true, cacheTimeout: -1, pollingInterval: 20 })
+  const count = async () => {
+    // The beacon chain has to see the blocks that wallets have made over HTTP.
+    await net.ethereum.mine()
+    await net.count()
+  }
   return {
     ...net,
+    count,
     provider,
     rpcUrl,
     /** Returns a wallet that sends over HTTP, as people do. */
@@ -35,7 +41,7 @@ export async function serveNetwork({
     /** Earns `amount` (wei) in tips, and counts it. */
     earn: async (amount: bigint) => {
       await net.tip(amount)
-      await net.count()
+      await count()
     },
     close: () => {
       provider.destroy()
