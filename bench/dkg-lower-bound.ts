@@ -12,7 +12,7 @@ import {
   type CeremonyStatement,
   ceremonyDigest,
   dealingHash,
-  dkgResultDigest,
+  resultDigest,
 } from '../operator/protocol/messages/ceremony.ts'
 import { addressOf, signEcdsa, verifyEcdsa } from '../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../operator/protocol/messages/eip712.ts'
@@ -152,7 +152,7 @@ export async function dkgLowerBoundMs(size: number): Promise<number> {
   const signed = await watch.all(async ({ secrets, context }) => {
     const result = resultOf({ context, dealings, qualified, reveals })
     const partial = await secrets.sign(context, result.transcriptRoot)
-    const digest = dkgResultDigest(context, result)
+    const digest = resultDigest(context, result)
     return { result, partial, digest, participation: signingKey.sign(digest) }
   })
   return watch.spentMs + publishingMs(signed, signingKey.publicKey) / size

@@ -3,9 +3,9 @@ import { toAddress, toEpoch, toRoot } from '../../ethereum/core/parse.ts'
 import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
 import type { Clock } from '../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
+import { startCeremonies } from '../../operator/ceremonies/service.ts'
 import type { Network } from '../../operator/core/ports/network.ts'
 import type { JobQueue } from '../../operator/core/ports/queue.ts'
-import { startKeygen } from '../../operator/keygen/service.ts'
 import { aggregateSignatures, verifyEach, verifySignature } from '../../operator/protocol/bls/signatures.ts'
 import { combinePartials } from '../../operator/protocol/bls/threshold.ts'
 import { verifyEcdsa } from '../../operator/protocol/messages/ecdsa.ts'
@@ -80,7 +80,7 @@ export function startBenchCeremonies(options: {
       return { status: 'included', hash: toRoot(`0x${'00'.repeat(32)}`), blockNumber: 1, gasUsed: 0n }
     },
   }
-  startKeygen(
+  startCeremonies(
     {
       self,
       clock,
@@ -105,7 +105,7 @@ export function startBenchCeremonies(options: {
       restoredIn: undefined,
       observer: {
         onProgress: () => {},
-        onRollCall: () => {},
+
         onEnded: () => {},
         onSigned: ({ poolId }) => tell({ kind: 'signed', poolId, afterMs: performance.now() - (drawnAt.get(poolId) ?? Number.NaN) }),
       },

@@ -30,6 +30,11 @@ export type Posting<Kind extends string, Body> = {
  */
 export type Received = 'new' | 'known' | 'conflict' | 'forged'
 
+/** Repetitions without news, after which each pause is twice as long as the last one. */
+const QUICK_REPEATS = 8
+/** The longest pause, as a multiple of `repeatMs`. A cluster may wait days for a member. */
+const LONGEST_PAUSE = 32
+
 type Held<Body> = { readonly body: Body; readonly bytes: Uint8Array; readonly digest: Root | undefined }
 
 export type BoardOptions = {
@@ -37,7 +42,7 @@ export type BoardOptions = {
   readonly network: Network
   readonly clock: Clock
   readonly verifyEcdsa: EcdsaVerifier
-  /** Milliseconds after which statements are repeated. */
+  /** Milliseconds after which statements are repeated, while the ceremony moves. */
   readonly repeatMs: number
   /**
    * Returns whether two different statements of this kind prove a fault. Otherwise both are taken.
@@ -70,6 +75,8 @@ export class Board<Kinds extends object> {
   readonly #peers: readonly ProducerId[]
   #onConflict: (author: MemberIndex, kind: string, digests: readonly Root[]) => void = () => {}
   #cancelRepeat: () => void = () => {}
+  /** Repetitions since the last news. */
+  #quiet = 0
   #closed = false
 
   constructor(options: BoardOptions) {
@@ -195,6 +202,7 @@ export class Board<Kinds extends object> {
   sayAgain(bytes: Uint8Array): void {
     if (this.#closed || this.#repeated.has(bytes)) return
     this.#repeated.add(bytes)
+    this.stir()
     this.broadcast(bytes)
   }
 
@@ -206,6 +214,15 @@ export class Board<Kinds extends object> {
     const { participants, network } = this.#options
     const id = participants[to - 1]?.id
     if (id !== undefined && id !== network.self) network.send(id, 'ceremony', bytes)
+  }
+
+  /** Repeats at the full pace again, because the ceremony moves. */
+  stir(): void {
+    const isSlow = this.#quiet > QUICK_REPEATS
+    this.#quiet = 0
+    if (!isSlow || this.#closed) return
+    this.#cancelRepeat()
+    this.#repeat()
   }
 
   /** Asks all waiting probes again, because something beside the board has changed. */
@@ -267,16 +284,19 @@ export class Board<Kinds extends object> {
 
   #keep(held: Held<unknown>[], statement: Held<unknown>): void {
     held.push(statement)
+    this.stir()
     this.wake()
   }
 
   #repeat(): void {
     const { clock, repeatMs, onRepeat } = this.#options
-    this.#cancelRepeat = clock.at((clock.now() + repeatMs) as Milliseconds, () => {
+    const pauseMs = repeatMs * Math.min(LONGEST_PAUSE, 2 ** Math.max(0, this.#quiet - QUICK_REPEATS))
+    this.#cancelRepeat = clock.at((clock.now() + pauseMs) as Milliseconds, () => {
       if (this.#closed) return
+      this.#quiet += 1
+      this.#repeat()
       for (const bytes of this.#repeated) this.broadcast(bytes)
       onRepeat()
-      this.#repeat()
     })
   }
 }

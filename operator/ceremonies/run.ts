@@ -1,5 +1,5 @@
 import type { MemberIndex, Milliseconds, ProducerId } from '../../client/ids.ts'
-import { epochAt, slotsInMs } from '../../ethereum/core/slots.ts'
+import { epochAt, slotsInMs, timeOfEpoch } from '../../ethereum/core/slots.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import type { Endorsement, ResultMessage, SignatureMessage } from '../protocol/messages/ceremony-codec.ts'
 import { membersNeeded } from './attempts.ts'
@@ -48,11 +48,15 @@ export function pause(run: Run, slots: number): Promise<void> {
  * Resolves with the probe's first answer (see `Board.until`). After some slots it resolves with
  * undefined.
  */
-export async function waitForSlots<T>(run: Run, probe: () => T | undefined, slots: number): Promise<T | undefined> {
+export function waitForSlots<T>(run: Run, probe: () => T | undefined, slots: number): Promise<T | undefined> {
+  return waitUntil(run, probe, (run.ports.clock.now() + slotsInMs(run.ports, slots)) as Milliseconds)
+}
+
+async function waitUntil<T>(run: Run, probe: () => T | undefined, time: Milliseconds): Promise<T | undefined> {
   const { clock } = run.ports
   const { board } = run.session
   let isOver = false
-  const cancel = clock.at((clock.now() + slotsInMs(run.ports, slots)) as Milliseconds, () => {
+  const cancel = clock.at(time, () => {
     isOver = true
     board.wake()
   })
@@ -74,11 +78,13 @@ export async function waitForSlots<T>(run: Run, probe: () => T | undefined, slot
 export async function waitForMembers(run: Run, present: () => readonly MemberIndex[]): Promise<void> {
   const { ports, ceremony, progress } = run
   const { size } = ceremony.context
+  const { spec } = ports.beacon
+  const epochNow = (): number => epochAt(spec, ports.clock.now())
   const isEnough = (): true | undefined => {
     const found = present()
     progress.waitFor(membersTo(size).filter((member) => !found.includes(member)))
-    return found.length >= membersNeeded(size, ceremony, epochAt(ports.beacon.spec, ports.clock.now())) ? true : undefined
+    return found.length >= membersNeeded(size, ceremony, epochNow()) ? true : undefined
   }
-  // Each slot asks again, because fewer members are enough as time passes.
-  while ((await waitForSlots(run, isEnough, 1)) === undefined);
+  // Each epoch asks again, because fewer members are enough as time passes.
+  while ((await waitUntil(run, isEnough, timeOfEpoch(spec, epochNow() + 1))) === undefined);
 }

@@ -93,6 +93,7 @@ export class KeygenSession {
 
   #sayQbft(about: Subject, message: QbftMessage, to?: MemberIndex): void {
     const bytes = encodeCeremony(this.#ceremony.context, { kind: 'qbft', about, message })
+    this.board.stir()
     if (to === undefined) this.board.broadcast(bytes)
     else this.board.send(to, bytes)
   }

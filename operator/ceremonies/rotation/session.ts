@@ -61,6 +61,7 @@ export class RotationSession {
   sayQbft(message: QbftMessage, to?: MemberIndex): void {
     const { view } = this.setup
     const bytes = encodeRotation(view, { kind: 'qbft', message })
+    this.board.stir()
     for (const member of membersTo(view.size)) {
       if ((to === undefined || to === member) && member !== view.receiver) this.board.send(member, bytes)
     }

@@ -5,6 +5,7 @@ import { runExits } from './exits/run.ts'
 import { runCeremonySeed } from './keygen/run.ts'
 import { describeCeremonyFailure, deviation, FULL, runCeremonySeeds } from './keygen/seeds.ts'
 import { runPay } from './pay/run.ts'
+import { mainnetPlan, TRIALS } from './rotation/plan.ts'
 import { runRotations } from './rotation/run.ts'
 import { runSeed } from './run.ts'
 import { describeFailure, runSeeds } from './seeds.ts'
@@ -13,8 +14,9 @@ const HELP = `Runs clusters of shipped duty services on a simulated clock, netwo
   --seeds N     up to which schedule (10000)
   --from N      from which on (1)
   --seed N      replay one schedule, with everything its members log
-  --members N   4 or 7 (both, in turn); with --ceremony also 24
-  --rotation    rotations of a key between clusters of 4, instead of duties (200 schedules)
+  --members N   4 or 7 (both, in turn); with --ceremony also 24; with --rotation 4 or 16
+  --rotation    rotations of a key between clusters of 4, instead of duties (200 schedules). With --members 16:
+                five liars, alone, after a week's outage, and after three weeks without finality (30 schedules)
   --ceremony    key generations with up to f liars (5000 schedules of 4 members, 2000 of 7, 50 of 24), instead of duties
   --pay         the attendance that ends a term, instead of duties (1000 schedules)
   --exits       pools that nobody serves, or that liars say so of, on the real contracts (50 schedules)
@@ -54,7 +56,7 @@ function lastOf(standard: number): number {
 
 /** A size of cluster that is simulated. */
 function membersOf(text: string): number {
-  const sizes = values.ceremony ? ['4', '7', '24'] : values.pay ? ['4', '7', '16'] : ['4', '7']
+  const sizes = values.ceremony ? ['4', '7', '24'] : values.rotation ? ['4', '16'] : values.pay ? ['4', '7', '16'] : ['4', '7']
   return sizes.includes(text) ? Number(text) : refuse(`--members: expected one of ${sizes.join(', ')}, got ${text}`)
 }
 
@@ -94,19 +96,21 @@ async function exits(): Promise<number> {
   return total.failed > 0 ? 1 : 0
 }
 
-async function rotation(): Promise<number> {
+async function rotation(size: number): Promise<number> {
   const only = values.seed === undefined ? undefined : count('seed', values.seed)
-  const last = only ?? lastOf(200)
+  const last = only ?? lastOf(size === 4 ? 200 : 30)
   const total = { schedules: 0, failed: 0, rotations: { completed: 0, failed: 0, reorganized: 0 }, crashes: 0 }
   for (let seed = only ?? from; seed <= last; seed++) {
-    const { violations, warnings, disputed: _, ...outcome } = await runRotations({ seed })
+    const change = size === 4 ? {} : mainnetPlan(seed, TRIALS[seed % TRIALS.length] ?? 'liars')
+    const { violations: broken, warnings, ...outcome } = await runRotations({ seed, change })
+    const violations = size === 4 || outcome.completed === 1 ? broken : [...broken, 'liveness: the term has not ended']
     total.schedules += 1
     total.crashes += outcome.crashes
     for (const key of ['completed', 'failed', 'reorganized'] as const) total.rotations[key] += outcome[key]
     if (only !== undefined) console.log(warnings.join('\n'))
     if (violations.length === 0) continue
     total.failed += 1
-    console.error(describeFailure({ seed, size: 4, violations }, ' --rotation'))
+    console.error(describeFailure({ seed, size, violations }, ' --rotation'))
   }
   console.log(JSON.stringify(total))
   return total.failed > 0 ? 1 : 0
@@ -140,7 +144,7 @@ async function ceremony(size: number | undefined): Promise<number> {
 
 async function main(): Promise<number> {
   const size = values.members === undefined ? undefined : membersOf(values.members)
-  if (values.rotation) return rotation()
+  if (values.rotation) return rotation(size ?? 4)
   if (values.pay) return pay(size)
   if (values.exits) return exits()
   if (values.ceremony) return ceremony(size)

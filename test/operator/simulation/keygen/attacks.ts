@@ -1,5 +1,6 @@
 import type { MemberIndex, Milliseconds, ProducerId, Root } from '../../../../client/ids.ts'
 import { bytesToHex } from '../../../../ethereum/core/parse.ts'
+import { instanceOf } from '../../../../operator/ceremonies/agreement.ts'
 import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
 import { type G1, GROUP_ORDER } from '../../../../operator/protocol/bls/backend.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
@@ -15,7 +16,7 @@ import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712
 import { qbftDigest } from '../../../../operator/protocol/messages/qbft.ts'
 import { valueRoot } from '../../../../operator/protocol/qbft/session.ts'
 import { INSTANCE_CODES } from '../../../../operator/protocol/qbft/types.ts'
-import { POOL, SLOT_MS } from '../../unit/keygen/support/chain.ts'
+import { type POOL, SLOT_MS } from '../../unit/keygen/support/chain.ts'
 import {
   bends,
   CONTEXT,
@@ -149,7 +150,7 @@ export const LIES = {
           const { about, message } = said
           if (message.signed.type !== 'prepare' || message.value === undefined) return network.send(receiver, channel, bytes)
           const value = bend({ about, value: message.value }, dice, victim)
-          const instance = { poolId: POOL, height: CONTEXT.round, duty: INSTANCE_CODES[about === 'roster' ? 'roster' : 'ceremony'] }
+          const instance = instanceOf(CONTEXT, INSTANCE_CODES[about === 'roster' ? 'roster' : 'ceremony'])
           for (const type of ['prepare', 'commit'] as const) {
             const statement = { ...message.signed, type, value: valueRoot(value) }
             const digest = qbftDigest(domainSeparatorOf(CONTEXT), instance, statement)
@@ -179,7 +180,7 @@ export const LIES = {
   },
   'withheld reveal': (dice) => {
     const signs = dice.random.chance(0.5)
-    return sending(dice, ({ kind }, _, bytes) => (kind === 'reveal' || (kind === 'participation' && !signs) ? undefined : bytes))
+    return sending(dice, ({ kind }, _, bytes) => (kind === 'reveal' || (kind === 'result' && !signs) ? undefined : bytes))
   },
   'wrong reveal': (dice) => {
     const bend = dice.random.pick(wrongReveals)
@@ -235,7 +236,7 @@ export const LIES = {
           ...network,
           send: (receiver, channel, bytes) => {
             const message = decodeCeremony(bytes, dice)
-            if (message.kind === 'reveal' || message.kind === 'participation') return
+            if (message.kind === 'reveal' || message.kind === 'result') return
             const isOwn = message.kind === 'dealing' && message.dealing.dealer === dice.self
             if (isOwn && receiver === to) toldOne = bytes
             if (!isOwn || receiver === to) return network.send(receiver, channel, bytes)
@@ -280,9 +281,9 @@ export const LIES = {
     },
   'replays from other ceremonies': (dice) => (ports, member) => {
     const { network, clock } = ports
-    /** An honest member's words in another round, pool or chain, under this one's header. */
+    /** An honest member's words in another round, attempt, pool or chain, under this one's header. */
     const foreign = everyone(dice).flatMap((author) =>
-      [{ round: 9 }, { poolId: 6 as typeof POOL }, { chainId: 8n }].map((change) => {
+      [{ round: 9 }, { attempt: 2 }, { poolId: 6 as typeof POOL }, { chainId: 8n }].map((change) => {
         const joinKey = g1ToEip2537(multiply(G, scalarFromBigInt(BigInt(author + 50))))
         const elsewhere = { ...CONTEXT, ...change }
         const secret = scalarFromBigInt(BigInt(author + 50))
@@ -336,7 +337,7 @@ export const LIES = {
         send: (to, channel, bytes) => {
           const { kind } = decodeCeremony(bytes, dice)
           if (verdict === 'dislike') return
-          if ((kind === 'reveal' || kind === 'participation') && verdict === 'wait') heldBack.push({ to, bytes })
+          if ((kind === 'reveal' || kind === 'result') && verdict === 'wait') heldBack.push({ to, bytes })
           else network.send(to, channel, bytes)
         },
         onMessage: (channel, handler) =>

@@ -1,4 +1,5 @@
 import { bls12_381 } from '@noble/curves/bls12-381.js'
+import { thresholdOf } from '../../../../client/cluster.ts'
 import type { Hex, MemberIndex, Root } from '../../../../client/ids.ts'
 import { bytesToHex, hexToBytes } from '../../../../ethereum/core/parse.ts'
 import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
@@ -22,7 +23,7 @@ import {
 } from '../../../../operator/protocol/messages/ceremony-codec.ts'
 import { signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import type { CeremonyState } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
-import { ADDRESSES, POOL } from '../../unit/keygen/support/chain.ts'
+import { FIRST_ATTEMPT } from '../../unit/keygen/support/chain.ts'
 import type { Random } from '../random.ts'
 import { seededDraw } from './disk.ts'
 import type { Lie, SimMember } from './member.ts'
@@ -35,8 +36,8 @@ export type Dice = {
   readonly threshold: number
   readonly self: number
 }
-export const CONTEXT = { chainId: 7n, contract: ADDRESSES.keyGeneration, poolId: POOL, attempt: 0, round: 0 } as const
-export const KINDS = ['join', 'dealing', 'checked', 'qbft', 'reveal', 'participation'] as const
+export const CONTEXT = FIRST_ATTEMPT
+export const KINDS = ['join', 'dealing', 'checked', 'qbft', 'reveal', 'result', 'signature'] as const
 export const everyone = ({ size }: Dice): readonly number[] => Array.from({ length: size }, (_, at) => at + 1)
 export const others = (dice: Dice): readonly number[] => everyone(dice).filter((id) => id !== dice.self)
 
@@ -47,11 +48,8 @@ const flip = (hex: Hex): Hex => `0x${hex.slice(2).replace(/.$/, (digit) => (digi
 const xor = (...parts: readonly Uint8Array[]): Hex =>
   bytesToHex((parts[0] ?? new Uint8Array()).map((_, i) => parts.reduce((sum, part) => sum ^ (part[i] ?? 0), 0)))
 
-export const stateOf = ({ disk }: SimMember): CeremonyState => {
-  const [state] = disk.held.values()
-  if (state === undefined) throw new Error('expected the liar to have begun')
-  return state
-}
+export const stateOf = ({ states, id, size }: SimMember): CeremonyState =>
+  states.keygens.get({ ...CONTEXT, size, threshold: thresholdOf(size), self: Number(id) as MemberIndex })
 export const fromHex = (hex: Hex): Scalar => scalarFromBytes(hexToBytes(hex))
 
 /** No gate: signs what it likes. */

@@ -1,60 +1,27 @@
-import type { Hex } from '../../../../client/ids.ts'
 import type { Scalar } from '../../../../operator/protocol/bls/backend.ts'
 import { GROUP_ORDER } from '../../../../operator/protocol/bls/backend.ts'
 import { scalarFromBigInt } from '../../../../operator/protocol/bls/scalars.ts'
-import { ceremonyId, ceremonyNamed } from '../../../../operator/protocol/dkg/context.ts'
-import type { CeremonyState, CeremonyStates } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
-import { CeremonyError } from '../../../../operator/signer/errors.ts'
+import { type CeremonyStates, createCeremonyStates } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
 import type { Share, ShareStore } from '../../../../operator/signer/keys/share-store.ts'
-import type { JobDisk } from '../../unit/keygen/support/queue.ts'
 import { sha } from '../crypto.ts'
 import type { Disk } from '../signer.ts'
 
 /** What survives a member's death in a ceremony: as much as its real disk keeps. */
-export type CeremonyDisk = Pick<Disk, 'said'> & {
-  readonly states: Map<Hex, string>
-  /** In the process's memory: gone when it dies. */
-  readonly held: Map<Hex, CeremonyState>
-  readonly shares: Share[]
-  readonly jobs: JobDisk
-}
+export type CeremonyDisk = Pick<Disk, 'said'> & { readonly states: Map<string, Uint8Array>; readonly shares: Share[] }
 
-export const newCeremonyDisk = (): CeremonyDisk => ({ said: new Map(), states: new Map(), held: new Map(), shares: [], jobs: new Map() })
+export const newCeremonyDisk = (): CeremonyDisk => ({ said: new Map(), states: new Map(), shares: [] })
 
 /** For a process that starts. */
-export function statesOn({ states, held }: CeremonyDisk): CeremonyStates {
-  held.clear()
-  const find: CeremonyStates['find'] = (context) => {
-    const id = ceremonyId(context)
-    const text = states.get(id)
-    const state = held.get(id) ?? (text === undefined ? undefined : (JSON.parse(text) as CeremonyState))
-    if (state !== undefined) held.set(id, state)
-    return state
-  }
-  const keep: CeremonyStates['keep'] = (context, state) => void held.set(ceremonyId(context), state)
-  return {
-    find,
-    get: (context) => {
-      const state = find(context)
-      if (state === undefined) throw new CeremonyError('NOT_BEGUN', 'not begun')
-      return state
+export function statesOn({ states }: CeremonyDisk): CeremonyStates {
+  return createCeremonyStates({
+    list: () => [...states.keys()],
+    load: (id) => {
+      const value = states.get(id)
+      return value && Buffer.from(value)
     },
-    save: async (context, state) => {
-      states.set(ceremonyId(context), JSON.stringify(state))
-      keep(context, state)
-    },
-    keep,
-    settle: async () => {},
-    erase: async (context) => {
-      states.delete(ceremonyId(context))
-      held.delete(ceremonyId(context))
-    },
-    begun: () =>
-      [...states].map(([id, text]) => {
-        const { size, threshold, self } = JSON.parse(text) as CeremonyState
-        return { ...ceremonyNamed(id), size, threshold, self }
-      }),
-  }
+    save: async (id, value) => void states.set(id, value),
+    erase: async (id) => void states.delete(id),
+  })
 }
 
 export const sharesOn = ({ shares }: CeremonyDisk): ShareStore => ({

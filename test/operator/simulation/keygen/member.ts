@@ -2,14 +2,13 @@ import type { ProducerId } from '../../../../client/ids.ts'
 import type { CeremonyStage } from '../../../../client/operator/ceremony-stages.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../../ethereum/core/ports/log.ts'
+import { startCeremonies } from '../../../../operator/ceremonies/service.ts'
 import type { CeremonyPorts, CeremonyProgress } from '../../../../operator/ceremonies/types.ts'
 import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
-import { startKeygen } from '../../../../operator/keygen/service.ts'
 import { signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { createCeremonySecrets } from '../../../../operator/signer/ceremonies/ceremony-secrets.ts'
-import { GENESIS_MS, SLOT_MS, SLOTS_PER_EPOCH } from '../../unit/keygen/support/chain.ts'
-import { depositRoot } from '../../unit/keygen/support/deposits.ts'
-import { jobQueue } from '../../unit/keygen/support/queue.ts'
+import { createRotationSecrets } from '../../../../operator/signer/ceremonies/rotation-secrets.ts'
+import { SPEC } from '../../unit/keygen/support/chain.ts'
 import { ProcessClock } from '../scheduler.ts'
 import { gatedKey, newDisk } from '../signer.ts'
 import { scheme, verifyEcdsa } from '../verifiers.ts'
@@ -25,6 +24,8 @@ export class SimMember {
   readonly id: ProducerId
   readonly keys: Keys
   readonly disk = newCeremonyDisk()
+  /** The states of the process that runs now. */
+  states = statesOn(this.disk)
   readonly disputes: DealingDispute[] = []
   readonly log: string[] = []
   progress: CeremonyProgress | undefined
@@ -42,6 +43,10 @@ export class SimMember {
     this.#lie = options.lie
   }
 
+  get size(): number {
+    return this.#world.size
+  }
+
   get isRunning(): boolean {
     return this.#kill !== undefined
   }
@@ -50,12 +55,13 @@ export class SimMember {
     const controller = new AbortController()
     const clock = new ProcessClock(this.#world.scheduler)
     this.#life += 1
+    this.states = statesOn(this.disk)
     this.#kill = () => {
       clock.stop()
       controller.abort(new Error('killed'))
     }
     const ports = this.#ports(clock, controller.signal)
-    startKeygen({ ...ports, ...this.#lie?.(ports, this) }, controller.signal)
+    startCeremonies({ ...ports, ...this.#lie?.(ports, this) }, controller.signal)
   }
 
   kill(): void {
@@ -70,15 +76,13 @@ export class SimMember {
     return {
       self: this.id,
       clock,
-      beacon: {
-        spec: { genesisTimeMs: GENESIS_MS, slotDurationMs: SLOT_MS, slotsPerEpoch: SLOTS_PER_EPOCH },
-        signingRoots: { deposit: depositRoot },
-      } as BeaconNode,
+      beacon: { spec: SPEC } as BeaconNode,
       chain: chain.follower(this.id, isAlive),
       contracts: chain.contracts(this.id),
       network: network.port(this.id, isAlive),
-      queue: jobQueue({ scheduler, disk: this.disk.jobs, signal }),
-      secrets: createCeremonySecrets(statesOn(this.disk), sharesOn(this.disk), seededDraw(seed, this.id, this.#life)),
+      secrets: createCeremonySecrets(this.states, sharesOn(this.disk), seededDraw(seed, this.id, this.#life)),
+      rotationSecrets: createRotationSecrets(this.states, sharesOn(this.disk)),
+      termEvidence: chain.termEvidence,
       operatorKey: gatedKey({
         disk: { ...newDisk(), said: this.disk.said },
         operator: { address: this.keys.operator, sign: (digest) => signEcdsa(digest, this.keys.operatorKey) },
@@ -102,7 +106,7 @@ export class SimMember {
           this.#world.trace?.(`${scheduler.now} member ${this.id}: ${stage}`)
           this.onStage(stage)
         },
-        onRollCall: () => {},
+
         onSigned: () => {},
         onEnded: (_, outcome) => {
           if (isAlive()) this.ended = outcome

@@ -1,13 +1,14 @@
 import { faultsOf, thresholdOf } from '../../../../client/cluster.ts'
 import type { MemberIndex, ProducerId, PublicKey, Root } from '../../../../client/ids.ts'
 import { STAGES } from '../../../../client/operator/ceremony-stages.ts'
+import { instanceOf } from '../../../../operator/ceremonies/agreement.ts'
 import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
 import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
 import { judgeComplaint } from '../../../../operator/protocol/dkg/complaint.ts'
 import { leaderOf } from '../../../../operator/protocol/qbft/identity.ts'
 import { INSTANCE_CODES } from '../../../../operator/protocol/qbft/types.ts'
 import { signRootWith } from '../../../../operator/signer/keys/signing-key.ts'
-import { ADDRESSES, CeremonyChain, POOL, producerOf, SLOT_MS } from '../../unit/keygen/support/chain.ts'
+import { CeremonyChain, FIRST_ATTEMPT, HALF_TIME_MS, ONE_ATTEMPT, producerOf, SLOT_MS } from '../../unit/keygen/support/chain.ts'
 import { SimNetwork, type Weather } from '../network.ts'
 import { Random } from '../random.ts'
 import { Scheduler } from '../scheduler.ts'
@@ -16,7 +17,7 @@ import { keysOf } from './keys.ts'
 import { SimMember } from './member.ts'
 import type { SimWorld } from './world.ts'
 
-const START = 1_000_000
+const START = HALF_TIME_MS
 const MESSAGE = `0x${'5e'.repeat(32)}` as Root
 /** Virtual slots in which a ceremony has to end. */
 const MAX_SLOTS = 120
@@ -48,7 +49,7 @@ export type CeremonyRun = {
 }
 
 /** Returns the member that proposes first when the members agree on the dealers. */
-export const firstLeaderOf = (size: number): number => leaderOf({ poolId: POOL, height: 0, duty: INSTANCE_CODES.ceremony }, size)(1)
+export const firstLeaderOf = (size: number): number => leaderOf(instanceOf(FIRST_ATTEMPT, INSTANCE_CODES.ceremony), size)(1)
 
 /** Every third seed has a member that rushes, every eighth a lying leader of the agreement on the dealers; other fates are drawn. */
 function drawFates(random: Random, { seed, size }: CeremonyRun): ReadonlyMap<number, Fate> {
@@ -75,9 +76,9 @@ export async function runCeremonySeed(run: CeremonyRun): Promise<CeremonyOutcome
   const network = new SimNetwork({ scheduler, random: random.fork(), weather, start: START, healAt, size })
   const ids = Array.from({ length: size }, (_, at) => (at + 1) as ProducerId)
   const producers = ids.map((id) => producerOf(id, keysOf(id).operator, keysOf(id).signing.publicKey))
-  const chain = new CeremonyChain({ scheduler, random: random.fork(), producers, sendFailure: () => undefined })
+  const chain = new CeremonyChain({ scheduler, random: random.fork(), producers, periods: ONE_ATTEMPT })
   const fates = run.fates ?? drawFates(random.fork(), run)
-  const world: SimWorld = { seed, scheduler, network, chain, trace }
+  const world: SimWorld = { seed, size, scheduler, network, chain, trace }
   const dice = random.fork()
   const members = ids.map((id) => {
     const fate = fates.get(id)
@@ -146,11 +147,7 @@ function judge({ members, honest, chain, fates, size }: Trial): readonly string[
     }
     for (const { dealing, against, guilty: named } of disputes) {
       if (!('complaint' in against)) continue
-      const { guilty } = judgeComplaint(
-        { chainId: 7n, contract: ADDRESSES.keyGeneration, poolId: POOL, attempt: 0, round: 0, size, threshold },
-        dealing,
-        against.complaint,
-      )
+      const { guilty } = judgeComplaint({ ...FIRST_ATTEMPT, size, threshold }, dealing, against.complaint)
       const convicted = guilty === 'dealer' ? dealing.dealer : against.complaint.member
       expect(fates.has(convicted), `dispute: ${id} takes honest member ${convicted} to the chain`)
       expect(Number(named) === convicted, `dispute: ${id} takes member ${convicted} to the chain for ${named}`)

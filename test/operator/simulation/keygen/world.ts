@@ -5,6 +5,7 @@ import type { Scheduler } from '../scheduler.ts'
 /** What all members of a simulated ceremony live in. */
 export type SimWorld = {
   readonly seed: number
+  readonly size: number
   readonly scheduler: Scheduler
   readonly network: SimNetwork
   readonly chain: CeremonyChain

@@ -2,18 +2,17 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Hex } from '../../../../client/ids.ts'
-import type { RotationState } from '../../../../operator/signer/ceremonies/rotation-state.ts'
+import { ceremonyNamed } from '../../../../operator/protocol/dkg/context.ts'
+import type { RotationState } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
 import type { SealedStates } from '../../../../operator/signer/ceremonies/sealed-states.ts'
 import type { Share, ShareStore } from '../../../../operator/signer/keys/share-store.ts'
 import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../../operator/signer/protection/database.ts'
-import type { JobDisk } from '../../unit/keygen/support/queue.ts'
 
 /** What outlives a producer's processes. Files are maps here; the database of signing records is the shipped one. */
 export type Disk = {
   readonly states: Map<string, Uint8Array>
   readonly erased: Set<string>
   readonly shares: Map<string, Share>
-  readonly jobs: JobDisk
   /** What was ever on it, for the invariants: shares, and the secrets of each rotation, by its round. */
   readonly past: { readonly shares: Share[]; readonly secrets: Map<number, Set<Hex>> }
   readonly database: ProtectionDatabase
@@ -33,7 +32,6 @@ export function newDisk(): Disk {
     states: new Map(),
     erased: new Set(),
     shares: new Map(),
-    jobs: new Map(),
     past: { shares: [], secrets: new Map() },
     database,
     close,
@@ -48,8 +46,7 @@ export function keepShare({ shares, past }: Disk, share: Share): void {
   past.shares.push(share)
 }
 
-/** Round of the rotation that a sealed state is of, by its name: the last four bytes. */
-export const roundOf = (name: string): number => Number.parseInt(name.slice(-8), 16)
+const roundOf = (name: string): number => ceremonyNamed(`0x${name}`).round
 
 /** The secret scalars of a rotation's state, but for the share that it makes: that one is of the new term. */
 function secretsOf({ ephemeral, own, received }: RotationState): readonly Hex[] {

@@ -10,14 +10,9 @@ import { makeComplaint } from '../../../../operator/protocol/dkg/complaint.ts'
 import { ceremonyId } from '../../../../operator/protocol/dkg/context.ts'
 import { possessionStatement } from '../../../../operator/protocol/dkg/join.ts'
 import { type CeremonyStatement, ceremonyDigest } from '../../../../operator/protocol/messages/ceremony.ts'
+import { peekCeremony } from '../../../../operator/protocol/messages/ceremony-codec.ts'
 import { addressOf, signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
-import {
-  decodeRotation,
-  encodeRotation,
-  isRotation,
-  peekRotation,
-  type RotationShape,
-} from '../../../../operator/protocol/messages/rotation-codec.ts'
+import { decodeRotation, encodeRotation, type RotationShape } from '../../../../operator/protocol/messages/rotation-codec.ts'
 import { ADDRESSES, POOL } from '../../unit/keygen/support/chain.ts'
 import type { Disk } from './disk.ts'
 import type { Tamper } from './node.ts'
@@ -94,7 +89,7 @@ export function tamperOf(
     recall: () => [],
   }
   return (ports) => {
-    const { secrets, network, signingKey } = ports
+    const { rotationSecrets: secrets, network, signingKey } = ports
     const change = DEALINGS[fault]
     /** By round. */
     const victims = new Map<number, ProducerId | undefined>()
@@ -106,11 +101,11 @@ export function tamperOf(
       return change === undefined ? honest : { ...honest, ...change(honest) }
     }
     /** The dealings that this member opened: only as many as it needs. So what it proposes has no share for its victim. */
-    const opened = new Map<number, Set<number>>()
+    const opened = new Map<string, Set<number>>()
     const openFew = async (context: RotationContext, dealing: Dealing): Promise<OpenedDealing> => {
       const { dealer } = dealing
-      const few = opened.get(context.round) ?? new Set()
-      opened.set(context.round, few)
+      const few = opened.get(ceremonyId(context)) ?? new Set()
+      opened.set(ceremonyId(context), few)
       if (dealer === context.dealer || few.has(dealer) || few.size < context.presentThreshold - 1) {
         if (dealer !== context.dealer) few.add(dealer)
         return secrets.open(context, dealing)
@@ -130,13 +125,14 @@ export function tamperOf(
     /** The key of each of the dealer's cluster-mates, as it joined. */
     const heard = new Map<string, { readonly joinKey: Hex; readonly proof: Dleq }>()
     const stolen = (context: AttemptName, member: number) =>
-      [...heard].find(([place]) => place.startsWith(`${context.round}/`) && place !== `${context.round}/${member}`)?.[1]
+      [...heard].find(
+        ([place]) => place.startsWith(`${context.round}/${context.attempt}/`) && place !== `${context.round}/${context.attempt}/${member}`,
+      )?.[1]
     /** What leaves, for whom: nothing, one message or several. */
     const outgoing = (to: ProducerId, bytes: Uint8Array): readonly Uint8Array[] => {
-      if (!isRotation(bytes)) return [bytes]
       if (fault === 'silent') return []
       const message = decodeRotation(bytes, shape)
-      const context = { ...peekRotation(bytes), chainId: 7n, contract: ADDRESSES.keyGeneration } as const
+      const context = { ...peekCeremony(bytes), chainId: 7n, contract: ADDRESSES.ceremonies } as const
       if (message.kind === 'join') {
         const { member, publicShares } = message
         if (fault === 'three-joins')
@@ -163,17 +159,18 @@ export function tamperOf(
     }
     const note = (bytes: Uint8Array): void => {
       try {
-        const message = isRotation(bytes) ? decodeRotation(bytes, shape) : undefined
-        if (message?.kind !== 'join') return
+        const message = decodeRotation(bytes, shape)
+        if (message.kind !== 'join') return
         const { joinKey, proof, member } = message
-        heard.set(`${peekRotation(bytes).round}/${member}`, { joinKey, proof })
+        const { round, attempt } = peekCeremony(bytes)
+        heard.set(`${round}/${attempt}/${member}`, { joinKey, proof })
       } catch {
         // Another liar's.
       }
     }
     return {
       operatorKey,
-      secrets: {
+      rotationSecrets: {
         ...secrets,
         deal,
         ...(fault === 'shuts-out' && { open: openFew, complain: async () => null }),

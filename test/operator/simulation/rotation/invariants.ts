@@ -2,9 +2,8 @@ import { thresholdOf } from '../../../../client/cluster.ts'
 import type { Epoch, ProducerId, Root, Slot } from '../../../../client/ids.ts'
 import type { AttestationToSign } from '../../../../operator/core/ports/signer.ts'
 import { termAt } from '../../../../operator/protocol/state/terms.ts'
-import { POOL } from '../../unit/keygen/support/chain.ts'
+import { type Placed, POOL, SLOTS_PER_EPOCH } from '../../unit/keygen/support/chain.ts'
 import { sha } from '../crypto.ts'
-import { type RotationChain, SLOTS_PER_EPOCH } from './chain.ts'
 import type { Node } from './node.ts'
 
 type Attestation = { readonly round: number; readonly source: number; readonly target: number; readonly signers: Set<ProducerId> }
@@ -37,7 +36,7 @@ export class RotationInvariants {
     this.violations.push(`${rule}: ${detail}`)
   }
 
-  noteClusters({ terms, pool }: RotationChain['head']): void {
+  noteClusters({ terms, pool }: Placed): void {
     for (const { round, members } of terms) this.#clusters.set(round, members)
     if (pool.ceremony !== undefined) this.#clusters.set(pool.ceremony.round, pool.ceremony.members)
   }
@@ -61,7 +60,7 @@ export class RotationInvariants {
   }
 
   /** Checks that the present cluster can sign for the epoch. Its faulty members may help. */
-  expectSigned({ pool }: RotationChain['head'], target: number, context: string): void {
+  expectSigned({ pool }: Placed, target: number, context: string): void {
     const term = termAt(pool, target as Epoch)
     if (term === undefined) {
       this.violated('liveness', `no cluster has epoch ${target}`)

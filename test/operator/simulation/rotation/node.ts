@@ -3,41 +3,41 @@ import { hexToBytes } from '../../../../ethereum/core/parse.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Log, LogData } from '../../../../ethereum/core/ports/log.ts'
 import { enforceShareTerms } from '../../../../operator/app/node/share-terms.ts'
+import { startCeremonies } from '../../../../operator/ceremonies/service.ts'
+import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
 import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
 import type { ShareKeeper, ShareSigner } from '../../../../operator/core/ports/signer.ts'
-import { startRotations } from '../../../../operator/rotation/service.ts'
-import type { RotationPorts } from '../../../../operator/rotation/types.ts'
+import { createCeremonySecrets } from '../../../../operator/signer/ceremonies/ceremony-secrets.ts'
+import { createCeremonyStates } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
 import { createRotationSecrets } from '../../../../operator/signer/ceremonies/rotation-secrets.ts'
-import { createRotationStates } from '../../../../operator/signer/ceremonies/rotation-state.ts'
 import { createOperatorKey } from '../../../../operator/signer/keys/operator-key.ts'
 import { createSigningKey } from '../../../../operator/signer/keys/signing-key.ts'
 import { openAnnouncements } from '../../../../operator/signer/protection/announcements.ts'
 import { openGate } from '../../../../operator/signer/protection/gate.ts'
 import { createShareTerms } from '../../../../operator/signer/protection/share-terms.ts'
 import { createSlashingProtection } from '../../../../operator/signer/protection/slashing-protection.ts'
+import { createValidatorKeys } from '../../../../operator/signer/protection/validator-keys.ts'
 import { createShareSigner } from '../../../../operator/signer/share-signer.ts'
-import { jobQueue } from '../../unit/keygen/support/queue.ts'
+import { type CeremonyChain, SLOT_MS, SPEC } from '../../unit/keygen/support/chain.ts'
 import { sha } from '../crypto.ts'
 import type { SimNetwork } from '../network.ts'
 import type { Random } from '../random.ts'
 import { ProcessClock, type Scheduler } from '../scheduler.ts'
 import { scheme, verifyEcdsa } from '../verifiers.ts'
-import { type RotationChain, SLOT_MS, SLOTS_PER_EPOCH, START } from './chain.ts'
 import { secretKey } from './crypto.ts'
 import { type Disk, newDisk, sealedStates, shareStore } from './disk.ts'
 
 export type Environment = {
   readonly scheduler: Scheduler
   readonly network: SimNetwork
-  readonly chain: RotationChain
+  readonly chain: CeremonyChain
   readonly random: Random
 }
 /** Changes what a faulty producer does: any port of its own. */
-export type Tamper = (ports: RotationPorts) => Partial<RotationPorts>
+export type Tamper = (ports: CeremonyPorts) => Partial<CeremonyPorts>
 
 export const operatorKeyOf = (seed: number, id: number): Uint8Array => hexToBytes(sha('operator', seed, id))
 export const signingSecretOf = (seed: number, id: number) => secretKey('signing', seed, id)
-const SPEC = { genesisTimeMs: START, slotDurationMs: SLOT_MS, slotsPerEpoch: SLOTS_PER_EPOCH }
 
 /** A producer's machine: what is on its disk, and the process that runs there now. */
 export class Node {
@@ -51,6 +51,10 @@ export class Node {
   crashes = 0
   /** Chance that a write is a process's last act. */
   fragility = 0
+  /** No process starts while this holds. */
+  isUnplugged = false
+  /** The epoch of its first pledge. */
+  pledgedIn = Infinity
   readonly #world: Environment
   readonly #seed: number
   readonly #forgets: boolean
@@ -76,7 +80,7 @@ export class Node {
   }
 
   start(): void {
-    if (this.#life !== undefined) return
+    if (this.#life !== undefined || this.isUnplugged) return
     const { scheduler, network, chain } = this.#world
     const controller = new AbortController()
     const clock = new ProcessClock(scheduler)
@@ -89,6 +93,7 @@ export class Node {
       this.#life = undefined
     }
     const afterWrite = (): void => {
+      if (states.pledges().length > 0) this.pledgedIn = Math.min(this.pledgedIn, chain.epoch)
       if (!alive || !this.#random.chance(this.fragility)) return
       // Dead from here on: what the process still does in this instant reaches nobody.
       alive = false
@@ -100,24 +105,26 @@ export class Node {
     }
     const hands = { isAlive, afterWrite }
     const store = shareStore(this.disk, hands)
-    const states = createRotationStates(sealedStates(this.disk, hands))
+    const states = createCeremonyStates(sealedStates(this.disk, hands))
     const announcements = openAnnouncements(this.disk.database, undefined)
     const protection = createSlashingProtection(this.disk.database, announcements)
     const terms = createShareTerms({ shares: store, protection, pledges: this.#forgets ? () => [] : states.pledges, restoredIn: -1 })
-    const shares = createShareSigner({ shares: store, protection, terms, clockJumps: { isOver: () => false } })
+    const validatorKeys = createValidatorKeys(this.disk.database, protection)
+    const shares = createShareSigner({ shares: store, protection, terms, validatorKeys, clockJumps: { isOver: () => false } })
     this.#life = { shares, kill }
     const log = this.#log()
     const follower = chain.follower(this.id, isAlive)
     enforceShareTerms({ self: this.id, shares, chain: follower, spec: SPEC, log }, controller.signal)
-    const ports: RotationPorts = {
+    const ports: CeremonyPorts = {
       self: this.id,
       clock,
       beacon: { spec: SPEC } as BeaconNode,
       chain: follower,
-      contracts: chain.contracts(isAlive),
+      contracts: chain.contracts(this.id),
       network: network.port(this.id, isAlive),
-      queue: jobQueue({ scheduler, disk: this.disk.jobs, signal: controller.signal }),
-      secrets: createRotationSecrets(states, store),
+      secrets: createCeremonySecrets(states, store),
+      rotationSecrets: createRotationSecrets(states, store),
+      termEvidence: chain.termEvidence,
       operatorKey: {
         ...createOperatorKey(operatorKeyOf(this.#seed, this.id), {
           database: this.disk.database,
@@ -130,12 +137,12 @@ export class Node {
       signingKey: createSigningKey(signingSecretOf(this.#seed, this.id)),
       verifyEcdsa,
       scheme,
-      observer: { onProgress: () => {}, onRollCall: () => {}, onSigned: () => {}, onEnded: () => {} },
+      observer: { onProgress: () => {}, onSigned: () => {}, onEnded: () => {} },
       disputes: { raise: async (dispute) => void this.disputes.push(dispute) },
       restoredIn: undefined,
       log,
     }
-    startRotations({ ...ports, ...this.#tamper?.(ports) }, controller.signal)
+    startCeremonies({ ...ports, ...this.#tamper?.(ports) }, controller.signal)
   }
 
   /** As SIGKILL would: memory is lost, the disk stays. */

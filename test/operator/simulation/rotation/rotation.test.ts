@@ -1,15 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { ProducerId } from '../../../../client/ids.ts'
-import { DEADLINE } from './chain.ts'
-import { type RotationPlan, runRotations } from './run.ts'
+import { QUIET, type RotationPlan } from './plan.ts'
+import { runRotations } from './run.ts'
 
 /** Few and short: the command runs more and longer ones. */
 const SHORT: Partial<RotationPlan> = { epochs: 36 }
-const QUIET: Partial<RotationPlan> = {
-  ...{ faults: new Map(), isStormy: false, crashes: 0, reorgs: 0, stuck: 0 },
-  late: { from: 0, to: 0, by: 0 },
-}
 const cluster = (...ids: readonly number[]) => ids as readonly ProducerId[]
 
 describe('rotations under simulation', () => {
@@ -27,30 +23,49 @@ describe('rotations under simulation', () => {
 
   it('miss no epoch when all goes well, through disjoint clusters, and the first key still signs', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8), cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
-    const { violations, completed, failed } = await runRotations({ seed: 1, change: { ...QUIET, clusters, epochs: 40 } })
+    const { violations, completed, failed } = await runRotations({ seed: 1, change: { ...QUIET, clusters, epochs: 50 } })
     assert.deepEqual(violations, [])
     assert.deepEqual([completed, failed], [3, 0])
   })
 
   it('a chain of ten through disjoint clusters ends with the first key, and no member can open a term that is over', async () => {
     const clusters = Array.from({ length: 11 }, (_, at) => cluster(...[1, 2, 3, 4].map((place) => 4 * at + place)))
-    const { violations, completed, failed } = await runRotations({ seed: 10, change: { ...QUIET, producers: 44, clusters, epochs: 104 } })
+    const { violations, completed, failed } = await runRotations({ seed: 10, change: { ...QUIET, producers: 44, clusters, epochs: 130 } })
     assert.deepEqual(violations, [])
     assert.deepEqual([completed, failed], [10, 0])
   })
 
-  it('A65 members hand the key over when their pay sheet is on the chain, or cannot be', async () => {
+  it('A65 present members pledge nothing while their attendance is not signed, and go on with their duties', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
-    for (const [unpaid, least] of [
-      [0, 0],
-      [5, 5],
-      [Number.POSITIVE_INFINITY, DEADLINE],
-    ] as const) {
-      const { violations, completed, failed, lasted } = await runRotations({ seed: 2, change: { ...QUIET, unpaid, clusters, epochs: 34 } })
-      assert.deepEqual(violations, [])
-      assert.deepEqual([completed, failed], [1, 0])
-      assert.ok((lasted[0] ?? 0) >= least && (lasted[0] ?? 0) < 2 * DEADLINE, `${lasted}`)
-    }
+    const change = { ...QUIET, clusters, epochs: 34 }
+    const late = await runRotations({ seed: 2, change: { ...change, unsignedFor: 7 } })
+    assert.deepEqual([late.violations, late.completed, late.pledgedIn], [[], 1, 3 + 7])
+    const never = await runRotations({ seed: 2, change: { ...change, unsignedFor: Infinity } })
+    assert.deepEqual([never.violations, never.completed, never.pledgedIn], [[], 0, Infinity])
+  })
+
+  it('a result from the last epoch of its attempt keeps its shares and pledges until it is final, or finally taken back', async () => {
+    const clusters = [cluster(1, 2, 3, 4), cluster(3, 4, 5, 6)]
+    // The first attempt ends with epoch 10. Two more begin by the clock while nothing becomes final.
+    const periods = { deadline: 40, ceremonyDeadline: 4 }
+    const change = { ...QUIET, clusters, periods, sendsFrom: 10, late: { from: 10, to: 28, by: Infinity }, epochs: 50 }
+    const kept = await runRotations({ seed: 2, change })
+    assert.deepEqual([kept.violations, kept.completed, kept.lasted], [[], 1, [7]])
+    const script: RotationPlan['script'] = (chain) => chain.epoch === 20 && chain.reorganize()
+    const takenBack = await runRotations({ seed: 2, change: { ...change, script } })
+    assert.deepEqual([takenBack.violations, takenBack.completed, takenBack.reorganized], [[], 1, 1])
+    assert.ok(takenBack.failed >= 3)
+  })
+
+  it('a pool that is asked to exit in the middle stays with its cluster, and the drawn members keep nothing', async () => {
+    const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
+    const script: RotationPlan['script'] = (chain) => chain.epoch === 9 && chain.retire()
+    const { violations, members, pledgedIn } = await runRotations({
+      seed: 2,
+      change: { ...QUIET, clusters, sendsFrom: 30, script, epochs: 24 },
+    })
+    assert.deepEqual([violations, members], [[], [1, 2, 3, 4]])
+    assert.ok(pledgedIn < 9)
   })
 
   it('A33 a member that joins with another’s key, three times, or deals in two forms under one hash, harms nobody else', async () => {
@@ -59,7 +74,7 @@ describe('rotations under simulation', () => {
       for (const liar of cluster(2, 5)) {
         const { violations, completed, failed } = await runRotations({
           seed: 8,
-          // A member that shuts itself out is waited for until the deadline.
+          // A member that shuts itself out is waited for during a tenth of the deadline.
           change: { ...QUIET, faults: new Map([[liar, fault]]), clusters, epochs: 44 },
         })
         assert.deepEqual(violations, [], `${fault} by ${liar}`)
@@ -68,13 +83,19 @@ describe('rotations under simulation', () => {
     }
   })
 
-  it('A32 a pool goes to no cluster in which a member is missing: the others name it, and another producer takes its place', async () => {
+  it('A32 a silent next member is waited for during a tenth of the deadline, and then gets no share', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
     const faults = new Map([[5 as ProducerId, 'silent' as const]])
-    const { violations, completed, failed, members } = await runRotations({ seed: 4, change: { ...QUIET, faults, clusters, epochs: 30 } })
-    assert.deepEqual(violations, [])
-    assert.deepEqual([completed, failed], [1, 1])
-    assert.deepEqual([members.includes(5 as ProducerId), members.slice(1)], [false, [6, 7, 8]])
+    const periods = { deadline: 200, ceremonyDeadline: 8 }
+    const { violations, completed, failed, lasted } = await runRotations({
+      seed: 4,
+      change: { ...QUIET, faults, clusters, periods, epochs: 44 },
+    })
+    assert.deepEqual([violations, completed, failed], [[], 1, 1])
+    assert.ok(
+      lasted.every((epochs) => epochs >= 20 && epochs < 28),
+      `${lasted}`,
+    )
   })
 
   it('A33 a dealer that lies is left out and named in the logs, and what it signed goes to the chain', async () => {
@@ -111,7 +132,7 @@ describe('rotations under simulation', () => {
   it('a rotation goes on when the chain finalizes again; until then the present cluster signs', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
     // The members have dealt when finality stops, and could sign the result an epoch later.
-    const change = { ...QUIET, clusters, unpaid: 5, late: { from: 7, to: 14, by: 9 }, signsWhenLate: true, epochs: 36 }
+    const change = { ...QUIET, clusters, unsignedFor: 5, late: { from: 7, to: 14, by: 9 }, signsWhenLate: true, epochs: 36 }
     const { violations, completed, lasted } = await runRotations({ seed: 2, change })
     assert.deepEqual(violations, [])
     assert.equal(completed, 1)

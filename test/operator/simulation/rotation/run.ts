@@ -2,97 +2,37 @@ import { thresholdOf } from '../../../../client/cluster.ts'
 import type { ProducerId } from '../../../../client/ids.ts'
 import { bytesToHex, toPublicKey } from '../../../../ethereum/core/parse.ts'
 import { disputeCall } from '../../../../operator/disputes/service.ts'
-import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
-import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
-import { ceremonyNamed } from '../../../../operator/protocol/dkg/context.ts'
 import { addressOf } from '../../../../operator/protocol/messages/ecdsa.ts'
-import { publicSharesHash } from '../../../../operator/protocol/messages/public-shares.ts'
-import { phaseOf } from '../../../../operator/protocol/state/terms.ts'
-import type { Share } from '../../../../operator/signer/keys/share-store.ts'
-import { signRootWith } from '../../../../operator/signer/keys/signing-key.ts'
 import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
-import { POOL } from '../../unit/keygen/support/chain.ts'
-import { sha } from '../crypto.ts'
+import { CeremonyChain, EPOCH_MS, GENESIS_MS, producerOf, type SendFailure, SLOT_MS } from '../../unit/keygen/support/chain.ts'
 import { SimNetwork } from '../network.ts'
 import { Random } from '../random.ts'
 import { Scheduler } from '../scheduler.ts'
-import { EPOCH_MS, type FullTerm, RotationChain, SLOT_MS, START } from './chain.ts'
 import { firstShares } from './crypto.ts'
 import { keepShare } from './disk.ts'
-import { FAULTS, type Fault, tamperOf } from './faults.ts'
+import { tamperOf } from './faults.ts'
 import { RotationInvariants } from './invariants.ts'
+import { judgeDisks, judgeShares, judgeTerms } from './judges.ts'
 import { Node, operatorKeyOf, signingSecretOf } from './node.ts'
+import { drawRotationPlan, type RotationPlan } from './plan.ts'
 
-const SIZE = 4
-const THRESHOLD = thresholdOf(SIZE)
-
-/** What a schedule is made of, drawn from its seed. */
-export type RotationPlan = {
-  readonly producers: number
-  readonly epochs: number
-  /** Clusters in the order of their draws. After a failed round, the next cluster is drawn. */
-  readonly clusters: readonly (readonly ProducerId[])[]
-  readonly faults: ReadonlyMap<ProducerId, Fault>
-  readonly isStormy: boolean
-  readonly crashes: number
-  readonly reorgs: number
-  readonly late: { readonly from: number; readonly to: number; readonly by: number }
-  /** Duties must be signed also while finality is late. That holds unless a rotation has just ended. */
-  readonly signsWhenLate: boolean
-  /** Chance that the old cluster's execution clients get stuck the moment before a rotation is completed. */
-  readonly stuck: number
-  /** Epochs from a draw until the present cluster's pay sheet is on the chain. */
-  readonly unpaid: number
-  /** Members forget that they have signed a result, which the invariants must notice. */
-  readonly forgets: boolean
-}
-
-export function drawRotationPlan(random: Random, change: Partial<RotationPlan> = {}): RotationPlan {
-  const producers = change.producers ?? 8
-  const ids = Array.from({ length: producers }, (_, at) => (at + 1) as ProducerId)
-  const faults = new Map(
-    random
-      .shuffle(ids)
-      .slice(0, random.int(0, 2))
-      .map((id) => [id, random.pick(FAULTS)] as const),
-  )
-  const first = ids.slice(0, SIZE)
-  const isTolerable = (cluster: readonly ProducerId[]): boolean => cluster.filter((id) => faults.has(id)).length <= 1
-  if (!isTolerable(first)) for (const id of first.filter((one) => faults.has(one)).slice(1)) faults.delete(id)
-  const clusters = [first]
-  while (clusters.length < 6) {
-    const cluster = random.shuffle(ids).slice(0, SIZE)
-    if (isTolerable(cluster)) clusters.push(cluster)
-  }
-  const from = random.int(4, 20)
-  return {
-    producers,
-    epochs: 44,
-    clusters,
-    faults,
-    isStormy: random.chance(0.3),
-    crashes: random.chance(0.6) ? random.pick([0.01, 0.03, 0.08]) : 0,
-    reorgs: random.chance(0.5) ? 0.5 : 0,
-    late: random.chance(0.4) ? { from, to: from + random.int(2, 12), by: random.int(2, 9) } : { from: 0, to: 0, by: 0 },
-    signsWhenLate: false,
-    stuck: random.chance(0.3) ? 0.6 : 0,
-    unpaid: 0,
-    forgets: false,
-    ...change,
-  }
-}
+/** In the middle of a long outage, or of a long time without finality, nothing changes. */
+const isDull = ({ late, outage }: RotationPlan, epoch: number): boolean =>
+  [late, outage].some(({ from, to }) => epoch > from + 12 && epoch < to - 2 && epoch % 500 !== 0)
 
 export type RotationOutcome = {
   readonly violations: readonly string[]
-  /** Rotations completed and final, failed, taken back; processes that died within a write. */
+  /** Rotations completed and final, attempts before those with a result, results taken back; processes that died within a write. */
   readonly completed: number
   readonly failed: number
   /** The last cluster that took over. */
   readonly members: readonly ProducerId[]
   readonly reorganized: number
   readonly crashes: number
+  /** The epoch of the first pledge. Infinity if there was none. */
+  readonly pledgedIn: number
   readonly warnings: readonly string[]
-  /** Epochs from each draw, or from the last attempt after it, to the result. */
+  /** Epochs from each draw to the result. */
   readonly lasted: readonly number[]
   /** Evidence against whom, as the dispute's call: method and dealer. */
   readonly disputed: readonly string[]
@@ -110,23 +50,24 @@ export async function runRotations({
 }): Promise<RotationOutcome> {
   const random = new Random(seed)
   const plan = drawRotationPlan(random.fork(), change)
-  const scheduler = new Scheduler(START)
+  const scheduler = new Scheduler(GENESIS_MS)
   const ids = Array.from({ length: plan.producers }, (_, at) => (at + 1) as ProducerId)
   const weather = plan.isStormy
     ? { drop: 0.2, duplicate: 0.2, maxDelayMs: 2_000, partitions: 2 }
     : { drop: 0, duplicate: 0.1, maxDelayMs: 50, partitions: 0 }
-  const end = START + plan.epochs * EPOCH_MS
-  const network = new SimNetwork({ scheduler, random: random.fork(), weather, start: START, healAt: end, size: plan.producers })
-  const parties = ids.map((id) => ({
-    id,
-    operator: addressOf(operatorKeyOf(seed, id)),
-    signingKey: toPublicKey(bytesToHex(signingSecretOf(seed, id).toPublicKey().toBytes())),
-  }))
-  const chain = new RotationChain({ scheduler, random: random.fork(), parties })
-  chain.unpaid = plan.unpaid
+  const end = GENESIS_MS + plan.epochs * EPOCH_MS
+  const network = new SimNetwork({ scheduler, random: random.fork(), weather, start: GENESIS_MS, healAt: end, size: plan.producers })
+  const producers = ids.map((id) =>
+    producerOf(id, addressOf(operatorKeyOf(seed, id)), toPublicKey(bytesToHex(signingSecretOf(seed, id).toPublicKey().toBytes()))),
+  )
+  const luck = random.fork()
+  const sendFailure: SendFailure = () => (chain.epoch < plan.sendsFrom || (plan.isStormy && luck.chance(0.1)) ? 'unreachable' : undefined)
+  const chain: CeremonyChain = new CeremonyChain({ scheduler, random: random.fork(), producers, periods: plan.periods, sendFailure })
+  chain.unsignedFor = plan.unsignedFor
+  const [size, threshold] = [plan.size, thresholdOf(plan.size)]
   const invariants = new RotationInvariants(new Set(plan.faults.keys()))
   const world = { scheduler, network, chain, random }
-  const shape = { size: SIZE, presentSize: SIZE, threshold: THRESHOLD }
+  const shape = { size, presentSize: size, threshold }
   const nodes = ids.map((id) => {
     const fault = plan.faults.get(id)
     const disk: { current?: Node['disk'] } = {}
@@ -137,7 +78,7 @@ export async function runRotations({
     return node
   })
   const [firstCluster = []] = plan.clusters
-  const shares = firstShares(seed, { members: firstCluster, threshold: THRESHOLD })
+  const shares = firstShares(seed, { members: firstCluster, threshold })
   for (const [at, share] of shares.entries()) {
     const disk = nodes[(firstCluster[at] ?? 0) - 1]?.disk
     if (disk !== undefined) keepShare(disk, share)
@@ -151,6 +92,7 @@ export async function runRotations({
 
   let drawn = 0
   let calmSince = 0
+  let isEnding = false
   chain.onCompletion = (members) => {
     if (!random.chance(plan.stuck)) return
     const until = random.int(6, 12)
@@ -163,26 +105,27 @@ export async function runRotations({
   const perEpoch = (epoch: number): void => {
     const isLate = epoch >= plan.late.from && epoch < plan.late.to
     chain.lag = isLate ? plan.late.by : 0
-    if (isLate && !plan.signsWhenLate) calmSince = epoch + plan.late.by + 3
-    const last = chain.completions.at(-1)
-    if (last !== undefined && last.at > START + (epoch - 1) * EPOCH_MS && random.chance(plan.reorgs)) {
+    if (isLate && !plan.signsWhenLate) calmSince = epoch + 4
+    const last = chain.completed.at(-1)
+    if (last !== undefined && last.at > GENESIS_MS + (epoch - 1) * EPOCH_MS && random.chance(plan.reorgs)) {
       chain.reorganize(last.at)
       calmSince = Math.max(calmSince, epoch + 1)
     }
-    chain.tick()
+    plan.script?.(chain)
+    if (epoch === plan.outage.from && epoch < plan.outage.to) for (const node of nodes) node.kill()
+    const isDown = epoch >= plan.outage.from && epoch < plan.outage.to
+    for (const node of nodes) node.isUnplugged = isDown
+    if (epoch === plan.outage.to) for (const node of nodes) node.start()
     invariants.noteClusters(chain.head)
     const next = plan.clusters[drawn + 1]
-    if (chain.head.pool.ceremony === undefined && next !== undefined && epoch >= 3 && epoch < plan.epochs - 20) {
+    if (chain.mayDrawNext() && next !== undefined && epoch >= 3 && epoch < plan.epochs - 20) {
       drawn += 1
-      chain.draw(next)
+      chain.drawNext(next, drawn)
     }
-    if (plan.crashes > 0 && random.chance(0.2)) {
+    if (plan.crashes > 0 && !isEnding && !isDull(plan, epoch) && random.chance(0.2)) {
       const victim = random.pick(nodes.filter(({ id }) => !plan.faults.has(id)))
       victim.kill()
-      // A queue whose database broke begins again, perhaps when what it held is over for good.
-      const isLost = random.chance(0.3)
-      if (isLost) victim.disk.jobs.clear()
-      const away = isLost ? 6 : 1
+      const away = random.chance(0.3) ? 6 : 1
       calmSince = Math.max(calmSince, epoch + away)
       scheduler.at(scheduler.now + random.int(SLOT_MS, away * EPOCH_MS), () => victim.start())
     }
@@ -208,8 +151,8 @@ export async function runRotations({
     }
   }
   for (let epoch = 0; epoch < plan.epochs; epoch++) {
-    scheduler.at(START + epoch * EPOCH_MS, () => perEpoch(epoch))
-    scheduler.at(START + (epoch + 0.6) * EPOCH_MS, () => ask(epoch))
+    scheduler.at(GENESIS_MS + epoch * EPOCH_MS, () => perEpoch(epoch))
+    if (!isDull(plan, epoch)) scheduler.at(GENESIS_MS + (epoch + 0.6) * EPOCH_MS, () => ask(epoch))
   }
   // The last epochs are calm, so that all comes to its end.
   scheduler.at(end - 8 * EPOCH_MS, () => {
@@ -218,17 +161,21 @@ export async function runRotations({
       node.start()
     }
   })
+  // A single term's end needs no more time once its takeover is final, and all are up to know it.
+  const isDone = (): boolean => plan.size > 4 && chain.finalizedEpoch > (chain.finalized.terms[1]?.from ?? Infinity)
   try {
-    await scheduler.run(end, () => false)
+    await scheduler.run(end, isDone)
+    for (const node of nodes) {
+      node.fragility = 0
+      node.start()
+    }
+    isEnding = true
+    await scheduler.run(scheduler.now + SLOT_MS, () => false)
   } catch (failure) {
     invariants.violated('crash', failure instanceof Error ? (failure.stack ?? failure.message) : String(failure))
   }
   invariants.conclude()
-  // Where messages come in time and nobody is killed, an honest producer is heard.
   const isCalm = !plan.isStormy && plan.crashes === 0 && plan.stuck === 0
-  for (const { members } of isCalm ? chain.named : []) {
-    for (const id of members) if (!plan.faults.has(id)) invariants.violated('naming', `honest producer ${id} is named absent`)
-  }
   if (isCalm) judgeShares(invariants, { nodes, chain, plan, groupKey })
   judgeDisks(invariants, { nodes, chain, plan, groupKey })
   judgeTerms(invariants, { nodes, chain, plan, groupKey })
@@ -245,7 +192,8 @@ export async function runRotations({
     node.disk.close()
   }
   const completed = chain.finalized.terms.length - 1
-  const { failed, reorganized } = chain
+  const { reorganized } = chain
+  const failed = chain.completed.reduce((sum, { result }) => sum + result.attempt - 1, 0)
   const crashes = nodes.reduce((sum, node) => sum + node.crashes, 0)
   const disputed = nodes.flatMap(({ disputes }) =>
     disputes.map((one) => `${disputeCall(one).method}/${one.presentMembers[one.dealing.dealer - one.members.length - 1]}`),
@@ -254,110 +202,18 @@ export async function runRotations({
   const accused = new Set(nodes.flatMap((node) => (plan.faults.has(node.id) ? [] : [...node.accused])))
   for (const id of accused) if (!plan.faults.has(id)) invariants.violated('accusation', `honest producer ${id} is named in the logs`)
   const { members } = chain.finalized.pool
-  const lasted = chain.completions.map((one) => one.lasted)
+  const lasted = chain.completed.map((one) => one.lasted)
   return {
     violations: invariants.violations,
     completed,
     failed,
     members,
     reorganized,
+    pledgedIn: Math.min(...nodes.map((node) => node.pledgedIn)),
     crashes,
     warnings,
     lasted,
     disputed: [...new Set(disputed)],
     accused,
-  }
-}
-
-type Ended = {
-  readonly nodes: readonly Node[]
-  readonly chain: RotationChain
-  readonly plan: RotationPlan
-  readonly groupKey: ReturnType<typeof toPublicKey>
-}
-
-/** The share of a term that a producer once had. A share of an attempt that failed is none. */
-const pastShare = ({ disk }: Node, term: FullTerm): Share | undefined =>
-  disk.past.shares.find(({ info }) => info.round === term.round && publicSharesHash(info.publicShares) === term.publicSharesHash)
-
-/** Where messages come in time, each honest member of a cluster that took over has had its share: no liar is needed to sign. */
-function judgeShares(invariants: RotationInvariants, { nodes, chain, plan }: Ended): void {
-  for (const term of chain.finalized.terms) {
-    for (const id of term.members) {
-      const node = nodes[id - 1]
-      if (plan.faults.has(id) || node === undefined || pastShare(node, term) !== undefined) continue
-      invariants.violated('share', `honest producer ${id} has none of round ${term.round}`)
-    }
-  }
-}
-
-/** In the end: the last cluster's shares sign with the first key, and nothing of terms that are over is on any honest disk. */
-function judgeDisks(invariants: RotationInvariants, { nodes, chain, plan, groupKey }: Ended): void {
-  const { pool, terms } = chain.finalized
-  const last = terms.at(-1)
-  if (last === undefined) {
-    invariants.violated('end', 'the pool is gone')
-    return
-  }
-  const message = sha('message') as Parameters<typeof verifySignature>[1]
-  const partials = last.members.flatMap((id, at) => {
-    const share = nodes[id - 1]?.disk.shares.get(`${POOL}/${last.round}`)
-    return share === undefined ? [] : [{ index: at + 1, signature: signRootWith(share.secret, message) }]
-  })
-  const isSigned =
-    partials.length >= THRESHOLD && verifySignature(groupKey, message, combinePartials(partials.slice(-THRESHOLD), THRESHOLD))
-  if (!isSigned)
-    invariants.violated('key', `the cluster of round ${last.round} does not sign with the first key: ${partials.length} shares`)
-  const over = terms.filter((_, at) => (terms[at + 1]?.from ?? Infinity) <= chain.finalizedEpoch).map(({ round }) => round)
-  for (const { id, disk } of nodes) {
-    // A node whose client is stuck to the end cannot know what is over.
-    if (plan.faults.has(id) || chain.stuck.has(id)) continue
-    for (const { info } of disk.shares.values()) {
-      const isVoid = !terms.some(({ round }) => round === info.round) && phaseOf(pool, info) === 'over'
-      if (over.includes(info.round) || isVoid) invariants.violated('erasure', `producer ${id} still has its share of round ${info.round}`)
-    }
-    for (const [name] of disk.states) {
-      const rotation = ceremonyNamed(`0x${name}`)
-      if (phaseOf(pool, rotation) === 'over')
-        invariants.violated('erasure', `producer ${id} still has its secrets of the rotation of round ${rotation.round}`)
-    }
-  }
-}
-
-/**
- * Shares of one term alone sign with the first key, shares of two terms together do not; and what is on honest disks in the end opens
- * nothing of the terms that are over: it holds no share of them, and no secret of the rotations that ended them.
- */
-function judgeTerms(invariants: RotationInvariants, { nodes, chain, plan, groupKey }: Ended): void {
-  const { terms } = chain.finalized
-  const message = sha('message of all terms') as Parameters<typeof verifySignature>[1]
-  const partialsOf = (term: FullTerm) =>
-    nodes.flatMap((node) => {
-      const share = pastShare(node, term)
-      return share === undefined ? [] : [{ index: share.info.memberIndex, signature: signRootWith(share.secret, message) }]
-    })
-  const signs = (partials: ReturnType<typeof partialsOf>): boolean =>
-    partials.length >= THRESHOLD && verifySignature(groupKey, message, combinePartials(partials, THRESHOLD))
-  const gone = new Set<string>()
-  for (const [at, term] of terms.entries()) {
-    const next = terms[at + 1]
-    const own = partialsOf(term)
-    if (!signs(own)) invariants.violated('key', `shares of round ${term.round} alone do not sign with the first key`)
-    if (next === undefined) continue
-    for (const foreign of partialsOf(next)) {
-      const mixed = [...own.filter(({ index }) => index !== foreign.index).slice(0, THRESHOLD - 1), foreign]
-      if (signs(mixed)) invariants.violated('mix', `shares of rounds ${term.round} and ${next.round} sign together`)
-    }
-    if (next.from > chain.finalizedEpoch) continue
-    for (const { disk } of nodes) {
-      for (const { info, secret } of disk.past.shares) if (info.round === term.round) gone.add(bytesToHex(secret.toBytes()))
-      for (const secret of disk.past.secrets.get(next.round) ?? []) gone.add(secret)
-    }
-  }
-  for (const { id, disk } of nodes.filter((node) => !plan.faults.has(node.id))) {
-    const states = [...disk.states.values()].map((state) => Buffer.from(state).toString('utf8'))
-    const left = [...states, ...[...disk.shares.values()].map(({ secret }) => bytesToHex(secret.toBytes()))].join()
-    for (const secret of gone)
-      if (left.includes(secret)) invariants.violated('erasure', `producer ${id} keeps a secret of a term that is over`)
   }
 }

@@ -2,12 +2,15 @@ import assert from 'node:assert/strict'
 import type { BlsSignature, Epoch, MemberIndex, ProducerId, PublicKey, Root } from '../../../../client/ids.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../../ethereum/core/ports/log.ts'
+import { Agreement } from '../../../../operator/ceremonies/agreement.ts'
+import { keygenRoll } from '../../../../operator/ceremonies/keygen/roll.ts'
+import { KeygenSession } from '../../../../operator/ceremonies/keygen/session.ts'
 import { RollCall } from '../../../../operator/ceremonies/roll-call.ts'
-import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
+import { agreeOnDealings, choiceInstance } from '../../../../operator/ceremonies/rotation/agreement.ts'
+import { rotationRoll } from '../../../../operator/ceremonies/rotation/roll.ts'
+import { membersTo, RotationSession } from '../../../../operator/ceremonies/rotation/session.ts'
+import type { CeremonyPorts, CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
 import type { AttemptName, Dealing } from '../../../../operator/core/ports/ceremony.ts'
-import { Agreement } from '../../../../operator/keygen/agreement.ts'
-import { keygenRoll } from '../../../../operator/keygen/roll.ts'
-import { KeygenSession } from '../../../../operator/keygen/session.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
 import { G } from '../../../../operator/protocol/bls/generators.ts'
 import { g1ToEip2537, multiply } from '../../../../operator/protocol/bls/points.ts'
@@ -28,10 +31,6 @@ import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712
 import { publicSharesHash } from '../../../../operator/protocol/messages/public-shares.ts'
 import { encodeRotation, type RotationMessage } from '../../../../operator/protocol/messages/rotation-codec.ts'
 import { INSTANCE_CODES } from '../../../../operator/protocol/qbft/types.ts'
-import { agreeOnDealings, choiceInstance } from '../../../../operator/rotation/agreement.ts'
-import { rotationRoll } from '../../../../operator/rotation/roll.ts'
-import { membersTo, RotationSession } from '../../../../operator/rotation/session.ts'
-import type { RotationPorts } from '../../../../operator/rotation/types.ts'
 import { keysOf } from '../../simulation/keygen/keys.ts'
 import { ProcessClock, Scheduler } from '../../simulation/scheduler.ts'
 import { recordingLog, recordingNetwork, root, settle } from '../duties/support.ts'
@@ -223,7 +222,7 @@ export async function openRotation({ log } = recordingLog()) {
   }
   const judging = { usable: () => session.candidates(), isUndisputed, early: everybody, prompt: everybody }
   const agreeing = { context: rotationContext, members, session, receiver: rotationContext.receiver, ...judging }
-  agreeOnDealings(ports as unknown as RotationPorts, agreeing, new AbortController().signal)
+  agreeOnDealings(ports as unknown as CeremonyPorts, agreeing, new AbortController().signal)
   await settle()
   assert.ok(isAgreeing, 'expected dealings to choose from')
   await callRoll(

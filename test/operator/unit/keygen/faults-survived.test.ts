@@ -20,14 +20,14 @@ describe('a faulty member of a ceremony', () => {
         ...network,
         send: (to, channel, bytes) => {
           const { kind } = decodeCeremony(bytes, shape)
-          if (kind !== 'reveal' && kind !== 'participation') network.send(to, channel, bytes)
+          if (kind !== 'reveal' && kind !== 'result') network.send(to, channel, bytes)
         },
       },
     }))
     const world = await makeWorld(test, { size: SIZE, faulty: new Map([[BAD, silent]]) })
     world.chain.draw(0)
     await world.until('the others to end', () => world.members.every(({ id, ended }) => id === BAD || ended.length > 0))
-    assert.equal(world.chain.completed[0]?.result.signers, 0b1011n)
+    assert.equal(world.chain.completed[0]?.result.members, 0b1011n)
     // The silent one holds its share too, and it fits.
     assertCompleted(world)
   })
@@ -44,7 +44,7 @@ describe('a faulty member of a ceremony', () => {
               send: (to, channel, bytes) => {
                 const message = decodeCeremony(bytes, shape)
                 const forged =
-                  to === 2 && message.kind !== 'qbft' && message.kind !== 'participation' && message.kind !== 'absence'
+                  to === 2 && message.kind !== 'qbft' && message.kind !== 'result' && message.kind !== 'signature'
                     ? { ...message, signature: flip(message.signature) as typeof message.signature }
                     : message
                 network.send(to, channel, encodeCeremony(peekCeremony(bytes), forged))
@@ -87,7 +87,7 @@ describe('a faulty member of a ceremony', () => {
       const world = await makeWorld(test, { size: SIZE, faulty: new Map([[BAD, tampered(tamper)]]) })
       world.chain.draw(0)
       await world.until('the others to end', () => world.members.every(({ id, ended }) => id === BAD || ended.length > 0))
-      assert.equal(world.chain.completed[0]?.result.signers, 0b1011n)
+      assert.equal(world.chain.completed[0]?.result.members, 0b1011n)
       assertCompleted(world)
       const [leader] = world.members
       assert.equal(leader?.warnings.filter((warning) => warning.startsWith('participation that does not verify')).length, 1)
@@ -97,7 +97,7 @@ describe('a faulty member of a ceremony', () => {
   it('that equivocates once the result is signed changes nothing', async (test) => {
     const late = tampered(({ network, clock }) => {
       const equivocate = (to: ProducerId): void => {
-        const context = { poolId: POOL, attempt: 0, round: 0, chainId: 7n, contract: ADDRESSES.keyGeneration } as const
+        const context = { poolId: POOL, attempt: 1, round: 0, chainId: 7n, contract: ADDRESSES.ceremonies } as const
         const again = { kind: 'join', member: BAD as MemberIndex, joinKey: anotherKey, proof: anotherProof } as const
         network.send(to, 'ceremony', encodeCeremony(context, { ...again, signature: sign(ceremonyDigest(context, again)) }))
       }
@@ -106,7 +106,7 @@ describe('a faulty member of a ceremony', () => {
           ...network,
           send: (to, channel, bytes) => {
             network.send(to, channel, bytes)
-            const said = decodeCeremony(bytes, shape).kind === 'participation'
+            const said = decodeCeremony(bytes, shape).kind === 'result'
             if (said) clock.at((clock.now() + SLOT_MS) as Milliseconds, () => equivocate(to))
           },
         },

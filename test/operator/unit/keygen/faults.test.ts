@@ -26,7 +26,7 @@ import type { Tamper } from './support/member.ts'
 import { assertCompleted } from './support/oracle.ts'
 import { makeWorld, STORM, type WorldOptions } from './support/world.ts'
 
-const firstRound = { poolId: POOL, attempt: 0, round: 0, chainId: 7n, contract: ADDRESSES.keyGeneration } as const
+const firstRound = { poolId: POOL, attempt: 1, round: 0, chainId: 7n, contract: ADDRESSES.ceremonies } as const
 
 /** As it opens member 1's dealing, tells all its complaint about it, as it makes it from an honest one; signed for `signedFor`. */
 const complaining = (

@@ -4,12 +4,12 @@ import type { MemberIndex, ProducerId } from '../../../../client/ids.ts'
 import type { CeremonyStatement } from '../../../../operator/protocol/messages/ceremony.ts'
 import { ceremonyDigest } from '../../../../operator/protocol/messages/ceremony.ts'
 import { decodeCeremony, encodeCeremony } from '../../../../operator/protocol/messages/ceremony-codec.ts'
-import { ADDRESSES, POOL, SLOT_MS, SLOTS_PER_EPOCH } from './support/chain.ts'
+import { ADDRESSES, POOL, SLOT_MS } from './support/chain.ts'
 import { anotherKey, BAD, SIZE, shape, sign, tampered } from './support/faulty-member.ts'
 import { assertCompleted } from './support/oracle.ts'
 import { makeWorld } from './support/world.ts'
 
-const context = { poolId: POOL, attempt: 0, round: 0, chainId: 7n, contract: ADDRESSES.keyGeneration } as const
+const context = { poolId: POOL, attempt: 1, round: 0, chainId: 7n, contract: ADDRESSES.ceremonies } as const
 const [LIAR, VICTIM] = [BAD as number as ProducerId, 2 as ProducerId]
 
 /** What the faulty member signs, as it would send it. */
@@ -26,49 +26,7 @@ const otherDealing = (digit: number): Uint8Array => {
   })
 }
 
-/** Epochs: enough for a final key. */
-const DEADLINE = 8
-const [UNTIL_NAMED, ALL] = [(DEADLINE + 2) * SLOTS_PER_EPOCH * SLOT_MS, 0b1111n]
-
 describe('an honest member that would be left out', () => {
-  it('is not named when the leader has published the result without its signature', async (test) => {
-    const deaf = tampered(({ network }) => ({
-      network: {
-        ...network,
-        onMessage: (channel, handler) =>
-          network.onMessage(channel, (from, bytes) => {
-            const message = decodeCeremony(bytes, shape)
-            if (message.kind !== 'participation' || Number(message.member) !== VICTIM) handler(from, bytes)
-          }),
-      },
-    }))
-    const world = await makeWorld(test, { size: SIZE, faulty: new Map([[BAD, deaf]]), deadline: DEADLINE })
-    // In this round the faulty member leads.
-    world.chain.draw(BAD - 1)
-    await world.until('the registration', () => world.chain.registered)
-    assert.equal(world.chain.completed[0]?.result.signers, 0b1101n)
-    await world.pass(UNTIL_NAMED)
-    assert.deepEqual(world.chain.named, [])
-  })
-
-  it('is not named when it was killed with its share on disk and its word was lost with it', async (test) => {
-    const world = await makeWorld(test, { size: SIZE, deadline: DEADLINE })
-    const victim = world.members[VICTIM - 1] ?? assert.fail()
-    victim.onStage = (entered) => entered === 'publish' && victim.kill()
-    const send = world.network.send.bind(world.network)
-    world.network.send = (from, to, bytes) => {
-      if (from !== VICTIM || decodeCeremony(bytes, shape).kind !== 'participation') send(from, to, bytes)
-    }
-    world.chain.draw(0)
-    await world.until('the registration', () => world.chain.registered)
-    world.network.send = send
-    victim.onStage = () => {}
-    await victim.start()
-    await world.pass(UNTIL_NAMED)
-    assert.notEqual(world.chain.completed[0]?.result.signers, ALL)
-    assert.deepEqual(world.chain.named, [])
-  })
-
   it('gets its share when it comes back, though a dealer first tells it two other dealings', async (test) => {
     const world = await makeWorld(test, { size: SIZE, faulty: new Map([[BAD, tampered(() => ({}))]]) })
     const victim = world.members[VICTIM - 1] ?? assert.fail()

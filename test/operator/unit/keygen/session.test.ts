@@ -3,10 +3,10 @@ import { describe, it } from 'node:test'
 import type { Epoch, MemberIndex, ProducerId } from '../../../../client/ids.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { CeremonyFault } from '../../../../operator/ceremonies/faults.ts'
+import { KeygenSession } from '../../../../operator/ceremonies/keygen/session.ts'
 import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
 import { VAIN_JOINS } from '../../../../operator/ceremonies/verification-budget.ts'
 import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
-import { KeygenSession } from '../../../../operator/keygen/session.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
 import { scalarFromBigInt } from '../../../../operator/protocol/bls/scalars.ts'
 import { makeComplaint } from '../../../../operator/protocol/dkg/complaint.ts'
@@ -44,14 +44,12 @@ function open(seed: bigint, joined: readonly MemberIndex[] = membersOf(SIZE)) {
       return verifyEcdsa(question)
     },
     beacon: { spec: { slotDurationMs: 1_000 } } as BeaconNode,
+    disputes: { raise: async () => {} },
     log,
   }
-  const ceremony = { context, members, deadline: 9 as Epoch }
-  const session = new KeygenSession(ports as CeremonyPorts, ceremony, {
-    onFault: (fault) => faults.push(fault),
-    onComplaint() {},
-    onEvidence() {},
-  })
+  const ceremony = { context, members, since: 0 as Epoch, deadline: 9 as Epoch, from: 0 as Epoch, until: 9 as Epoch }
+  const session = new KeygenSession(ports as CeremonyPorts, ceremony)
+  session.faults.onChange = () => faults.splice(0, faults.length, ...session.faults.all())
   const say = (author: number, statement: CeremonyStatement, from = author): void => {
     const signature = signEcdsa(ceremonyDigest(context, statement), faultyKey(author))
     session.receive(producerAt(from), encodeCeremony(context, { ...statement, signature }))

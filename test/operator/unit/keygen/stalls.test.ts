@@ -9,7 +9,7 @@ import { anotherKey, anotherProof, BAD, SIZE, shape, sign, tampered } from './su
 import { assertCompleted } from './support/oracle.ts'
 import { makeWorld } from './support/world.ts'
 
-const context = { poolId: POOL, attempt: 0, round: 0, chainId: 7n, contract: ADDRESSES.keyGeneration } as const
+const context = { poolId: POOL, attempt: 1, round: 0, chainId: 7n, contract: ADDRESSES.ceremonies } as const
 const [LIAR, VICTIM] = [BAD as number as ProducerId, 2 as ProducerId]
 /** Slots in which a key must be there: a stalled agreement has none at the deadline either. */
 const SOON = 20

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { MemberIndex, PoolId } from '../../../../client/ids.ts'
+import { choiceInstance } from '../../../../operator/ceremonies/rotation/agreement.ts'
+import { chooseDealings, servedBy } from '../../../../operator/ceremonies/rotation/dealing-selection.ts'
 import { dealingHash } from '../../../../operator/protocol/messages/ceremony.ts'
-import { choiceInstance } from '../../../../operator/rotation/agreement.ts'
-import { chooseDealings, servedBy } from '../../../../operator/rotation/dealing-selection.ts'
 import { rotationFrom } from '../protocol/resharing/support.ts'
 
 /** What a member of the new cluster chooses of dealings that serve these members, by old place; `prompt` as it sees it. */

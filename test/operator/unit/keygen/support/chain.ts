@@ -1,123 +1,138 @@
+import { AbiCoder } from 'ethers'
 import { placesIn, thresholdOf } from '../../../../../client/cluster.ts'
-import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root } from '../../../../../client/ids.ts'
-import { keccak256 } from '../../../../../ethereum/core/keccak.ts'
-import { hexToBytes, toAddress } from '../../../../../ethereum/core/parse.ts'
+import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root, ValidatorIndex } from '../../../../../client/ids.ts'
+import { toAddress, toPublicKey } from '../../../../../ethereum/core/parse.ts'
 import { publicKeyFromEip2537 } from '../../../../../ethereum/keys/eip2537.ts'
-import { dkgFailureDigest } from '../../../../../operator/protocol/messages/failure.ts'
+import type { TermEvidence } from '../../../../../operator/core/ports/term.ts'
+import { resultDigest } from '../../../../../operator/protocol/messages/ceremony.ts'
+import { publicSharesHash } from '../../../../../operator/protocol/messages/public-shares.ts'
 import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
-import { type NetworkState, NO_NETWORK, type Pool, type Producer } from '../../../../../upkeep/core/network.ts'
+import { attemptAt, type NetworkState, type Pool, type Producer, TAKEOVER_DELAY, type Term } from '../../../../../upkeep/core/network.ts'
 import type {
   Call,
   ChainFacts,
   ChainFollower,
-  Parameters as ChainParameters,
   ChainView,
   ContractAddresses,
   Contracts,
+  Parameters,
   TransactionOutcome,
 } from '../../../../../upkeep/core/ports/chain.ts'
 import { CONTRACTS } from '../../../../../upkeep/core/ports/chain.ts'
+import { poolWith, producerWith } from '../../../../support/network-state.ts'
 import { ChainListeners } from '../../../simulation/listeners.ts'
 import type { Random } from '../../../simulation/random.ts'
 import type { Scheduler } from '../../../simulation/scheduler.ts'
 import { aggregateKeys, verifyWords } from '../../../simulation/signatures.ts'
 
 export const SLOT_MS = 2_000
-/** When simulated ceremonies begin: slot 0. */
 export const GENESIS_MS = 1_000_000
 export const SLOTS_PER_EPOCH = 4
-const EPOCH_MS = SLOTS_PER_EPOCH * SLOT_MS
-/** Epochs. Far enough for every key generation that can end. */
-const DEADLINE = 40
-/** From a change at the head until it is final. */
-export const FINALITY_MS = 3 * SLOTS_PER_EPOCH * SLOT_MS
+export const EPOCH_MS = SLOTS_PER_EPOCH * SLOT_MS
+export const SPEC = { genesisTimeMs: GENESIS_MS, slotDurationMs: SLOT_MS, slotsPerEpoch: SLOTS_PER_EPOCH }
+/** The last final block is the first of the epoch that is so many before the present one. */
+const FINALITY = 2
+/** The longest time from a change at the head until it is final, if all goes well. */
+export const FINALITY_MS = (FINALITY + 1) * EPOCH_MS
 export const POOL = 5 as PoolId
 
 export const ADDRESSES = Object.fromEntries(
   CONTRACTS.map((name, at) => [name, toAddress(`0x${(at + 1).toString(16).padStart(40, '0')}`)]),
 ) as ContractAddresses
 
-export type DkgResultArgs = {
-  readonly groupKey: readonly Hex[]
-  readonly depositSignature: readonly Hex[]
+/** The first attempt of round 0. */
+export const FIRST_ATTEMPT = { chainId: 7n, contract: ADDRESSES.ceremonies, poolId: POOL, round: 0, attempt: 1 } as const
+
+export type Periods = Pick<Parameters, 'deadline' | 'ceremonyDeadline'>
+/** One long attempt. Members that start at `HALF_TIME_MS` go on as soon as t of them are there. */
+export const ONE_ATTEMPT: Periods = { deadline: 200, ceremonyDeadline: 100 }
+export const HALF_TIME_MS = GENESIS_MS + (ONE_ATTEMPT.deadline / 2) * EPOCH_MS
+
+/** `ICeremonies.Result`. */
+export type ResultArgs = {
+  readonly attempt: number
   readonly publicShares: Hex
   readonly transcriptRoot: Root
-  readonly signers: bigint
+  readonly members: bigint
+  readonly dealers: bigint
   readonly signature: readonly Hex[]
 }
-/** Absent members that were named: the lowest bit is the first place. */
-export type Named = { readonly by: ProducerId; readonly absent: bigint; readonly signers: bigint }
-export type Completed = { readonly by: ProducerId; readonly at: number; readonly result: DkgResultArgs }
-/** What becomes of a member's nth attempt to send, or by which error the chain refuses it. Undefined: the chain takes it. */
-export type SendFailure = (by: ProducerId, attempt: number) => 'unreachable' | 'NotEnoughFreeEther' | 'SomethingElse' | undefined
+/** A result that stood at the head. `lasted` is in epochs since the draw. */
+export type Completed = {
+  readonly by: ProducerId
+  readonly at: number
+  readonly lasted: number
+  readonly groupKey: PublicKey
+  readonly result: ResultArgs
+}
+/** A term with all that a judge wants to know of it. */
+export type FullTerm = Term & { readonly members: readonly ProducerId[]; readonly publicSharesHash: Root }
+/** The pool from a time on, and all the terms that it ever had. */
+export type Placed = { readonly time: number; readonly pool: Pool; readonly terms: readonly FullTerm[] }
+/** What becomes of a member's nth try to send. Undefined: it reaches the contract. */
+export type SendFailure = (by: ProducerId, tries: number) => 'unreachable' | 'SomethingElse' | undefined
 
-/** The contracts as key generations see them: one pool, its rounds, and its key. Each member hears of a change in its own time. */
+type Options = {
+  readonly scheduler: Scheduler
+  readonly random: Random
+  readonly producers: readonly Producer[]
+  readonly periods: Periods
+  readonly sendFailure?: SendFailure
+}
+
+/** Stands for the attendance and the balance proof. Only its form is that of the contract. */
+const EVIDENCE = [...AbiCoder.defaultAbiCoder().getDefaultValue(INTERFACES.ceremonies.getFunction('endTerm')?.inputs.slice(2) ?? [])]
+
+/**
+ * The contracts as ceremonies see them: one pool, whose results count by the rules of `Ceremonies`.
+ * Finality can be late, blocks can be taken back, and views come late and twice.
+ */
 export class CeremonyChain {
   readonly completed: Completed[] = []
-  readonly named: Named[] = []
-  readonly attempts = new Map<ProducerId, number>()
-  readonly #scheduler: Scheduler
-  readonly #random: Random
-  readonly #producers: ReadonlyMap<ProducerId, Producer>
-  readonly #sendFailure: SendFailure
-  readonly #deadline: number
+  /** How often each member has tried to send. */
+  readonly tries = new Map<ProducerId, number>()
+  /** The errors by which the contract has refused calls. */
+  readonly refusals: string[] = []
+  reorganized = 0
+  /** Epochs by which finality is late now. */
+  lag = 0
+  /** Epochs from a draw until t present members have signed their attendance. */
+  unsignedFor = 0
+  /** Nodes with a stuck execution client. It shows the last state that it saw. */
+  readonly stuck = new Set<ProducerId>()
+  /** Called with the drawn cluster before anybody hears of its result. */
+  onCompletion: (members: readonly ProducerId[]) => void = () => {}
+  readonly #options: Options
+  readonly #producers: NetworkState['producers']
   readonly #views = new Map<ProducerId, ChainView>()
   readonly #listeners = new ChainListeners()
-  readonly #seen = new Map<ProducerId, number>()
-  #changes = 0
-  #since = 0 as Epoch
-  #head: NetworkState
-  #finalized: NetworkState
+  #history: readonly Placed[] = [{ time: -Infinity, pool: poolWith({ id: POOL }), terms: [] }]
+  #finalizedEpoch = 0
 
-  constructor(options: {
-    readonly scheduler: Scheduler
-    readonly random: Random
-    readonly producers: readonly Producer[]
-    readonly sendFailure: SendFailure
-    /** Epochs. */
-    readonly deadline?: number
-  }) {
-    this.#scheduler = options.scheduler
-    this.#random = options.random
+  constructor(options: Options) {
+    this.#options = options
     this.#producers = new Map(options.producers.map((producer) => [producer.id, producer]))
-    this.#sendFailure = options.sendFailure
-    this.#deadline = options.deadline ?? DEADLINE
-    this.#head = { ...NO_NETWORK, producers: this.#producers }
-    this.#finalized = this.#head
+    this.#tick()
   }
 
-  /** Draws the cluster of a round; final when the members hear of it. */
-  draw(round: number): void {
-    this.#since = this.#epoch()
-    const pool: Pool = {
-      id: POOL,
-      members: [],
-      publicKey: undefined,
-      publicSharesHash: undefined,
-      terms: [],
-      ceremony: { round, attempt: 0, members: [...this.#producers.keys()], since: this.#since },
-      replacement: { wholeSince: 0 as Epoch, retryFrom: 0 as Epoch, outSince: 0 as Epoch, out: [], lastDraw: round },
-      validatorIndex: undefined,
-      isFilled: false,
-      isEnding: false,
-      isSlashed: false,
-      isClosed: false,
-    }
-    this.#head = { ...this.#head, pools: new Map([[POOL, pool]]) }
-    this.#finalized = this.#head
-    this.#announce()
+  get epoch(): Epoch {
+    return Math.floor((this.#options.scheduler.now - GENESIS_MS) / EPOCH_MS) as Epoch
   }
 
-  /** Ends the round without a key. */
-  fail(): void {
-    this.#change({ ceremony: undefined })
+  get finalizedEpoch(): number {
+    return this.#finalizedEpoch
   }
 
-  /** A branch without the registration becomes the head, before it was final. */
-  reorgOut(): void {
-    const pools = new Map(this.#finalized.pools)
-    this.#head = { ...this.#head, pools }
-    this.#announce()
+  get head(): Placed {
+    return this.#history.at(-1) as Placed
+  }
+
+  get finalized(): Placed {
+    return this.#history.findLast(({ time }) => time <= GENESIS_MS + this.#finalizedEpoch * EPOCH_MS) as Placed
+  }
+
+  get registered(): boolean {
+    return this.head.pool.groupKey !== undefined
   }
 
   producer(id: ProducerId): Producer {
@@ -126,147 +141,173 @@ export class CeremonyChain {
     return producer
   }
 
-  get registered(): boolean {
-    return this.#pool().publicKey !== undefined
+  /** All producers were drawn for a new pool at genesis, which is final. */
+  draw(round: number): void {
+    const ceremony = { round, isRotation: false, members: [...this.#producers.keys()], since: 0 as Epoch }
+    this.#begin({ clusterStage: 'ceremony', ceremony }, [])
+  }
+
+  /** The pool has had a key and a validator since genesis. */
+  found(
+    members: readonly ProducerId[],
+    { groupKey, publicShares }: { readonly groupKey: PublicKey; readonly publicShares: readonly PublicKey[] },
+  ): void {
+    const term = { round: 0, from: 0 as Epoch, members, publicSharesHash: publicSharesHash(publicShares) }
+    const validator = { stage: 'indexed', tweak: `0x${'01'.repeat(32)}`, validatorIndex: 17 as ValidatorIndex } as const
+    const cluster = { members, groupKey, publicSharesHash: term.publicSharesHash, terms: [term], termStart: term.from }
+    this.#begin({ ...validator, ...cluster, clusterStage: 'serving' }, [term])
+  }
+
+  /** Returns whether a draw can be complete: the term is over, and a seed after it is final. */
+  mayDrawNext(): boolean {
+    const { pool, terms } = this.head
+    return pool.clusterStage === 'serving' && this.finalized.terms === terms && this.epoch > (terms.at(-1)?.from ?? 0)
+  }
+
+  /** These members are drawn for the next term. */
+  drawNext(members: readonly ProducerId[], round: number): void {
+    this.#change({ clusterStage: 'ceremony', ceremony: { round, isRotation: true, members, since: this.epoch } })
+  }
+
+  /** The pool lapses, or is asked to exit if it has a validator. */
+  retire(): void {
+    this.#change({ clusterStage: 'retired', ceremony: undefined, ...(this.head.pool.stage === 'requested' && { stage: 'lapsed' }) })
+  }
+
+  /** What has happened since a time, and is not final, leaves the chain. */
+  reorganize(since = 0): void {
+    const kept = this.#history.filter(({ time }) => time < since || time <= this.finalized.time)
+    if (kept.length === this.#history.length) return
+    this.reorganized += 1
+    this.#history = kept
+    this.#announce()
   }
 
   follower(self: ProducerId, isAlive: () => boolean): ChainFollower {
+    const none = { producers: this.#producers, pools: new Map() }
+    const unsynced = { head: none, finalized: none, finalizedBlock: 0, finalizedTimestamp: GENESIS_MS / 1000 }
     return {
-      view: () => this.#viewOf(self),
+      // A block in each slot.
+      view: () => ({ ...(this.#views.get(self) ?? unsynced), headBlock: Math.floor(this.#options.scheduler.now / SLOT_MS) }),
       onChange: this.#listeners.of(self, isAlive),
     }
   }
 
+  get termEvidence(): TermEvidence {
+    return { argumentsFor: async () => (this.#isSigned() ? [EVIDENCE[0], EVIDENCE[1]] : undefined) }
+  }
+
   contracts(self: ProducerId): Contracts {
+    const { scheduler, periods } = this.#options
     const unused = (): never => {
-      throw new Error('key generations only send')
+      throw new Error('ceremonies only send')
     }
     return {
-      chainId: 7n,
-      addresses: ADDRESSES,
-      chain: { slotsPerEpoch: SLOTS_PER_EPOCH } as ChainFacts,
-      parameters: { ceremonyDeadline: this.#deadline } as ChainParameters,
-      read: unused,
-      balance: unused,
-      simulate: unused,
-      bytesOf: () => 0,
-      estimate: unused,
+      ...{ chainId: 7n, addresses: ADDRESSES, chain: { slotsPerEpoch: SLOTS_PER_EPOCH } as ChainFacts, parameters: periods as Parameters },
+      ...{ read: unused, balance: unused, simulate: unused, bytesOf: unused, estimate: unused },
       // As the shipped sender: the first thing it does is a request that ends with the signal.
       send: async (call, signal) => {
-        await new Promise<void>((resolve) => this.#scheduler.at(this.#scheduler.now + 5, resolve))
+        await new Promise<void>((resolve) => scheduler.at(scheduler.now + 5, resolve))
         signal?.throwIfAborted()
         return this.#send(self, call)
       },
     }
   }
 
+  #isSigned(): boolean {
+    return this.epoch >= (this.head.pool.ceremony?.since ?? 0) + this.unsignedFor
+  }
+
   #send(by: ProducerId, call: Call): Promise<TransactionOutcome> {
+    const { scheduler, random, sendFailure } = this.#options
     // Throws where the arguments do not fit the contract.
     INTERFACES[call.contract].encodeFunctionData(call.method, call.args)
-    const attempt = (this.attempts.get(by) ?? 0) + 1
-    this.attempts.set(by, attempt)
+    const tries = (this.tries.get(by) ?? 0) + 1
+    this.tries.set(by, tries)
     return new Promise((resolve, reject) => {
-      this.#scheduler.at(this.#scheduler.now + this.#random.int(10, SLOT_MS), () => {
-        const failure = this.#sendFailure(by, attempt)
+      scheduler.at(scheduler.now + random.int(10, SLOT_MS), () => {
+        const failure = sendFailure?.(by, tries)
         if (failure === 'unreachable') return reject(new Error('no execution client'))
-        if (failure !== undefined) return resolve(refused(failure))
-        resolve(call.method === 'nameAbsent' ? this.#nameAbsent(by, call) : this.#completeDkg(by, call))
+        const error = failure ?? this.#complete(by, call)
+        if (error === undefined)
+          return resolve({ status: 'included', hash: `0x${'1'.repeat(64)}` as Root, blockNumber: 2, gasUsed: 500_000n })
+        this.refusals.push(error)
+        resolve({ status: 'refused', error, args: {} })
       })
     })
   }
 
-  #completeDkg(by: ProducerId, { contract, method, args }: Call): TransactionOutcome {
-    const { ceremony } = this.#pool()
-    if (`${contract}.${method}` !== 'keyGeneration.completeDkg') throw new Error(`unexpected call ${contract}.${method}`)
-    if (ceremony === undefined) return refused('NoKeyGeneration')
-    const result = args[1] as DkgResultArgs
-    this.completed.push({ by, at: this.#scheduler.now, result })
-    this.#change({
-      ceremony: undefined,
-      members: ceremony.members,
-      terms: [{ round: ceremony.round, from: 0 as Epoch }],
-      publicKey: publicKeyFromEip2537(`0x${result.groupKey.map((word) => word.slice(2)).join('')}`),
-      publicSharesHash: keccak256(hexToBytes(result.publicShares)) as Root,
-    })
-    return { status: 'included', hash: `0x${'1'.repeat(64)}` as Root, blockNumber: 2, gasUsed: 500_000n }
+  /** As `Ceremonies.completeDkg` and `Ceremonies.endTerm`. Returns the error of a refusal. */
+  #complete(by: ProducerId, { method, args }: Call): string | undefined {
+    const { pool, terms } = this.head
+    const { ceremony } = pool
+    const isRotation = method === 'endTerm'
+    if (ceremony?.isRotation !== isRotation) return 'NoCeremony'
+    const { round, members } = ceremony
+    const result = args[isRotation ? 1 : 2] as ResultArgs
+    const groupKey = pool.groupKey ?? publicKeyFromEip2537(`0x${(args[1] as readonly Hex[]).map((word) => word.slice(2)).join('')}`)
+    if (result.attempt !== attemptAt(ceremony, this.epoch, this.#options.periods.ceremonyDeadline).number) return 'WrongAttempt'
+    const publicShares = (result.publicShares.slice(2).match(/.{96}/g) ?? []).map((share) => toPublicKey(`0x${share}`))
+    if (publicShares.length !== members.length) return 'PublicSharesLength'
+    const [drawn, present] = [chosen(members, result.members), chosen(pool.members, result.dealers)]
+    if (drawn.length < thresholdOf(members.length) || (isRotation && present.length < thresholdOf(pool.members.length)))
+      return 'TooFewSigners'
+    const key = aggregateKeys([...drawn, ...present].map((id) => this.producer(id).signingKey))
+    const digest = resultDigest({ ...FIRST_ATTEMPT, round, attempt: result.attempt }, { ...result, groupKey, publicShares })
+    if (!verifyWords(key, digest, result.signature)) return 'InvalidClusterSignature'
+    if (isRotation && !this.#isSigned()) return 'TooFewSigners'
+
+    const term = {
+      round,
+      from: (isRotation ? this.epoch + TAKEOVER_DELAY : 0) as Epoch,
+      members,
+      publicSharesHash: publicSharesHash(publicShares),
+    }
+    this.completed.push({ by, at: this.#options.scheduler.now, lasted: this.epoch - ceremony.since, groupKey, result })
+    this.onCompletion(members)
+    const all = [...terms, term]
+    const cluster = { members, groupKey, publicSharesHash: term.publicSharesHash, terms: all.slice(-2), termStart: this.epoch }
+    this.#change({ ...cluster, clusterStage: 'serving', ceremony: undefined }, all)
+    return undefined
   }
 
-  /** As `KeyGeneration.nameAbsent`. */
-  #nameAbsent(by: ProducerId, { args }: Call): TransactionOutcome {
-    const [, absent, signers, words] = args as readonly [PoolId, bigint, bigint, readonly Hex[]]
-    const { ceremony, members: present, terms, replacement } = this.#pool()
-    const members = ceremony?.members ?? present
-    const round = ceremony?.round ?? terms[0]?.round
-    if (round === undefined) return refused('NoKeyGeneration')
-    if (this.named.length > 0) return refused('AlreadyNamed')
-    if (this.#epoch() <= this.#since + this.#deadline) return refused('TooEarly')
-    if (ceremony === undefined && this.#epoch() > this.#since + 2 * this.#deadline) return refused('TooLate')
-    if ((absent & signers) !== 0n) return refused('AbsentSigner')
-    const keys = placesIn(signers)
-      .flatMap((place) => members[place - 1] ?? [])
-      .map((id) => this.producer(id).signingKey)
-    if (keys.length < thresholdOf(members.length)) return refused('TooFewSigners')
-    const context = { chainId: 7n, contract: ADDRESSES.keyGeneration, poolId: POOL, attempt: 0, round } as const
-    if (!verifyWords(aggregateKeys(keys), dkgFailureDigest(context, absent), words)) return refused('InvalidClusterSignature')
-    this.named.push({ by, absent, signers })
-    // A draw fills the places of a cluster without a key at once. Members that hold the key are replaced later.
-    if (ceremony === undefined) this.#change({ replacement: { ...replacement, out: placesIn(absent) } })
-    else this.#change({ ceremony: undefined, replacement: { ...replacement, lastDraw: round + 1 } })
-    return { status: 'included', hash: `0x${'3'.repeat(64)}` as Root, blockNumber: 4, gasUsed: 300_000n }
-  }
-
-  #epoch(): Epoch {
-    return Math.floor((this.#scheduler.now - GENESIS_MS) / EPOCH_MS) as Epoch
-  }
-
-  #pool(): Pool {
-    const pool = this.#head.pools.get(POOL)
-    if (pool === undefined) throw new Error('no cluster was drawn')
-    return pool
-  }
-
-  #change(patch: Partial<Pool>): void {
-    this.#head = { ...this.#head, pools: new Map([[POOL, { ...this.#pool(), ...patch }]]) }
-    const changed = this.#head
+  #begin(pool: Partial<Pool>, terms: readonly FullTerm[]): void {
+    this.#history = [{ time: GENESIS_MS, pool: poolWith({ id: POOL, ...pool }), terms }]
     this.#announce()
-    this.#scheduler.at(this.#scheduler.now + FINALITY_MS, () => {
-      if (this.#head !== changed) return
-      this.#finalized = changed
-      this.#announce()
-    })
   }
 
-  #viewOf(self: ProducerId): ChainView {
-    const none = { ...NO_NETWORK, producers: this.#producers }
-    const view = this.#views.get(self) ?? { head: none, finalized: none, headBlock: 0, finalizedBlock: 0, finalizedTimestamp: 0 }
-    // A block in each slot.
-    return { ...view, headBlock: Math.floor(this.#scheduler.now / SLOT_MS) }
+  #change(patch: Partial<Pool>, terms: readonly FullTerm[] = this.head.terms): void {
+    this.#history = [...this.#history, { time: this.#options.scheduler.now, pool: { ...this.head.pool, ...patch }, terms }]
+    this.#announce()
+  }
+
+  /** Moves finality at the beginning of each epoch. */
+  #tick(): void {
+    this.#finalizedEpoch = Math.max(this.#finalizedEpoch, this.epoch - FINALITY - this.lag)
+    this.#announce()
+    this.#options.scheduler.at(GENESIS_MS + (this.epoch + 1) * EPOCH_MS, () => this.#tick())
   }
 
   #announce(): void {
-    const change = ++this.#changes
-    const view: ChainView = { head: this.#head, finalized: this.#finalized, headBlock: 1, finalizedBlock: 1, finalizedTimestamp: 0 }
+    const { scheduler, random } = this.#options
+    const stateOf = ({ pool }: Placed): NetworkState => ({ producers: this.#producers, pools: new Map([[POOL, pool]]) })
+    const finalizedTimestamp = (GENESIS_MS + this.#finalizedEpoch * EPOCH_MS) / 1000
+    const view = { head: stateOf(this.head), finalized: stateOf(this.finalized), headBlock: 1, finalizedBlock: 1, finalizedTimestamp }
+    const isTwice = random.chance(0.2)
+    // Each node has its own delay. So an older view never comes after a newer one.
     for (const id of this.#producers.keys()) {
-      this.#scheduler.at(this.#scheduler.now + this.#random.int(0, 300), () => {
-        // No node goes back to what was before.
-        if ((this.#seen.get(id) ?? 0) > change) return
-        this.#seen.set(id, change)
+      scheduler.at(scheduler.now + ((id * 97) % 300), () => {
+        if (this.stuck.has(id)) return
         this.#views.set(id, view)
         this.#listeners.tell(id, view)
+        if (isTwice) this.#listeners.tell(id, view)
       })
     }
   }
 }
 
-export const producerOf = (id: number, operator: Address, signingKey: PublicKey): Producer => ({
-  id: id as ProducerId,
-  owner: toAddress(`0x${'0e'.repeat(20)}`),
-  operator,
-  signingKey,
-  peerAddress: '',
-  registered: 0 as Epoch,
-  leaving: undefined,
-  isGone: false,
-})
+export const producerOf = (id: number, operator: Address, signingKey: PublicKey): Producer =>
+  producerWith({ id: id as ProducerId, operator, signingKey })
 
-const refused = (error: string): TransactionOutcome => ({ status: 'refused', error, args: {} })
+const chosen = (members: readonly ProducerId[], bits: bigint): readonly ProducerId[] =>
+  placesIn(bits).flatMap((place) => members[place - 1] ?? [])

@@ -64,9 +64,9 @@ export const twoFaced = (toOthers: readonly number[], other: (message: CeremonyM
   }))
 
 export function signedAgain(original: Uint8Array, message: CeremonyMessage): Uint8Array {
-  if (message.kind === 'qbft' || message.kind === 'participation' || message.kind === 'complaint' || message.kind === 'absence')
+  if (message.kind === 'qbft' || message.kind === 'result' || message.kind === 'complaint' || message.kind === 'signature')
     return encodeCeremony(peekCeremony(original), message)
-  const context = { ...peekCeremony(original), chainId: 7n, contract: ADDRESSES.keyGeneration }
+  const context = { ...peekCeremony(original), chainId: 7n, contract: ADDRESSES.ceremonies }
   return encodeCeremony(context, { ...message, signature: sign(ceremonyDigest(context, message)) })
 }
 export const flip = (hex: Hex | null | undefined): Hex =>
@@ -75,7 +75,7 @@ export const anotherKey = g1ToEip2537(multiply(G, scalarFromBigInt(99n)))
 
 /** That the faulty member holds it, in the first round. */
 export const anotherProof = proveDleq(
-  possessionStatement({ poolId: POOL, attempt: 0, round: 0, chainId: 7n, contract: ADDRESSES.keyGeneration }, BAD, anotherKey),
+  possessionStatement({ poolId: POOL, attempt: 1, round: 0, chainId: 7n, contract: ADDRESSES.ceremonies }, BAD, anotherKey),
   scalarFromBigInt(99n),
   scalarFromBigInt(98n),
 )

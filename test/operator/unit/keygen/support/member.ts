@@ -1,21 +1,18 @@
-import type { ProducerId, PublicKey } from '../../../../../client/ids.ts'
+import type { ProducerId } from '../../../../../client/ids.ts'
 import type { CeremonyStage } from '../../../../../client/operator/ceremony-stages.ts'
 import type { BeaconNode } from '../../../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../../../ethereum/core/ports/log.ts'
+import { startCeremonies } from '../../../../../operator/ceremonies/service.ts'
 import type { CeremonyPorts, CeremonyProgress } from '../../../../../operator/ceremonies/types.ts'
 import type { CeremonySecrets } from '../../../../../operator/core/ports/ceremony.ts'
 import type { DealingDispute } from '../../../../../operator/core/ports/disputes.ts'
-import { startKeygen } from '../../../../../operator/keygen/service.ts'
-import { aggregateSignatures, verifyEach, verifySignature } from '../../../../../operator/protocol/bls/signatures.ts'
-import { combinePartials } from '../../../../../operator/protocol/bls/threshold.ts'
 import { verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
 import { openSigner, type Signer } from '../../../../../operator/signer/open.ts'
 import { ProcessClock } from '../../../simulation/scheduler.ts'
+import { scheme } from '../../../simulation/verifiers.ts'
 import { password } from '../../signer/support.ts'
-import { GENESIS_MS, SLOT_MS, SLOTS_PER_EPOCH } from './chain.ts'
-import { depositRoot } from './deposits.ts'
+import { SPEC } from './chain.ts'
 import type { Environment } from './environment.ts'
-import { type JobDisk, jobQueue } from './queue.ts'
 
 /** Changes what a faulty member does: any port of its own. */
 export type Tamper = (ports: CeremonyPorts) => Partial<CeremonyPorts>
@@ -35,7 +32,6 @@ export class Member {
   onStage: (stage: CeremonyStage) => void = () => {}
   ecdsaChecks = 0
   readonly #world: Environment
-  readonly #jobs: JobDisk = new Map()
   readonly #tamper: Tamper
   #signer: Signer | undefined
   #kill: (() => void) | undefined
@@ -50,10 +46,6 @@ export class Member {
   get signer(): Signer {
     if (this.#signer === undefined) throw new Error(`member ${this.id} is not running`)
     return this.#signer
-  }
-
-  get jobs(): JobDisk {
-    return this.#jobs
   }
 
   get isRunning(): boolean {
@@ -72,8 +64,8 @@ export class Member {
       controller.abort(new Error('killed'))
       signer.close()
     }
-    const ports = this.#ports(signer, { clock, isAlive, signal: controller.signal })
-    startKeygen({ ...ports, ...this.#tamper(ports) }, controller.signal)
+    const ports = this.#ports(signer, { clock, isAlive })
+    startCeremonies({ ...ports, ...this.#tamper(ports) }, controller.signal)
   }
 
   /** As SIGKILL would: memory is lost, the disk stays. */
@@ -83,11 +75,8 @@ export class Member {
     this.#signer = undefined
   }
 
-  #ports(
-    signer: Signer,
-    life: { readonly clock: ProcessClock; readonly isAlive: () => boolean; readonly signal: AbortSignal },
-  ): CeremonyPorts {
-    const { scheduler, network, chain } = this.#world
+  #ports(signer: Signer, life: { readonly clock: ProcessClock; readonly isAlive: () => boolean }): CeremonyPorts {
+    const { network, chain } = this.#world
     const verify: CeremonyPorts['verifyEcdsa'] = (question) => {
       this.ecdsaChecks += 1
       return verifyEcdsa(question)
@@ -96,24 +85,17 @@ export class Member {
     return {
       self: this.id,
       clock: life.clock,
-      beacon: {
-        spec: { genesisTimeMs: GENESIS_MS, slotDurationMs: SLOT_MS, slotsPerEpoch: SLOTS_PER_EPOCH },
-        signingRoots: { deposit: depositRoot },
-      } as BeaconNode,
+      beacon: { spec: SPEC } as BeaconNode,
       chain: chain.follower(this.id, life.isAlive),
       contracts: chain.contracts(this.id),
       network: network.port(this.id, life.isAlive),
-      queue: jobQueue({ scheduler, disk: this.#jobs, signal: life.signal }),
       secrets: this.#secrets(signer.ceremony, life.isAlive),
+      rotationSecrets: signer.rotation,
+      termEvidence: chain.termEvidence,
       operatorKey: { ...signer.operatorKey, settled: () => this.#settled(signer, life.isAlive) },
       signingKey: signer.signingKey,
       verifyEcdsa: verify,
-      scheme: {
-        combine: combinePartials,
-        verify: (key, root, signature) => verifySignature(key as PublicKey, root, signature),
-        verifyEach,
-        aggregate: aggregateSignatures,
-      },
+      scheme,
       disputes: {
         raise: async (dispute) => {
           this.disputes.push(dispute)
@@ -131,7 +113,7 @@ export class Member {
           this.stages.push(stage)
           this.onStage(stage)
         },
-        onRollCall: () => {},
+
         onSigned: () => {},
         onEnded: (_, outcome) => this.ended.push(outcome),
       },
@@ -155,7 +137,6 @@ export class Member {
       reveal: real(secrets.reveal),
       sign: real(secrets.sign),
       commit: real(secrets.commit),
-      isCommitted: real(secrets.isCommitted),
       erase: real(secrets.erase),
       begun: secrets.begun,
     }

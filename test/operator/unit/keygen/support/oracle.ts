@@ -1,29 +1,28 @@
 import assert from 'node:assert/strict'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
 import { thresholdOf } from '../../../../../client/cluster.ts'
-import type { Epoch, Gwei, Hex, MemberIndex, PublicKey, Root } from '../../../../../client/ids.ts'
+import type { Epoch, Hex, MemberIndex, PublicKey, Root } from '../../../../../client/ids.ts'
 import { hexToBytes } from '../../../../../ethereum/core/parse.ts'
 import { verifySignature } from '../../../../../operator/protocol/bls/signatures.ts'
 import { combinePartials } from '../../../../../operator/protocol/bls/threshold.ts'
-import { dkgResultDigest } from '../../../../../operator/protocol/messages/ceremony.ts'
-import { ADDRESSES, POOL } from './chain.ts'
-import { depositRoot } from './deposits.ts'
+import { resultDigest } from '../../../../../operator/protocol/messages/ceremony.ts'
+import { FIRST_ATTEMPT, POOL, SLOTS_PER_EPOCH } from './chain.ts'
 import type { Member } from './member.ts'
 import { join, type World } from './world.ts'
 
+const ZERO: Hex = `0x${'00'.repeat(32)}`
 const POP_SUITE = 'BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_'
 const { longSignatures } = bls12_381
 const { Fp2 } = bls12_381.fields
 
 const field = (words: Hex, at: number): bigint => BigInt(`0x${words.slice(2 + 128 * at, 2 + 128 * (at + 1))}`)
-const g1 = (hex: Hex) => bls12_381.G1.Point.fromAffine({ x: field(hex, 0), y: field(hex, 1) })
 const g2 = (hex: Hex) =>
   bls12_381.G2.Point.fromAffine({
     x: Fp2.fromBigTuple([field(hex, 0), field(hex, 1)]),
     y: Fp2.fromBigTuple([field(hex, 2), field(hex, 3)]),
   })
 
-const holds = (key: ReturnType<typeof g1>, root: Root, signature: Hex): boolean =>
+const holds = (key: typeof bls12_381.G1.Point.BASE, root: Root, signature: Hex): boolean =>
   longSignatures.verify(g2(signature), longSignatures.hash(hexToBytes(root), POP_SUITE), key)
 
 function subsets(from: readonly number[], count: number): readonly (readonly number[])[] {
@@ -40,31 +39,29 @@ export function assertCompleted(
   { round = 0, holders = world.members }: { round?: number; holders?: readonly Member[] } = {},
 ): void {
   const { completed } = world.chain
-  const [{ result } = assert.fail('nothing was completed')] = completed
+  const { result, groupKey: publicKey } = completed.at(-1) ?? assert.fail('nothing was completed')
+  const { attempt } = result
   const members = world.members.map(({ id }) => id)
   const size = members.length
-  const groupKey = g1(join(result.groupKey))
-  const publicKey = `0x${groupKey.toHex(true)}` as PublicKey
-  const withdrawalCredentials = `0x02${'00'.repeat(11)}${ADDRESSES.stakingPool.slice(2)}` as Root
-  const deposit = depositRoot({ publicKey, withdrawalCredentials, amount: 1_000_000_000n as Gwei })
-  assert.ok(holds(groupKey, deposit, join(result.depositSignature)), 'the deposit signature holds')
-
-  const participants = world.members.filter((_, at) => (result.signers >> BigInt(at)) & 1n)
+  const participants = world.members.filter((_, at) => (result.members >> BigInt(at)) & 1n)
   assert.ok(participants.length >= thresholdOf(size), `${participants.length} participants`)
   const aggregate = participants
     .map(({ id }) => bls12_381.G1.Point.fromHex((world.chain.producer(id).signingKey as string).slice(2)))
     .reduce((sum, key) => sum.add(key))
   const publicShares = (result.publicShares.slice(2).match(/.{96}/g) ?? []).map((share) => `0x${share}` as PublicKey)
-  const context = { chainId: 7n, contract: ADDRESSES.keyGeneration, poolId: POOL, attempt: 0, round } as const
-  const digest = dkgResultDigest(context, { groupKey: publicKey, publicShares, transcriptRoot: result.transcriptRoot })
+  const context = { ...FIRST_ATTEMPT, round, attempt }
+  const digest = resultDigest(context, { groupKey: publicKey, publicShares, transcriptRoot: result.transcriptRoot })
   assert.ok(holds(aggregate, digest, join(result.signature)), 'the aggregate of the participants holds')
 
   const message = `0x${'5e'.repeat(32)}` as Root
   const partials = new Map(
     holders.map(({ id, signer }) => {
       assert.deepEqual(signer.shares.pools(), [
-        { poolId: POOL, round, attempt: 0, members, memberIndex: id, groupKey: publicKey, publicShares },
+        { poolId: POOL, round, attempt, members, memberIndex: id, groupKey: publicKey, publicShares },
       ])
+      // With a tweak of zero the validator's key is the group key.
+      const known = new Map([[POOL, { ...world.chain.head.pool, tweak: ZERO }]])
+      signer.shares.learn({ head: known, finalized: known, finalizedEpoch: world.chain.epoch, slotsPerEpoch: SLOTS_PER_EPOCH })
       return [Number(id), signer.shares.signRoot({ poolId: POOL, round, epoch: 0 as Epoch, signingRoot: message })]
     }),
   )

@@ -8,11 +8,9 @@ import { SimNetwork, type Weather } from '../../../simulation/network.ts'
 import { Random } from '../../../simulation/random.ts'
 import { Scheduler } from '../../../simulation/scheduler.ts'
 import { folderOf, password, scryptCost } from '../../signer/support.ts'
-import { CeremonyChain, producerOf, type SendFailure } from './chain.ts'
+import { CeremonyChain, GENESIS_MS, HALF_TIME_MS, ONE_ATTEMPT, type Periods, producerOf, type SendFailure } from './chain.ts'
 import type { Environment } from './environment.ts'
 import { Member, type Tamper } from './member.ts'
-
-const START = 1_000_000
 
 export const CALM: Weather = { drop: 0, duplicate: 0, maxDelayMs: 50, partitions: 0 }
 export const STORM: Weather = { drop: 0.3, duplicate: 0.2, maxDelayMs: 3_000, partitions: 2 }
@@ -32,8 +30,8 @@ export type WorldOptions = {
   /** The storm lasts so long. */
   readonly healAfterMs?: number
   readonly sendFailure?: SendFailure
-  /** Epochs until absent members are named. */
-  readonly deadline?: number
+  /** With them the members start at the draw. Otherwise they start when t members are enough. */
+  readonly periods?: Periods
   /** By producer id. Such a member signs what it likes: with `faultyKey`, and no gate. */
   readonly faulty?: ReadonlyMap<number, Tamper>
   /** Producers that are not started. */
@@ -47,8 +45,9 @@ export const faultyKey = (id: number): Uint8Array => hexToBytes(sha('faulty', id
 export async function makeWorld(test: TestContext, options: WorldOptions): Promise<World> {
   const { size, seed = 1, weather = CALM, healAfterMs = 20_000 } = options
   const random = new Random(seed)
-  const scheduler = new Scheduler(START)
-  const network = new SimNetwork({ scheduler, random: random.fork(), weather, start: START, healAt: START + healAfterMs, size })
+  const start = options.periods === undefined ? HALF_TIME_MS : GENESIS_MS
+  const scheduler = new Scheduler(start)
+  const network = new SimNetwork({ scheduler, random: random.fork(), weather, start, healAt: start + healAfterMs, size })
   const ids = Array.from({ length: size }, (_, at) => (at + 1) as ProducerId)
   const homes = await Promise.all(
     ids.map(async (id) => {
@@ -59,8 +58,8 @@ export async function makeWorld(test: TestContext, options: WorldOptions): Promi
     }),
   )
   const producers = homes.map(({ producer }) => producer)
-  const { sendFailure = () => undefined, deadline } = options
-  const chain = new CeremonyChain({ scheduler, random: random.fork(), producers, sendFailure, ...(deadline !== undefined && { deadline }) })
+  const { sendFailure = () => undefined, periods = ONE_ATTEMPT } = options
+  const chain = new CeremonyChain({ scheduler, random: random.fork(), producers, sendFailure, periods })
   const members: Member[] = []
   const pass = (ms: number): Promise<void> => scheduler.run(scheduler.now + ms, () => false)
   const world: World = {

@@ -13,9 +13,9 @@ import {
   ceremonyDigest,
   DEALING_TYPE,
   DKG_RESULT_TYPE,
-  dkgResultDigest,
   JOIN_TYPE,
   REVEAL_TYPE,
+  resultDigest,
 } from '../../../../../operator/protocol/messages/ceremony.ts'
 import {
   type CeremonyMessage,
@@ -131,7 +131,7 @@ describe('ceremony messages', () => {
       keccak256(concat(result.publicShares)),
       result.transcriptRoot,
     ])
-    assert.equal(dkgResultDigest(context, result), expected)
+    assert.equal(resultDigest(context, result), expected)
   })
 
   it('A18 differ for another chain, contract, pool or round', () => {

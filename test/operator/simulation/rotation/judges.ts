@@ -1,0 +1,114 @@
+import { thresholdOf } from '../../../../client/cluster.ts'
+import type { Epoch, PublicKey } from '../../../../client/ids.ts'
+import { bytesToHex } from '../../../../ethereum/core/parse.ts'
+import { isAttemptOver } from '../../../../operator/ceremonies/attempts.ts'
+import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
+import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
+import { ceremonyNamed } from '../../../../operator/protocol/dkg/context.ts'
+import { publicSharesHash } from '../../../../operator/protocol/messages/public-shares.ts'
+import { isRoundOver } from '../../../../operator/protocol/state/terms.ts'
+import type { Share } from '../../../../operator/signer/keys/share-store.ts'
+import { signRootWith } from '../../../../operator/signer/keys/signing-key.ts'
+import { type CeremonyChain, type FullTerm, POOL } from '../../unit/keygen/support/chain.ts'
+import { sha } from '../crypto.ts'
+import type { RotationInvariants } from './invariants.ts'
+import type { Node } from './node.ts'
+import type { RotationPlan } from './plan.ts'
+
+type Ended = {
+  readonly nodes: readonly Node[]
+  readonly chain: CeremonyChain
+  readonly plan: RotationPlan
+  readonly groupKey: PublicKey
+}
+
+/** The share of a term that a producer once had. A share of an attempt that failed is none. */
+const pastShare = ({ disk }: Pick<Node, 'disk'>, term: FullTerm): Share | undefined =>
+  disk.past.shares.find(({ info }) => info.round === term.round && publicSharesHash(info.publicShares) === term.publicSharesHash)
+
+/** Where messages come in time, each honest member of a cluster that took over has had its share: no liar is needed to sign. */
+export function judgeShares(invariants: RotationInvariants, { nodes, chain, plan }: Ended): void {
+  for (const term of chain.finalized.terms) {
+    for (const id of term.members) {
+      const node = nodes[id - 1]
+      if (plan.faults.has(id) || node === undefined || pastShare(node, term) !== undefined) continue
+      invariants.violated('share', `honest producer ${id} has none of round ${term.round}`)
+    }
+  }
+}
+
+/** In the end: the last cluster's shares sign with the first key, and nothing of terms that are over is on any honest disk. */
+export function judgeDisks(invariants: RotationInvariants, { nodes, chain, plan, groupKey }: Ended): void {
+  const { pool, terms } = chain.finalized
+  const last = terms.at(-1)
+  if (last === undefined) {
+    invariants.violated('end', 'the pool is gone')
+    return
+  }
+  const threshold = thresholdOf(plan.size)
+  const message = sha('message') as Parameters<typeof verifySignature>[1]
+  const partials = last.members.flatMap((id, at) => {
+    const share = nodes[id - 1]?.disk.shares.get(`${POOL}/${last.round}`)
+    return share === undefined ? [] : [{ index: at + 1, signature: signRootWith(share.secret, message) }]
+  })
+  const isSigned =
+    partials.length >= threshold && verifySignature(groupKey, message, combinePartials(partials.slice(-threshold), threshold))
+  if (!isSigned)
+    invariants.violated('key', `the cluster of round ${last.round} does not sign with the first key: ${partials.length} shares`)
+  const over = terms.filter((_, at) => (terms[at + 1]?.from ?? Infinity) <= chain.finalizedEpoch).map(({ round }) => round)
+  for (const { id, disk } of nodes) {
+    // A node whose client is stuck to the end cannot know what is over.
+    if (plan.faults.has(id) || chain.stuck.has(id)) continue
+    const shown = pastShare({ disk }, last)
+    if (shown !== undefined && disk.shares.get(`${POOL}/${last.round}`)?.info.attempt !== shown.info.attempt)
+      invariants.violated('share', `producer ${id} has lost its share of round ${last.round}`)
+    for (const { info } of disk.shares.values()) {
+      const isVoid = !terms.some(({ round }) => round === info.round) && isRoundOver(pool, info.round)
+      if (over.includes(info.round) || isVoid) invariants.violated('erasure', `producer ${id} still has its share of round ${info.round}`)
+    }
+    for (const [name] of disk.states) {
+      const rotation = ceremonyNamed(`0x${name}`)
+      if (isAttemptOver({ pool, epoch: chain.finalizedEpoch as Epoch }, rotation, plan.periods.ceremonyDeadline))
+        invariants.violated('erasure', `producer ${id} still has its secrets of the rotation of round ${rotation.round}`)
+    }
+  }
+}
+
+/**
+ * Shares of one term alone sign with the first key, shares of two terms together do not; and what is on honest disks in the end opens
+ * nothing of the terms that are over: it holds no share of them, and no secret of the rotations that ended them.
+ */
+export function judgeTerms(invariants: RotationInvariants, { nodes, chain, plan, groupKey }: Ended): void {
+  const { terms } = chain.finalized
+  const threshold = thresholdOf(plan.size)
+  const message = sha('message of all terms') as Parameters<typeof verifySignature>[1]
+  const partialsOf = (term: FullTerm) =>
+    nodes.flatMap((node) => {
+      const share = pastShare(node, term)
+      return share === undefined ? [] : [{ index: share.info.memberIndex, signature: signRootWith(share.secret, message) }]
+    })
+  const signs = (partials: ReturnType<typeof partialsOf>): boolean =>
+    partials.length >= threshold && verifySignature(groupKey, message, combinePartials(partials, threshold))
+  const gone = new Set<string>()
+  for (const [at, term] of terms.entries()) {
+    const next = terms[at + 1]
+    const own = partialsOf(term)
+    if (!signs(own)) invariants.violated('key', `shares of round ${term.round} alone do not sign with the first key`)
+    if (next === undefined) continue
+    for (const foreign of partialsOf(next)) {
+      const mixed = [...own.filter(({ index }) => index !== foreign.index).slice(0, threshold - 1), foreign]
+      if (signs(mixed)) invariants.violated('mix', `shares of rounds ${term.round} and ${next.round} sign together`)
+    }
+    if (next.from > chain.finalizedEpoch) continue
+    for (const { disk } of nodes) {
+      for (const { info, secret } of disk.past.shares) if (info.round === term.round) gone.add(bytesToHex(secret.toBytes()))
+      for (const secret of disk.past.secrets.get(next.round) ?? []) gone.add(secret)
+    }
+  }
+  for (const { id, disk } of nodes.filter((node) => !plan.faults.has(node.id))) {
+    const states = [...disk.states.values()].map((state) => Buffer.from(state).toString('utf8'))
+    const left = [...states, ...[...disk.shares.values()].map(({ secret }) => bytesToHex(secret.toBytes()))].join()
+    for (const secret of gone)
+      if (left.includes(secret)) invariants.violated('erasure', `producer ${id} keeps a secret of a term that is over`)
+  }
+}

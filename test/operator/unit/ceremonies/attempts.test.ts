@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { thresholdOf } from '../../../../client/cluster.ts'
+import type { Epoch } from '../../../../client/ids.ts'
+import mainnet from '../../../../deploy/parameters/mainnet.json' with { type: 'json' }
+import { isAttemptOver, membersNeeded, spanOf } from '../../../../operator/ceremonies/attempts.ts'
+import type { Pool } from '../../../../upkeep/core/network.ts'
+import { poolWith } from '../../../support/network-state.ts'
+
+const { deadline, ceremonyDeadline } = mainnet.epochs
+const epoch = (value: number): Epoch => value as Epoch
+const ceremony = { round: 7, isRotation: true, members: [], since: epoch(1_000) }
+
+describe('the members that a ceremony waits for', () => {
+  it('are all 16 at first, one fewer after each tenth of the deadline, and never fewer than t', () => {
+    const span = spanOf(poolWith(), ceremony, { deadline })
+    const needed = [0, 157, 158, 314, 315, 787, 788, deadline, 10 * deadline].map((after) => membersNeeded(16, span, 1_000 + after))
+    assert.deepEqual(needed, [16, 16, 15, 15, 14, 12, 11, 11, 11])
+  })
+
+  it('are t when half of the time is left, for any size, and however late a new pool was drawn', () => {
+    for (const requested of [990, 0, 1_002 - deadline]) {
+      const span = spanOf({ requested: epoch(requested) }, { ...ceremony, isRotation: false }, { deadline })
+      assert.equal(span.deadline, requested + deadline)
+      for (let size = 4; size <= 32; size++) {
+        assert.equal(membersNeeded(size, span, 1_000), size)
+        assert.equal(membersNeeded(size, span, Math.ceil((1_000 + span.deadline) / 2)), thresholdOf(size))
+      }
+    }
+  })
+})
+
+describe('an attempt', () => {
+  const isOver = (changes: Partial<Pool>, final: number, attempt = 1): boolean =>
+    isAttemptOver({ pool: poolWith(changes), epoch: epoch(final) }, { round: 7, attempt }, ceremonyDeadline)
+  const end = 1_000 + 2 * ceremonyDeadline
+
+  it('is over without a result when a final block of a later attempt shows none', () => {
+    const open = { clusterStage: 'ceremony', ceremony } as const
+    assert.deepEqual([isOver(open, end - 1), isOver(open, end), isOver(open, end, 2)], [false, true, false])
+  })
+
+  it('is over when its result or the end of its pool is final', () => {
+    assert.ok(isOver({ clusterStage: 'serving', terms: [{ round: 7, from: epoch(1_010) }] }, 1_007))
+    assert.ok(isOver({ clusterStage: 'retired' }, 1_001))
+  })
+
+  it('is not over for a state that knows nothing of it, however late that claims to be', () => {
+    assert.equal(isOver({ clusterStage: 'serving', terms: [{ round: 3, from: epoch(0) }] }, 10 * end), false)
+    assert.equal(isOver({ clusterStage: 'ceremony', ceremony: { ...ceremony, round: 3 } }, 10 * end), false)
+  })
+})

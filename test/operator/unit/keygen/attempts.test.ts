@@ -1,0 +1,96 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { EPOCH_MS, GENESIS_MS } from './support/chain.ts'
+import { assertCompleted } from './support/oracle.ts'
+import { makeWorld, type World } from './support/world.ts'
+
+/** Attempts of 8 epochs. Three of four members are enough from epoch 20 on. */
+const periods = { deadline: 200, ceremonyDeadline: 4 }
+
+const passUntil = (world: World, epoch: number): Promise<void> => world.pass(GENESIS_MS + epoch * EPOCH_MS - world.scheduler.now)
+const attemptsOf = ({ members }: World): readonly (readonly number[])[] =>
+  members.map(({ signer }) => signer.ceremony.begun().map(({ attempt }) => attempt))
+
+/** Returns a cluster whose result is included in the last epoch of attempt 1. Finality stops before it. */
+async function withLateResult(test: Parameters<typeof makeWorld>[0]): Promise<World> {
+  const world: World = await makeWorld(test, { size: 4, periods, sendFailure: () => (world.chain.epoch < 7 ? 'unreachable' : undefined) })
+  world.chain.lag = Infinity
+  world.chain.draw(0)
+  await passUntil(world, 20)
+  assert.deepEqual(
+    world.chain.completed.map(({ result, lasted }) => [result.attempt, lasted]),
+    [[1, 7]],
+  )
+  return world
+}
+
+describe('attempts at a key generation', () => {
+  it('wait for all members at first, deal nothing meanwhile, and go on without one after a tenth of the deadline', async (test) => {
+    const world = await makeWorld(test, { size: 4, periods, absent: [2] })
+    const others = world.members.filter(({ id }) => id !== 2)
+    world.chain.draw(0)
+    await passUntil(world, 19.9)
+    const failed = { registered: false, reason: 'no join key of member 2' }
+    for (const { stages, ended, signer } of others) {
+      assert.deepEqual([stages, ended], [['join'], [failed, failed]])
+      assert.deepEqual(
+        signer.ceremony.begun().map(({ attempt }) => attempt),
+        [3],
+      )
+    }
+    await world.until('the registration', () => world.chain.registered)
+    assert.equal(world.chain.completed[0]?.result.attempt, 3)
+    assertCompleted(world, { holders: others })
+  })
+
+  it('give a member that comes hours late its share', async (test) => {
+    const world = await makeWorld(test, { size: 4, periods, absent: [2] })
+    world.chain.draw(0)
+    await passUntil(world, 12)
+    await world.members[1]?.start()
+    await world.until('the registration', () => world.chain.registered)
+    assert.deepEqual([world.chain.completed[0]?.result.attempt, world.chain.completed[0]?.result.members], [2, 0b1111n])
+    assertCompleted(world)
+  })
+
+  it('publish no key while a member that has joined shows no share, until fewer are enough', async (test) => {
+    const world = await makeWorld(test, { size: 4, periods: { ...periods, ceremonyDeadline: 20 } })
+    const [, gone = assert.fail()] = world.members
+    gone.onStage = (stage) => stage === 'reveal' && gone.kill()
+    world.chain.draw(0)
+    await world.until('the registration', () => world.chain.registered, 24 * EPOCH_MS)
+    assert.equal(world.chain.completed[0]?.lasted, 20)
+  })
+
+  it('keep the shares of a result that is not final, however many attempts the clock begins', async (test) => {
+    const world = await withLateResult(test)
+    assert.deepEqual(attemptsOf(world), [[1], [1], [1], [1]])
+    world.chain.lag = 0
+    await passUntil(world, 23)
+    assert.deepEqual(attemptsOf(world), [[], [], [], []])
+    assertCompleted(world)
+  })
+
+  it('make another key only when it is final that the result was taken back', async (test) => {
+    const world = await withLateResult(test)
+    world.chain.reorganize()
+    await passUntil(world, 22)
+    assert.deepEqual(attemptsOf(world), [[1], [1], [1], [1]])
+    world.chain.lag = 0
+    await world.until('a second registration', () => world.chain.completed.length === 2)
+    const [first, second] = world.chain.completed
+    assert.ok(second && second.result.attempt > 2 && second.groupKey !== first?.groupKey)
+    await world.pass(EPOCH_MS)
+    assertCompleted(world)
+  })
+
+  it('end with the deadline of the pool, whose key could no longer be deposited', async (test) => {
+    const world = await makeWorld(test, { size: 4, periods: { ...periods, deadline: 11 }, absent: [2, 3] })
+    const [first = assert.fail()] = world.members
+    world.chain.draw(0)
+    await passUntil(world, 12.5)
+    assert.equal(first.ended.length, 2)
+    await passUntil(world, 30)
+    assert.deepEqual([first.ended.length, first.signer.ceremony.begun()], [2, []])
+  })
+})
