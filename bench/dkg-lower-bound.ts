@@ -19,29 +19,13 @@ import { domainSeparatorOf } from '../operator/protocol/messages/eip712.ts'
 import { qbftDigest } from '../operator/protocol/messages/qbft.ts'
 import { INSTANCE_CODES } from '../operator/protocol/qbft/types.ts'
 import { createCeremonySecrets } from '../operator/signer/ceremonies/ceremony-secrets.ts'
-import type { CeremonyState } from '../operator/signer/ceremonies/ceremony-state.ts'
-import { CeremonyError } from '../operator/signer/errors.ts'
+import { createCeremonyStates } from '../operator/signer/ceremonies/ceremony-state.ts'
 import { createSigningKey } from '../operator/signer/keys/signing-key.ts'
 import { ADDRESSES } from './cluster/ceremonies.ts'
 
 /** The secret half of a ceremony with a memory for a disk. */
 function diskless(): CeremonySecrets {
-  let held: CeremonyState | undefined
-  const keep = (_: CeremonyContext, state: CeremonyState): void => {
-    held = state
-  }
-  const states = {
-    find: () => held,
-    get: () => {
-      if (held === undefined) throw new CeremonyError('NOT_BEGUN', 'not begun')
-      return held
-    },
-    save: async (context: CeremonyContext, state: CeremonyState) => keep(context, state),
-    keep,
-    settle: async () => {},
-    erase: async () => {},
-    begun: () => [],
-  }
+  const states = createCeremonyStates({ list: () => [], load: () => undefined, save: async () => {}, erase: async () => {} })
   return createCeremonySecrets(states, { list: () => [], get: () => undefined, remove: () => {}, add: async () => {} })
 }
 
@@ -90,7 +74,7 @@ function received(statement: CeremonyStatement): CeremonyStatement {
  */
 export async function dkgLowerBoundMs(size: number): Promise<number> {
   const qualified = Array.from({ length: size }, (_, at) => (at + 1) as MemberIndex)
-  const place = { chainId: 1n, contract: ADDRESSES.keyGeneration, poolId: toPoolId(1), attempt: 0, round: 1 } as const
+  const place = { chainId: 1n, contract: ADDRESSES.ceremonies, poolId: toPoolId(1), attempt: 1, round: 1 } as const
   const parties = qualified.map((self): Party => {
     const operatorKey = new Uint8Array(32).fill(self)
     const context = { ...place, size, threshold: thresholdOf(size), self }
@@ -151,11 +135,11 @@ export async function dkgLowerBoundMs(size: number): Promise<number> {
   const signingKey = createSigningKey(blst.SecretKey.fromKeygen(new Uint8Array(32).fill(1)))
   const signed = await watch.all(async ({ secrets, context }) => {
     const result = resultOf({ context, dealings, qualified, reveals })
-    const partial = await secrets.sign(context, result.transcriptRoot)
     const digest = resultDigest(context, result)
+    const partial = await secrets.sign(context, digest)
     return { result, partial, digest, participation: signingKey.sign(digest) }
   })
-  return watch.spentMs + publishingMs(signed, signingKey.publicKey) / size
+  return watch.spentMs + judgingMs(signed, signingKey.publicKey)
 }
 
 type SignedResult = {
@@ -166,16 +150,15 @@ type SignedResult = {
 }
 
 /**
- * Returns the CPU time (ms) of the publishing member: it verifies both signatures of each member,
+ * Returns the CPU time (ms) in which a member verifies both signatures of each member,
  * all of a kind at once.
  */
-function publishingMs(signed: readonly SignedResult[], signingKey: PublicKey): number {
+function judgingMs(signed: readonly SignedResult[], signingKey: PublicKey): number {
   const [first] = signed
   if (first === undefined) throw new Error('expected results')
   const start = cpuMs()
   const partials = signed.map(({ partial }, at) => ({ publicKey: first.result.publicShares[at] as PublicKey, signature: partial }))
   const participations = signed.map(({ participation }) => ({ publicKey: signingKey, signature: participation }))
-  if (!verifyEach(partials, first.result.transcriptRoot) || !verifyEach(participations, first.digest))
-    throw new Error('expected good signatures')
+  if (!verifyEach(partials, first.digest) || !verifyEach(participations, first.digest)) throw new Error('expected good signatures')
   return cpuMs() - start
 }

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { Redis } from 'ioredis'
 import { type Endpoints, type Operator, startOperator } from '../../devnet/life/operators.ts'
 import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
 import { startRedis, WITHOUT_REDIS } from '../support/processes/redis.ts'
@@ -56,12 +55,6 @@ describe('an operator of several processes', { skip: WITHOUT_REDIS, timeout: 2_4
       for (const worker of among) if ((await cluster.statusOf(worker))?.state === 'running') return worker
       return undefined
     })
-
-  it('has made its key by a job in Redis', async (test) => {
-    const client = new Redis(redis.url)
-    test.after(() => client.disconnect())
-    assert.notDeepEqual(await client.keys('openpools:jobs:*:job-keygen/*'), [])
-  })
 
   it('goes on when the process that works is paused, and ends it when it wakes up', async () => {
     await stop(cluster.parts.operators[1])

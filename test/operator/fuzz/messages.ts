@@ -25,7 +25,7 @@ import {
   readQbftBody,
 } from '../../../operator/protocol/messages/duty.ts'
 import { decodePayMessage, encodePayMessage } from '../../../operator/protocol/messages/pay.ts'
-import { decodeRotation, encodeRotation, peekRotation, type RotationMessage } from '../../../operator/protocol/messages/rotation-codec.ts'
+import { decodeRotation, encodeRotation, type RotationMessage } from '../../../operator/protocol/messages/rotation-codec.ts'
 import type { QbftMessage, SignedStatement } from '../../../operator/protocol/qbft/types.ts'
 import { choiceOf, decodeChoice, encodeChoice } from '../../../operator/protocol/resharing/transcript.ts'
 import { NEWEST_PROTOCOL } from '../../../operator/protocol/state/protocols.ts'
@@ -76,24 +76,25 @@ const made = rotationFrom(21n, { presentSize: 4, size: 4 })
 if (dealing === undefined || reveal === undefined) throw new Error('expected a ceremony of 4 members')
 const complaint = { dealer: member, member, sharedPoint: hex(128), proof: noProof }
 const join: SignedJoin = { kind: 'join', member, joinKey: hex(128), proof: noProof, signature: noSignature }
+const { rotation } = made
+const endorsements = [
+  { kind: 'result', member, groupKey: rotation.groupKey, publicShares: rotation.presentPublicShares, transcriptRoot: root, partial: bls },
+  { kind: 'signature', member, signature: bls },
+] as const
 const ceremonyMessages: readonly CeremonyMessage[] = [
   join,
   { kind: 'dealing', dealing, signature: noSignature },
   { kind: 'checked', member, dealings: [root, null, null, root], signature: noSignature },
   { kind: 'reveal', reveal, signature: noSignature },
   { kind: 'complaint', complaint, signature: noSignature },
-  { kind: 'participation', member, partial: bls, participation: bls },
-  { kind: 'absence', member, absent: 5n, signature: bls },
+  ...endorsements,
   ...votes.slice(0, 1).map((message): CeremonyMessage => ({ kind: 'qbft', about: 'transcript', message })),
 ]
-const { rotation } = made
 const rotationMessages: readonly RotationMessage[] = [
   { kind: 'join', member: 8 as MemberIndex, joinKey: hex(128), proof: noProof, publicShares: rotation.presentPublicShares, signature },
   { kind: 'dealing', dealing: made.deal(2), signature },
   { kind: 'complaint', complaint: { ...complaint, dealer: 5 as MemberIndex }, about: root, signature },
-  { kind: 'result', member, publicShares: rotation.presentPublicShares, transcriptRoot: root, partial: bls },
-  { kind: 'signature', member, signature: bls },
-  { kind: 'absence', member, absent: 5n, signature: bls },
+  ...endorsements,
   ...votes.slice(0, 1).map((message): RotationMessage => ({ kind: 'qbft', message })),
 ]
 const term = { poolId: 7 as PoolId, termStart: 100 as Epoch }
@@ -209,7 +210,7 @@ export const DECODERS: readonly Decoder[] = [
   {
     name: 'rotation',
     samples: rotationMessages.map((message) => encodeRotation(rotation, message)),
-    decode: (bytes) => (isOf(peekRotation(bytes), rotation) ? decodeRotation(bytes, rotation) : undefined),
+    decode: (bytes) => (isOf(peekCeremony(bytes), rotation) ? decodeRotation(bytes, rotation) : undefined),
     encode: (message: RotationMessage) => encodeRotation(rotation, message),
     refusal: CodecError,
   },

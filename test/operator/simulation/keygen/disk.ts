@@ -1,7 +1,7 @@
 import type { Scalar } from '../../../../operator/protocol/bls/backend.ts'
 import { GROUP_ORDER } from '../../../../operator/protocol/bls/backend.ts'
 import { scalarFromBigInt } from '../../../../operator/protocol/bls/scalars.ts'
-import { type CeremonyStates, createCeremonyStates } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
+import { type CeremonyState, type CeremonyStates, createCeremonyStates } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
 import type { Share, ShareStore } from '../../../../operator/signer/keys/share-store.ts'
 import { sha } from '../crypto.ts'
 import type { Disk } from '../signer.ts'
@@ -10,6 +10,10 @@ import type { Disk } from '../signer.ts'
 export type CeremonyDisk = Pick<Disk, 'said'> & { readonly states: Map<string, Uint8Array>; readonly shares: Share[] }
 
 export const newCeremonyDisk = (): CeremonyDisk => ({ said: new Map(), states: new Map(), shares: [] })
+
+/** Returns the first state on a disk, with its secrets. */
+export const stateOn = (disk: CeremonyDisk | undefined): CeremonyState =>
+  JSON.parse(Buffer.from([...(disk?.states.values() ?? [])][0] ?? []).toString())
 
 /** For a process that starts. */
 export function statesOn({ states }: CeremonyDisk): CeremonyStates {

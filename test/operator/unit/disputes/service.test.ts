@@ -21,7 +21,7 @@ const point = (digit: string): Hex => `0x${digit.repeat(256)}`
 const dispute: DealingDispute = {
   poolId: 4 as PoolId,
   round: 2,
-  attempt: 0,
+  attempt: 1,
   members: MEMBERS,
   presentMembers: [],
   guilty: GUILTY,
@@ -120,7 +120,7 @@ describe('disputes', () => {
 
   for (const [what, error] of [
     ['a member accuses itself: the contract judges no such complaint', 'OwnDealing'],
-    ['the ceremony is over', 'NoCeremony'],
+    ['the pool has had no ceremony of this kind', 'NoCeremony'],
     ['the contract judges the next ceremony by now', 'WrongSigner'],
   ] as const) {
     it(`end where ${what}`, async () => {

@@ -1,25 +1,24 @@
 import assert from 'node:assert/strict'
-import type { BlsSignature, Epoch, MemberIndex, ProducerId, PublicKey, Root } from '../../../../client/ids.ts'
+import type { Epoch, MemberIndex, ProducerId, PublicKey, Root } from '../../../../client/ids.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../../ethereum/core/ports/log.ts'
-import { Agreement } from '../../../../operator/ceremonies/agreement.ts'
-import { keygenRoll } from '../../../../operator/ceremonies/keygen/roll.ts'
+import { instanceOf } from '../../../../operator/ceremonies/agreement.ts'
 import { KeygenSession } from '../../../../operator/ceremonies/keygen/session.ts'
-import { RollCall } from '../../../../operator/ceremonies/roll-call.ts'
-import { agreeOnDealings, choiceInstance } from '../../../../operator/ceremonies/rotation/agreement.ts'
-import { rotationRoll } from '../../../../operator/ceremonies/rotation/roll.ts'
-import { membersTo, RotationSession } from '../../../../operator/ceremonies/rotation/session.ts'
-import type { CeremonyPorts, CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
+import { Progress } from '../../../../operator/ceremonies/progress.ts'
+import { publish } from '../../../../operator/ceremonies/publish.ts'
+import { agreementOnDealings } from '../../../../operator/ceremonies/rotation/agreement.ts'
+import { RotationSession } from '../../../../operator/ceremonies/rotation/session.ts'
+import { membersTo, type Run, type Session } from '../../../../operator/ceremonies/run.ts'
+import type { Ceremony, CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
 import type { AttemptName, Dealing } from '../../../../operator/core/ports/ceremony.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
 import { G } from '../../../../operator/protocol/bls/generators.ts'
 import { g1ToEip2537, multiply } from '../../../../operator/protocol/bls/points.ts'
-import { aggregateSignatures, verifyEach, verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
+import { aggregateSignatures, verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
 import { makeComplaint } from '../../../../operator/protocol/dkg/complaint.ts'
 import { possessionStatement } from '../../../../operator/protocol/dkg/join.ts'
 import { type CeremonyStatement, ceremonyDigest, complaintDigest, dealingHash } from '../../../../operator/protocol/messages/ceremony.ts'
 import {
-  type AbsenceMessage,
   agreedBytes,
   type CeremonyMessage,
   encodeCeremony,
@@ -42,7 +41,7 @@ import { operatorKey } from './duties.ts'
 import { type Flood, PEER, type QbftKind, qbftFloods, SELF, SIZE } from './qbft.ts'
 
 const peer = PEER as MemberIndex
-const deadline = -1 as Epoch
+const times = { since: 0 as Epoch, deadline: 9 as Epoch, from: 0 as Epoch, until: 9 as Epoch }
 const membersOf = (count: number) =>
   Array.from({ length: count }, (_, at) =>
     producerOf((at + 1) as ProducerId, addressOf(faultyKey(at + 1)), keysOf(at + 1).signing.publicKey),
@@ -50,7 +49,7 @@ const membersOf = (count: number) =>
 const scalar = scalarsOf(6n)
 const signed = (digest: Root, by = PEER) => signEcdsa(digest, faultyKey(by))
 
-const scheme = { combine: () => '0x' as BlsSignature, verify: verifySignature, verifyEach, aggregate: aggregateSignatures }
+const scheme = { verify: verifySignature, aggregate: aggregateSignatures }
 function portsOf(log: Log) {
   const clock = new ProcessClock(new Scheduler(0))
   const spec = { genesisTimeMs: 0, slotDurationMs: 1_000, slotsPerEpoch: 8 }
@@ -61,6 +60,8 @@ function portsOf(log: Log) {
     self: SELF,
     beacon: { spec } as BeaconNode,
     log,
+    disputes: { raise: async () => {} },
+    observer: { onProgress() {} },
     network: recordingNetwork(SELF).network,
   }
   return { ...ports, operatorKey: operatorKey(SELF), signingKey: keysOf(SELF).signing } as unknown as CeremonyPorts
@@ -76,19 +77,35 @@ function joinAt(context: AttemptName, member: MemberIndex, at: number): Extract<
 /** A dealing with another ciphertext each time. */
 const dealingAt = (dealing: Dealing, at: number): Dealing => ({ ...dealing, ciphertexts: dealing.ciphertexts.with(-1, root(`${at}`)) })
 
-const absenceAt = (member: MemberIndex, at: number): AbsenceMessage => {
-  const absent = BigInt(at + 1)
-  return { kind: 'absence', member, absent, signature: keysOf(member).signing.sign(root(`${at}`)) }
+/** Returns a run whose last stages judge results and signatures, as they come. */
+function publishing<Own extends Session>(ports: CeremonyPorts, ceremony: Ceremony, session: Own): Run<Own> {
+  const run = { ports, ceremony, session, progress: new Progress(ports, ceremony, session.faults), signal: new AbortController().signal }
+  void publish(run)
+  return run
 }
+
+/** A result of the flooding member that differs each time. */
+function resultAt(at: number) {
+  const { groupKey, presentPublicShares: publicShares } = rotation
+  return {
+    kind: 'result',
+    member: peer,
+    groupKey,
+    publicShares,
+    transcriptRoot: root(`${at}`),
+    partial: keysOf(PEER).signing.sign(root(`${at}`)),
+  } as const
+}
+const signatureAt = (at: number) => ({ kind: 'signature', member: peer, signature: keysOf(PEER).signing.sign(root(`${at}`)) }) as const
 
 const { context, dealings, reveals, ephemeral, joinKeys } = ceremonyFrom(3n, SIZE)
 const qbftOf = (instance: Parameters<typeof qbftFloods>[1], bytes: number) => qbftFloods(domainSeparatorOf(context), instance, bytes)
 
-/** A key generation past its deadline, with everything said that an honest cluster says, and agreeing still. */
+/** A key generation with everything said that an honest cluster says, and agreeing still. */
 export async function openCeremony({ log } = recordingLog()) {
   const [ports, members] = [portsOf(log), membersOf(SIZE)]
-  const ceremony = { context, members, deadline }
-  const session = new KeygenSession(ports, ceremony, { onFault() {}, onComplaint() {}, onEvidence() {} })
+  const ceremony = { context, members, ...times }
+  const session = new KeygenSession(ports, ceremony)
   const hear = (member: MemberIndex, statement: CeremonyStatement): void => {
     const signature = signed(ceremonyDigest(context, statement), member)
     session.receive(Number(member) as ProducerId, encodeCeremony(context, { ...statement, signature }))
@@ -101,31 +118,12 @@ export async function openCeremony({ log } = recordingLog()) {
     hear(member, { kind: 'reveal', reveal })
   }
   for (const about of SUBJECTS) {
-    const agreement = new Agreement({ run: { ports, ceremony, session }, about, input: () => undefined, isValid: () => false })
+    const agreement = session.agreeOn(about, { input: () => undefined, isValid: () => false })
     // One has begun, and the other listens only.
     if (about === 'transcript') agreement.start()
   }
-  await callRoll(
-    ports,
-    keygenRoll(ceremony, () => false),
-    session,
-  )
+  publishing(ports, ceremony, session)
   return { receive: (bytes: Uint8Array) => session.receive(PEER as ProducerId, bytes) }
-}
-
-async function callRoll(
-  ports: CeremonyPorts,
-  roll: ConstructorParameters<typeof RollCall>[1],
-  session: Pick<KeygenSession, 'listenForAbsence'>,
-) {
-  const rollCall = new RollCall(ports, roll)
-  session.listenForAbsence((from, message) => rollCall.receive(from, message))
-  void rollCall.run(new AbortController().signal)
-}
-
-const instanceOf = (about: Subject) => {
-  const duty = about === 'roster' ? INSTANCE_CODES.roster : INSTANCE_CODES.ceremony
-  return { poolId: context.poolId, height: context.round, duty }
 }
 
 type CeremonyKind = Exclude<CeremonyMessage['kind'], 'qbft'> | `${Subject} ${QbftKind}`
@@ -142,7 +140,10 @@ export function ceremonyFloods(): Readonly<Record<CeremonyKind, Flood<Uint8Array
   const whose = (at: number): number => (at % 2 === 0 ? PEER : 3 + (at % (SIZE - 2)))
   const own = <T>(all: readonly T[], at: number): T => all[whose(at) - 1] ?? assert.fail()
   const agreement = (about: Subject) => {
-    const floods = qbftOf(instanceOf(about), agreedBytes(about, SIZE))
+    const floods = qbftOf(
+      instanceOf(context, about === 'roster' ? INSTANCE_CODES.roster : INSTANCE_CODES.ceremony),
+      agreedBytes(about, SIZE),
+    )
     const of =
       (kind: QbftKind): Flood<Uint8Array> =>
       (at) =>
@@ -173,16 +174,8 @@ export function ceremonyFloods(): Readonly<Record<CeremonyKind, Flood<Uint8Array
         signature: signed(complaintDigest(context, complaint, dealingHash(context, dealing))),
       })
     },
-    participation: (at) => {
-      const signature = keysOf(PEER).signing.sign(root(`${at}`))
-      return encodeCeremony(context, {
-        kind: 'participation',
-        member: whose(at) as MemberIndex,
-        partial: signature,
-        participation: signature,
-      })
-    },
-    absence: (at) => encodeCeremony(context, absenceAt(peer, at)),
+    result: (at) => encodeCeremony(context, resultAt(at)),
+    signature: (at) => encodeCeremony(context, signatureAt(at)),
     ...agreement('roster'),
     ...agreement('transcript'),
   }
@@ -191,18 +184,18 @@ export function ceremonyFloods(): Readonly<Record<CeremonyKind, Flood<Uint8Array
 const { rotation, deal, secretOf, joinKeys: rotationKeys } = rotationFrom(4n, { presentSize: SIZE, size: SIZE })
 const rotationContext = { ...rotation, presentRound: 0, receiver: SELF as MemberIndex }
 const { presentPublicShares } = rotation
-const rotationInstance = choiceInstance(rotation)
+const rotationInstance = instanceOf(rotation, INSTANCE_CODES.rotation)
 /** The flooding producer is a member of both clusters. */
 const DEALER = (SIZE + 1) as MemberIndex
 const oldDealings = Array.from({ length: SIZE }, (_, at) => deal(at + 1))
 
 /** A rotation in which all others have joined and dealt. */
 export async function openRotation({ log } = recordingLog()) {
-  const ports = { ...portsOf(log), disputes: { raise: async () => {} } }
+  const ports = portsOf(log)
   const members = membersOf(2 * SIZE).map((member, at) => (at + 1 === DEALER ? { ...member, ...membersOf(PEER).at(-1) } : member))
   const hash = publicSharesHash(presentPublicShares)
-  const setup = { view: rotationContext, members, deadline, publicSharesHash: hash, rotations: addressOf(faultyKey(99)) }
-  const session = new RotationSession(ports, setup, 1_000)
+  const setup = { view: rotationContext, publicSharesHash: hash }
+  const session = new RotationSession(ports, { ...setup, members })
   for (const [at, joinKey] of rotationKeys.entries()) {
     const member = (at + 1) as MemberIndex
     const proof = proveDleq(possessionStatement(rotationContext, member, joinKey), secretOf(member), scalar(3))
@@ -221,15 +214,10 @@ export async function openRotation({ log } = recordingLog()) {
     return true
   }
   const judging = { usable: () => session.candidates(), isUndisputed, early: everybody, prompt: everybody }
-  const agreeing = { context: rotationContext, members, session, receiver: rotationContext.receiver, ...judging }
-  agreeOnDealings(ports as unknown as CeremonyPorts, agreeing, new AbortController().signal)
+  const ceremony = { context: { ...rotationContext, self: rotationContext.receiver }, members, ...times, rotation: setup }
+  void agreementOnDealings(publishing(ports, ceremony, session), { context: rotationContext, ...judging })()
   await settle()
   assert.ok(isAgreeing, 'expected dealings to choose from')
-  await callRoll(
-    ports,
-    rotationRoll(setup, () => false),
-    session,
-  )
   return { receive: (bytes: Uint8Array) => session.receive(PEER as ProducerId, bytes) }
 }
 
@@ -260,12 +248,8 @@ export function rotationFloods(): Readonly<Record<RotationKind, Flood<Uint8Array
       const about = dealingHash(rotationContext, dealing)
       return encode({ kind: 'complaint', complaint, about, signature: signed(complaintDigest(rotationContext, complaint, about)) })
     },
-    result(at) {
-      const partial = keysOf(PEER).signing.sign(root(`${at}`))
-      return encode({ kind: 'result', member: peer, publicShares: presentPublicShares, transcriptRoot: root(`${at}`), partial })
-    },
-    signature: (at) => encode({ kind: 'signature', member: peer, signature: keysOf(PEER).signing.sign(root(`${at}`)) }),
-    absence: (at) => encode(absenceAt(peer, at)),
+    result: (at) => encode(resultAt(at)),
+    signature: (at) => encode(signatureAt(at)),
     'choice prepare': choice('prepare'),
     'choice proposal': choice('proposal'),
     'choice commit': choice('commit'),

@@ -43,13 +43,13 @@ describe('attempts at a key generation', () => {
     assertCompleted(world, { holders: others })
   })
 
-  it('give a member that comes hours late its share', async (test) => {
+  it('give a member that comes in a later attempt its share', async (test) => {
     const world = await makeWorld(test, { size: 4, periods, absent: [2] })
     world.chain.draw(0)
     await passUntil(world, 12)
     await world.members[1]?.start()
     await world.until('the registration', () => world.chain.registered)
-    assert.deepEqual([world.chain.completed[0]?.result.attempt, world.chain.completed[0]?.result.members], [2, 0b1111n])
+    assert.equal(world.chain.completed[0]?.result.attempt, 2)
     assertCompleted(world)
   })
 

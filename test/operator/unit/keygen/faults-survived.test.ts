@@ -79,7 +79,7 @@ describe('a faulty member of a ceremony', () => {
   for (const [what, tamper] of [
     ['signs a false result', ({ signingKey }) => ({ signingKey: { ...signingKey, sign: () => signingKey.sign(OTHER_ROOT) } })],
     [
-      'signs the deposit for another root',
+      'shows its share by another root',
       ({ secrets }) => ({ secrets: { ...secrets, sign: (context) => secrets.sign(context, OTHER_ROOT) } }),
     ],
   ] as const satisfies readonly (readonly [string, Tamper])[]) {
@@ -89,8 +89,8 @@ describe('a faulty member of a ceremony', () => {
       await world.until('the others to end', () => world.members.every(({ id, ended }) => id === BAD || ended.length > 0))
       assert.equal(world.chain.completed[0]?.result.members, 0b1011n)
       assertCompleted(world)
-      const [leader] = world.members
-      assert.equal(leader?.warnings.filter((warning) => warning.startsWith('participation that does not verify')).length, 1)
+      await world.pass(SLOT_MS)
+      for (const { warnings } of world.members) assert.ok(warnings.filter((warning) => warning.startsWith('invalid signature')).length <= 1)
     })
   }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, Hex, MemberIndex, ProducerId } from '../../../../client/ids.ts'
+import type { Hex, MemberIndex, ProducerId } from '../../../../client/ids.ts'
+import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../../ethereum/core/ports/log.ts'
 import { RotationSession } from '../../../../operator/ceremonies/rotation/session.ts'
 import { VAIN_JOINS } from '../../../../operator/ceremonies/verification-budget.ts'
@@ -41,6 +42,7 @@ function open(seed: bigint, { knows = true } = {}) {
     {
       network: { self: RECEIVER as number as ProducerId, send: (to, _, bytes) => void sent.push({ to, bytes }), onMessage: () => () => {} },
       clock: new ProcessClock(scheduler),
+      beacon: { spec: { slotDurationMs: 1_000 } } as BeaconNode,
       verifyEcdsa,
       disputes: {
         raise: async (dispute) => {
@@ -49,11 +51,7 @@ function open(seed: bigint, { knows = true } = {}) {
       },
       log,
     },
-    {
-      ...{ view: context, members, deadline: 9 as Epoch, rotations: addressOf(faultyKey(9)) },
-      publicSharesHash: publicSharesHash(presentPublicShares),
-    },
-    1_000,
+    { view: context, members, publicSharesHash: publicSharesHash(presentPublicShares) },
   )
   if (knows) session.blame.learn(presentPublicShares)
   const signed = (author: number, digest: Parameters<typeof signEcdsa>[0]) => signEcdsa(digest, faultyKey(author))
@@ -109,7 +107,7 @@ describe('the room of a rotation', () => {
       session.candidates().map(({ dealing }) => dealing.dealer),
       [6],
     )
-    assert.equal(session.blame.faultOf(member(5))?.rule, 'BAD_DEALING')
+    assert.equal(session.faults.of(member(5))?.rule, 'BAD_DEALING')
     join(5)
     assert.deepEqual(
       raised.map(({ guilty, against }) => [guilty, against]),
@@ -138,7 +136,7 @@ describe('the room of a rotation', () => {
     sent.length = 0
     complain(2, deal(2))
     complain(2, deal(3))
-    assert.deepEqual([sent.length, session.blame.complaints().length], [0, 0])
+    assert.deepEqual([sent.length, session.faults.complaints().length], [0, 0])
   })
 
   it('A33 takes no join with another’s key, whatever joined before: a complaint about a dealing with it would open an honest share', () => {
@@ -158,7 +156,7 @@ describe('the room of a rotation', () => {
     join(7)
     join(7, joinKeys[7], secretOf(8))
     assert.equal(session.board.said('join', member(7)).length, 2)
-    assert.equal(session.blame.faultOf(member(7))?.rule, 'EQUIVOCATION')
+    assert.equal(session.faults.of(member(7))?.rule, 'EQUIVOCATION')
     session.close()
   })
 
@@ -180,10 +178,10 @@ describe('the room of a rotation', () => {
     const bad = [ciphertexts[2] ?? null, ciphertexts[3] ?? null].map((text) => ({ ...honest, ciphertexts: ciphertexts.with(1, text) }))
     for (const dealing of bad) dealTo(dealing)
     for (const dealing of bad) complain(2, dealing)
-    assert.equal(session.blame.faultOf(member(2)), undefined)
-    assert.equal(session.blame.faultOf(member(6))?.rule, 'EQUIVOCATION')
+    assert.equal(session.faults.of(member(2)), undefined)
+    assert.equal(session.faults.of(member(6))?.rule, 'EQUIVOCATION')
     assert.deepEqual(
-      session.blame.complaints().map(({ guilty }) => guilty),
+      session.faults.complaints().map(({ guilty }) => guilty),
       ['dealer', 'dealer'],
     )
     assert.deepEqual(
@@ -234,7 +232,7 @@ describe('the room of a rotation', () => {
     const { session, raised, join, dealTo, deal } = open(23n)
     const honest = deal(2)
     dealTo({ ...honest, commitments: honest.commitments.with(1, `0x${'00'.repeat(128)}`) })
-    assert.equal(session.blame.faultOf(member(6))?.rule, 'BAD_DEALING')
+    assert.equal(session.faults.of(member(6))?.rule, 'BAD_DEALING')
     assert.deepEqual(raised, [])
     join(6)
     assert.deepEqual(

@@ -7,15 +7,15 @@ import { createCeremonyStatistics } from '../../../../../operator/app/status/cer
 const context = (attempt: number) => ({ poolId: 7 as PoolId, round: 1, attempt }) as never
 const progress = { stage: 'publish' } as never
 
-test('a ceremony that is registered stays so while members take part again', () => {
+test('a ceremony that is registered stays so while its attempt goes on', () => {
   const { observer, ceremonies } = createCeremonyStatistics(silentLog)
   const outcomes = () => ceremonies().map(({ outcome }) => outcome)
-  observer.onProgress(context(0), progress)
-  assert.deepEqual(outcomes(), [undefined])
-  observer.onEnded(context(0), { registered: true })
-  observer.onProgress(context(0), progress)
-  assert.deepEqual(outcomes(), ['registered'])
-  // A rotation of the same cluster is another ceremony.
   observer.onProgress(context(1), progress)
+  assert.deepEqual(outcomes(), [undefined])
+  observer.onEnded(context(1), { registered: true })
+  observer.onProgress(context(1), progress)
+  assert.deepEqual(outcomes(), ['registered'])
+  // A reorganization has taken the result back, and a later attempt has begun.
+  observer.onProgress(context(2), progress)
   assert.deepEqual(outcomes(), [undefined])
 })

@@ -13,7 +13,16 @@ const textOf = (ceremonies: readonly object[], pools: readonly object[] = []): s
 describe('ceremony table', () => {
   const open = {
     producerId: 9,
-    ...{ poolId: 7, round: 2, attempt: 0, stage: 'agree', since: NOW - 2_000, waitingFor: [3, 4], patienceUntil: NOW + 4_000 },
+    ...{
+      poolId: 7,
+      round: 2,
+      attempt: 1,
+      isRotation: false,
+      stage: 'agree',
+      since: NOW - 2_000,
+      waitingFor: [3, 4],
+      patienceUntil: NOW + 4_000,
+    },
     ...{ members: [5, 9, 1, 2], oldMembers: [], isRegistered: false, deadlineAt: NOW + 200_000 },
     ...{ roster: null, qualified: null, complaints: [], faults: [] },
   }
@@ -53,26 +62,13 @@ describe('ceremony table', () => {
   })
 
   it('shows both clusters of a rotation, and what it waits for once all have done their part', () => {
-    const rotation = { ...open, attempt: 2, members: [5, 9], oldMembers: [1, 2], waitingFor: [3] }
+    const rotation = { ...open, attempt: 2, isRotation: true, members: [5, 9], oldMembers: [1, 2], waitingFor: [3] }
     const text = textOf([rotation])
-    assert.match(text, /^pool 7, rotation, draw 2, try 2$/m)
+    assert.match(text, /^pool 7, rotation, draw 2, attempt 2$/m)
     assert.match(text, /^ {2}new cluster +1: producer 5, 2: producer 9 \(this one\)\n {2}old cluster +3: producer 1, 4: producer 2$/m)
     assert.match(text, /^ {2}waits for +member 3 \(producer 1\)/m)
     assert.match(textOf([{ ...rotation, stage: 'publish', waitingFor: [] }]), /^ {2}waits for +its result to come on chain$/m)
     assert.match(textOf([{ ...rotation, isRegistered: true }]), /^ {2}waits for +its result, which is on chain, to become final$/m)
-  })
-
-  it('shows the roll past the deadline: the members that have answered, and the absent ones with their accusers', () => {
-    const late = { ...open, deadlineAt: NOW - 1, rollCall: { answered: [1, 2], absent: [3, 4], namedBy: [1] } }
-    const text = textOf([late])
-    assert.match(text, /^ {2}roll call +answered by member 1 \(producer 5\), member 2 \(producer 9\)$/m)
-    assert.match(text, /^ {2}absent +member 3 \(producer 1\), member 4 \(producer 2\); named by member 1 \(producer 5\)$/m)
-    assert.match(textOf([{ ...late, rollCall: { ...late.rollCall, namedBy: [] } }]), /; named by nobody yet$/m)
-    assert.match(textOf([{ ...late, rollCall: { answered: [1, 2, 3, 4], absent: [], namedBy: [] } }]), /roll call +all have answered$/m)
-    assert.match(
-      textOf([{ ...late, members: [], outcome: 'no dealing of member 3' }]),
-      /^ {4}absent {5}member 3, member 4; named by member 1$/m,
-    )
   })
 
   it('shows what became of the last ones, the newest first, with member and rule', () => {
@@ -93,7 +89,7 @@ describe('ceremony table', () => {
 
 describe('ceremony status', () => {
   const spec = { genesisTimeMs: 1_000, slotsPerEpoch: 4, slotDurationMs: 500 } as ChainSpec
-  const record = { poolId: 7, round: 2, attempt: 0, stage: 'join', waitingFor: [], deadline: 10 } as unknown as CeremonyRecord
+  const record = { poolId: 7, round: 2, attempt: 1, stage: 'join', waitingFor: [], deadline: 10 } as unknown as CeremonyRecord
   const known = (pool: object) => ({
     state: { pools: new Map([[7, { id: 7, terms: [], members: [], ...pool }]]) } as unknown as NetworkState,
     spec,
@@ -101,13 +97,13 @@ describe('ceremony status', () => {
   const nothing = { members: [], oldMembers: [], isRegistered: false, deadlineAt: null }
 
   it('has the members and the deadline while the chain waits for this very ceremony', () => {
-    const open = { round: 2, attempt: 0, members: [5, 9], since: 2 }
+    const open = { round: 2, members: [5, 9], since: 2 }
     const first = { ...nothing, members: [5, 9], deadlineAt: 23_000 }
     assert.deepEqual(ceremonyStatus(record, known({ ceremony: open })), { ...record, ...first })
-    const rotation = { ...record, attempt: 1 }
-    const rotating = known({ ceremony: { ...open, attempt: 1 }, members: [1, 2], terms: [{ round: 1, from: 0 }] })
+    const rotation = { ...record, isRotation: true }
+    const rotating = known({ ceremony: open, members: [1, 2], terms: [{ round: 1, from: 0 }] })
     assert.deepEqual(ceremonyStatus(rotation, rotating), { ...rotation, ...first, oldMembers: [1, 2] })
-    for (const over of [known({ ceremony: { ...open, round: 3 } }), known({}), rotating]) {
+    for (const over of [known({ ceremony: { ...open, round: 3 } }), known({})]) {
       assert.deepEqual(ceremonyStatus(record, over), { ...record, ...nothing })
     }
     assert.equal(ceremonyStatus(record, { state: undefined, spec: undefined }).deadlineAt, null)

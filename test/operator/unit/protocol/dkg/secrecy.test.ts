@@ -6,8 +6,7 @@ import { multiply } from '../../../../../operator/protocol/bls/points.ts'
 import { scalarFromBytes, scalarToBytes } from '../../../../../operator/protocol/bls/scalars.ts'
 import { joinKeyPoint, sharePad, xorShare } from '../../../../../operator/protocol/dkg/dealing.ts'
 import { createCeremonySecrets } from '../../../../../operator/signer/ceremonies/ceremony-secrets.ts'
-import type { CeremonyState } from '../../../../../operator/signer/ceremonies/ceremony-state.ts'
-import { newCeremonyDisk, seededDraw, sharesOn, statesOn } from '../../../simulation/keygen/disk.ts'
+import { newCeremonyDisk, seededDraw, sharesOn, stateOn, statesOn } from '../../../simulation/keygen/disk.ts'
 import { contextOf } from './support.ts'
 
 const DEALINGS = 640
@@ -34,9 +33,9 @@ async function sample(): Promise<readonly { readonly shares: readonly Uint8Array
     const secrets = createCeremonySecrets(statesOn(disk), sharesOn(disk), seededDraw('secrecy', at))
     const own = await secrets.begin(context)
     const dealing: Dealing = await secrets.deal(context, joinKeys.with(0, own))
-    const state: CeremonyState = JSON.parse([...disk.states.values()][0] ?? '{}')
+    const state = stateOn(disk)
     const shares = [2, 3].map((member) => {
-      const { ephemeral }: CeremonyState = JSON.parse([...(receivers[member - 1]?.disk.states.values() ?? [])][0] ?? '{}')
+      const { ephemeral } = stateOn(receivers[member - 1]?.disk)
       const shared = multiply(joinKeyPoint(own, 1), scalarFromBytes(hexToBytes(ephemeral)))
       return xorShare(hexToBytes(dealing.ciphertexts[member - 1] ?? '0x'), sharePad(shared, context, 1, member))
     })

@@ -16,7 +16,7 @@ export const contextOf = (size: number, self = 1): CeremonyContext => ({
   chainId: 1n,
   contract: toAddress(`0x${'5a'.repeat(20)}`),
   poolId: toPoolId(3),
-  attempt: 0,
+  attempt: 1,
   round: 2,
   size,
   threshold: thresholdOf(size),

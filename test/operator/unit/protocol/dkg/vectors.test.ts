@@ -47,8 +47,8 @@ function check(vector: DkgVector): void {
     word(context.chainId),
     bytes(context.contract),
     word(context.poolId, 4),
-    word(0, 1),
     word(context.round, 4),
+    word(context.attempt, 4),
   ])
   const binding = (...indices: readonly number[]): Buffer => Buffer.concat([contextBytes, ...indices.map((index) => word(index, 4))])
   const secretOf = (member: number): bigint => number(secrets[member - 1]?.ephemeral ?? '0x')
@@ -144,13 +144,17 @@ function check(vector: DkgVector): void {
     assert.ok(proves('open-pools/dkg/constant-term', binding(member), term, constantTerm.proof), `constant term of ${member}`)
   }
 
-  const type = 'Dealing(uint32 poolId,uint8 kind,uint32 round,uint32 dealer,bytes joinKeys,bytes commitments,bytes ciphertexts)'
+  const type = 'Dealing(uint32 poolId,uint32 round,uint32 attempt,uint32 dealer,bytes joinKeys,bytes commitments,bytes ciphertexts)'
   const hashOf = (dealer: number): Buffer => {
     const dealing = vector.dealings[dealer - 1]
     const lists = [dealing?.joinKeys, dealing?.commitments, dealing?.ciphertexts].map((list) =>
       keccak(...(list ?? []).map((entry) => bytes(entry ?? '0x'))),
     )
-    return keccak(keccak(Buffer.from(type)), ...[context.poolId, 0, context.round, dealer].map((value) => word(value)), ...lists)
+    return keccak(
+      keccak(Buffer.from(type)),
+      ...[context.poolId, context.round, context.attempt, dealer].map((value) => word(value)),
+      ...lists,
+    )
   }
   const isIn = (member: number): boolean => qualified.some((dealer) => dealer === member)
   const transcript = Buffer.concat([

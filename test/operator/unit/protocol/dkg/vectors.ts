@@ -5,13 +5,18 @@ import type { CeremonyContext, Complaint, Dealing, Dleq, Reveal } from '../../..
 import { resultOf } from '../../../../../operator/protocol/dkg/result.ts'
 import { transcriptOf } from '../../../../../operator/protocol/dkg/transcript.ts'
 import { createCeremonySecrets } from '../../../../../operator/signer/ceremonies/ceremony-secrets.ts'
-import type { CeremonyState } from '../../../../../operator/signer/ceremonies/ceremony-state.ts'
-import { newCeremonyDisk, seededDraw, sharesOn, statesOn } from '../../../simulation/keygen/disk.ts'
+import { newCeremonyDisk, seededDraw, sharesOn, stateOn, statesOn } from '../../../simulation/keygen/disk.ts'
 
 /** A whole key generation, secrets included: what test/vectors/dkg-*.json hold. Member i is at place i − 1 of every list. */
 export type DkgVector = {
   readonly about: string
-  readonly context: { readonly chainId: number; readonly contract: Hex; readonly poolId: number; readonly round: number }
+  readonly context: {
+    readonly chainId: number
+    readonly contract: Hex
+    readonly poolId: number
+    readonly round: number
+    readonly attempt: number
+  }
   readonly threshold: number
   readonly secrets: readonly { readonly ephemeral: Hex; readonly coefficients: readonly Hex[] }[]
   readonly joinKeys: readonly Hex[]
@@ -41,7 +46,7 @@ export const VECTORS: readonly VectorChoice[] = [
   { name: 'dkg-disqualified', about: 'member 3 of 4 deals member 1 a bad share and is disqualified', size: 4, liar: 3 as MemberIndex },
 ]
 
-const CONTEXT = { chainId: 560_048, contract: toAddress(`0x${'5a'.repeat(20)}`), poolId: 11, round: 2 } as const
+const CONTEXT = { chainId: 560_048, contract: toAddress(`0x${'5a'.repeat(20)}`), poolId: 11, round: 2, attempt: 3 } as const
 
 /** The vector by the operators' own code, from seeded scalars. */
 export async function makeVector({ name, about, size, liar }: VectorChoice): Promise<DkgVector> {
@@ -49,16 +54,13 @@ export async function makeVector({ name, about, size, liar }: VectorChoice): Pro
   const members = Array.from({ length: size }, (_, at) => {
     const disk = newCeremonyDisk()
     const self = (at + 1) as MemberIndex
-    const { chainId, contract, poolId, round } = CONTEXT
     const context: CeremonyContext = {
-      contract,
-      round,
-      attempt: 0,
+      ...CONTEXT,
       size,
       threshold,
       self,
-      chainId: BigInt(chainId),
-      poolId: toPoolId(poolId),
+      chainId: BigInt(CONTEXT.chainId),
+      poolId: toPoolId(CONTEXT.poolId),
     }
     return { context, disk, secrets: createCeremonySecrets(statesOn(disk), sharesOn(disk), seededDraw(name, self)) }
   })
@@ -85,7 +87,7 @@ export async function makeVector({ name, about, size, liar }: VectorChoice): Pro
     secrets.reveal(context, transcriptOf({ context, dealings, qualified }).dealingHashes),
   )
   const { groupKey, publicShares, transcriptRoot } = resultOf({ context: first.context, dealings, qualified, reveals })
-  const states = members.map(({ disk }): CeremonyState => JSON.parse([...disk.states.values()][0] ?? '{}'))
+  const states = members.map(({ disk }) => stateOn(disk))
   return {
     about,
     context: CONTEXT,

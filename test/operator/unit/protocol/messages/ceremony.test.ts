@@ -1,19 +1,20 @@
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { concat, keccak256, TypedDataEncoder, ZeroHash } from 'ethers'
 import fc from 'fast-check'
 import type { BlsSignature, Hex, MemberIndex, Root } from '../../../../../client/ids.ts'
 import { bytesToHex } from '../../../../../ethereum/core/parse.ts'
-import { publicKeyToEip2537 } from '../../../../../operator/protocol/bls/points.ts'
 import { resultOf } from '../../../../../operator/protocol/dkg/result.ts'
 import { CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
 import {
   type CeremonyStatement,
   CHECKED_TYPE,
+  COMPLAINT_TYPE,
   ceremonyDigest,
   DEALING_TYPE,
-  DKG_RESULT_TYPE,
   JOIN_TYPE,
+  RESULT_TYPE,
   REVEAL_TYPE,
   resultDigest,
 } from '../../../../../operator/protocol/messages/ceremony.ts'
@@ -44,7 +45,7 @@ function oracle(type: string, values: readonly unknown[]): string {
 }
 
 const absent: Hex = `0x${'00'.repeat(128)}`
-const place = [3, 0, 2] as const
+const place = [3, 2, 1] as const
 const member = 2 as MemberIndex
 const [, dealing] = ceremony.dealings
 const [, reveal] = ceremony.reveals
@@ -122,21 +123,26 @@ describe('ceremony messages', () => {
     for (const [statement, expected] of statements) assert.equal(ceremonyDigest(context, statement), expected)
   })
 
-  it('sign a result as PoolRegistry checks it', () => {
+  it('sign a result as `Ceremonies` checks it', () => {
     const result = resultOf(ceremony)
-    const expected = oracle(DKG_RESULT_TYPE, [
-      3,
-      2,
-      publicKeyToEip2537(result.groupKey),
-      keccak256(concat(result.publicShares)),
-      result.transcriptRoot,
-    ])
+    const expected = oracle(RESULT_TYPE, [...place, result.groupKey, keccak256(concat(result.publicShares)), result.transcriptRoot])
     assert.equal(resultDigest(context, result), expected)
   })
 
-  it('A18 differ for another chain, contract, pool or round', () => {
+  it('have the types that the contracts have', () => {
+    const source = ['Ceremonies', 'DkgDisputes'].map((name) => readFileSync(`contracts/pools/${name}.sol`, 'utf8')).join()
+    for (const type of [JOIN_TYPE, DEALING_TYPE, COMPLAINT_TYPE, RESULT_TYPE]) assert.ok(source.includes(`"${type}"`), type)
+  })
+
+  it('A18 differ for another chain, contract, pool, round or attempt', () => {
     const statement: CeremonyStatement = { kind: 'join', member, joinKey: absent, proof: noProof }
-    const others = [{ chainId: 2n }, { contract: `0x${'5b'.repeat(20)}` as const }, { poolId: 4 as typeof context.poolId }, { round: 3 }]
+    const others = [
+      { chainId: 2n },
+      { contract: `0x${'5b'.repeat(20)}` as const },
+      { poolId: 4 as typeof context.poolId },
+      { round: 3 },
+      { attempt: 2 },
+    ]
     const digests = [{}, ...others].map((change) => ceremonyDigest({ ...context, ...change }, statement))
     assert.equal(new Set(digests).size, digests.length)
   })
@@ -144,12 +150,8 @@ describe('ceremony messages', () => {
   const messages: readonly CeremonyMessage[] = [
     ...statements.map(([statement]): CeremonyMessage => ({ ...statement, signature: noSignature })),
     { kind: 'complaint', complaint: { dealer: member, member, sharedPoint: absent, proof: noProof }, signature: noSignature },
-    {
-      kind: 'participation',
-      member,
-      partial: `0x${'01'.repeat(96)}` as BlsSignature,
-      participation: `0x${'02'.repeat(96)}` as BlsSignature,
-    },
+    { kind: 'result', member, ...resultOf(ceremony), partial: `0x${'01'.repeat(96)}` as BlsSignature },
+    { kind: 'signature', member, signature: `0x${'02'.repeat(96)}` as BlsSignature },
     {
       kind: 'qbft',
       about: 'transcript',
@@ -174,7 +176,7 @@ describe('ceremony messages', () => {
   it('round-trip', () => {
     for (const message of messages) {
       const bytes = encodeCeremony(context, message)
-      assert.deepEqual(peekCeremony(bytes), { poolId: context.poolId, attempt: 0, round: 2 })
+      assert.deepEqual(peekCeremony(bytes), { poolId: context.poolId, attempt: 1, round: 2 })
       assert.deepEqual(decodeCeremony(bytes, context), message)
     }
   })

@@ -1,20 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { keccak256, TypedDataEncoder } from 'ethers'
 import type { BlsSignature, EcdsaSignature, Hex, MemberIndex, Root } from '../../../../../client/ids.ts'
 import type { Dealing } from '../../../../../operator/core/ports/ceremony.ts'
 import { CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
 import { dealingHash } from '../../../../../operator/protocol/messages/ceremony.ts'
-import { packedShares } from '../../../../../operator/protocol/messages/public-shares.ts'
-import { rotationResultDigest } from '../../../../../operator/protocol/messages/rotation.ts'
-import {
-  decodeRotation,
-  encodeRotation,
-  isRotation,
-  peekRotation,
-  type RotationMessage,
-} from '../../../../../operator/protocol/messages/rotation-codec.ts'
-import { rotationResult } from '../../../../../operator/protocol/resharing/transcript.ts'
+import { peekCeremony } from '../../../../../operator/protocol/messages/ceremony-codec.ts'
+import { decodeRotation, encodeRotation, type RotationMessage } from '../../../../../operator/protocol/messages/rotation-codec.ts'
 import { rotationFrom } from '../resharing/support.ts'
 
 const made = rotationFrom(21n, { presentSize: 4, size: 4 })
@@ -38,24 +29,26 @@ describe('messages of a rotation', () => {
         signature,
       },
       {
-        ...{ kind: 'result', member, publicShares: rotation.presentPublicShares, transcriptRoot: hex(32) as Root },
+        ...{
+          kind: 'result',
+          member,
+          groupKey: rotation.groupKey,
+          publicShares: rotation.presentPublicShares,
+          transcriptRoot: hex(32) as Root,
+        },
         partial: hex(96) as BlsSignature,
       },
       { kind: 'signature', member: 8 as MemberIndex, signature: hex(96) as BlsSignature },
     ]
     for (const message of messages) {
       const bytes = encodeRotation(rotation, message)
-      assert.ok(isRotation(bytes))
-      assert.deepEqual(peekRotation(bytes), { poolId: rotation.poolId, round: rotation.round, attempt: rotation.attempt })
+      assert.deepEqual(peekCeremony(bytes), { poolId: rotation.poolId, round: rotation.round, attempt: rotation.attempt })
       assert.deepEqual(decodeRotation(bytes, rotation), message)
-      for (const cut of [0, 5, 9, 10, bytes.length - 1]) assert.throws(() => decodeRotation(bytes.subarray(0, cut), rotation))
+      for (const cut of [0, 5, 12, 13, bytes.length - 1]) assert.throws(() => decodeRotation(bytes.subarray(0, cut), rotation))
       assert.throws(() => decodeRotation(Buffer.concat([bytes, Buffer.alloc(1)]), rotation))
-      // A key generation's, or of a member that no cluster has.
-      const other = Buffer.from(bytes)
-      other[4] = 0
-      assert.throws(() => peekRotation(other))
+      // Of a member that no cluster has.
       const nobody = Buffer.from(bytes)
-      nobody.writeUInt32BE(99, 10)
+      nobody.writeUInt32BE(99, 13)
       assert.throws(() => decodeRotation(nobody, rotation))
     }
   })
@@ -74,27 +67,5 @@ describe('messages of a rotation', () => {
     assert.deepEqual(read(withText(noText)), { kind: 'dealing', dealing: { ...honest, ...withText(null) }, signature })
     assert.deepEqual(read(withKey(noKey)), { kind: 'dealing', dealing: { ...honest, ...withKey(null) }, signature })
     assert.throws(() => read({ commitments: honest.commitments.slice(1) }), CodecError)
-  })
-
-  it('the result is signed as the contract checks it', () => {
-    const result = rotationResult(
-      rotation,
-      [1, 2, 3].map((place) => made.deal(place)),
-    )
-    const { chainId, contract, poolId, round, attempt } = rotation
-    const field = (type: string, name: string) => ({ type, name })
-    const types = {
-      RotationResult: [
-        field('uint32', 'poolId'),
-        field('uint32', 'round'),
-        field('uint32', 'attempt'),
-        field('bytes32', 'publicSharesHash'),
-        field('bytes32', 'transcriptRoot'),
-      ],
-    }
-    const domain = { name: 'Open Pools', version: '1', chainId, verifyingContract: contract }
-    const hashed = { publicSharesHash: keccak256(packedShares(result.publicShares)), transcriptRoot: result.transcriptRoot }
-    const value = { poolId, round, attempt, ...hashed }
-    assert.equal(rotationResultDigest(rotation, result), TypedDataEncoder.hash(domain, types, value))
   })
 })

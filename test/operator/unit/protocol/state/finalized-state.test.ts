@@ -1,15 +1,19 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { toEpoch, toRoot } from '../../../../../ethereum/core/parse.ts'
+import { toEpoch, toRoot, toValidatorIndex } from '../../../../../ethereum/core/parse.ts'
+import { isAttemptOver } from '../../../../../operator/ceremonies/attempts.ts'
 import { finalizedStateOf } from '../../../../../operator/protocol/state/finalized-state.ts'
-import { phaseOf, signingTerm } from '../../../../../operator/protocol/state/terms.ts'
-import { NO_NETWORK, type Pool } from '../../../../../upkeep/core/network.ts'
-import { networkOf, poolOf } from '../../../../upkeep/support.ts'
+import { isRoundOver, signingTerm } from '../../../../../operator/protocol/state/terms.ts'
+import { isClosed, type NetworkState, NO_NETWORK, type Pool } from '../../../../../upkeep/core/network.ts'
+import { poolWith } from '../../../../support/network-state.ts'
 
 const first = { round: 1, from: toEpoch(0) }
-const rotated = poolOf(1, { terms: [first, { round: 5, from: toEpoch(104) }], publicSharesHash: toRoot(`0x${'55'.repeat(32)}`) })
+const serving = poolWith({ stage: 'indexed', clusterStage: 'serving', validatorIndex: toValidatorIndex(9), terms: [first] })
+const rotated = { ...serving, terms: [first, { round: 5, from: toEpoch(104) }], publicSharesHash: toRoot(`0x${'55'.repeat(32)}`) }
+const generating = poolWith({ clusterStage: 'ceremony', ceremony: { round: 1, isRotation: false, members: [], since: toEpoch(10) } })
+const networkOf = (pool: Pool): NetworkState => ({ ...NO_NETWORK, pools: new Map([[pool.id, pool]]) })
 const finalAt = (epoch: number, pool: Pool, earlier = NO_NETWORK) =>
-  finalizedStateOf(networkOf([], [pool]), toEpoch(epoch), earlier).pools.get(pool.id)
+  finalizedStateOf(networkOf(pool), { epoch: toEpoch(epoch), timestamp: 0 }, earlier).pools.get(pool.id)
 
 describe('the final part of a head', () => {
   it('has a takeover only if the epoch of its result is final', () => {
@@ -18,15 +22,22 @@ describe('the final part of a head', () => {
     assert.equal(finalAt(100, rotated)?.publicSharesHash, undefined)
   })
 
-  it('ends no attempt that the head alone has ended, and has no pool without a validator', () => {
-    const ended = { ...rotated, isEnding: true, isClosed: true, replacement: { ...rotated.replacement, lastDraw: 9 } }
-    assert.equal(phaseOf(finalAt(100, ended) ?? assert.fail(), { round: 5, attempt: 1 }), 'to come')
-    assert.equal(finalAt(100, poolOf(1, { validatorIndex: undefined })), undefined)
+  it('ends no ceremony and no pool that the head alone has ended', () => {
+    const pool = finalAt(100, { ...rotated, stage: 'closed', clusterStage: 'retired' }) ?? assert.fail()
+    assert.deepEqual([isRoundOver(pool, 5), isClosed(pool)], [false, false])
+  })
+
+  it('has a pool without a validator only if the draw of its ceremony is final', () => {
+    assert.deepEqual([finalAt(10, generating), finalAt(11, generating)?.ceremony], [undefined, generating.ceremony])
+  })
+
+  it('lets no attempt of an earlier run pass for a failed one, whose result may be final by now', () => {
+    const pool = finalAt(500, poolWith({ clusterStage: 'serving', terms: [first] }), networkOf(generating)) ?? assert.fail()
+    assert.equal(isAttemptOver({ pool, epoch: toEpoch(500) }, { round: 1, attempt: 1 }, 24), false)
   })
 
   it('keeps what an earlier run knew, unless the head shows more', () => {
-    const known = poolOf(1, { terms: [first] })
-    assert.equal(finalAt(100, rotated, networkOf([], [known])), known)
-    assert.deepEqual(finalAt(101, rotated, networkOf([], [known]))?.terms, rotated.terms)
+    assert.equal(finalAt(100, rotated, networkOf(serving)), serving)
+    assert.deepEqual(finalAt(101, rotated, networkOf(serving))?.terms, rotated.terms)
   })
 })

@@ -33,7 +33,7 @@ async function clusterOf(test: TestContext, size: number): Promise<readonly Memb
       chainId: 1n,
       contract,
       poolId: toPoolId(3),
-      attempt: 0,
+      attempt: 1,
       round: 0,
       size,
       threshold: thresholdOf(size),
@@ -99,7 +99,7 @@ describe('a ceremony, behind its port', () => {
         const info = {
           poolId: toPoolId(3),
           round: 0,
-          attempt: 0,
+          attempt: 1,
           members: agreedOn(result).members,
           memberIndex: member.context.self,
           groupKey: result.groupKey,

@@ -50,7 +50,7 @@ export async function makeKey(nodes: readonly Node[], round = 0): Promise<Cluste
   const size = nodes.length
   const indices = nodes.map((_, at) => (at + 1) as MemberIndex)
   const contextOf = (at: number): CeremonyContext => ({
-    ...{ chainId: 1n, contract, poolId: POOL, attempt: 0, round, size, threshold: thresholdOf(size) },
+    ...{ chainId: 1n, contract, poolId: POOL, attempt: 1, round, size, threshold: thresholdOf(size) },
     self: (at + 1) as MemberIndex,
   })
   const joinKeys = await Promise.all(nodes.map(({ signer }, at) => signer.ceremony.begin(contextOf(at))))
@@ -129,20 +129,22 @@ type Known = {
   readonly head: readonly KnownTerm[]
   readonly finalized?: readonly KnownTerm[]
   readonly finalizedEpoch: number
-  /** The rotation that goes on. */
-  readonly open?: { readonly round: number; readonly attempt: number }
+  /** The round of the rotation that goes on. */
+  readonly open?: number
+  readonly isRetired?: boolean
 }
 
 /** What the chain shows: terms at the head and final, how far it is final, and which rotation goes on. */
-export function terms({ head, finalized = head, finalizedEpoch, open }: Known): KnownTerms {
-  const poolWith = (known: readonly KnownTerm[]) => ({
-    terms: known,
-    ceremony: open && { ...open, members: [], since: 0 as Epoch },
-    publicSharesHash: known.at(-1)?.publicSharesHash,
-    isEnding: false,
-    isClosed: false,
-    replacement: { lastDraw: open?.round ?? known.at(-1)?.round ?? 0 },
-  })
+export function terms({ head, finalized = head, finalizedEpoch, open, isRetired }: Known): KnownTerms {
+  const poolWith = (known: readonly KnownTerm[]) =>
+    ({
+      stage: 'indexed',
+      clusterStage: isRetired ? 'retired' : open === undefined ? 'serving' : 'ceremony',
+      tweak: `0x${'00'.repeat(32)}`,
+      terms: known,
+      ceremony: open === undefined ? undefined : { round: open, isRotation: true, members: [], since: 0 as Epoch },
+      publicSharesHash: known.at(-1)?.publicSharesHash,
+    }) as const
   return {
     head: new Map([[POOL, poolWith(head)]]),
     finalized: new Map([[POOL, poolWith(finalized)]]),

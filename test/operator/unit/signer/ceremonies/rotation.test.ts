@@ -226,7 +226,7 @@ describe('the terms of shares', () => {
     const [dealer, idle] = [old.nodes[0] ?? assert.fail(), old.nodes[1] ?? assert.fail()]
     const context = rotationOf(old, to, dealer)
     const head = [termOf(old, 0)]
-    const open = { round: 1, attempt: 1 }
+    const open = 1
     dealer.signer.shares.learn(terms({ head, finalizedEpoch: 10, open }))
     await dealer.signer.rotation.deal(context, namedBy(keys, context))
     assert.equal(refusalOf(dealer, attestationFor(0, 15)), undefined, 'a dealing does not bind')
@@ -245,14 +245,14 @@ describe('the terms of shares', () => {
     // A member that has not signed the result goes on.
     idle.signer.shares.learn(terms({ head, finalizedEpoch: 3, open }))
     assert.equal(refusalOf(idle, attestationFor(0, 16)), undefined)
-    // The attempt has failed, and the next one goes on; then other members are drawn.
-    for (const later of [
-      { round: 1, attempt: 2 },
-      { round: 4, attempt: 1 },
-    ]) {
-      dealer.signer.shares.learn(terms({ head, finalizedEpoch: 11, open: later }))
-      assert.equal(refusalOf(dealer, attestationFor(0, 16)), undefined)
-    }
+    // It is final that the pool has no more ceremonies.
+    dealer.signer.shares.learn(terms({ head, finalizedEpoch: 11, isRetired: true }))
+    assert.equal(refusalOf(dealer, attestationFor(0, 16)), undefined)
+    // The workflow erases an attempt when it is final that it has no result.
+    dealer.signer.shares.learn(terms({ head, finalizedEpoch: 11, open }))
+    assert.match(refusalOf(dealer, attestationFor(0, 16)) ?? '', /^FINALITY_BEHIND/)
+    await dealer.signer.ceremony.erase(context)
+    assert.equal(refusalOf(dealer, attestationFor(0, 16)), undefined)
   })
 
   it('the record of a new cluster begins two epochs before the takeover, one before, and at the last slot before it', async (test) => {
@@ -304,7 +304,7 @@ describe('the terms of shares', () => {
     assert.deepEqual(held(), [[0], [0, 1], [1]], 'final, and the takeover to come')
     learn(terms({ head: both, finalizedEpoch: 20 }))
     assert.deepEqual(held(), [[], [1], [1]])
-    for (const node of [leaver, stayer, newcomer]) await node.signer.rotation.erase(rotationOf(old, young, node))
+    for (const node of [leaver, stayer, newcomer]) await node.signer.ceremony.erase(rotationOf(old, young, node))
     assert.deepEqual(sharesIn(leaver.dataDir), [])
     assert.deepEqual(sharesIn(stayer.dataDir), ['pool-3-round-1.json', 'pool-3-round-1.keystore.json'])
     for (const { dataDir, signer } of [leaver, stayer]) {
@@ -333,12 +333,12 @@ describe('the terms of shares', () => {
     const [member, absent] = [next[0] ?? assert.fail(), next[3] ?? assert.fail()]
     const roundsOf = (node: typeof member) => node.signer.shares.pools().map(({ round, attempt }) => `${round}/${attempt}`)
     const head = [termOf(old, 0)]
-    member.signer.shares.learn(terms({ head, finalizedEpoch: 30, open: { round: 1, attempt: 1 } }))
-    assert.deepEqual(roundsOf(member), ['0/0', '1/1'], 'it may still be completed')
+    member.signer.shares.learn(terms({ head, finalizedEpoch: 30, open: 1 }))
+    assert.deepEqual(roundsOf(member), ['0/1', '1/1'], 'it may still be completed')
 
     // The same next cluster tries again, without the last member, which keeps the share of the first attempt.
     const second = await rotate(old, { round: 1, attempt: 2, nodes: next }, next.slice(0, 3))
-    assert.deepEqual([roundsOf(member), roundsOf(absent)], [['0/0', '1/2'], ['1/1']])
+    assert.deepEqual([roundsOf(member), roundsOf(absent)], [['0/1', '1/2'], ['1/1']])
     assert.notDeepEqual(second.publicShares, first.publicShares)
     await restart(member)
     const known = terms({ head: [termOf(old, 0), termOf(second, 40)], finalizedEpoch: 41 })
@@ -348,12 +348,12 @@ describe('the terms of shares', () => {
     assert.match(refusalOf(absent, attestationFor(1, 41)) ?? '', /^UNKNOWN_POOL/)
   })
 
-  it('a share is erased when the members of its cluster were replaced before it could sign', async (test) => {
+  it('a share is erased when its pool is asked to exit before it could sign', async (test) => {
     const nodes = await nodesOf(test, 6)
     const old = await makeKey(nodes.slice(0, 4))
     const { nodes: next } = await rotate(old, { round: 1, nodes: nodes.slice(2) })
     const member = next[0] ?? assert.fail()
-    member.signer.shares.learn(terms({ head: [termOf(old, 0)], finalizedEpoch: 30, open: { round: 2, attempt: 1 } }))
+    member.signer.shares.learn(terms({ head: [termOf(old, 0)], finalizedEpoch: 30, isRetired: true }))
     const held = () => member.signer.shares.pools().map(({ round }) => round)
     assert.deepEqual(held(), [0])
     assert.equal(refusalOf(member, attestationFor(0, 31)), undefined)
