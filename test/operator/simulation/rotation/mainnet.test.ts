@@ -3,7 +3,11 @@ import { describe, it } from 'node:test'
 import { mainnetPlan, TRIALS } from './plan.ts'
 import { runRotations } from './run.ts'
 
-const WHEN = { liars: 'in good time', outage: 'after a week’s outage of all operators', 'no finality': 'after three weeks without finality' }
+const WHEN = {
+  liars: 'in good time',
+  outage: 'after a week’s outage of all operators',
+  'no finality': 'after three weeks without finality',
+}
 
 describe('clusters of 16, with five liars, crashes and a lossy network', () => {
   for (const [seed, trial] of TRIALS.entries()) {
