@@ -84,7 +84,7 @@ export async function readHistory(
   signal: AbortSignal,
 ): Promise<History | 'not waiting' | 'price not current'> {
   const ask = (method: string) => contracts.read({ contract: 'stakingPool', method, args: [] }, parent)
-  const [deposits, pool, isEnded, isInDoubt, countedAt] = await Promise.all([
+  const [{ root, count }, pool, isEnded, isInDoubt, countedAt] = await Promise.all([
     execution.depositsAt(parent, signal),
     contracts.read({ contract: 'pools', method: 'pool', args: [poolId] }, parent) as Promise<{ readonly stage: bigint }>,
     ask('isEnded'),
@@ -94,7 +94,7 @@ export async function readHistory(
   if (POOL_STAGES[Number(pool.stage)] !== 'requested') return 'not waiting'
   const staleAfter = contracts.parameters.staleAfter * contracts.chain.slotsPerEpoch * contracts.chain.secondsPerSlot
   const isStale = timeOfSlot(beacon.spec, slot + 1) / 1_000 > Number(countedAt) + staleAfter
-  return isEnded || isInDoubt || isStale ? 'price not current' : { parent, ...deposits }
+  return isEnded || isInDoubt || isStale ? 'price not current' : { parent, root, count }
 }
 
 /** A pool that waits, with this member's share of its key. */

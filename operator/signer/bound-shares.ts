@@ -45,7 +45,7 @@ export function boundSecrets(terms: Pick<ShareTerms, 'tweakOf'>, keys: Pick<Vali
 }
 
 /** Returns the signer for deposits. It keeps no records: no two deposits can be slashed. */
-export function createDepositSigner(shares: ShareStore, terms: Pick<ShareTerms, 'awaitsDeposit'>): DepositSigner {
+export function createDepositSigner(shares: Pick<ShareStore, 'get'>, terms: Pick<ShareTerms, 'awaitsDeposit'>): DepositSigner {
   let served: DepositDomain | undefined
   const nameOf = ({ chainId, pools, stakingPool, genesisForkVersion }: DepositDomain): string =>
     `${pools} and ${stakingPool} on chain ${chainId} (${genesisForkVersion})`

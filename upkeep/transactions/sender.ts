@@ -5,7 +5,6 @@ import { ChainError } from '../../client/rpc/errors.ts'
 import { gasLimitOf } from '../../client/rpc/gas-limit.ts'
 import { toAmount, toCount, toQuantity } from '../../client/rpc/quantity.ts'
 import { untilIncluded, type Watch } from '../../client/rpc/receipt.ts'
-import { isRevert } from '../../client/rpc/revert.ts'
 import { toAddress, toRoot } from '../../ethereum/core/parse.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { Store } from '../../ethereum/core/ports/store.ts'
@@ -23,10 +22,10 @@ import {
   promptFees,
   suggestFees,
 } from '../../ethereum/transactions/fees.ts'
-import { decodeRevert } from '../contracts/revert.ts'
 import { isHeldBack, type Sequel, type TransactionOutcome } from '../core/ports/chain.ts'
 import type { GasBudget } from './gas-budget.ts'
 import { type PendingTransaction, PendingTransactions, type TransactionRequest } from './pending.ts'
+import { isRefused, type Refusal, refusalOf } from './refusals.ts'
 
 /** How often a transaction gets another nonce, because another program uses the same key. */
 const ATTEMPTS = 5
@@ -35,8 +34,6 @@ const ATTEMPTS = 5
  * replaced.
  */
 const RECEIPT_LOOKS = 10
-
-type Refusal = Extract<TransactionOutcome, { status: 'refused' }>
 
 /** A transaction, and the calls without which it is wasted. */
 type Order = TransactionRequest & { readonly sequel?: Sequel }
@@ -75,6 +72,8 @@ export class TransactionSender {
   #line: Promise<unknown> = Promise.resolve()
   /** Calls that are being sent, by receiver, data and value. */
   readonly #underWay = new Map<string, Promise<TransactionOutcome>>()
+  /** The last call of `sendAfter`. */
+  #prompt: { readonly call: string; readonly sending: Promise<TransactionOutcome | undefined> } | undefined
   #look: { readonly at: number; readonly used: Promise<number> } = { at: Number.NEGATIVE_INFINITY, used: Promise.resolve(0) }
 
   /** Follows the transactions of an earlier run. Everything ends with the signal. */
@@ -124,7 +123,14 @@ export class TransactionSender {
    * Sends a transaction that is good for the block after `parent` alone. No simulation can judge
    * it, and it waits for no other. Undefined if it is too late. Otherwise as `send`.
    */
-  async sendAfter(parent: Root, request: TransactionRequest, gasLimit: bigint): Promise<TransactionOutcome | undefined> {
+  sendAfter(parent: Root, request: TransactionRequest, gasLimit: bigint): Promise<TransactionOutcome | undefined> {
+    // Several producers of this node can be senders of one deposit.
+    const call = `${parent}${request.to}${request.data}`
+    if (this.#prompt?.call !== call) this.#prompt = { call, sending: this.#sendAtOnce(parent, request, gasLimit) }
+    return this.#prompt.sending
+  }
+
+  async #sendAtOnce(parent: Root, request: TransactionRequest, gasLimit: bigint): Promise<TransactionOutcome | undefined> {
     const [head, used] = await Promise.all([this.#head(), this.#usedNonces()])
     if (head.hash !== parent) return undefined
     const fees = promptFees(await suggestFees(this.#options.rpc, head))
@@ -384,20 +390,4 @@ export class TransactionSender {
   #callOf({ to, data, value }: TransactionRequest) {
     return { from: toAddress(this.#options.signer.address), to, data, value: toQuantity(value) }
   }
-}
-
-/**
- * Returns whether a client has refused a transaction for good. If an older one of the nonce pays
- * more, such as one from before a restore, the fee rises until this one takes its place.
- */
-const isRefused = (error: unknown): boolean => error instanceof ChainError && error.code === 'REFUSED' && !isOutbid(error.message)
-
-/** Returns the refusal in a JSON-RPC error. Undefined if the call was not judged. */
-function refusalOf(error: unknown): Refusal | undefined {
-  if (!(error instanceof ChainError) || error.code !== 'REFUSED') return undefined
-  const { revert } = error.data
-  const custom = typeof revert === 'string' ? decodeRevert(revert) : undefined
-  if (custom !== undefined) return { status: 'refused', error: custom.name, args: custom.args }
-  if (isRevert(error)) return { status: 'refused', error: 'Reverted', args: { reason: error.message } }
-  return undefined
 }

@@ -1,0 +1,151 @@
+import { thresholdOf } from '../../../../client/cluster.ts'
+import type { MemberIndex, PoolId, ProducerId, PublicKey, Root } from '../../../../client/ids.ts'
+import { POOL_STAGES } from '../../../../client/stages.ts'
+import { silentLog } from '../../../../ethereum/core/ports/log.ts'
+import type { ParentBlock } from '../../../../operator/core/ports/deposit.ts'
+import type { MessageHandler } from '../../../../operator/core/ports/network.ts'
+import type { DepositPorts, Outcome } from '../../../../operator/deposit/pipeline.ts'
+import { DepositService } from '../../../../operator/deposit/service.ts'
+import { blst } from '../../../../operator/protocol/bls/backend.ts'
+import { evaluate, scalarFromBigInt } from '../../../../operator/protocol/bls/scalars.ts'
+import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
+import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
+import { publicSharesHash } from '../../../../operator/protocol/messages/public-shares.ts'
+import { createDepositSigner } from '../../../../operator/signer/bound-shares.ts'
+import type { Share } from '../../../../operator/signer/keys/share-store.ts'
+import type { Pool } from '../../../../upkeep/core/network.ts'
+import type { Call } from '../../../../upkeep/core/ports/chain.ts'
+import { poolWith } from '../../../support/network-state.ts'
+import { sha } from '../crypto.ts'
+import { Random } from '../random.ts'
+import { ProcessClock, Scheduler } from '../scheduler.ts'
+import { type Conditions, DepositWorld, DOMAIN, FIRST_TERM, GLOAS, SLOT_MS, SPEC } from './chain.ts'
+
+/** A liar never sends the transaction. `forges` signs for another block, `shirks` signs well. */
+export const LIES = ['silent', 'forges', 'shirks'] as const
+
+export type Plan = {
+  readonly seed: number
+  readonly size?: number
+  readonly pools?: number
+  /** Further pools that wait, and whose members are all gone. */
+  readonly dead?: number
+  readonly liars?: readonly (typeof LIES)[number][]
+  readonly conditions?: Conditions
+  readonly slots?: number
+  /** What `StakingPool` answers, and the pools' deadline in epochs. */
+  readonly price?: { readonly isEnded?: boolean; readonly isInDoubt?: boolean; readonly countedAt?: bigint }
+  readonly deadline?: number
+}
+
+/** The slot in which the keys are final, and the epochs after which a price is out of date. */
+export const FIRST_SLOT = 320
+export const STALE_AFTER = 225
+
+/** Returns a key from a trusted dealer. All pools have it: the pool's id is in the tweak. */
+export function dealt(size: number) {
+  const coefficients = Array.from({ length: thresholdOf(size) }, (_, at) => scalarFromBigInt(BigInt(sha('coefficient', at))))
+  const [whole, ...secrets] = Array.from({ length: size + 1 }, (_, at) => blst.SecretKey.fromBytes(evaluate(coefficients, at).serialize()))
+  const publicShares = secrets.map((secret) => secret.toPublicKey().toHex() as PublicKey)
+  return { groupKey: whole?.toPublicKey().toHex() as PublicKey, secrets, publicShares }
+}
+
+const range = <Id extends number>(count: number): readonly Id[] => Array.from({ length: count }, (_, at) => (at + 1) as Id)
+
+/** Runs the shipped workflow, signer and BLS in each member, until all living pools have deposited. */
+export async function runDeposits(plan: Plan) {
+  const { seed, size = 16, pools: living = 1, dead = 0, liars = [], conditions = GLOAS, slots = 64 } = plan
+  const random = new Random(seed)
+  const scheduler = new Scheduler(FIRST_SLOT * SLOT_MS - 2_000)
+  const { groupKey, secrets, publicShares } = dealt(size)
+  const producers = range<ProducerId>(size)
+  const pools = range<PoolId>(living + dead).map((id): Pool => {
+    const members = random.shuffle(producers).map((producer) => (id > living ? producer + size : producer) as ProducerId)
+    return poolWith({ id, clusterStage: 'serving', members, groupKey, publicSharesHash: publicSharesHash(publicShares), terms: FIRST_TERM })
+  })
+  const world = new DepositWorld({ scheduler, random: random.fork(), conditions, pools })
+  const handlers = new Map<ProducerId, MessageHandler>()
+  // Each pair has a round trip from 40 to 300 ms.
+  const trips = producers.flatMap(() => producers.map(() => random.int(40, 300)))
+  const delayOf = (a: number, b: number): number => (trips[(Math.min(a, b) - 1) * size + Math.max(a, b) - 1] ?? 0) / 2
+  /** The parents for which any honest member has signed a pool's deposit. */
+  const signed = new Map(pools.map(({ id }) => [id, new Set<Root>()]))
+  const sent = new Map(producers.map((id) => [id, 0]))
+  const outcomes: Outcome[] = []
+  const warnings = new Set<string>()
+  const end = new AbortController()
+
+  for (const self of producers) {
+    const lie = liars[self - 1]
+    if (lie === 'silent') continue
+    const client = world.client(random.fork())
+    const shares = pools.slice(0, living).map(({ id: poolId, members }): Share => {
+      const memberIndex = (members.indexOf(self) + 1) as MemberIndex
+      const info = { poolId, round: 1, attempt: 1, members, memberIndex, groupKey, publicShares }
+      return { info, origin: 'generated', secret: secrets[memberIndex - 1] as Share['secret'] }
+    })
+    const signer = createDepositSigner({ get: (poolId) => shares[poolId - 1] }, { awaitsDeposit: () => true })
+    const price = { isEnded: false, isInDoubt: false, countedAt: BigInt(FIRST_SLOT * 12), ...plan.price }
+    const read = ({ method, args }: Call, block: ParentBlock) =>
+      client.answer(() => {
+        const stage = world.blockOf(block.hash).pools.get(args[0] as PoolId)?.stage ?? 'none'
+        return method === 'pool' ? { stage: BigInt(POOL_STAGES.indexOf(stage)) } : price[method as keyof typeof price]
+      })
+    const contracts = {
+      ...{ chainId: DOMAIN.chainId, addresses: DOMAIN, read, chain: { ...DOMAIN, slotsPerEpoch: 32, secondsPerSlot: 12 } },
+      parameters: { deadline: plan.deadline ?? 1_575, staleAfter: STALE_AFTER },
+    } as unknown as DepositPorts['contracts']
+    const log = { ...silentLog, child: () => log, warn: (text: string) => lie ?? warnings.add(text) }
+    const stateOf = ({ pools }: { readonly pools: ReadonlyMap<PoolId, Pool> }) => ({ pools, producers: new Map() })
+    new DepositService({
+      ...{ self, contracts, log, beacon: { spec: SPEC }, scheme: { combine: combinePartials, verify: verifySignature } },
+      clock: new ProcessClock(scheduler, random.int(-250, 250)),
+      chain: {
+        // The follower may be a block behind: no event tells it of a late payload.
+        view: () => ({
+          head: stateOf(client.head().parent ?? client.head()),
+          finalized: stateOf(client.final()),
+          ...{ headBlock: 0, finalizedBlock: 0, finalizedTimestamp: 0 },
+        }),
+        onChange: () => () => {},
+      },
+      execution: {
+        ...client.execution,
+        async sendAfter(...args) {
+          if (lie !== undefined) return undefined
+          sent.set(self, (sent.get(self) ?? 0) + 1)
+          return client.execution.sendAfter(...args)
+        },
+      },
+      network: {
+        self,
+        send(to, _, bytes) {
+          // Liars have the fastest lines.
+          scheduler.at(scheduler.now + (lie === undefined ? delayOf(self, to) : 0), () => handlers.get(to)?.(self, bytes))
+        },
+        onMessage(_, handler) {
+          handlers.set(self, handler)
+          return () => handlers.delete(self)
+        },
+      },
+      signer: {
+        ...signer,
+        pools: () => shares.map(({ info }) => info),
+        signDeposit(request) {
+          if (lie === undefined) signed.get(request.poolId)?.add(request.parentHash)
+          return signer.signDeposit(lie === 'forges' ? { ...request, parentHash: request.depositRoot } : request)
+        },
+      },
+      onTurn: (_, outcome) => lie ?? outcomes.push(outcome),
+    }).start(end.signal)
+  }
+
+  await scheduler.run((FIRST_SLOT + slots) * SLOT_MS, () => world.made.size === living)
+  end.abort()
+  const made = [...world.made].map(([poolId, { parentHash, slot }]) => ({
+    tries: [...(signed.get(poolId) ?? [])].indexOf(parentHash) + 1,
+    slots: slot - FIRST_SLOT,
+  }))
+  const signatures = [...signed.values()].reduce((sum, parents) => sum + parents.size, 0)
+  return { made, signatures, sent: [...sent.values()], reverted: world.reverted, outcomes, warnings }
+}
