@@ -45,7 +45,7 @@ export function startBenchDuties(options: {
     self: (ids.indexOf(self) + 1) as MemberIndex,
     quorum: thresholdOf(ids.length),
     protocol: 1,
-    groupKey: publicKey,
+    publicKey,
     publicShares,
     validatorIndex: at as ValidatorIndex,
     feeRecipient: ADDRESSES.stakingPool,

@@ -61,10 +61,10 @@ export function startKeyless(
 ): void {
   const members = Array.from({ length: size }, (_, i) => (i + 1) as ProducerId)
   const pools: readonly DutyPool[] = Array.from({ length: POOLS }, (_, i) => {
-    const groupKey = wide(48, 'group', i) as PublicKey
+    const publicKey = wide(48, 'group', i) as PublicKey
     return {
       ...{ poolId: (i + 1) as DutyPool['poolId'], round: 0, members, operators: members.map(operatorOf) },
-      ...{ self: self as MemberIndex, quorum, protocol: 1, groupKey, publicShares: members.map(() => groupKey) },
+      ...{ self: self as MemberIndex, quorum, protocol: 1, publicKey, publicShares: members.map(() => publicKey) },
       ...{ validatorIndex: i as ValidatorIndex, feeRecipient: FEES },
     }
   })

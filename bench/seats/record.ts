@@ -82,7 +82,7 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
   const operatorOf = new Map([...keys].map(([producer, key]) => [producer, addressOf(key)]))
   const dutyPools = pools.map(({ id, members, publicKey, publicShares }, at) => ({
     ...{ poolId: id, round: ROUND, members, operators: members.flatMap((one) => operatorOf.get(one) ?? []), protocol: 1 },
-    ...{ quorum: thresholdOf(members.length), groupKey: publicKey, publicShares, feeRecipient: ADDRESSES.stakingPool },
+    ...{ quorum: thresholdOf(members.length), publicKey, publicShares, feeRecipient: ADDRESSES.stakingPool },
     validatorIndex: chain.validatorAt(at) as ValidatorIndex,
   }))
   const over = new AbortController()
@@ -184,6 +184,6 @@ function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: S
       ...{ due: nothing, stage: nothing, latency: nothing, decided: nothing, missed: nothing },
       ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, chainSplit: nothing, completed: nothing },
     },
-    settings: { domainSeparator: domainSeparatorOf({ chainId: 1n, contract: ADDRESSES.keyGeneration }), firstRoundMs: 2_000 },
+    settings: { domainSeparator: domainSeparatorOf({ chainId: 1n, contract: ADDRESSES.ceremonies }), firstRoundMs: 2_000 },
   }).start(signal)
 }

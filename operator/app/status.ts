@@ -5,6 +5,7 @@ import type { EndpointHealth } from '../../ethereum/core/ports/health.ts'
 import type { GasStatus } from '../../upkeep/core/ports/chain.ts'
 import type { CeremonyProgress } from '../ceremonies/types.ts'
 import type { Reached } from '../core/ports/network.ts'
+import type { DepositProgress } from '../deposit/service.ts'
 import type { DutyRecord } from '../duties/tracker.ts'
 import type { Bond } from './account/bond.ts'
 import type { DutySummary } from './status/duty-statistics.ts'
@@ -41,6 +42,8 @@ export type PoolStatus = SeatSummary & {
   readonly validatorIndex: ValidatorIndex | null
   /** Whether the producer holds its share of the key. */
   readonly share: boolean
+  /** Null unless the pool's final key waits for its deposit, and the producer can sign it. */
+  readonly deposit: DepositProgress | null
 }
 
 /** A ceremony as this node sees it, with its end. */

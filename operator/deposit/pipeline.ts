@@ -52,7 +52,7 @@ export type DepositPorts = {
   readonly scheme: ThresholdScheme
   readonly log: Log
   /** Hears how each turn of a pool of this producer has ended. */
-  readonly onTurn: (poolId: PoolId, outcome: Outcome) => void
+  readonly onTurn: (outcome: Outcome) => void
 }
 
 /** What a try is bound to. `count` lets a late transaction fail early. */

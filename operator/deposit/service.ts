@@ -100,7 +100,7 @@ export class DepositService {
     if (outcome === undefined || signal.aborted) return
     if (TROUBLE.has(outcome) && outcome !== waiting.last) log.warn('deposit waits', { poolId, reason: OUTCOMES[outcome] })
     waiting.last = outcome
-    onTurn(poolId, outcome)
+    onTurn(outcome)
   }
 
   /** Returns how a try has ended. Undefined if the pool does not wait any more. */

@@ -10,7 +10,6 @@ import type { P2pNetwork } from '../../adapters/p2p/network.ts'
 import { startCeremonies } from '../../ceremonies/service.ts'
 import { startCheckIns } from '../../check-ins/service.ts'
 import type { JobQueue } from '../../core/ports/queue.ts'
-import type { DepositPorts } from '../../deposit/pipeline.ts'
 import { DepositService } from '../../deposit/service.ts'
 import { startDisputes } from '../../disputes/service.ts'
 import { DutyService } from '../../duties/service.ts'
@@ -119,8 +118,7 @@ function startProducer(
   })
   duties.start(signal)
 
-  const onTurn: DepositPorts['onTurn'] = (_, outcome) => metrics.depositTurn(outcome)
-  const deposits = new DepositService({ ...everyone, execution: payer.deposits, signer: shares, scheme: bls, onTurn })
+  const deposits = new DepositService({ ...everyone, execution: payer.deposits, signer: shares, scheme: bls, onTurn: metrics.depositTurn })
   deposits.start(signal)
 
   const termEvidence = startPay({ ...everyone, ...keys, shares, proofs, attendance }, signal)
@@ -131,7 +129,7 @@ function startProducer(
   const read = () => readEarnings({ contracts, self })
   const earnings = pollEachMinute({ what: 'what this producer has earned', read, log }, signal)
   const bond = pollEachMinute({ what: 'the bond', read: () => readBond({ contracts, self }), log }, signal)
-  return { self, operator, shares, ceremonies, earnings, bond, dutyRecords: () => duties.records() }
+  return { self, operator, shares, deposits, ceremonies, earnings, bond, dutyRecords: () => duties.records() }
 }
 
 /** Returns the queue of one producer. Several of them can take part in one ceremony. */

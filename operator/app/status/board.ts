@@ -5,6 +5,7 @@ import { timeOfEpoch } from '../../../ethereum/core/slots.ts'
 import { type Pool, poolsOf } from '../../../upkeep/core/network.ts'
 import type { ChainView, GasStatus, Parameters } from '../../../upkeep/core/ports/chain.ts'
 import type { ShareSigner } from '../../core/ports/signer.ts'
+import type { DepositService } from '../../deposit/service.ts'
 import type { DutyRecord } from '../../duties/tracker.ts'
 import type { Bond } from '../account/bond.ts'
 import type { Earnings } from '../account/earnings.ts'
@@ -26,6 +27,7 @@ export type ProducerSources = {
   readonly earnings: () => Earnings | undefined
   readonly bond: () => Bond | undefined
   readonly dutyRecords: () => readonly DutyRecord[]
+  readonly deposits: Pick<DepositService, 'progressOf'>
   readonly checkInObstacle: () => CheckInObstacle | undefined
 }
 
@@ -129,7 +131,7 @@ function producerStatus(producer: ProducerSources, view: ChainView | undefined):
   }
 }
 
-function poolStatuses({ self, shares }: ProducerSources, { chain, beacon, parameters }: StatusSources): readonly PoolStatus[] {
+function poolStatuses({ self, shares, deposits }: ProducerSources, { chain, beacon, parameters }: StatusSources): readonly PoolStatus[] {
   if (chain === undefined || beacon === undefined || parameters === undefined) return []
   const held = shares.pools()
   return poolsOf(chain.view().head, self).map((pool) => {
@@ -145,6 +147,7 @@ function poolStatuses({ self, shares }: ProducerSources, { chain, beacon, parame
       publicKey: pool.publicKey ?? null,
       validatorIndex: pool.validatorIndex ?? null,
       share: held.some((share) => share.poolId === pool.id && share.round === round),
+      deposit: deposits.progressOf(pool.id) ?? null,
       termEndsAt: hasEnd ? timeOfEpoch(beacon.spec, termStart + parameters.term) : null,
       rotationDeadlineAt: ceremony?.isRotation ? timeOfEpoch(beacon.spec, ceremony.since + parameters.deadline + 1) : null,
     }

@@ -121,6 +121,11 @@ function standingText({ producerId, bondFreeAt, drawable, checkInObstacle }: Pro
   return `can be drawn ${now < drawable.from ? `from ${timeText(drawable.from)} on` : `until ${timeText(drawable.until)}`}${waits}`
 }
 
+function phaseText({ phase, deposit }: PoolStatus): string {
+  if (deposit === null) return phase
+  return deposit.last === null ? `${phase}: waits for its turn` : `${phase}: ${deposit.last}, ${deposit.tries} signed`
+}
+
 function termText({ phase, termEndsAt, rotationDeadlineAt }: PoolStatus): string {
   if (rotationDeadlineAt !== null) return `rotating, until ${timeText(rotationDeadlineAt)} at most`
   if (phase === 'ending') return 'with the pool'
@@ -165,7 +170,7 @@ export function statusTable(status: OperatorStatus, now = Date.now()): readonly 
   const pools = status.pools.map((pool) => [
     String(pool.poolId),
     String(pool.producerId),
-    pool.phase,
+    phaseText(pool),
     pool.members.join(' '),
     orDash(pool.validatorIndex),
     pool.share ? 'yes' : 'no',

@@ -24,6 +24,7 @@ import {
   readPartialBody,
   readQbftBody,
 } from '../../../operator/protocol/messages/duty.ts'
+import { decodeDepositMessage, encodeDepositMessage } from '../../../operator/protocol/messages/deposit.ts'
 import { decodePayMessage, encodePayMessage } from '../../../operator/protocol/messages/pay.ts'
 import { decodeRotation, encodeRotation, type RotationMessage } from '../../../operator/protocol/messages/rotation-codec.ts'
 import type { QbftMessage, SignedStatement } from '../../../operator/protocol/qbft/types.ts'
@@ -212,6 +213,13 @@ export const DECODERS: readonly Decoder[] = [
     samples: rotationMessages.map((message) => encodeRotation(rotation, message)),
     decode: (bytes) => (isOf(peekCeremony(bytes), rotation) ? decodeRotation(bytes, rotation) : undefined),
     encode: (message: RotationMessage) => encodeRotation(rotation, message),
+    refusal: CodecError,
+  },
+  {
+    name: 'the partial signature of a deposit',
+    samples: [encodeDepositMessage({ poolId: 3 as PoolId, root, signature: `0x${'12'.repeat(192)}` as PartialSignature })],
+    decode: decodeDepositMessage,
+    encode: encodeDepositMessage,
     refusal: CodecError,
   },
   {

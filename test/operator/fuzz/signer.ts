@@ -8,7 +8,8 @@ import { toText } from '../../../operator/adapters/remote-signer/codec.ts'
 import { connectSigner } from '../../../operator/adapters/remote-signer/connect.ts'
 import { readAccessKey } from '../../../operator/signer/keys/access-key.ts'
 import { NETWORK, startSigner } from '../../support/processes/signer-process.ts'
-import { rootOf } from '../unit/signer/support.ts'
+import { DOMAIN } from '../simulation/deposit/chain.ts'
+import { deposited, rootOf } from '../unit/signer/support.ts'
 import { endOf, newFolder } from './resources.ts'
 import { refusedBy, type Target } from './target.ts'
 
@@ -19,13 +20,15 @@ const CONTEXT = { chainId: 1n, contract: `0x${'11'.repeat(20)}`, poolId: 2, roun
 const callOf = (call: string, ...args: readonly unknown[]) => ({ id: 1, producer: 0, call, args })
 const SIGNED = callOf('shares.signAttestation', VOTE)
 const DOUBLE = callOf('shares.signAttestation', { ...VOTE, signingRoot: rootOf(2) })
-const LEARN = callOf('shares.learn', { head: new Map(), finalized: new Map(), finalizedEpoch: 0, slotsPerEpoch: 32 })
+const LEARN = callOf('shares.learn', deposited())
 const REQUESTS = [
   ...[SIGNED, DOUBLE, callOf('shares.signBlock', VOTE), callOf('shares.signRoot', VOTE), callOf('signingKey.sign', rootOf(3))],
   callOf('operatorKey.signOnce', WORD, rootOf(1), Uint8Array.of(1, 2, 3)),
   callOf('operatorKey.announce', { slot: 64, vote: { sourceEpoch: 1, targetEpoch: 2 } }),
   callOf('transactionSigner.signTransaction', '0x02c90180808080808080c0'),
   LEARN,
+  callOf('shares.serveDeposits', DOMAIN),
+  callOf('shares.signDeposit', { poolId: 1, round: 0, parentHash: rootOf(1), depositRoot: rootOf(2), amount: 32_000_000_000n }),
   callOf('ceremony.begin', CONTEXT),
   { id: 1, call: 'claim', args: [1, NETWORK] },
 ]

@@ -8,9 +8,9 @@ export function sha(...parts: readonly (string | number)[]): Hex {
   return `0x${hash('sha256', parts.join('|'))}`
 }
 
-/** What a pool's members hold: keys to sign with, by member index, and what is public. */
+/** What a pool's members hold: keys to sign with, by member index, and what is public. Each has the tweak in it already. */
 export type SimPoolKeys = {
-  readonly groupKey: PublicKey
+  readonly publicKey: PublicKey
   readonly publicShares: readonly PublicKey[]
   sign(member: MemberIndex, root: Root): PartialSignature
 }
@@ -71,14 +71,14 @@ export function hashCrypto(): SimCrypto {
       return name !== undefined && keyed(name, digest) === signature
     },
     poolKeys({ name, size }) {
-      const groupKey = twice(sha('group', name), 48) as PublicKey
+      const publicKey = twice(sha('group', name), 48) as PublicKey
       const publicShares = Array.from({ length: size }, (_, i) => twice(sha('share', name, i), 48) as PublicKey)
       return {
-        groupKey,
+        publicKey,
         publicShares,
         sign(member, root) {
-          const signature = partialOf(publicShares[member - 1] ?? groupKey, root)
-          owner.set(signature, { group: groupKey, member, root })
+          const signature = partialOf(publicShares[member - 1] ?? publicKey, root)
+          owner.set(signature, { group: publicKey, member, root })
           return signature
         },
       }
@@ -107,10 +107,10 @@ export async function realCrypto(): Promise<SimCrypto> {
       const coefficients = Array.from({ length: threshold }, (_, k) => scalar('coefficient', name, k))
       const at = (x: bigint): bigint => coefficients.reduceRight((sum, coefficient) => (sum * x + coefficient) % GROUP_ORDER, 0n)
       const shares = Array.from({ length: size }, (_, i) => secretKey(at(BigInt(i + 1))))
-      const publicKey = (key: (typeof shares)[number]): PublicKey => hex(key.toPublicKey().toBytes()) as PublicKey
-      const publicShares = shares.map(publicKey)
+      const keyOf = (key: (typeof shares)[number]): PublicKey => hex(key.toPublicKey().toBytes()) as PublicKey
+      const publicShares = shares.map(keyOf)
       return {
-        groupKey: publicKey(secretKey(at(0n))),
+        publicKey: keyOf(secretKey(at(0n))),
         publicShares,
         sign(member, root) {
           const share = shares[member - 1]

@@ -137,7 +137,7 @@ function dutyPool({ crypto, keys, quorum }: World, pool: PlannedPool, { producer
     self: (members.indexOf(producer) + 1) as MemberIndex,
     quorum,
     protocol: 1,
-    groupKey: poolKeys.groupKey,
+    publicKey: poolKeys.publicKey,
     publicShares: poolKeys.publicShares,
     feeRecipient: feeRecipientOf(fault),
   }
@@ -164,8 +164,8 @@ function beaconOf(world: World, { view, fault, producer }: ProcessOptions, { isA
   const { plan, scheduler, chain, crypto, keys, invariants } = world
   const isReveal = (validator: number, root: Root, signature: string): boolean => {
     const pool = plan.pools.find(({ validatorIndex }) => validatorIndex === validator)
-    const groupKey = pool && keys.get(pool.poolId)?.groupKey
-    return groupKey !== undefined && crypto.scheme.verify(groupKey, root, signature as Parameters<typeof crypto.scheme.verify>[2])
+    const publicKey = pool && keys.get(pool.poolId)?.publicKey
+    return publicKey !== undefined && crypto.scheme.verify(publicKey, root, signature as Parameters<typeof crypto.scheme.verify>[2])
   }
   const beacon = simBeacon({ plan, scheduler, random, chain, view, isAlive, isReveal, feeRecipient: feeRecipientOf(fault) })
   if (fault === 'cheat') {

@@ -65,9 +65,9 @@ export async function runSeed({
   for (const kill of kills) kill()
   const isValidSignature = (validator: number, root: string, signature: string): boolean => {
     const pool = plan.pools.find(({ validatorIndex }) => validatorIndex === validator)
-    const groupKey = pool && keys.get(pool.poolId)?.groupKey
+    const publicKey = pool && keys.get(pool.poolId)?.publicKey
     const { verify } = crypto.scheme
-    return groupKey !== undefined && verify(groupKey, root as Parameters<typeof verify>[1], signature as Parameters<typeof verify>[2])
+    return publicKey !== undefined && verify(publicKey, root as Parameters<typeof verify>[1], signature as Parameters<typeof verify>[2])
   }
   invariants.conclude({ published: world.chain.published, isValidSignature })
   return invariants.violations

@@ -103,11 +103,11 @@ export async function startChainCluster(
   }
 
   async function deposit(node: BeaconNodeClient): Promise<void> {
-    const message = { publicKey: keys.groupKey, withdrawalCredentials: `0x02${'00'.repeat(11)}${'ab'.repeat(20)}` as Root }
+    const message = { publicKey: keys.publicKey, withdrawalCredentials: `0x02${'00'.repeat(11)}${'ab'.repeat(20)}` as Root }
     const root = node.signingRoots.deposit({ ...message, amount: (BigInt(ETHER) * 10n ** 9n) as Gwei })
     const partials = MEMBERS.map((at) => ({ index: at as number as MemberIndex, signature: keys.sign(at as number as MemberIndex, root) }))
     const data = {
-      pubkey: hexToBytes(keys.groupKey),
+      pubkey: hexToBytes(keys.publicKey),
       withdrawalCredentials: hexToBytes(message.withdrawalCredentials),
       amount: ETHER * 10 ** 9,
       signature: hexToBytes(crypto.scheme.combine(partials.slice(1), thresholdOf(SIZE))),
@@ -129,7 +129,7 @@ export async function startChainCluster(
     const pool: DutyPool = {
       // Pool 6 registers with builders soon after its validator is active.
       ...{ poolId: 6 as PoolId, round: 0, protocol: NEWEST_PROTOCOL, members: MEMBERS, self: member, quorum: thresholdOf(SIZE) },
-      ...{ validatorIndex, groupKey: keys.groupKey, publicShares: keys.publicShares, feeRecipient: FEE_RECIPIENT },
+      ...{ validatorIndex, publicKey: keys.publicKey, publicShares: keys.publicShares, feeRecipient: FEE_RECIPIENT },
       operators: MEMBERS.map((at) => crypto.operator(`operator ${at}`).address),
     }
     const nothing = (): void => {}
@@ -172,7 +172,7 @@ export async function startChainCluster(
     let validatorIndex: ValidatorIndex | undefined
     const isActive = async (): Promise<boolean> => {
       await sleep(PAUSE_MS)
-      const [found] = await node.validators([keys.groupKey], 'head')
+      const [found] = await node.validators([keys.publicKey], 'head')
       validatorIndex = found?.index
       return found?.status === 'active_ongoing'
     }

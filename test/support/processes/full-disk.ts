@@ -5,13 +5,14 @@ import { OpenPoolsError } from '../../../client/errors.ts'
 import type { Epoch, PoolId, Slot } from '../../../client/ids.ts'
 import { connectSigner } from '../../../operator/adapters/remote-signer/connect.ts'
 import { readAccessKey } from '../../../operator/signer/keys/access-key.ts'
-import { rootOf } from '../../operator/unit/signer/support.ts'
+import { deposited, rootOf } from '../../operator/unit/signer/support.ts'
 import { NETWORK, startSigner } from './signer-process.ts'
 
 const [folder = ''] = process.argv.slice(2)
 const signer = await startSigner(join(folder, 'operator'))
 const remote = await connectSigner({ ...signer, accessKey: readAccessKey(signer.accessKeyFile) }, () => {})
 remote.claim(1, NETWORK)
+remote.producers[0]?.shares.learn(deposited())
 const attestation = (targetEpoch: number): void => {
   const epochs = { slot: (32 * targetEpoch) as Slot, sourceEpoch: 0 as Epoch, targetEpoch: targetEpoch as Epoch }
   try {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { bound } from '../../operator/unit/signer/support.ts'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -134,7 +135,7 @@ export function assertSound({ signatures, operator, groupKey }: Outcome): void {
     const isGood =
       said === 'message'
         ? verifyEcdsa({ digest, signature: signature as EcdsaSignature, address: toAddress(operator) })
-        : verifySignature(groupKey, digest, signature as BlsSignature)
+        : verifySignature(bound(groupKey), digest, signature as BlsSignature)
     assert.ok(isGood, place)
     assert.equal(roots.get(place) ?? root, root, `two signatures: ${place}`)
     roots.set(place, root)

@@ -11,6 +11,7 @@ import type { SignerPlace } from '../../../operator/app/config.ts'
 import { assertNoDoppelganger } from '../../../operator/app/node/doppelganger.ts'
 import { live } from '../../../operator/app/node/lifecycle.ts'
 import { openSharedKeys } from '../../../operator/app/node/shared-keys.ts'
+import { deposited } from '../../operator/unit/signer/support.ts'
 import { registeredAt } from '../adapters/peers.ts'
 import { NETWORK } from './signer-process.ts'
 
@@ -48,6 +49,7 @@ await live('warn', async ({ log, lifecycle }) => {
     const peers = [await registeredAt(2, `/ip4/127.0.0.1/tcp/${silentPort}`)]
     await assertNoDoppelganger({ heartbeats, selves: [], peers, listen: '/ip4/127.0.0.1/tcp/0', log })
   }
+  keys.shares.learn(deposited())
   const pool = { poolId: 1 as PoolId, round: 0 }
   for (;;) {
     const slot = Math.floor((Date.now() - genesis) / slotMs) as Slot

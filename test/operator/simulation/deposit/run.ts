@@ -75,8 +75,8 @@ export async function runDeposits(plan: Plan) {
   const warnings = new Set<string>()
   const end = new AbortController()
 
-  for (const self of producers) {
-    const lie = liars[self - 1]
+  for (const [at, self] of random.shuffle(producers).entries()) {
+    const lie = liars[at]
     if (lie === 'silent') continue
     const client = world.client(random.fork())
     const shares = pools.slice(0, living).map(({ id: poolId, members }): Share => {
@@ -136,7 +136,7 @@ export async function runDeposits(plan: Plan) {
           return signer.signDeposit(lie === 'forges' ? { ...request, parentHash: request.depositRoot } : request)
         },
       },
-      onTurn: (_, outcome) => lie ?? outcomes.push(outcome),
+      onTurn: (outcome) => lie ?? outcomes.push(outcome),
     }).start(end.signal)
   }
 

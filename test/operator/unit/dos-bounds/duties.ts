@@ -64,7 +64,7 @@ const poolAt = (at: number): DutyPool => ({
   self: SELF as MemberIndex,
   quorum: thresholdOf(SIZE),
   protocol: 1,
-  groupKey: g1ToCompressed(multiply(G, polynomial[0] ?? scalar(0))),
+  publicKey: g1ToCompressed(multiply(G, polynomial[0] ?? scalar(0))),
   publicShares: shares.map((share) => g1ToCompressed(multiply(G, share))),
   validatorIndex: 7 as DutyPool['validatorIndex'],
   feeRecipient: `0x${'fe'.repeat(20)}` as Address,

@@ -83,7 +83,7 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
     try {
       const signature = await node.heads.aggregate(node.duty, signal)
       const won = await node.heads.winner(node.duty)
-      assert.ok(crypto.scheme.verify(node.duty.pool.groupKey, beacon.signingRoots.syncMessage(slot(SLOT), won), signature))
+      assert.ok(crypto.scheme.verify(node.duty.pool.publicKey, beacon.signingRoots.syncMessage(slot(SLOT), won), signature))
       return won
     } catch (failure) {
       assert.ok(failure instanceof DutyError && failure.code === 'TOO_FEW_PARTIALS', String(failure))

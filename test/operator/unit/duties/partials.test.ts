@@ -50,7 +50,7 @@ describe('partial signatures', () => {
     share()
     from(2)
     from(4)
-    assert.ok(crypto.scheme.verify(pool.groupKey, root('root'), await signature))
+    assert.ok(crypto.scheme.verify(pool.publicKey, root('root'), await signature))
     assert.equal(combinations(), 1)
   })
 

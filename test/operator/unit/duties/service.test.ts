@@ -89,11 +89,11 @@ function setUp(
     collect: async ({ slot: of }: { slot: Slot }, subject: unknown) => new TextEncoder().encode(`${of} ${JSON.stringify(subject)}`),
     fits: () => true,
     signingRoot: ({ slot: of }: { slot: Slot }, { aggregate, proof }: Selected) => {
-      assert.ok(crypto.scheme.verify(pool.groupKey, root(`${name} selection ${of}`), proof))
+      assert.ok(crypto.scheme.verify(pool.publicKey, root(`${name} selection ${of}`), proof))
       return root(`${name} ${new TextDecoder().decode(aggregate)}`)
     },
     publish: ({ slot: of }: { slot: Slot }, { aggregate, signature }: Selected & { signature: BlsSignature }) => {
-      assert.ok(crypto.scheme.verify(pool.groupKey, root(`${name} ${new TextDecoder().decode(aggregate)}`), signature))
+      assert.ok(crypto.scheme.verify(pool.publicKey, root(`${name} ${new TextDecoder().decode(aggregate)}`), signature))
       world.aggregates.push(new TextDecoder().decode(aggregate))
       return publish(`${name} ${of}`)
     },
@@ -118,20 +118,20 @@ function setUp(
       ),
     payloadStatus: async (of: Slot) => ({ beaconBlockRoot: root(`block ${of}`), slot: of, payloadPresent: true, blobDataAvailable: false }),
     publishPayloadAttestation: ({ status, signature }: { status: PayloadStatus; signature: BlsSignature }) => {
-      assert.ok(crypto.scheme.verify(pool.groupKey, root(JSON.stringify(status)), signature))
+      assert.ok(crypto.scheme.verify(pool.publicKey, root(JSON.stringify(status)), signature))
       world.payloadAttestations.push(status)
       return publish('payload attestation')
     },
     gasLimit: async (block: Root) => (block === root('dependent') ? 85_000_000n : undefined),
     hasParentPayload: async () => true,
     publishPreferences: async (preferences: ProposerPreferences, signature: BlsSignature) => {
-      assert.ok(crypto.scheme.verify(pool.groupKey, root(`preferences ${preferences.slot} 85000000`), signature))
+      assert.ok(crypto.scheme.verify(pool.publicKey, root(`preferences ${preferences.slot} 85000000`), signature))
       world.preferences.push(preferences)
       // Another member was first.
       throw new BeaconError('REFUSED', 'known already')
     },
     publishPayload: ({ slot: of, payloadRoot }: ProducedBlock, signature: BlsSignature) => {
-      assert.ok(crypto.scheme.verify(pool.groupKey, root(`signing ${of} ${payloadRoot}`), signature))
+      assert.ok(crypto.scheme.verify(pool.publicKey, root(`signing ${of} ${payloadRoot}`), signature))
       return publish('payload')
     },
     attesterDuties: (epoch: Epoch) =>
@@ -152,7 +152,7 @@ function setUp(
     contributions: aggregation('contribution'),
     aggregates: aggregation('aggregate'),
     publishSyncMessage: ({ slot: of, head, signature }: SyncMessage) => {
-      assert.ok(crypto.scheme.verify(pool.groupKey, root(`sync ${of} ${head}`), signature))
+      assert.ok(crypto.scheme.verify(pool.publicKey, root(`sync ${of} ${head}`), signature))
       return publish(`sync message ${of}`)
     },
     includedSyncPositions: async () => world.syncPositions,
@@ -168,7 +168,7 @@ function setUp(
       return { justified, previousJustified, finalized: previousJustified, isOptimistic: false }
     },
     produceBlock: async (of: Slot, reveal: BlsSignature) => {
-      assert.ok(crypto.scheme.verify(pool.groupKey, root(`randao ${Math.floor(of / 32)}`), reveal))
+      assert.ok(crypto.scheme.verify(pool.publicKey, root(`randao ${Math.floor(of / 32)}`), reveal))
       return block(of)
     },
     readBlock: async () => block(slot(proposeAt ?? 0)),
@@ -177,7 +177,7 @@ function setUp(
     registerWithBuilders: async (registrations: readonly SignedRegistration[]) => {
       for (const { signature, publicKey, feeRecipient, timestamp, gasLimit } of registrations) {
         const signed = `pay ${feeRecipient} from ${timestamp}, ${gasLimit}`
-        assert.ok(publicKey === pool.groupKey && crypto.scheme.verify(pool.groupKey, root(signed), signature))
+        assert.ok(publicKey === pool.publicKey && crypto.scheme.verify(pool.publicKey, root(signed), signature))
         world.registered.push(`${signed} at ${clock.now()}`)
       }
     },

@@ -28,7 +28,7 @@ export function testPool(self = 1, size = 4): TestPool {
     self: member(self),
     quorum: Math.ceil((2 * size) / 3),
     protocol: 1,
-    groupKey: keys.groupKey,
+    publicKey: keys.publicKey,
     publicShares: keys.publicShares,
     validatorIndex: 77 as ValidatorIndex,
     feeRecipient: FEE_RECIPIENT,

@@ -2,12 +2,16 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import type { MemberIndex, PoolId, ProducerId, PublicKey } from '../../../../client/ids.ts'
+import type { Epoch, Hex, MemberIndex, PoolId, ProducerId, PublicKey } from '../../../../client/ids.ts'
 import { bytesToHex, toPublicKey, toRoot } from '../../../../ethereum/core/parse.ts'
+import type { KnownTerms } from '../../../../operator/core/ports/signer.ts'
 import { blst } from '../../../../operator/protocol/bls/backend.ts'
+import { boundPublicShares } from '../../../../operator/protocol/bls/bound-key.ts'
 import { openShareStore } from '../../../../operator/signer/keys/share-store.ts'
 import { createSigner, openSigner, type Signer } from '../../../../operator/signer/open.ts'
 import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../../operator/signer/protection/database.ts'
+import type { Pool } from '../../../../upkeep/core/network.ts'
+import { poolWith } from '../../../support/network-state.ts'
 
 export const password = 'correct horse battery staple'
 /** Enough for a test: a real key folder takes a third of a second. */
@@ -38,7 +42,7 @@ export async function newSigner(test: TestContext): Promise<{ readonly dataDir: 
   return { dataDir, signer: await openSigner({ dataDir, password }) }
 }
 
-/** Puts the one share of a cluster of one, pool 1, into a closed key folder. Returns the pool's key. */
+/** Puts the one share of a cluster of one, pool 1, into a closed key folder. Returns the group key. */
 export async function withShare(dataDir: string): Promise<PublicKey> {
   const folder = join(dataDir, 'signer')
   const { databaseId } = JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8'))
@@ -49,6 +53,25 @@ export async function withShare(dataDir: string): Promise<PublicKey> {
   const info = { ...place, groupKey, publicShares: [groupKey] }
   await store.add({ info, origin: 'generated', secret })
   return groupKey
+}
+
+export const TWEAK: Hex = `0x${'17'.repeat(32)}`
+
+/** Returns the validator's key of a group key, or the bound form of a public share. */
+export const bound = (key: PublicKey, tweak = TWEAK): PublicKey => boundPublicShares([key], BigInt(tweak))[0] as PublicKey
+
+/** Returns what the chain says, for good, of the pool of `withShare` after its deposit. */
+export function deposited(changes: Partial<Pool> = {}, terms: Partial<KnownTerms> = {}): KnownTerms {
+  const pool = poolWith({ stage: 'indexed', clusterStage: 'serving', terms: [{ round: 0, from: 0 as Epoch }], tweak: TWEAK, ...changes })
+  const pools = new Map([[pool.id, pool]])
+  return { head: pools, finalized: pools, finalizedEpoch: 0 as Epoch, slotsPerEpoch: 32, ...terms }
+}
+
+/** Opens the key folder of `withShare`, and tells it of the pool's deposit. */
+export async function openDeposited(options: Parameters<typeof openSigner>[0]): Promise<Signer> {
+  const signer = await openSigner(options)
+  signer.shares.learn(deposited())
+  return signer
 }
 
 /** What a node has that announces no attestations. */

@@ -16,7 +16,7 @@ import type { ProducerKeys } from '../../../../../operator/core/ports/keys.ts'
 import { verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
 import { readAccessKey } from '../../../../../operator/signer/keys/access-key.ts'
 import { NETWORK, type SignerProcess, startSigner } from '../../../../support/processes/signer-process.ts'
-import { newSigner, rootOf, withCode } from '../../signer/support.ts'
+import { deposited, newSigner, rootOf, withCode } from '../../signer/support.ts'
 
 const attestation = (targetEpoch: number, byte: number) => ({
   ...{ poolId: 1 as PoolId, round: 0, slot: (targetEpoch * 32) as Slot },
@@ -86,6 +86,7 @@ describe('a signer process', { timeout: 300_000 }, () => {
     first.claim(10, NETWORK)
     // Pools of another network have the same numbers. Their terms would erase the shares.
     assert.throws(() => second.claim(11, { ...NETWORK, directory: '0x22' }), withCode('OTHER_CHAIN'))
+    keysOf(first).shares.learn(deposited())
     const signature = keysOf(first).shares.signAttestation(attestation(1, 1))
     assert.match(signature, /^0x[0-9a-f]{384}$/)
     assert.throws(() => keysOf(second).operatorKey.signOnce(word(1), rootOf(1)), withCode('FENCED'))

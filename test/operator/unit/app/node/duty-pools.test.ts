@@ -1,24 +1,30 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Address, Epoch, PublicKey } from '../../../../../client/ids.ts'
+import type { Address, Epoch, PublicKey, ValidatorIndex } from '../../../../../client/ids.ts'
 import { createDutyPools } from '../../../../../operator/app/node/duty-pools.ts'
-import type { PoolShareInfo, ShareSigner } from '../../../../../operator/core/ports/signer.ts'
+import type { PoolShareInfo } from '../../../../../operator/core/ports/signer.ts'
+import { blst } from '../../../../../operator/protocol/bls/backend.ts'
 import { publicSharesHash } from '../../../../../operator/protocol/messages/public-shares.ts'
 import type { NetworkState, Pool } from '../../../../../upkeep/core/network.ts'
 import type { ChainFollower } from '../../../../../upkeep/core/ports/chain.ts'
+import { poolWith as requested } from '../../../../support/network-state.ts'
+import { TWEAK } from '../../signer/support.ts'
 
 const EPOCH = 10 as Epoch
-const key = (at: number) => `0x${String(at).repeat(96)}` as PublicKey
+/** Returns the key whose secret is `at`, plus a tweak. */
+const key = (at: number, tweak = 0n) =>
+  blst.SecretKey.fromHex((BigInt(at) + tweak).toString(16).padStart(64, '0')).toPublicKey().toHex() as PublicKey
+const boundKey = (at: number) => key(at, BigInt(TWEAK))
 const operator = (id: number) => `0x${String(id).repeat(40)}` as Address
 const addresses = { stakingPool: operator(8) }
 
 const MEMBERS = [4, 2, 3, 1]
 const SHARES = [key(2), key(3)]
 const usual = {
-  ...{ id: 1, members: MEMBERS, publicKey: key(1), publicSharesHash: publicSharesHash(SHARES), terms: [{ round: 5, from: 0 }] },
-  ...{ ceremony: undefined, validatorIndex: 17, isFilled: true, isEnding: false, isSlashed: false, isClosed: false },
+  ...{ id: 1, members: MEMBERS, groupKey: key(1), publicSharesHash: publicSharesHash(SHARES), terms: [{ round: 5, from: 0 }] },
+  ...{ stage: 'indexed', tweak: TWEAK, publicKey: boundKey(1), validatorIndex: 17 },
 }
-const poolWith = (change: object): Pool => ({ ...usual, ...change }) as unknown as Pool
+const poolWith = (change: object): Pool => requested({ ...usual, ...change } as unknown as Pool)
 const share = { poolId: 1, round: 5, attempt: 0, members: MEMBERS, memberIndex: 2, groupKey: key(1), publicShares: SHARES }
 
 function stateWith(...pools: readonly Pool[]): NetworkState {
@@ -29,6 +35,7 @@ function stateWith(...pools: readonly Pool[]): NetworkState {
 /** A chain whose views are what the test says, and a signer that holds the shares it says. */
 function sources(first: NetworkState, shares: readonly object[] = [share]) {
   let [head, finalized, held] = [first, first, shares]
+  let indices = new Map<PublicKey, ValidatorIndex>()
   const chain: ChainFollower = {
     view: () => ({ head, finalized, headBlock: 0, finalizedBlock: 0, finalizedTimestamp: 0 }),
     onChange: () => () => {},
@@ -36,12 +43,16 @@ function sources(first: NetworkState, shares: readonly object[] = [share]) {
   return {
     pools: createDutyPools({
       chain,
-      shares: { pools: () => held as readonly PoolShareInfo[] } as unknown as ShareSigner,
+      shares: { pools: () => held as readonly PoolShareInfo[] },
+      indices: () => indices,
       addresses,
     }),
     become: (next: Partial<Record<'head' | 'finalized', NetworkState>>) => {
       head = next.head ?? head
       finalized = next.finalized ?? finalized
+    },
+    activate: (publicKey: PublicKey, index: number) => {
+      indices = new Map([[publicKey, index as ValidatorIndex]])
     },
     hold: (...next: readonly object[]) => {
       held = next
@@ -63,20 +74,21 @@ describe('duty pools', () => {
         self: 2,
         quorum: 3,
         protocol: 1,
-        groupKey: key(1),
-        publicShares: SHARES,
+        publicKey: boundKey(1),
+        publicShares: [boundKey(2), boundKey(3)],
         validatorIndex: 17,
         feeRecipient: addresses.stakingPool,
       },
     ])
-    assert.equal(poolsOf(stateWith(poolWith({ isEnding: true }))).length, 1, 'an exiting validator has duties until it has exited')
+    assert.equal(poolsOf(stateWith(poolWith({ stage: 'exiting' }))).length, 1, 'an exiting validator has duties until it has exited')
   })
 
   it('are none of another round, key or result, nor before the validator is known or after the pool’s end', () => {
     for (const change of [
-      { isClosed: true },
+      { stage: 'closed' },
       { validatorIndex: undefined },
-      { publicKey: key(5) },
+      { groupKey: key(5) },
+      { stage: 'requested', tweak: undefined, publicKey: undefined, validatorIndex: undefined },
       { publicSharesHash: publicSharesHash([key(3), key(2)]) },
       { terms: [{ round: 6, from: 0 }] },
       { terms: [] },
@@ -94,6 +106,15 @@ describe('duty pools', () => {
     assert.deepEqual(pools.at(EPOCH), [])
   })
 
+  it('have a validator that nobody has reported, as soon as the beacon node has given it an epoch of activation', () => {
+    const { pools, activate } = sources(stateWith(poolWith({ stage: 'deposited', validatorIndex: undefined })))
+    assert.deepEqual(pools.at(EPOCH), [])
+    activate(key(1), 8)
+    assert.deepEqual(pools.at(EPOCH), [], 'a validator of the group key is a stranger')
+    activate(boundKey(1), 9)
+    assert.equal(pools.at(EPOCH)[0]?.validatorIndex, 9)
+  })
+
   it('are made again when the chain or the shares change, and only then', () => {
     const { pools, become, hold } = sources(stateWith(poolWith({})))
     const before = pools.at(EPOCH)
@@ -101,7 +122,7 @@ describe('duty pools', () => {
     hold()
     assert.deepEqual(pools.at(EPOCH), [])
     hold(share)
-    become({ head: stateWith(poolWith({ isClosed: true })) })
+    become({ head: stateWith(poolWith({ stage: 'closed' })) })
     assert.deepEqual(pools.at(EPOCH), [])
   })
 })

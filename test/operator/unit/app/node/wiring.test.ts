@@ -7,9 +7,9 @@ import { toAddress } from '../../../../../ethereum/core/parse.ts'
 import { DEFAULT_GAS_LIMITS } from '../../../../../operator/app/config.ts'
 import { startOperator } from '../../../../../operator/app/node/wiring.ts'
 import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
-import { createSigner, openSigner } from '../../../../../operator/signer/open.ts'
+import { createSigner } from '../../../../../operator/signer/open.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
-import { password, rootOf, scryptCost, withShare } from '../../signer/support.ts'
+import { openDeposited, password, rootOf, scryptCost, withShare } from '../../signer/support.ts'
 import { startMainnet } from '../account/support.ts'
 
 it('does not go by the slots of a beacon node before it knows that this is the right chain', async (t) => {
@@ -46,7 +46,7 @@ it('does not go by the slots of a beacon node before it knows that this is the r
     for (const close of closers) await close()
   }
 
-  const signer = await openSigner({ dataDir, password })
+  const signer = await openDeposited({ dataDir, password })
   t.after(() => signer.close())
   const attestation = { slot: 64 as Slot, sourceEpoch: 1 as Epoch, targetEpoch: 2 as Epoch, signingRoot: rootOf(1) }
   assert.match(signer.shares.signAttestation({ poolId: 1 as PoolId, round: 0, ...attestation }), /^0x/)

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import type { Epoch, PoolId, PublicKey, Slot } from '../../../../../client/ids.ts'
+import type { ClusterStage } from '../../../../../client/stages.ts'
 import { createOperatorKey, randomOperatorKey } from '../../../../../operator/signer/keys/operator-key.ts'
-import { openSigner } from '../../../../../operator/signer/open.ts'
 import { openAnnouncements } from '../../../../../operator/signer/protection/announcements.ts'
 import type { ProtectionDatabase } from '../../../../../operator/signer/protection/database.ts'
 import { openGate } from '../../../../../operator/signer/protection/gate.ts'
 import { createSlashingProtection } from '../../../../../operator/signer/protection/slashing-protection.ts'
-import { databaseOf, newSigner, password, rootOf, withCode, withShare } from '../support.ts'
+import { bound, databaseOf, deposited, newSigner, openDeposited, password, rootOf, withCode, withShare } from '../support.ts'
 
 const vote = (source: number, target: number) => ({ sourceEpoch: source as Epoch, targetEpoch: target as Epoch })
 const upTo = { slot: 40 as Slot, vote: vote(4, 5) }
@@ -49,7 +49,7 @@ describe('announced attestations', () => {
     const { dataDir, signer: first } = await newSigner(test)
     first.close()
     await withShare(dataDir)
-    const { shares, operatorKey, close } = await openSigner({ dataDir, password, boot: 'first' })
+    const { shares, operatorKey, close } = await openDeposited({ dataDir, password, boot: 'first' })
     test.after(close)
     operatorKey.announce(upTo)
     const blockOf = (slot: number) => ({
@@ -71,13 +71,13 @@ describe('announced attestations', () => {
     first.restore(upTo)
     first.close()
     await withShare(dataDir)
-    const { shares, restoredIn, close } = await openSigner({ dataDir, password })
+    const { shares, restoredIn, close } = await openDeposited({ dataDir, password })
     test.after(close)
     assert.equal(restoredIn, 40)
     const pool = { poolId: 1 as PoolId, round: 0 }
     // The backup may lack the word that this member gave in a rotation. So finality has to be close.
     const learn = (finalizedEpoch: number) =>
-      shares.learn({ head: new Map(), finalized: new Map(), finalizedEpoch: finalizedEpoch as Epoch, slotsPerEpoch: 8 })
+      shares.learn(deposited({}, { finalizedEpoch: finalizedEpoch as Epoch, slotsPerEpoch: 8 }))
     learn(2)
     const sign = (slot: number, source: number, target: number) =>
       shares.signAttestation({ ...pool, slot: slot as Slot, ...vote(source, target), signingRoot: rootOf(slot) })
@@ -100,18 +100,16 @@ describe('announced attestations', () => {
     first.restore(upTo)
     first.close()
     await withShare(dataDir)
-    const { shares, close } = await openSigner({ dataDir, password })
+    const { shares, close } = await openDeposited({ dataDir, password })
     test.after(close)
     const poolId = 1 as PoolId
-    const signAt = (headSlot: number, lastDraw: number) => {
-      const known = { ceremony: undefined, publicSharesHash: undefined, isEnding: false, isClosed: false, replacement: { lastDraw } }
-      const pools = new Map([[poolId, { ...known, terms: [{ round: 0, from: 0 as Epoch }] }]])
-      shares.learn({ head: pools, headSlot, finalized: pools, finalizedEpoch: 1 as Epoch, slotsPerEpoch: 8 })
+    const signAt = (headSlot: number, clusterStage: ClusterStage) => {
+      shares.learn(deposited({ clusterStage }, { headSlot, finalizedEpoch: 1 as Epoch, slotsPerEpoch: 8 }))
       return shares.signAttestation({ poolId, round: 0, slot: 49 as Slot, ...vote(4, 6), signingRoot: rootOf(49) })
     }
-    assert.throws(() => signAt(40, 0), withCode('FINALITY_BEHIND'), 'a client that still syncs')
-    assert.throws(() => signAt(41, 1), withCode('FINALITY_BEHIND'))
-    signAt(41, 0)
+    assert.throws(() => signAt(40, 'serving'), withCode('FINALITY_BEHIND'), 'a client that still syncs')
+    for (const stage of ['ceremony', 'retired'] as const) assert.throws(() => signAt(41, stage), withCode('FINALITY_BEHIND'))
+    signAt(41, 'serving')
   })
 
   it('are all up to the present where the last record is old, also without a word about a backup', async (test) => {
@@ -119,7 +117,7 @@ describe('announced attestations', () => {
     first.close()
     await withShare(dataDir)
     const open = async () => {
-      const signer = await openSigner({ dataDir, password, boot: 'first' })
+      const signer = await openDeposited({ dataDir, password, boot: 'first' })
       const vote = (target: number) => {
         const request = { poolId: 1 as PoolId, round: 0, slot: 0 as Slot, sourceEpoch: 4 as Epoch, targetEpoch: target as Epoch }
         return () => signer.shares.signAttestation({ ...request, signingRoot: rootOf(target) })
@@ -154,7 +152,7 @@ describe('announced attestations', () => {
     const { dataDir, signer: first } = await newSigner(test)
     first.close()
     const resumedOn = async (boot: string): Promise<boolean> => {
-      const { operatorKey, resume, close } = await openSigner({ dataDir, password, boot })
+      const { operatorKey, resume, close } = await openDeposited({ dataDir, password, boot })
       const isOld = resume({ slot: 41 as Slot, vote: vote(4, 5) }, since(36))
       operatorKey.announce({ slot: 40 as Slot })
       close()
@@ -168,7 +166,7 @@ describe('announced attestations', () => {
     first.operatorKey.announce({ slot: 43 as Slot })
     for (const slot of [41, 40]) first.noteHeartbeat(slot as Slot)
     first.close()
-    const { resume, close } = await openSigner({ dataDir, password })
+    const { resume, close } = await openDeposited({ dataDir, password })
     test.after(close)
     assert.deepEqual(
       [41, 42].map((heartbeat) => resume({ slot: 43 as Slot }, { announced: 38, heartbeat })),
@@ -180,7 +178,7 @@ describe('announced attestations', () => {
     const { dataDir, signer: first } = await newSigner(test)
     first.close()
     await withShare(dataDir)
-    const { shares, operatorKey, isClockJumpSettled, resume, close } = await openSigner({ dataDir, password })
+    const { shares, operatorKey, isClockJumpSettled, resume, close } = await openDeposited({ dataDir, password })
     test.after(close)
     const sign = (target: number) =>
       shares.signAttestation({ poolId: 1 as PoolId, round: 0, slot: 0 as Slot, ...vote(4, target), signingRoot: rootOf(target) })
@@ -202,7 +200,7 @@ describe('announced attestations', () => {
     const { dataDir, signer: first } = await newSigner(test)
     first.close()
     const open = async (boot: string) => {
-      const signer = await openSigner({ dataDir, password, boot })
+      const signer = await openDeposited({ dataDir, password, boot })
       return { signer, pool: { poolId: 1 as PoolId, round: 0 } }
     }
     const groupKey = await withShare(dataDir)
@@ -228,7 +226,7 @@ describe('announced attestations', () => {
       assert.throws(() => sign(4, 6), withCode('TARGET_TOO_OLD'))
       assert.throws(() => sign(3, 7), withCode('SURROUNDING_VOTE'))
       const [entry] = JSON.parse(signer.interchange.export(rootOf(9))).data
-      assert.equal(entry.pubkey, groupKey)
+      assert.equal(entry.pubkey, bound(groupKey))
       assert.deepEqual(entry.signed_attestations, [
         { source_epoch: '4', target_epoch: '6' },
         { source_epoch: '4', target_epoch: '5', signing_root: rootOf(1) },

@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import type { Epoch, PublicKey, Slot } from '../../../../../client/ids.ts'
 import { createInterchange } from '../../../../../operator/signer/protection/interchange.ts'
 import { createSlashingProtection, type SlashingProtection } from '../../../../../operator/signer/protection/slashing-protection.ts'
+import { createValidatorKeys } from '../../../../../operator/signer/protection/validator-keys.ts'
 import { databaseOf, rootOf, unannounced, withCode } from '../support.ts'
 
 const key = `0x${'aa'.repeat(48)}` as PublicKey
@@ -20,7 +21,7 @@ const block = (slot: number, root = 1) => ({ publicKey: key, slot: slot as Slot,
 function roomOf(test: TestContext) {
   const database = databaseOf(test)
   const protection = createSlashingProtection(database, unannounced)
-  return { protection, interchange: createInterchange(database, protection) }
+  return { protection, interchange: createInterchange(database, protection, createValidatorKeys(database, protection)) }
 }
 
 const refuses = (protection: SlashingProtection, code: string, [source, target, root]: readonly [number, number, number?]) => {

@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import type { Address, Epoch, Gwei, Hex, PoolId, Slot } from '../../../../client/ids.ts'
+import { boundDeposit } from '../../../../operator/protocol/bls/deposit.ts'
+import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
+import { openSigner } from '../../../../operator/signer/open.ts'
+import { DOMAIN } from '../../simulation/deposit/chain.ts'
+import { bound, deposited, newSigner, password, rootOf, withCode, withShare } from './support.ts'
+
+const POOL = { poolId: 1 as PoolId, round: 0 }
+const OTHER_TWEAK: Hex = `0x${'29'.repeat(32)}`
+const WAITING = { stage: 'requested', tweak: undefined } as const
+const CHAIN = { genesisValidatorsRoot: rootOf(9), slot: 9_000 as Slot, slotsPerEpoch: 32 }
+const deposit = { ...POOL, parentHash: rootOf(1), depositRoot: rootOf(2), amount: 2_048_000_000_000n as Gwei }
+const attestation = (root: number, target = 5) => ({
+  ...{ ...POOL, slot: (32 * target) as Slot, signingRoot: rootOf(root) },
+  ...{ sourceEpoch: 4 as Epoch, targetEpoch: target as Epoch },
+})
+const block = (root: number) => ({ ...POOL, slot: 160 as Slot, epoch: 5 as Epoch, signingRoot: rootOf(root) })
+
+/** Returns an open signer with the share of pool 1. It knows nothing of the chain yet. */
+async function member(test: TestContext) {
+  const { dataDir, signer: empty } = await newSigner(test)
+  empty.close()
+  const groupKey = await withShare(dataDir)
+  const signer = await openSigner({ dataDir, password })
+  test.after(() => signer.close())
+  return { ...signer, dataDir, groupKey }
+}
+
+describe('a share and its tweak', () => {
+  it('sign no duty before the deposit, and then for the bound key alone', async (test) => {
+    const { shares, groupKey } = await member(test)
+    assert.throws(() => shares.signRoot(block(1)), withCode('NOT_DEPOSITED'))
+    shares.learn(deposited(WAITING))
+    assert.match(shares.checkAttestation(attestation(1)) ?? '', /^NOT_DEPOSITED/)
+    assert.throws(() => shares.signBlock(block(2)), withCode('NOT_DEPOSITED'))
+    shares.learn(deposited())
+    for (const signature of [shares.signRoot(block(1)), shares.signBlock(block(1)), shares.signAttestation(attestation(1))]) {
+      assert.deepEqual([bound(groupKey), groupKey].map((key) => verifySignature(key, rootOf(1), signature)), [true, false])
+    }
+    assert.equal(shares.pools()[0]?.groupKey, groupKey)
+  })
+
+  it('follow a reorganization of the deposit, and the records of the first tweak still count', async (test) => {
+    const { shares, groupKey, interchange } = await member(test)
+    shares.learn(deposited())
+    shares.signAttestation(attestation(1))
+    shares.signBlock(block(1))
+    shares.learn(deposited({ tweak: OTHER_TWEAK }))
+    assert.throws(() => shares.signAttestation(attestation(2)), withCode('DOUBLE_VOTE'))
+    assert.throws(() => shares.signBlock(block(2)), withCode('DOUBLE_BLOCK'))
+    const key = bound(groupKey, OTHER_TWEAK)
+    assert.ok(verifySignature(key, rootOf(1), shares.signAttestation(attestation(1))))
+    assert.deepEqual(JSON.parse(interchange.export(rootOf(9))).data.map(({ pubkey }: { pubkey: string }) => pubkey), [key])
+  })
+
+  for (const when of ['before', 'after']) {
+    it(`obey records that name the validator, imported ${when} the signer has seen the deposit`, async (test) => {
+      const [from, to] = [await member(test), await member(test)]
+      from.shares.learn(deposited())
+      from.shares.signAttestation(attestation(1, 6))
+      from.shares.signBlock(block(1))
+      const file = from.interchange.export(rootOf(9))
+      assert.ok(file.includes(bound(from.groupKey)) && !file.includes(from.groupKey))
+
+      if (when === 'after') to.shares.learn(deposited())
+      to.interchange.import(file, CHAIN)
+      to.shares.learn(deposited())
+      assert.throws(() => to.shares.signAttestation(attestation(2, 6)), withCode('DOUBLE_VOTE'))
+      assert.throws(() => to.shares.signAttestation(attestation(2, 5)), withCode('TARGET_TOO_OLD'))
+      assert.throws(() => to.shares.signBlock(block(2)), withCode('DOUBLE_BLOCK'))
+      to.close()
+      // The command that exports knows no chain.
+      const offline = await openSigner({ dataDir: to.dataDir, password })
+      test.after(offline.close)
+      assert.equal(offline.interchange.export(rootOf(9)), file)
+    })
+  }
+
+  for (const stage of ['lapsed', 'closed'] as const) {
+    it(`are erased once it is final that their pool has ${stage}`, async (test) => {
+      const { shares } = await member(test)
+      // A pool can lapse before its key is registered.
+      const over = deposited({ stage, clusterStage: 'retired', ...(stage === 'lapsed' && { terms: [], tweak: undefined }) })
+      shares.learn({ ...over, finalized: deposited(WAITING).finalized })
+      assert.equal(shares.pools().length, 1)
+      shares.learn(over)
+      assert.deepEqual(shares.pools(), [])
+    })
+  }
+})
+
+describe('the signature of a deposit', () => {
+  it('is for the key that the block gives, and for the credentials of one deployment', async (test) => {
+    const { shares, groupKey } = await member(test)
+    shares.learn(deposited(WAITING))
+    assert.throws(() => shares.signDeposit(deposit), withCode('OTHER_DEPLOYMENT'))
+    for (let start = 0; start < 2; start++) shares.serveDeposits(DOMAIN)
+    assert.throws(() => shares.serveDeposits({ ...DOMAIN, stakingPool: `0x${'66'.repeat(20)}` as Address }), withCode('OTHER_DEPLOYMENT'))
+    const { publicKey, signingRoot } = boundDeposit(DOMAIN, groupKey, deposit)
+    assert.ok(verifySignature(publicKey, signingRoot, shares.signDeposit(deposit)))
+  })
+
+  it('is refused before the key is final, after the deposit, and for another round', async (test) => {
+    const { shares } = await member(test)
+    shares.serveDeposits(DOMAIN)
+    for (const known of [{ ...deposited(WAITING), finalized: deposited({ ...WAITING, terms: [] }).finalized }, deposited()]) {
+      shares.learn(known)
+      assert.throws(() => shares.signDeposit(deposit), withCode('NOT_WAITING'))
+    }
+    shares.learn(deposited(WAITING))
+    assert.throws(() => shares.signDeposit({ ...deposit, round: 1 }), withCode('NOT_WAITING'))
+  })
+})
