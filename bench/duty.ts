@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { verifySignature } from '../operator/protocol/bls/signatures.ts'
+import { bound } from '../test/operator/unit/signer/support.ts'
 import { BenchCluster } from './cluster/cluster.ts'
 import type { AttestationSample, DutyReport, Registered } from './cluster/protocol.ts'
 import { POOLS } from './cluster/spec.ts'
@@ -106,7 +107,7 @@ function assertVerified(attested: readonly AttestationSample[], pools: readonly 
   const signatures = new Map(attested.map((one) => [`${one.root}${one.signature}`, one]))
   for (const { slot, root, signature } of signatures.values()) {
     const pool = pools[slot % pools.length]
-    if (pool === undefined || !verifySignature(pool.publicKey, root, signature))
+    if (pool === undefined || !verifySignature(bound(pool.publicKey), root, signature))
       throw new Error(`expected a group signature that verifies for slot ${slot}, got ${signature}`)
   }
 }

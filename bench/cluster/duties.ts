@@ -1,5 +1,5 @@
 import { thresholdOf } from '../../client/cluster.ts'
-import type { MemberIndex, ProducerId, ValidatorIndex } from '../../client/ids.ts'
+import type { Epoch, MemberIndex, ProducerId, ValidatorIndex } from '../../client/ids.ts'
 import type { Clock } from '../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { Network } from '../../operator/core/ports/network.ts'
@@ -10,6 +10,8 @@ import { combinePartials } from '../../operator/protocol/bls/threshold.ts'
 import { verifyEcdsa } from '../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../operator/protocol/messages/eip712.ts'
 import type { Signer } from '../../operator/signer/open.ts'
+import { bound, TWEAK } from '../../test/operator/unit/signer/support.ts'
+import { poolWith } from '../../test/support/network-state.ts'
 import { benchBeacon } from './beacon.ts'
 import { ADDRESSES, ROUND } from './ceremonies.ts'
 import type { Card, DutyReport, Registered } from './protocol.ts'
@@ -37,6 +39,11 @@ export function startBenchDuties(options: {
   const { self, members, pools, signer, network, clock, log, signal } = options
   const { node, attestations } = benchBeacon(benchSpec(options))
   const ids = members.map(({ id }) => id)
+  const deposited = pools.map(({ poolId: id }) =>
+    poolWith({ id, stage: 'indexed', terms: [{ round: ROUND, from: 0 as Epoch }], tweak: TWEAK }),
+  )
+  const known = new Map(deposited.map((pool) => [pool.id, pool]))
+  signer.shares.learn({ head: known, finalized: known, finalizedEpoch: 0 as Epoch, slotsPerEpoch: node.spec.slotsPerEpoch })
   const dutyPools: readonly DutyPool[] = pools.map(({ poolId, publicKey, publicShares }, at) => ({
     poolId,
     round: ROUND,
@@ -45,8 +52,8 @@ export function startBenchDuties(options: {
     self: (ids.indexOf(self) + 1) as MemberIndex,
     quorum: thresholdOf(ids.length),
     protocol: 1,
-    publicKey,
-    publicShares,
+    publicKey: bound(publicKey),
+    publicShares: publicShares.map((share) => bound(share)),
     validatorIndex: at as ValidatorIndex,
     feeRecipient: ADDRESSES.stakingPool,
   }))

@@ -9,6 +9,7 @@ export type Card = {
   readonly peerAddress: string
 }
 
+/** A pool whose key is made. Its keys have no tweak yet. */
 export type Registered = { readonly poolId: PoolId; readonly publicKey: PublicKey; readonly publicShares: readonly PublicKey[] }
 
 /** What the bench asks of a member's process. Answered by `done` when it is. */

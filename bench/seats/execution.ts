@@ -1,11 +1,11 @@
 import type { ParamType } from 'ethers'
+import { CLUSTER_STAGES, POOL_STAGES } from '../../client/stages.ts'
 import { readParameters } from '../../deploy/parameters.ts'
 import type { RegisteredPeer } from '../../operator/adapters/p2p/address-book.ts'
 import { publicKeyToEip2537 } from '../../operator/protocol/bls/points.ts'
 import { publicSharesHash } from '../../operator/protocol/messages/public-shares.ts'
 import { RpcRefusal, rpcServer } from '../../test/support/adapters/json-rpc.ts'
 import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
-import { STAYS } from '../../upkeep/contracts/views.ts'
 import { CONTRACTS } from '../../upkeep/core/ports/chain.ts'
 import { rootOf } from '../cluster/beacon.ts'
 import { ADDRESSES, ROUND } from '../cluster/ceremonies.ts'
@@ -38,13 +38,18 @@ export function benchExecution(
 ) {
   const someKey = publicKeyToEip2537(pools[0]?.publicKey ?? '0x').slice(2)
   const [xHi, xLo, yHi, yLo] = [0, 64, 128, 192].map((from) => `0x${someKey.slice(from, from + 64)}`)
+  const now = (): number => chain.genesisTimeMs / 1_000 + chain.head() * 12
   const producers = peers.map(({ operator, address }) => ({
-    ...{ owner: operator, operator, leaving: STAYS, signingKey: { xHi, xLo, yHi, yLo }, peerAddress: address },
+    ...{ owner: operator, operator, signingKey: { xHi, xLo, yHi, yLo }, peerAddress: address },
+    ...{ checkedIn: now(), eligibleUntil: 2 * now() },
   }))
-  const views = pools.map(({ id, members, publicKey, publicShares }, at) => ({
-    ...{ poolId: id, publicKey, keyRound: ROUND, publicSharesHash: publicSharesHash(publicShares) },
-    pool: { validator: chain.validatorAt(at), created: 1, filled: 2, arrived: 3, isProven: true },
-    cluster: { members, lastDraw: ROUND, wholeSince: chain.epoch() },
+  const views = pools.map(({ members, publicKey, tweak, group }, at) => ({
+    pool: { validator: chain.validatorAt(at), sent: 32e9, deposited: at + 1, stage: POOL_STAGES.indexOf('indexed') },
+    keys: { groupKey: group.publicKey, tweak, publicKey },
+    cluster: {
+      ...{ stage: CLUSTER_STAGES.indexOf('serving'), members, publicSharesHash: publicSharesHash(group.publicShares) },
+      ...{ round: ROUND, drawnRound: ROUND, termStart: chain.epoch() },
+    },
   }))
   const byIds = (all: readonly unknown[]) => (ids: readonly bigint[]) => [ids.map((id) => all[Number(id) - 1])]
   const facts = {
@@ -57,7 +62,7 @@ export function benchExecution(
     'views.lastIds': () => [producers.length, pools.length],
     'views.producers': byIds(producers),
     'views.pools': byIds(views),
-    'stakingPool.countedEpoch': () => [chain.epoch()],
+    'stakingPool.countedAt': () => [now()],
     'clusters.oldestRequest': () => [2n ** 256n - 1n],
     'withdrawalQueue.finalize': () => [0],
   }

@@ -18,13 +18,16 @@ export const OWN = Array.from({ length: 25 }, (_, at) => toProducerId(at + 1))
 export const OTHERS = Array.from({ length: 30 }, (_, at) => toProducerId(OWN.length + at + 1))
 const CLUSTER_SIZE = 16
 
-/** A pool whose key the bench has made. So it can sign for all members. */
+/** A pool whose key the bench has made. So it can sign for all members. Keys have the tweak in them. */
 export type BenchPool = {
   readonly id: PoolId
   readonly members: readonly ProducerId[]
   readonly publicKey: PublicKey
   readonly publicShares: readonly PublicKey[]
   readonly secretAt: (place: number) => InstanceType<typeof blst.SecretKey>
+  readonly tweak: bigint
+  /** The same without the tweak, as members store it. */
+  readonly group: Pick<BenchPool, 'publicKey' | 'publicShares' | 'secretAt'>
 }
 
 const scalar = (name: string): bigint => BigInt(`0x${hash('sha256', name)}`) % GROUP_ORDER
@@ -34,18 +37,16 @@ function poolOf(at: number): BenchPool {
   const others = Array.from({ length: CLUSTER_SIZE - 1 }, (_, place) => OTHERS[(at * 7 + place) % OTHERS.length] as ProducerId)
   const members = others.toSpliced(at % CLUSTER_SIZE, 0, OWN[at % OWN.length] as ProducerId)
   const coefficients = Array.from({ length: thresholdOf(CLUSTER_SIZE) }, (_, power) => scalar(`${at}/${power}`))
-  const secretAt: BenchPool['secretAt'] = (place) => {
-    const value = coefficients.reduceRight((sum, coefficient) => (sum * BigInt(place) + coefficient) % GROUP_ORDER, 0n)
-    return blst.SecretKey.fromBytes(hexToBytes(`0x${value.toString(16).padStart(64, '0')}`))
+  const keysWith = (offset: bigint): BenchPool['group'] => {
+    const secretAt: BenchPool['secretAt'] = (place) => {
+      const value = coefficients.reduceRight((sum, coefficient) => sum * BigInt(place) + coefficient, 0n) + offset
+      return blst.SecretKey.fromBytes(hexToBytes(`0x${(value % GROUP_ORDER).toString(16).padStart(64, '0')}`))
+    }
+    const publicKeyAt = (place: number): PublicKey => toPublicKey(bytesToHex(secretAt(place).toPublicKey().toBytes()))
+    return { secretAt, publicKey: publicKeyAt(0), publicShares: members.map((_, place) => publicKeyAt(place + 1)) }
   }
-  const publicKeyAt = (place: number): PublicKey => toPublicKey(bytesToHex(secretAt(place).toPublicKey().toBytes()))
-  return {
-    id: toPoolId(at + 1),
-    members,
-    secretAt,
-    publicKey: publicKeyAt(0),
-    publicShares: members.map((_, place) => publicKeyAt(place + 1)),
-  }
+  const tweak = scalar(`${at}/tweak`)
+  return { id: toPoolId(at + 1), members, tweak, group: keysWith(0n), ...keysWith(tweak) }
 }
 
 export const makePools = (): readonly BenchPool[] => Array.from({ length: SEATS }, (_, at) => poolOf(at))
@@ -57,10 +58,11 @@ export async function storeShares(pools: readonly BenchPool[], { dataDir, passwo
   for (const [at, folder] of producerFolders(dataDir).entries()) {
     const signer = join(folder, 'signer')
     const store = await openShareStore({ folder: join(signer, 'shares'), password, databaseId: readManifest(signer).databaseId })
-    for (const { id: poolId, members, publicKey: groupKey, publicShares, secretAt } of pools) {
+    for (const { id: poolId, members, group } of pools) {
+      const { publicKey: groupKey, publicShares, secretAt } = group
       const place = members.indexOf(OWN[at] as ProducerId) + 1
       if (place === 0) continue
-      const info = { poolId, round: ROUND, attempt: 0, members, memberIndex: place as MemberIndex, groupKey, publicShares }
+      const info = { poolId, round: ROUND, attempt: 1, members, memberIndex: place as MemberIndex, groupKey, publicShares }
       await store.add({ info, origin: 'generated', secret: secretAt(place) })
     }
   }

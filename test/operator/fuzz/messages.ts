@@ -17,6 +17,7 @@ import {
   peekCeremony,
   type SignedJoin,
 } from '../../../operator/protocol/messages/ceremony-codec.ts'
+import { decodeDepositMessage, encodeDepositMessage } from '../../../operator/protocol/messages/deposit.ts'
 import {
   encodePartialFrame,
   encodeQbftFrame,
@@ -24,7 +25,6 @@ import {
   readPartialBody,
   readQbftBody,
 } from '../../../operator/protocol/messages/duty.ts'
-import { decodeDepositMessage, encodeDepositMessage } from '../../../operator/protocol/messages/deposit.ts'
 import { decodePayMessage, encodePayMessage } from '../../../operator/protocol/messages/pay.ts'
 import { decodeRotation, encodeRotation, type RotationMessage } from '../../../operator/protocol/messages/rotation-codec.ts'
 import type { QbftMessage, SignedStatement } from '../../../operator/protocol/qbft/types.ts'

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Hex } from '../../../client/ids.ts'
+import type { Hex, Root } from '../../../client/ids.ts'
 import { toAddress } from '../../../ethereum/core/parse.ts'
 import { ChainRpc } from '../../../ethereum/execution/rpc.ts'
 import { openStore, type SqliteStore } from '../../../operator/adapters/store/sqlite.ts'
@@ -80,6 +80,25 @@ describe('TransactionSender on a real execution client', () => {
       stop.signal,
     )
   }
+
+  it('sends a call for the next block at once, with a high tip and without a simulation, and nothing after that block', async () => {
+    const to = await put(ONCE)
+    const sender = await open()
+    const first = sender.send(requestTo(to))
+    await sent(1)
+    await mine()
+    await first
+    // From now on a simulation refuses the call. Two producers of the node send it.
+    const [parent, nonce] = [tip as Root, await nonceOf()]
+    const sends = [1, 2].map(() => sender.sendAfter(parent, requestTo(to), 100_000n))
+    await sent(2)
+    await mine()
+    const [outcome, same] = await Promise.all(sends)
+    assert.deepEqual([outcome?.status, same, await nonceOf()], ['refused', outcome, nonce + 1])
+    const { gas, maxPriorityFeePerGas } = (await execution.rpc('eth_getTransactionByHash', [outcome?.hash])) as Record<string, string>
+    assert.ok(Number(gas) === 100_000 && Number(maxPriorityFeePerGas) > 1e9)
+    assert.equal(await sender.sendAfter(parent, requestTo(to, 1n), 100_000n), undefined)
+  })
 
   it('sends several at once, one nonce each, the same call once, and says how each ended', async () => {
     const to = await put(EMITTER)

@@ -146,7 +146,8 @@ export class DepositWorld {
       const pool = pools.get(poolId)
       const isFresh = parentNumber === parent.number && depositCount === count
       const isDue = isFresh && pool?.stage === 'requested' && pool.groupKey !== undefined
-      const bound = isDue && boundDeposit(DOMAIN, pool.groupKey, { poolId, parentHash: parent.hash, depositRoot: root, amount: pool.amount })
+      const bound =
+        isDue && boundDeposit(DOMAIN, pool.groupKey, { poolId, parentHash: parent.hash, depositRoot: root, amount: pool.amount })
       const isMade = bound && verifySignature(bound.publicKey, bound.signingRoot, signatureOf(words))
       if (isMade) {
         deposit(bound.publicKey)
@@ -156,7 +157,11 @@ export class DepositWorld {
       if (isMade) this.made.set(poolId, { parentHash: parent.hash, slot })
       else this.reverted[isFresh ? 'late' : 'early']++
       const hash = sha('transaction', slot, this.#random.next()) as Root
-      settle(isMade ? { status: 'included', hash, blockNumber: parent.number + 1, gasUsed: 0n } : { status: 'refused', error: 'Reverted', args: {}, hash })
+      settle(
+        isMade
+          ? { status: 'included', hash, blockNumber: parent.number + 1, gasUsed: 0n }
+          : { status: 'refused', error: 'Reverted', args: {}, hash },
+      )
     }
     if (hasStranger && !isAhead) deposit(`stranger in ${slot}`)
     const hash = sha(parent.hash, slot, root) as Root

@@ -24,7 +24,10 @@ describe('a cluster of 16, with payloads as late as in Gloas', () => {
       const runs = []
       for (const seed of seeds(5)) runs.push(await runDeposits({ seed, conditions: QUIET, liars: Array(5).fill(lie) }))
       assert.deepEqual(new Set(runs.map(({ made }) => made[0]?.tries)), new Set([1, 2]))
-      assert.ok(runs.every(({ reverted }) => reverted.late === 0), 'a second sender fails early')
+      assert.ok(
+        runs.every(({ reverted }) => reverted.late === 0),
+        'a second sender fails early',
+      )
       const isNamed = runs.some(({ warnings }) => warnings.has('a cluster member sent a bad partial signature'))
       assert.equal(isNamed, lie === 'forges')
     })
@@ -46,7 +49,10 @@ describe('pools that wait', () => {
     const { made, sent, signatures, reverted } = await runDeposits({ seed: 1, size: 4, conditions: { ...QUIET, isAttacked: true } })
     assert.deepEqual([made, signatures, reverted.late], [[], 64, 0])
     // Rests of 1, 2, 4 … slots.
-    assert.ok(sent.every((count) => count >= 4 && count <= 7), sent.join())
+    assert.ok(
+      sent.every((count) => count >= 4 && count <= 7),
+      sent.join(),
+    )
   })
 
   it('get in although a payload that they signed for is left out', async () => {

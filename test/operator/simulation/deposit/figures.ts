@@ -20,7 +20,9 @@ for (const [name, planOf] of Object.entries(CASES)) {
     reverts += reverted.early + reverted.late
   }
   const within = (most: number): string => `${((100 * tries.filter((one) => one <= most).length) / SEEDS).toFixed(1)} %`
-  console.log(`${name}: first try ${within(1)}, first two ${within(2)}, at most ${Math.max(...tries)}, ${(reverts / SEEDS).toFixed(2)} reverts each`)
+  console.log(
+    `${name}: first try ${within(1)}, first two ${within(2)}, at most ${Math.max(...tries)}, ${(reverts / SEEDS).toFixed(2)} reverts each`,
+  )
 }
 
 for (const dead of [0, 50]) {

@@ -5,6 +5,7 @@ import type { Channel } from '../../../../operator/core/ports/network.ts'
 import { settle } from '../duties/support.ts'
 import { ceremonyFloods, openCeremony, openRotation, rotationFloods } from './ceremonies.ts'
 import { countWork, weightOf } from './cost-meter.ts'
+import { depositFloods, openDeposit } from './deposit.ts'
 import { dutyFloods, openDuties } from './duties.ts'
 import { openPay, payFloods } from './pay.ts'
 import type { Flood } from './qbft.ts'
@@ -44,6 +45,7 @@ const ROWS: readonly (readonly [string, Row])[] = [
   ...rowsOf('duty', 'duty', ofDuties, dutyFloods()),
   ...rowsOf('ceremony', 'key generation', () => openCeremony(), ceremonyFloods()),
   ...rowsOf('ceremony', 'rotation', () => openRotation(), rotationFloods()),
+  ...rowsOf('deposit', 'deposit', openDeposit, depositFloods()),
   ...rowsOf('pay', 'attendance', openPay, payFloods()),
 ]
 

@@ -37,7 +37,10 @@ describe('a share and its tweak', () => {
     assert.throws(() => shares.signBlock(block(2)), withCode('NOT_DEPOSITED'))
     shares.learn(deposited())
     for (const signature of [shares.signRoot(block(1)), shares.signBlock(block(1)), shares.signAttestation(attestation(1))]) {
-      assert.deepEqual([bound(groupKey), groupKey].map((key) => verifySignature(key, rootOf(1), signature)), [true, false])
+      assert.deepEqual(
+        [bound(groupKey), groupKey].map((key) => verifySignature(key, rootOf(1), signature)),
+        [true, false],
+      )
     }
     assert.equal(shares.pools()[0]?.groupKey, groupKey)
   })
@@ -52,7 +55,10 @@ describe('a share and its tweak', () => {
     assert.throws(() => shares.signBlock(block(2)), withCode('DOUBLE_BLOCK'))
     const key = bound(groupKey, OTHER_TWEAK)
     assert.ok(verifySignature(key, rootOf(1), shares.signAttestation(attestation(1))))
-    assert.deepEqual(JSON.parse(interchange.export(rootOf(9))).data.map(({ pubkey }: { pubkey: string }) => pubkey), [key])
+    assert.deepEqual(
+      JSON.parse(interchange.export(rootOf(9))).data.map(({ pubkey }: { pubkey: string }) => pubkey),
+      [key],
+    )
   })
 
   for (const when of ['before', 'after']) {

@@ -13,7 +13,9 @@ import { TWEAK } from '../../signer/support.ts'
 const EPOCH = 10 as Epoch
 /** Returns the key whose secret is `at`, plus a tweak. */
 const key = (at: number, tweak = 0n) =>
-  blst.SecretKey.fromHex((BigInt(at) + tweak).toString(16).padStart(64, '0')).toPublicKey().toHex() as PublicKey
+  blst.SecretKey.fromHex((BigInt(at) + tweak).toString(16).padStart(64, '0'))
+    .toPublicKey()
+    .toHex() as PublicKey
 const boundKey = (at: number) => key(at, BigInt(TWEAK))
 const operator = (id: number) => `0x${String(id).repeat(40)}` as Address
 const addresses = { stakingPool: operator(8) }

@@ -34,12 +34,18 @@ it('finds a validator without a report once it has an epoch of activation, and a
     },
   }
   const chain = { view: () => ({ head: state, finalized: state, headBlock: 0, finalizedBlock: 0, finalizedTimestamp: 0 }) }
-  const indices = watchValidatorIndices({ self, chain, beacon, clock: new ProcessClock(scheduler), log: silentLog }, new AbortController().signal)
+  const indices = watchValidatorIndices(
+    { self, chain, beacon, clock: new ProcessClock(scheduler), log: silentLog },
+    new AbortController().signal,
+  )
 
   await scheduler.run(64 * SLOT_MS, () => false)
   assert.deepEqual([...indices()], [])
   await scheduler.run(200 * SLOT_MS, () => false)
   assert.deepEqual([...indices()], [[key(1), 71]])
   // Once an epoch, and in the next slot after a failure.
-  assert.deepEqual(asked, [0, 32, 33, 65].map((slot) => [slot, key(1)]))
+  assert.deepEqual(
+    asked,
+    [0, 32, 33, 65].map((slot) => [slot, key(1)]),
+  )
 })

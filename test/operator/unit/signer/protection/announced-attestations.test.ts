@@ -76,8 +76,7 @@ describe('announced attestations', () => {
     assert.equal(restoredIn, 40)
     const pool = { poolId: 1 as PoolId, round: 0 }
     // The backup may lack the word that this member gave in a rotation. So finality has to be close.
-    const learn = (finalizedEpoch: number) =>
-      shares.learn(deposited({}, { finalizedEpoch: finalizedEpoch as Epoch, slotsPerEpoch: 8 }))
+    const learn = (finalizedEpoch: number) => shares.learn(deposited({}, { finalizedEpoch: finalizedEpoch as Epoch, slotsPerEpoch: 8 }))
     learn(2)
     const sign = (slot: number, source: number, target: number) =>
       shares.signAttestation({ ...pool, slot: slot as Slot, ...vote(source, target), signingRoot: rootOf(slot) })

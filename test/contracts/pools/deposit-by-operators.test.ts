@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict'
+import { network } from 'hardhat'
+import type { Gwei, MemberIndex, PoolId, ProducerId, PublicKey, Root } from '../../../client/ids.ts'
+import { silentLog } from '../../../ethereum/core/ports/log.ts'
+import { createDepositChain } from '../../../operator/adapters/chain/deposit-chain.ts'
+import { DepositPartials } from '../../../operator/deposit/partials.ts'
+import { DEPOSIT_GAS_LIMIT, type DepositPorts, domainOf, readHistory, send, signAndShare } from '../../../operator/deposit/pipeline.ts'
+import { boundPublicShares } from '../../../operator/protocol/bls/bound-key.ts'
+import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
+import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
+import { createDepositSigner } from '../../../operator/signer/bound-shares.ts'
+import { createReader } from '../../../upkeep/contracts/contracts.ts'
+import type { TransactionSender } from '../../../upkeep/transactions/sender.ts'
+import { SimulatedChain } from '../../support/adapters/simulated-chain.ts'
+import { NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
+
+const poolId = 1 as PoolId
+const { signal } = new AbortController()
+
+/** Returns a pool that waits, and the stages of an operator that holds its whole key. */
+async function waiting() {
+  const connection = await network.create()
+  const net = await startNetwork(connection, { parameters: SMALL, rules: NO_QUEUE })
+  await net.launch()
+  await net.stake(100n * 10n ** 18n)
+  await net.requestPool()
+  await net.draw()
+  await net.completeDkg(poolId)
+
+  const simulated = new SimulatedChain(connection, await net.directory.getAddress())
+  const [rpc, deployment] = [simulated.rpc, await simulated.deployment()]
+  const secret = await net.groupSecretOf(poolId)
+  const groupKey = secret.toPublicKey().toHex() as PublicKey
+  const self = 1 as ProducerId
+  const share = { poolId, round: 1, attempt: 1, members: [self], memberIndex: 1 as MemberIndex, groupKey, publicShares: [groupKey] }
+  const signer = createDepositSigner({ get: () => ({ info: share, origin: 'generated', secret }) }, { awaitsDeposit: () => true })
+  const gasUsed: bigint[] = []
+  const sendAfter: TransactionSender['sendAfter'] = async (_, { to, data }, gasLimit) => {
+    const receipt = (await (await net.stranger.sendTransaction({ to, data, gasLimit })).wait()) ?? assert.fail('no receipt')
+    gasUsed.push(receipt.gasUsed)
+    return { status: 'included', hash: receipt.hash as Root, blockNumber: receipt.blockNumber, gasUsed: receipt.gasUsed }
+  }
+  const { genesisTime, secondsPerSlot, slotsPerEpoch } = deployment.chain
+  const ports = {
+    ...{ self, signer, log: silentLog, scheme: { combine: combinePartials, verify: verifySignature } },
+    beacon: { spec: { genesisTimeMs: genesisTime * 1_000, slotDurationMs: secondsPerSlot * 1_000, slotsPerEpoch } },
+    contracts: { ...deployment, ...createReader({ rpc, deployment }), chainId: (await net.ethers.provider.getNetwork()).chainId },
+    execution: createDepositChain({ rpc, deployment, sender: { sendAfter } }),
+  } as unknown as DepositPorts
+  signer.serveDeposits(domainOf(ports.contracts))
+  const read = async () => readHistory(ports, { poolId, parent: await ports.execution.head(signal), slot: net.beacon.slot }, signal)
+  const seat = { share, amount: (await net.pools.pool(poolId)).sent as Gwei, partials: new DepositPartials(ports.scheme, () => {}) }
+  return { net, ports, seat, read, gasUsed }
+}
+
+describe('An operator’s deposit, on the real contracts', () => {
+  it('gives a validator with our credentials, whose key is the bound one, in less than half of the gas limit', async () => {
+    const { net, ports, seat, read, gasUsed } = await waiting()
+    const history = await read()
+    assert.ok(typeof history !== 'string', String(history))
+    assert.equal(await send(ports, seat, history, await signAndShare(ports, seat, history)(signal)), 'deposited')
+    assert.ok((gasUsed[0] ?? DEPOSIT_GAS_LIMIT) < DEPOSIT_GAS_LIMIT / 2n, String(gasUsed))
+
+    const { tweak, publicKey } = await net.pools.keys(poolId)
+    assert.deepEqual(boundPublicShares([seat.share.groupKey], tweak), [publicKey])
+    assert.equal(await read(), 'not waiting')
+    await net.wait({ epochs: 12 })
+    assert.equal((await net.validatorOf(poolId)).withdrawalCredentials, await net.stakingPool.withdrawalCredentials())
+  })
+
+  it('is not tried from the block on in which the contract finds the price out of date', async () => {
+    const { net, read } = await waiting()
+    const lastCurrent = Number(await net.stakingPool.countedAt()) + net.secondsOf(net.parameters.staleAfter)
+    await net.wait({ seconds: lastCurrent - net.ethereum.now - 60 })
+    while ((await read()) !== 'price not current') await net.ethereum.mine()
+    assert.equal(net.ethereum.now, lastCurrent)
+    await assert.rejects(net.deposit(poolId), /PriceOutOfDate/)
+  })
+})

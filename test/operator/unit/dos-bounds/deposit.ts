@@ -1,0 +1,33 @@
+import { thresholdOf } from '../../../../client/cluster.ts'
+import type { MemberIndex, PoolId, Root } from '../../../../client/ids.ts'
+import { DepositPartials } from '../../../../operator/deposit/partials.ts'
+import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
+import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
+import { decodeDepositMessage, encodeDepositMessage } from '../../../../operator/protocol/messages/deposit.ts'
+import type { NativeSecretKey } from '../../../../operator/signer/keys/keystore.ts'
+import { signDutyWith } from '../../../../operator/signer/keys/signing-key.ts'
+import { dealt } from '../../simulation/deposit/run.ts'
+import { rootOf } from '../signer/support.ts'
+import { type Flood, SIZE } from './qbft.ts'
+
+const { groupKey, publicShares, secrets } = dealt(SIZE)
+const quorum = thresholdOf(SIZE)
+const ROOT = rootOf(255)
+const partialOf = (member: number, signed: Root, root = signed) => ({
+  ...{ poolId: 1 as PoolId, root },
+  signature: signDutyWith(secrets[member - 1] as NativeSecretKey, signed),
+})
+
+/** A sender that lacks one partial signature. So each of the peer's could complete the deposit. */
+export async function openDeposit(): Promise<{ readonly receive: (bytes: Uint8Array) => void }> {
+  const partials = new DepositPartials({ combine: combinePartials, verify: verifySignature }, () => {})
+  for (let member = 1; member < quorum; member++) partials.receive(member as MemberIndex, partialOf(member, ROOT))
+  void partials.combine({ publicKey: groupKey, publicShares, quorum }, ROOT, new AbortController().signal)
+  return { receive: (bytes) => partials.receive(SIZE as MemberIndex, decodeDepositMessage(bytes)) }
+}
+
+/** Each signature is a new point. */
+export const depositFloods = (): Readonly<Record<string, Flood<Uint8Array>>> => ({
+  'bad partial signatures': (at) => encodeDepositMessage(partialOf(SIZE, rootOf(at), ROOT)),
+  'partial signatures of other blocks in between': (at) => encodeDepositMessage(partialOf(SIZE, rootOf(at), at % 2 ? ROOT : rootOf(at))),
+})
