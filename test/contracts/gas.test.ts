@@ -1,119 +1,152 @@
-import { expect } from 'chai'
-import { type Contract, type ContractTransactionReceipt, type ContractTransactionResponse, keccak256, toBeHex } from 'ethers'
+import assert from 'node:assert/strict'
+import { MaxUint256, parseEther } from 'ethers'
 import { network } from 'hardhat'
 import { at } from '../support/at.ts'
+import { addPools, lengthenList, placeForDraw, ROOMY } from '../support/clusters/crowds.ts'
+import { withinGas } from '../support/contracts/gas-bounds.ts'
 import { GasSnapshot } from '../support/contracts/gas-snapshot.ts'
-import { MAINNET, type ProvableState, type ValidatorContent } from '../support/network/beacon-state.ts'
-import { deployMoney, type Money } from '../support/network/money.ts'
+import { type Member, type Network, NO_QUEUE, receiptOf, SMALL, startNetwork } from '../support/network/network.ts'
+import { newProducer } from '../support/network/signing.ts'
+import { useSeed } from '../support/randomness.ts'
 
-const ETH = 10n ** 18n
-const POOLS = 300
-/** Validators of a network of mainnet's size. */
-const REGISTRY = 1_000_000
+const ETH = parseEther('1')
 /** The largest transaction that public pools take, bytes. */
 const LARGEST = 128 * 1024
+/** The second edition's gas for each of 300 pools among a million validators. */
+const SECOND_EDITION = 12_976n
+/** The values of `IPayroll.Upkeep`, by the names of their figures. */
+const UPKEEP = ['draw', 'completeDkg', 'deposit of a pool', 'report', 'endTerm', 'withdrawFromPools, 1 pool']
 
-/** What each step of the money costs, with the proofs of a mainnet-sized beacon state. */
-describe('Gas of the contracts', function () {
-  this.timeout(600_000)
-  const gas = new GasSnapshot()
-  let money: Money
-  let credentials: string
+type Sent = Parameters<typeof receiptOf>[0]
+const gasOf = async (sent: Sent) => (await receiptOf(sent)).gasUsed
 
-  before(async () => {
-    const connection = await network.create({ override: { allowBlocksWithSameTimestamp: true } })
-    const choices = { sparePools: BigInt(POOLS), maxIdle: 20_000n * ETH, poolMax: 32n * ETH }
-    money = await deployMoney(connection, choices, { shardCommitteePeriod: 4, epochsPerSlashingsVector: 64 }, MAINNET)
-    credentials = await money.contractOf('stakingPool').getFunction('withdrawalCredentials')()
+/** What each step costs before Glamsterdam, with the proofs of a mainnet-sized beacon state. */
+describe('Gas of the contracts', () => {
+  const snapshot = new GasSnapshot()
+  const figures = new Map<string, bigint>()
+  const figure = (name: string) => figures.get(name) ?? assert.fail(`expected a figure of ${name}`)
+  const keep = (name: string, gas: bigint) => {
+    figures.set(name, gas)
+    snapshot.check(name, gas)
+  }
+  const measure = async (name: string, sent: Sent) => keep(name, await gasOf(sent))
+  let resume: () => void
+  let paying: Network
+
+  // Random bytes in calldata change its price.
+  beforeEach(() => {
+    resume = useSeed('gas')
   })
-  after(() => gas.save())
+  afterEach(() => resume())
+  after(() => snapshot.save())
 
-  const keyOf = (pool: number) => `0x${keccak256(toBeHex(pool)).slice(2)}${'ab'.repeat(16)}`
-  /** Validators stand anywhere in the registry, in the order in which their pools were created. */
-  const places = Array.from({ length: POOLS + 1 }, (_, i) => Number(BigInt(keccak256(toBeHex(i + 1))) % BigInt(REGISTRY)))
-  places.sort((a, b) => a - b)
-  const indexOf = (pool: number) => at(places, pool)
+  it('A36 of a staker, and of a count of 300 pools among a million validators', async () => {
+    const rules = { ...NO_QUEUE, layout: 'fixed', strangers: 1_000_000 } as const
+    const net = await startNetwork(await network.create(), { parameters: { ...SMALL, ...ROOMY }, rules })
+    const { counts, stranger, thief, wrappedBondEther: wrapped } = net
+    await net.launch()
+    await addPools(net, { active: 299 })
+    await net.stake(net.parameters.poolMax)
+    await net.activate(await net.makePools())
 
-  async function send(contract: Contract, method: string, args: readonly unknown[], value = 0n): Promise<ContractTransactionReceipt> {
-    await money.next()
-    const sent: ContractTransactionResponse = await contract.getFunction(method)(...args, { value })
-    const receipt = await sent.wait()
-    if (receipt === null) throw new Error(`expected a receipt of ${method}, got none`)
-    return receipt
-  }
+    const [pool, queue] = [net.stakingPool.connect(stranger), net.withdrawalQueue.connect(stranger)]
+    await measure('deposit, first', pool.deposit({ value: 50n * ETH }))
+    await measure('deposit, repeat', pool.deposit({ value: ETH }))
+    await measure('transfer', pool.transfer(thief, ETH))
+    await measure('transfer, to a known holder', pool.transfer(thief, ETH))
+    await pool.approve(wrapped, MaxUint256)
+    await wrapped.connect(stranger).deposit(ETH, stranger)
+    await measure('wrap', wrapped.connect(stranger).deposit(ETH, stranger))
+    await measure('unwrap', wrapped.connect(stranger).redeem(ETH / 2n, stranger, stranger))
 
-  /** A state in which all pools have the same balance (gwei). EIP-4788 knows its block at the time of the present epoch. */
-  async function stateWith(balance: number, records: Partial<ValidatorContent> = {}): Promise<{ timestamp: number; state: ProvableState }> {
-    const validators: ValidatorContent[] = []
-    const balances = Array.from({ length: REGISTRY }, () => 32_000_000_000)
-    for (let pool = 1; pool <= POOLS; pool++) {
-      validators[indexOf(pool)] = { publicKey: keyOf(pool), withdrawalCredentials: credentials, effectiveBalance: balance, ...records }
-      balances[indexOf(pool)] = balance + pool
-    }
-    const state = await money.publishState({ validators, balances })
-    return { timestamp: money.timeOf(money.epoch()), state }
-  }
+    await net.wait({ seconds: 7_200 })
+    await measure('snapshot', counts.snapshot())
+    const counted = await net.count()
+    await measure('count, 300 pools', counted)
+    keep('count, for each of 300 pools', figure('count, 300 pools') / 300n)
+    withinGas(figure('count, for each of 300 pools'), SECOND_EDITION + 1n, 'a pool of a count')
+    assert.ok(counted.data.length / 2 < LARGEST)
 
-  it('A36 of a staker, a pool and a count of 300 pools among a million validators', async () => {
-    const [alice, bob] = [at(money.signers, 2), at(money.signers, 3)]
-    const pool = money.contractOf('stakingPool', alice)
-    gas.check('deposit, first', (await send(pool, 'deposit', [], 9_700n * ETH)).gasUsed)
-    gas.check('deposit, repeat', (await send(pool, 'deposit', [], ETH)).gasUsed)
-    gas.check('transfer', (await send(pool, 'transfer', [money.signers[4]?.address, ETH])).gasUsed)
-    gas.check('transfer, to a known holder', (await send(pool, 'transfer', [money.signers[4]?.address, ETH])).gasUsed)
+    await queue.requestWithdrawal(ETH)
+    await measure('requestWithdrawal, repeat', queue.requestWithdrawal(2n * ETH))
+    await measure('requestWithdrawal, first', queue.connect(thief).requestWithdrawal(ETH))
+    await net.wait({ seconds: 7_200 })
+    keep('count, more for 3 requests that it pays', (await gasOf(net.count())) - figure('count, 300 pools'))
+    await measure('claimWithdrawal', queue.claimWithdrawal(1))
 
-    const spares = await stateWith(1_000_000_000)
-    const pools = money.contractOf('pools')
-    for (let id = 1; id <= POOLS; id++) {
-      const created = await send(money.contractOf('pools', money.keyGeneration), 'create', [id, keyOf(id), `0x${'11'.repeat(96)}`])
-      const proof = [id, spares.timestamp, spares.state.state, spares.state.validator(indexOf(id))]
-      const proven = await send(pools, 'prove', proof)
-      const filled = await send(pools, 'fill', proof)
-      if (id !== 3) continue
-      gas.check('create', created.gasUsed)
-      gas.check('prove', proven.gasUsed)
-      gas.check('fill', filled.gasUsed)
-    }
-
-    money.toEpoch(10)
-    const full = await stateWith(32_000_000_000, { activationEligibilityEpoch: 1, activationEpoch: 2 })
-    const counts = money.contractOf('counts')
-    gas.check('count, 300 new pools', (await countAll(await send(counts, 'snapshot', []), full.state)).gasUsed)
-    const snapshot = await send(counts, 'snapshot', [])
-    gas.check('snapshot', snapshot.gasUsed)
-    const count = await countAll(snapshot, full.state)
-    gas.check('count, 300 pools', count.gasUsed)
-    gas.check('count, for each of 300 pools', count.gasUsed / BigInt(POOLS))
-    const { data } = (await money.connection.ethers.provider.getTransaction(count.hash)) ?? { data: '' }
-    expect(data.length / 2).to.be.below(LARGEST)
-
-    const queue = money.contractOf('withdrawalQueue', alice)
-    await send(queue, 'requestWithdrawal', [ETH])
-    gas.check('requestWithdrawal, repeat', (await send(queue, 'requestWithdrawal', [2n * ETH])).gasUsed)
-    const newcomer = money.contractOf('withdrawalQueue', at(money.signers, 4))
-    gas.check('requestWithdrawal, first', (await send(newcomer, 'requestWithdrawal', [ETH])).gasUsed)
-    const paying = await countAll(await send(counts, 'snapshot', []), full.state)
-    gas.check('count, more for 3 requests that it pays', paying.gasUsed - count.gasUsed)
-    gas.check('claimWithdrawal', (await send(queue, 'claimWithdrawal', [1])).gasUsed)
-
-    await send(money.contractOf('stakingPool', bob), 'deposit', [], ETH)
-    await send(queue, 'requestWithdrawal', [400n * ETH])
-    const withdrawals = money.contractOf('poolWithdrawals')
-    const indices = [1, 2].map(indexOf)
-    const records = indices.map((index) => full.state.validator(index))
-    const asked = await send(
-      withdrawals,
-      'withdrawFromPools',
-      [full.timestamp, full.state.state, records, full.state.balances(indices)],
-      10n,
-    )
-    gas.check('withdrawFromPools, 2 pools', asked.gasUsed)
+    await net.request(200n * ETH)
+    await net.ask(1)
+    await net.request(300n * ETH)
+    await measure('withdrawFromPools, 1 pool', net.ask(1))
+    await net.request(900n * ETH)
+    await measure('withdrawFromPools, 2 pools', net.ask(2))
   })
 
-  /** Counts all pools at a snapshot. */
-  async function countAll(snapshot: ContractTransactionReceipt, state: ProvableState): Promise<ContractTransactionReceipt> {
-    const snapshotId = BigInt(at(at(snapshot.logs, 0).topics, 1))
-    const balances = state.balances(Array.from({ length: POOLS }, (_, i) => indexOf(i + 1)))
-    return send(money.contractOf('counts'), 'count', [snapshotId, 1, POOLS, { state: state.state, balances, records: [], payload: [] }])
-  }
+  it('A36 of a pool and its terms, with 16 of 5,000 producers, in a state of Gloas', async () => {
+    const net = await startNetwork(await network.create(), { rules: NO_QUEUE })
+    const { clusters, members, parameters, producers } = net
+    await net.launch({ pools: 1, producers: 48 })
+    await measure('register', producers.register(...newProducer(net.judge(producers), net.stranger.address).registration, { value: parameters.bond }))
+    await lengthenList(net, 5_000)
+    const draw = async (found: readonly Member[]) => {
+      await net.toSeed()
+      await placeForDraw(net, found)
+      return gasOf(clusters.draw(await net.seedProof(), 1_000))
+    }
+    /** Returns the gas of a term's three calls. The new cluster has no member of the old one. */
+    const term = async (next: readonly Member[]) => {
+      await net.live({ epochs: parameters.term })
+      return { request: await gasOf(clusters.requestDraw(1)), draw: await draw(next), end: await gasOf(net.endTerm(1)) }
+    }
+    const first = await net.clusterOf(1)
+    const second = members.filter((member) => !first.includes(member)).slice(0, 16)
+    await term(second)
+    const unpaid = await term(first)
+    const usual = await term(second)
+    keep('requestDraw', usual.request)
+    keep('draw', usual.draw)
+    keep('endTerm', usual.end)
+    keep('a term’s draw and its end', usual.request + usual.draw + usual.end)
+    keep('endTerm, more for 16 members that were never paid', unpaid.end - usual.end)
+    withinGas(figure('a term’s draw and its end'), 1_200_000n, 'a term')
+    await measure('claimPay', net.payroll.claimPay(at(first, 0).id))
+
+    await net.stake(parameters.poolMax)
+    await measure('requestPool', net.pools.requestPool())
+    keep('draw, for a new pool', await draw(members.slice(0, 32)))
+    await measure('completeDkg', net.completeDkg(2))
+    await measure('deposit of a pool', net.deposit(2))
+    await net.wait({ days: 1 })
+    await measure('report', net.report(2))
+    await net.wait({ days: 2 })
+    await net.count()
+    await net.wait({ days: 2 })
+    await measure('count, 2 pools', net.count())
+    paying = net
+  })
+
+  it('A73 no work is paid much better or worse for its gas than the proof of a pool in a count', async () => {
+    const { payroll, stranger } = paying
+    const { price, parts } = at((await payroll.queryFilter(payroll.filters.CountPaid())).slice(-1), 0).args
+    const caller = await paying.as(paying.pools)
+    const partsOf = async (upkeep: number) => {
+      // Each count of this test has taken all that was set aside before it.
+      await paying.tip(1_000n * ETH)
+      await paying.count()
+      await payroll.connect(caller).did(upkeep, stranger)
+      return (await payroll.connect(stranger).claimUpkeep.staticCall([])) / price
+    }
+    const aPart = (figure('count, 300 pools') - figure('count, 2 pools')) / 298n
+    const work: [string, bigint, bigint][] = [['a count', figure('snapshot') + figure('count, 2 pools'), parts]]
+    let sum = 0n
+    for (const [upkeep, name] of UPKEEP.entries()) {
+      const paid = (await partsOf(upkeep)) - sum
+      sum += paid
+      work.push([name, figure(name) + (name === 'draw' ? figure('requestDraw') : 0n), paid])
+    }
+    for (const [name, gas, paid] of work) {
+      const percent = (100n * paid * aPart) / gas
+      assert.ok(percent >= 90n && percent <= 110n, `${name}: expected about ${gas / aPart} parts, got ${paid}`)
+    }
+  })
 })

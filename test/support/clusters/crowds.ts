@@ -1,0 +1,82 @@
+// Networks of sizes that would take hours to build by transactions. These functions write the contracts' storage,
+// and read it back through the views. So they fail when a layout changes.
+import assert from 'node:assert/strict'
+import { AbiCoder, id, keccak256, toBeHex } from 'ethers'
+import { at } from '../at.ts'
+import type { Validator } from '../ethereum/beacon-epoch.ts'
+import { NEVER } from '../ethereum/beacon-rules.ts'
+import { type Member, type Network, STAGE } from '../network/network.ts'
+import { orderOf, seedOf } from './order.ts'
+
+/** Storage slots of `Pools`, and of `Producers`. */
+const [NUMBERS, POOLS, KEYS] = [0n, 1n, 2n]
+const LIST = 1n
+
+const slotOf = (key: number, mapping: bigint) => BigInt(keccak256(AbiCoder.defaultAbiCoder().encode(['uint32', 'uint256'], [key, mapping])))
+const packed = (...fields: (readonly [value: number | bigint, bit: number])[]) =>
+  fields.reduce((word, [value, bit]) => word | (BigInt(value) << BigInt(bit)), 0n)
+const write = ({ connection }: Network, address: string, slot: bigint, word: bigint) =>
+  connection.provider.request({ method: 'hardhat_setStorageAt', params: [address, `0x${slot.toString(16)}`, toBeHex(word, 32)] })
+
+/** Parameters that leave room for the ETH of any crowd, with few producers. */
+export const ROOMY = { maxLeverage: 1_000_000n } as const
+
+/**
+ * Adds full pools without clusters, whose ETH `staker` deposits. The active ones are scattered over the strangers' part of
+ * the registry, in the order of their ids. The queued ones follow them, with strangers' deposits in between.
+ */
+export async function addPools(net: Network, { active = 0, queued = 0 }): Promise<void> {
+  const { addresses, beacon, parameters, pools, stakingPool } = net
+  const [gwei, withdrawalCredentials] = [Number(parameters.poolMax / 10n ** 9n), await stakingPool.withdrawalCredentials()]
+  const before = await net.ethers.provider.getBalance(addresses.stakingPool)
+  await net.stake(parameters.poolMax * BigInt(active + queued))
+  await net.networkHelpers.setBalance(addresses.stakingPool, before)
+
+  const first = Number(await pools.lastPoolId()) + 1
+  const serial = await net.snapshot()
+  const spacing = Math.floor(beacon.rules.strangers / active)
+  const keyOf = (poolId: number) => `${id(`pool ${poolId}`)}${'00'.repeat(16)}`
+  for (let i = 0; i < active + queued; i++) {
+    const [poolId, publicKey] = [first + i, keyOf(first + i)]
+    const index = i < active ? i * spacing + Number(BigInt(publicKey.slice(0, 14)) % BigInt(spacing)) : 0
+    const stage = i < active ? STAGE.indexed : STAGE.deposited
+    await write(net, addresses.pools, slotOf(poolId, POOLS), packed([index, 0], [gwei, 32], [serial, 80], [stage, 240]))
+    await write(net, addresses.pools, slotOf(poolId, KEYS) + 2n, BigInt(publicKey.slice(0, 66)))
+    if (i < active) {
+      const epochs = { eligible: 0, active: 0, exit: NEVER, withdrawable: NEVER }
+      const record = { index, publicKey, withdrawalCredentials, balance: gwei, effectiveBalance: gwei, ...epochs }
+      const conduct = { isSlashed: false, isOffline: false, inactivityScore: 0, earned: 0, lost: 0 }
+      ;(beacon.validators as Map<string, Validator>).set(publicKey, { ...record, ...conduct })
+    } else {
+      beacon.change({ entryQueueDays: beacon.rules.entryQueueDays + 0.25 })
+      beacon.deposit({ publicKey, withdrawalCredentials, amount: gwei })
+    }
+  }
+  const last = first + active + queued - 1
+  await write(net, addresses.pools, NUMBERS, packed([serial, 0], [last, 32], [net.ethereum.now, 64]))
+  await net.ethereum.mine()
+  assert.deepEqual([await pools.lastPoolId(), await pools.publicKey(last)], [BigInt(last), keyOf(last)])
+  assert.equal((await pools.pool(last)).sent, BigInt(gwei))
+}
+
+/** Makes the list of producers this long. Nobody who is eligible has one of the new places. */
+export async function lengthenList(net: Network, length: number): Promise<void> {
+  await write(net, net.addresses.producers, LIST, BigInt(length))
+  assert.equal(await net.producers.listed(), BigInt(length))
+}
+
+/**
+ * Moves producers to the places at which the oldest open draw looks first, once its seed is final. Each tenth of these places
+ * gets an id that is not eligible. The draw then reads as many slots as in a list that is full.
+ */
+export async function placeForDraw(net: Network, members: readonly Member[]): Promise<void> {
+  const number = await net.clusters.nextDraw()
+  const order = orderOf(seedOf((await net.seedProof()).randao.mix, number), Number((await net.clusters.drawOf(number)).listed))
+  const ids = members.flatMap((_, i) => (i % 9 === 4 ? [1_000_000n + BigInt(i), at(members, i).id] : [at(members, i).id]))
+  for (const producerId of ids) {
+    const place: number = order.next().value
+    const [slot, bit] = [BigInt(keccak256(toBeHex(LIST, 32))) + BigInt(place >> 3), BigInt(32 * (place % 8))]
+    const word = BigInt(await net.ethers.provider.getStorage(net.addresses.producers, slot))
+    await write(net, net.addresses.producers, slot, (word & ~(0xffffffffn << bit)) | (producerId << bit))
+  }
+}

@@ -1,0 +1,28 @@
+import { AbiCoder, concat, keccak256, toBeHex } from 'ethers'
+
+const ROUNDS = 16
+
+/** Returns the seed of a draw, from its number and the RANDAO mix of its epoch. */
+export const seedOf = (mix: string, number: number | bigint): string =>
+  keccak256(AbiCoder.defaultAbiCoder().encode(['bytes32', 'uint256'], [mix, number]))
+
+/** Yields the places of a list in the order of a draw: a Feistel network on a square, with cycle walking. */
+export function* orderOf(seed: string, length: number): Generator<number> {
+  const side = Math.ceil(Math.sqrt(length))
+  const known = new Map<number, number>()
+  const shiftOf = (round: number, half: number): number => {
+    const key = round * side + half
+    const shift = known.get(key) ?? Number(BigInt(keccak256(concat([seed, toBeHex(round, 16), toBeHex(half, 16)]))) % BigInt(side))
+    known.set(key, shift)
+    return shift
+  }
+  for (let step = 0; step < length; step++) {
+    let place = step
+    do {
+      let [left, right] = [Math.floor(place / side), place % side]
+      for (let round = 0; round < ROUNDS; round++) [left, right] = [right, (left + shiftOf(round, right)) % side]
+      place = left * side + right
+    } while (place >= length)
+    yield place
+  }
+}
