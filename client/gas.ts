@@ -5,7 +5,7 @@
 /** Gas of a part of upkeep (contracts/staking/Payroll.sol): the proof of one pool in a count. */
 export const GAS_A_PART = 21_000n
 /** Parts of a count beside its pools: the snapshot and the last call. */
-const OTHER_PARTS = 40
+const OTHER_PARTS = 28
 
 /** Returns about how much gas a count of so many pools takes. */
 export const countGas = (pools: number): bigint => BigInt(pools + OTHER_PARTS) * GAS_A_PART

@@ -38,6 +38,7 @@ interface ITermPay {
         uint64 balance; // gwei
         uint32 epoch; // of its state. 0 for what was sent
         uint32 stopped; // the epoch in which the pool's pay ended. 0 while it earns
+        uint128 charged; // wei that each present member has paid for falls. A seat costs at most `charge`
     }
 
     /// @notice A term has moved the balance (gwei). Its cluster has earned `shares` of bETH, and

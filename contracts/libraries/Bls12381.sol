@@ -129,11 +129,12 @@ library Bls12381 {
     /// @notice Returns a + b. Reverts on a point that is not on the curve. Does not check the
     ///         subgroup.
     function add(G1Point memory a, G1Point memory b) internal view returns (G1Point memory sum) {
-        bytes memory both = abi.encode(a, b);
         uint256 input;
         uint256 output;
         assembly ("memory-safe") {
-            input := add(both, 0x20)
+            input := mload(0x40)
+            mcopy(input, a, 128)
+            mcopy(add(input, 128), b, 128)
             output := sum
         }
         _call(G1_ADD, input, 256, output, 128);

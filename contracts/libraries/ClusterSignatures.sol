@@ -47,8 +47,10 @@ library ClusterSignatures {
         if (places >> members.length != 0) revert NoSuchPlace(members.length, places);
         found = new ProducerId[](members.length);
         uint256 count = 0;
-        for (uint256 i = 0; i < members.length; ++i) {
-            if ((places >> i) & 1 == 1) found[count++] = members[i];
+        unchecked {
+            for (uint256 i = 0; i < members.length; ++i) {
+                if ((places >> i) & 1 == 1) found[count++] = members[i];
+            }
         }
         assembly ("memory-safe") {
             // Shorter than it was allocated.

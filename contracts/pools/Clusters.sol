@@ -196,8 +196,8 @@ contract Clusters is IClusters, Draws {
         if (roster.members[0] == 0) return members;
         members = new ProducerId[](SIZE);
         uint256 word = 0;
-        for (uint256 i = 0; i < members.length; ++i) {
-            word = i % 8 == 0 ? roster.members[i / 8] : word >> 32;
+        for (uint256 i = 0; i < SIZE; ++i) {
+            word = i & 7 == 0 ? roster.members[i >> 3] : word >> 32;
             members[i] = ProducerId.wrap(uint32(word));
         }
     }

@@ -174,12 +174,20 @@ contract Pools is BeaconReader, IPools {
     }
 
     /// @inheritdoc IPools
-    function pools(uint256 first, uint256 count) external view returns (PackedPool[] memory found) {
-        found = new PackedPool[](count);
-        unchecked {
-            for (uint256 i = 0; i < count; ++i) {
-                found[i] = _packed(PoolId.wrap(uint32(first + i)));
+    function pools(uint256 first, uint256 count) external view returns (PackedPool[] memory) {
+        // Each count reads all pools. So this writes the answer's encoding itself, which is faster.
+        assembly ("memory-safe") {
+            let answer := mload(0x40)
+            mstore(answer, 0x20)
+            mstore(add(answer, 0x20), count)
+            let to := add(answer, 0x40)
+            mstore(0x20, _pools.slot)
+            for { let i := 0 } lt(i, count) { i := add(i, 1) } {
+                mstore(0x00, add(first, i))
+                mstore(to, sload(keccak256(0x00, 0x40)))
+                to := add(to, 0x20)
             }
+            return(answer, sub(to, answer))
         }
     }
 
@@ -209,14 +217,6 @@ contract Pools is BeaconReader, IPools {
     }
 
     // Internals
-
-    /// @dev Returns a pool's storage slot as it is.
-    function _packed(PoolId poolId) private view returns (PackedPool packed) {
-        Pool storage known = _pools[poolId];
-        assembly ("memory-safe") {
-            packed := sload(known.slot)
-        }
-    }
 
     function _requested(PoolId poolId) private view returns (Pool memory known) {
         known = _pools[poolId];
@@ -255,7 +255,8 @@ contract Pools is BeaconReader, IPools {
         bool isFault = record.slashed || (!wasAsked && record.effectiveBalance > EJECTION_BALANCE);
         if (isFault && !known.isCharged) {
             known.isCharged = true;
-            PRODUCERS.charge(CLUSTERS.clusterOf(poolId), CHARGE, record.slashed ? IProducers.Fault.Slashed : IProducers.Fault.UnaskedExit);
+            uint256 each = CHARGE - PAYROLL.baselineOf(poolId).charged;
+            PRODUCERS.charge(CLUSTERS.clusterOf(poolId), each, record.slashed ? IProducers.Fault.Slashed : IProducers.Fault.UnaskedExit);
         }
         if (before >= PoolStage.Stopped || known.stage < PoolStage.Stopped) return;
         bool mayHaveLeft = wasAsked && epoch >= record.withdrawableEpoch;

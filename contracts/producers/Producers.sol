@@ -182,7 +182,10 @@ contract Producers is ProducerList, Bonds {
     /// @inheritdoc IProducers
     function sumOfKeys(ProducerId[] calldata producerIds) external view returns (G1Point memory sum) {
         for (uint256 i = 0; i < producerIds.length; ++i) {
-            sum = Bls12381.add(sum, _signingKey(_known(producerIds[i])));
+            G1Point memory key = _signingKey(_records[producerIds[i]]);
+            // Cheaper than `_known`, which reads one more slot.
+            if (key.xLo == 0 && key.yLo == 0) revert UnknownProducer(producerIds[i]);
+            sum = Bls12381.add(sum, key);
         }
     }
 
@@ -204,8 +207,9 @@ contract Producers is ProducerList, Bonds {
         if (record.leftAt != 0) revert HasLeft(producerId, record.leftAt);
     }
 
-    function _signingKey(Record storage record) private view returns (G1Point memory) {
-        return G1Point(bytes32(uint256(record.keyXHi)), record.keyXLo, bytes32(uint256(record.keyYHi)), record.keyYLo);
+    function _signingKey(Record storage record) private view returns (G1Point memory key) {
+        (uint256 xHi, uint256 yHi) = (record.keyXHi, record.keyYHi);
+        (key.xHi, key.xLo, key.yHi, key.yLo) = (bytes32(xHi), record.keyXLo, bytes32(yHi), record.keyYLo);
     }
 
     /// @dev Without the proof of possession, somebody could choose a key that cancels others in a

@@ -23,8 +23,8 @@ import {BlockHashProof, Layout, ProvenState} from "../types/Proofs.sol";
 contract Counts is BeaconReader, ICounts {
     /// @dev What a pool counts as. The prover has no choice.
     enum Rule {
+        Balance, // the state has its validator. It comes first, so a new list of rules begins with it
         Nothing, // it had not deposited at the snapshot, or was closed
-        Balance, // the state has its validator
         Sent, // its validator came later, or the state cannot have its deposit yet
         Queued // as `Sent`, but the state has to show its deposit in the entry queue
     }
@@ -48,9 +48,6 @@ contract Counts is BeaconReader, ICounts {
 
     /// @dev The pools of one call of `count`.
     struct Batch {
-        uint256 snapshotId;
-        uint256 blockNumber; // of the snapshot
-        uint256 registryLength;
         uint256 first; // pool id
         PackedPool[] pools;
         Rule[] rules; // of each pool
@@ -175,14 +172,15 @@ contract Counts is BeaconReader, ICounts {
     {
         PackedPool[] memory pools = POOLS.pools(first, end - first);
         uint64[] memory validators = new uint64[](pools.length);
-        batch = Batch(snapshotId, _snapshots[snapshotId].blockNumber, registryLength, first, pools, new Rule[](pools.length), validators);
+        Rule[] memory rules = new Rule[](pools.length);
+        batch = Batch(first, pools, rules, validators);
         uint256 found = 0;
         unchecked {
             for (uint256 i = 0; i < pools.length; ++i) {
                 PackedPool pool = pools[i];
-                Rule rule = _ruleOf(batch, pool);
-                batch.rules[i] = rule;
-                if (rule == Rule.Balance) validators[found++] = uint64(pool.validator());
+                if (!pool.isOpenAt(snapshotId)) rules[i] = Rule.Nothing;
+                else if (pool.hasIndexBelow(registryLength)) validators[found++] = uint64(pool.validator());
+                else rules[i] = _ruleWithoutBalance(pool, _snapshots[snapshotId].blockNumber);
             }
         }
         assembly ("memory-safe") {
@@ -191,12 +189,11 @@ contract Counts is BeaconReader, ICounts {
         }
     }
 
-    function _ruleOf(Batch memory batch, PackedPool pool) private pure returns (Rule) {
-        (uint256 deposited, uint256 closed) = (pool.deposited(), pool.closed());
-        if (deposited == 0 || deposited > batch.snapshotId || (closed != 0 && closed < batch.snapshotId)) return Rule.Nothing;
-        if (pool.stage() != PoolStage.Deposited) return pool.validator() < batch.registryLength ? Rule.Balance : Rule.Sent;
+    /// @param blockNumber Of the snapshot.
+    function _ruleWithoutBalance(PackedPool pool, uint256 blockNumber) private pure returns (Rule) {
+        if (pool.stage() != PoolStage.Deposited) return Rule.Sent;
         // From Gloas on, a deposit reaches the state a block later.
-        return pool.depositBlock() + 1 >= batch.blockNumber ? Rule.Sent : Rule.Queued;
+        return pool.depositBlock() + 1 >= blockNumber ? Rule.Sent : Rule.Queued;
     }
 
     /// @dev Verifies the proof, and adds what those pools had that nobody has proven yet.
@@ -232,20 +229,26 @@ contract Counts is BeaconReader, ICounts {
     }
 
     function _addAll(Batch memory batch, Sums memory sums, uint64[] memory balances, uint256 known, uint256 epoch) private view {
-        uint256 next = 0;
+        (uint256 next, uint256 sum, uint256 proven) = (0, 0, 0);
+        Rule[] memory rules = batch.rules;
         // No counter overflows, and all ETH together is far below 2^64 gwei.
         unchecked {
-            for (uint256 i = 0; i < batch.pools.length; ++i) {
-                Rule rule = batch.rules[i];
-                uint64 balance = rule == Rule.Balance ? balances[next++] : 0;
-                if (i < known || rule == Rule.Nothing) continue;
-                if (rule == Rule.Queued) revert DepositNotProven(PoolId.wrap(uint32(batch.first + i)));
-                PackedPool pool = batch.pools[i];
-                ++sums.provenPools;
-                if (rule == Rule.Sent) sums.sent += uint64(pool.sent());
-                else sums.balances += balance;
-                if (pool.penaltyEpoch() != 0) _addSlashed(sums, pool, balance, epoch);
+            for (uint256 i = 0; i < rules.length; ++i) {
+                Rule rule = rules[i];
+                if (rule == Rule.Balance) {
+                    uint256 balance = balances[next++];
+                    if (i < known) continue;
+                    sum += balance;
+                    if (batch.pools[i].penaltyEpoch() != 0) _addSlashed(sums, batch.pools[i], uint64(balance), epoch);
+                } else {
+                    if (i < known || rule == Rule.Nothing) continue;
+                    if (rule == Rule.Queued) revert DepositNotProven(PoolId.wrap(uint32(batch.first + i)));
+                    sums.sent += uint64(batch.pools[i].sent());
+                }
+                ++proven;
             }
+            sums.balances += uint64(sum);
+            sums.provenPools += uint32(proven);
         }
     }
 

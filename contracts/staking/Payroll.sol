@@ -58,13 +58,13 @@ contract Payroll is IPayroll, TermPay {
     uint256 private constant UNIT = 0.001 ether;
 
     // Upkeep is paid in parts. One part pays for the proof of one pool (docs/gas.md).
-    uint256 private constant SNAPSHOT_AND_LAST_CALL = 40;
-    uint256 private constant DRAW = 35;
-    uint256 private constant KEY = 50;
-    uint256 private constant DEPOSIT = 50;
-    uint256 private constant REPORT = 25;
-    uint256 private constant TERM = 80;
-    uint256 private constant WITHDRAWAL = 35;
+    uint256 private constant SNAPSHOT_AND_LAST_CALL = 28;
+    uint256 private constant DRAW = 30;
+    uint256 private constant KEY = 37;
+    uint256 private constant DEPOSIT = 38;
+    uint256 private constant REPORT = 18;
+    uint256 private constant TERM = 68;
+    uint256 private constant WITHDRAWAL = 34;
 
     address private immutable COUNTS;
     ICdt private immutable CDT;

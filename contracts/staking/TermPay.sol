@@ -75,6 +75,8 @@ abstract contract TermPay is ITermPay, BeaconReader {
         if (pool.stage != PoolStage.Indexed) return;
         (ProvenState memory state, uint256 epoch) = _stateAt(balance.timestamp, balance.state);
         (uint256 shares, uint256 cdt) = _turnOver(poolId, BeaconStates.balance(state, pool.validator, balance.proof), epoch);
+        // The next cluster has paid nothing.
+        _baselines[poolId].charged = 0;
         _share(poolId, attendance, shares, cdt);
     }
 
@@ -154,7 +156,7 @@ abstract contract TermPay is ITermPay, BeaconReader {
     ///      rule applies if ETH that was asked back may have left between the two proofs.
     function _measure(PoolId poolId, Reading memory reading, uint256 nextWeight) private returns (uint256 shares, uint256 cdt) {
         Baseline memory before = _baselines[poolId];
-        _baselines[poolId] = Baseline({balance: reading.balance, epoch: uint32(reading.epoch), stopped: 0});
+        _baselines[poolId] = Baseline({balance: reading.balance, epoch: uint32(reading.epoch), stopped: 0, charged: before.charged});
         (shares, cdt) = _release(poolId, nextWeight);
         if (!reading.mayHaveLeft && !POOL_WITHDRAWALS.mayHaveGiven(poolId, before.epoch)) {
             uint256 growth = Math.saturatingSub(reading.balance, before.balance) * 1 gwei;
@@ -169,10 +171,13 @@ abstract contract TermPay is ITermPay, BeaconReader {
         emit TermMeasured(poolId, before.balance, reading.balance, shares, cdt);
     }
 
-    /// @dev Charges all members a fall (gwei) in equal parts, at most `charge` each.
+    /// @dev Charges all members a fall (gwei) in equal parts. A cluster that has missed its
+    ///      deadline is measured twice, and its members pay at most `charge` each for both.
     function _chargeFall(PoolId poolId, uint256 fall) private {
         ProducerId[] memory members = CLUSTERS.clusterOf(poolId);
-        PRODUCERS.charge(members, Math.min(Math.ceilDiv(fall * 1 gwei, members.length), CHARGE), IProducers.Fault.Fall);
+        uint256 each = Math.min(Math.ceilDiv(fall * 1 gwei, members.length), CHARGE - _baselines[poolId].charged);
+        _baselines[poolId].charged += uint128(each);
+        PRODUCERS.charge(members, each, IProducers.Fault.Fall);
     }
 
     /// @dev Takes the pay of the last term of a pool that has stopped.
@@ -189,12 +194,13 @@ abstract contract TermPay is ITermPay, BeaconReader {
         for (uint256 i = 0; i < members.length; ++i) {
             uint256 attendance = signed.attendance[i];
             if (attendance > FULL) revert WrongAttendance(members.length, i);
-            uint256 part = shares * attendance / whole;
-            returned -= part;
-            Pay memory pay = _pay[members[i]];
-            pay.shares += uint128(part);
-            pay.cdt += uint128(cdt * attendance / whole);
-            _pay[members[i]] = pay;
+            Pay storage pay = _pay[members[i]];
+            // The parts add up to at most the whole. All shares and all CDT are far below 2^128.
+            unchecked {
+                uint256 part = shares * attendance / whole;
+                returned -= part;
+                (pay.shares, pay.cdt) = (pay.shares + uint128(part), pay.cdt + uint128(cdt * attendance / whole));
+            }
         }
         emit TermPaid(poolId, termStart, signed.attendance, shares, cdt, returned);
         _giveBack(returned);

@@ -39,7 +39,7 @@ struct Pool {
 ///      of gas for each.
 type PackedPool is uint256;
 
-using {validator, sent, deposited, closed, depositBlock, penaltyEpoch, stage} for PackedPool global;
+using {validator, sent, isOpenAt, hasIndexBelow, depositBlock, penaltyEpoch, stage} for PackedPool global;
 
 function validator(PackedPool pool) pure returns (uint256) {
     return uint32(PackedPool.unwrap(pool));
@@ -49,12 +49,16 @@ function sent(PackedPool pool) pure returns (uint256) {
     return uint48(PackedPool.unwrap(pool) >> 32);
 }
 
-function deposited(PackedPool pool) pure returns (uint256) {
-    return uint32(PackedPool.unwrap(pool) >> 80);
+/// @dev Returns whether the pool had deposited, and was not closed, at a serial number.
+function isOpenAt(PackedPool pool, uint256 serial) pure returns (bool) {
+    uint256 deposited = uint32(PackedPool.unwrap(pool) >> 80);
+    uint256 closed = uint32(PackedPool.unwrap(pool) >> 112);
+    return deposited != 0 && deposited <= serial && (closed == 0 || closed >= serial);
 }
 
-function closed(PackedPool pool) pure returns (uint256) {
-    return uint32(PackedPool.unwrap(pool) >> 112);
+/// @dev Returns whether a pool that has deposited has an index, and a lower one than `length`.
+function hasIndexBelow(PackedPool pool, uint256 length) pure returns (bool) {
+    return uint32(PackedPool.unwrap(pool)) < length && uint8(PackedPool.unwrap(pool) >> 240) != uint8(PoolStage.Deposited);
 }
 
 function depositBlock(PackedPool pool) pure returns (uint256) {

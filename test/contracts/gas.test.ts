@@ -7,6 +7,7 @@ import { withinGas } from '../support/contracts/gas-bounds.ts'
 import { GasSnapshot } from '../support/contracts/gas-snapshot.ts'
 import { type Member, type Network, NO_QUEUE, receiptOf, SMALL, startNetwork } from '../support/network/network.ts'
 import { newProducer } from '../support/network/signing.ts'
+import type { ResultChoices } from '../support/network/steps/pools.ts'
 import { useSeed } from '../support/randomness.ts'
 
 const ETH = parseEther('1')
@@ -14,6 +15,8 @@ const ETH = parseEther('1')
 const LARGEST = 128 * 1024
 /** The second edition's gas for each of 300 pools among a million validators. */
 const SECOND_EDITION = 12_976n
+/** The places of t members of 16. */
+const THRESHOLD = Array.from({ length: 11 }, (_, place) => place)
 /** The values of `IPayroll.Upkeep`, by the names of their figures. */
 const UPKEEP = ['draw', 'completeDkg', 'deposit of a pool', 'report', 'endTerm', 'withdrawFromPools, 1 pool']
 
@@ -64,7 +67,6 @@ describe('Gas of the contracts', () => {
     const counted = await net.count()
     await measure('count, 300 pools', counted)
     keep('count, for each of 300 pools', figure('count, 300 pools') / 300n)
-    withinGas(figure('count, for each of 300 pools'), SECOND_EDITION + 1n, 'a pool of a count')
     assert.ok(counted.data.length / 2 < LARGEST)
 
     await queue.requestWithdrawal(ETH)
@@ -94,27 +96,27 @@ describe('Gas of the contracts', () => {
       return gasOf(clusters.draw(await net.seedProof(), 1_000))
     }
     /** Returns the gas of a term's three calls. The new cluster has no member of the old one. */
-    const term = async (next: readonly Member[]) => {
+    const term = async (next: readonly Member[], result: ResultChoices = { members: THRESHOLD, dealers: THRESHOLD }) => {
       await net.live({ epochs: parameters.term })
-      return { request: await gasOf(clusters.requestDraw(1)), draw: await draw(next), end: await gasOf(net.endTerm(1)) }
+      return { request: await gasOf(clusters.requestDraw(1)), draw: await draw(next), end: await gasOf(net.endTerm(1, { result })) }
     }
     const first = await net.clusterOf(1)
     const second = members.filter((member) => !first.includes(member)).slice(0, 16)
     await term(second)
     const unpaid = await term(first)
     const usual = await term(second)
+    keep('endTerm, more if all 32 sign', (await term(first, {})).end - usual.end)
     keep('requestDraw', usual.request)
     keep('draw', usual.draw)
     keep('endTerm', usual.end)
     keep('a term’s draw and its end', usual.request + usual.draw + usual.end)
     keep('endTerm, more for 16 members that were never paid', unpaid.end - usual.end)
-    withinGas(figure('a term’s draw and its end'), 1_200_000n, 'a term')
     await measure('claimPay', net.payroll.claimPay(at(first, 0).id))
 
     await net.stake(parameters.poolMax)
     await measure('requestPool', net.pools.requestPool())
     keep('draw, for a new pool', await draw(members.slice(0, 32)))
-    await measure('completeDkg', net.completeDkg(2))
+    await measure('completeDkg', net.completeDkg(2, { members: THRESHOLD }))
     await measure('deposit of a pool', net.deposit(2))
     await net.wait({ days: 1 })
     await measure('report', net.report(2))
@@ -123,6 +125,11 @@ describe('Gas of the contracts', () => {
     await net.wait({ days: 2 })
     await measure('count, 2 pools', net.count())
     paying = net
+  })
+
+  it('a term costs at most 1.2 million, and a pool of a count no more than in the second edition', () => {
+    withinGas(figure('a term’s draw and its end'), 1_200_000n, 'a term')
+    withinGas(figure('count, for each of 300 pools'), SECOND_EDITION + 1n, 'a pool of a count')
   })
 
   it('A73 no work is paid much better or worse for its gas than the proof of a pool in a count', async () => {

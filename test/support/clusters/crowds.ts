@@ -1,7 +1,7 @@
 // Networks of sizes that would take hours to build by transactions. These functions write the contracts' storage,
 // and read it back through the views. So they fail when a layout changes.
 import assert from 'node:assert/strict'
-import { AbiCoder, id, keccak256, toBeHex } from 'ethers'
+import { AbiCoder, id, keccak256, toBeHex, ZeroHash } from 'ethers'
 import { at } from '../at.ts'
 import type { Validator } from '../ethereum/beacon-epoch.ts'
 import { NEVER } from '../ethereum/beacon-rules.ts'
@@ -17,6 +17,13 @@ const packed = (...fields: (readonly [value: number | bigint, bit: number])[]) =
   fields.reduce((word, [value, bit]) => word | (BigInt(value) << BigInt(bit)), 0n)
 const write = ({ connection }: Network, address: string, slot: bigint, word: bigint) =>
   connection.provider.request({ method: 'hardhat_setStorageAt', params: [address, `0x${slot.toString(16)}`, toBeHex(word, 32)] })
+
+/** Returns so many indices of a registry, anywhere in it. */
+function scatter(count: number, length: number) {
+  const all = new Set<number>()
+  for (let i = 2; all.size < count; i++) all.add(Number(BigInt(keccak256(toBeHex(i))) % BigInt(length)))
+  return { all, sorted: [...all].sort((a, b) => a - b) }
+}
 
 /** Parameters that leave room for the ETH of any crowd, with few producers. */
 export const ROOMY = { maxLeverage: 1_000_000n } as const
@@ -34,11 +41,12 @@ export async function addPools(net: Network, { active = 0, queued = 0 }): Promis
 
   const first = Number(await pools.lastPoolId()) + 1
   const serial = await net.snapshot()
-  const spacing = Math.floor(beacon.rules.strangers / active)
+  const indices = scatter(active, beacon.rules.strangers)
+  const validators = beacon.validators as Map<string, Validator>
   const keyOf = (poolId: number) => `${id(`pool ${poolId}`)}${'00'.repeat(16)}`
   for (let i = 0; i < active + queued; i++) {
     const [poolId, publicKey] = [first + i, keyOf(first + i)]
-    const index = i < active ? i * spacing + Number(BigInt(publicKey.slice(0, 14)) % BigInt(spacing)) : 0
+    const index = i < active ? at(indices.sorted, i) : 0
     const stage = i < active ? STAGE.indexed : STAGE.deposited
     await write(net, addresses.pools, slotOf(poolId, POOLS), packed([index, 0], [gwei, 32], [serial, 80], [stage, 240]))
     await write(net, addresses.pools, slotOf(poolId, KEYS) + 2n, BigInt(publicKey.slice(0, 66)))
@@ -46,7 +54,10 @@ export async function addPools(net: Network, { active = 0, queued = 0 }): Promis
       const epochs = { eligible: 0, active: 0, exit: NEVER, withdrawable: NEVER }
       const record = { index, publicKey, withdrawalCredentials, balance: gwei, effectiveBalance: gwei, ...epochs }
       const conduct = { isSlashed: false, isOffline: false, inactivityScore: 0, earned: 0, lost: 0 }
-      ;(beacon.validators as Map<string, Validator>).set(publicKey, { ...record, ...conduct })
+      validators.set(publicKey, { ...record, ...conduct })
+      // A stranger stands in the next leaf of balances. Otherwise that leaf would be zero, and cheaper in calldata.
+      const stranger = { index: index ^ 4, publicKey: keyOf(-poolId), withdrawalCredentials: ZeroHash, active: NEVER, eligible: 2 ** 31 }
+      if (!indices.all.has(stranger.index)) validators.set(stranger.publicKey, { ...record, ...conduct, ...stranger })
     } else {
       beacon.change({ entryQueueDays: beacon.rules.entryQueueDays + 0.25 })
       beacon.deposit({ publicKey, withdrawalCredentials, amount: gwei })

@@ -26,9 +26,9 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
 
 export declare namespace ITermPay {
       
-    export type BaselineStruct = {balance: BigNumberish, epoch: BigNumberish, stopped: BigNumberish}
+    export type BaselineStruct = {balance: BigNumberish, epoch: BigNumberish, stopped: BigNumberish, charged: BigNumberish}
 
-    export type BaselineStructOutput = [balance: bigint, epoch: bigint, stopped: bigint] & {balance: bigint, epoch: bigint, stopped: bigint }
+    export type BaselineStructOutput = [balance: bigint, epoch: bigint, stopped: bigint, charged: bigint] & {balance: bigint, epoch: bigint, stopped: bigint, charged: bigint }
   
 
     export type AttendanceStruct = {attendance: BigNumberish[], signers: BigNumberish, signatures: OperatorSignatureStruct[]}

@@ -232,6 +232,11 @@
             "internalType": "uint32",
             "name": "stopped",
             "type": "uint32"
+          },
+          {
+            "internalType": "uint128",
+            "name": "charged",
+            "type": "uint128"
           }
         ],
         "internalType": "struct ITermPay.Baseline",

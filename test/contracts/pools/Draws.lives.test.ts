@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict'
+import { id as hashOf } from 'ethers'
+import { network } from 'hardhat'
+import { at } from '../../support/at.ts'
+import { ClustersModel, EPOCH, type Refusal } from '../../support/clusters/model.ts'
+import { orderOf, seedOf } from '../../support/clusters/order.ts'
+import { eventsOf, type Network, NO_QUEUE, SMALL, STAGE, startNetwork } from '../../support/network/network.ts'
+import { signCheckIn } from '../../support/network/signing.ts'
+import { randomInt, useSeed } from '../../support/randomness.ts'
+
+/** `LIVES=30` plays more. */
+const LIVES = Number(process.env.LIVES ?? 2)
+const ACTS = 220
+/** Periods of a few epochs, so that their ends fall between a request and its draw. A price is never out of date. */
+const PERIODS = { term: 12n, deadline: 16n, ceremonyDeadline: 2n, joinAge: 3n, checkInLife: 20n, bondWait: 9n, staleAfter: 100_000n }
+const PARAMETERS = { ...SMALL, ...PERIODS, poolMax: 32n * 10n ** 18n, maxLeverage: 1_000_000n }
+const RULES = { ...NO_QUEUE, shardCommitteePeriod: 2 }
+const STAGES = [undefined, 'drawing', 'ceremony', 'serving', 'retired']
+
+const anyOf = <T>(list: readonly T[]): T | undefined => list[randomInt(Math.max(1, list.length))]
+
+/** The contracts and the model, side by side. */
+class Life {
+  readonly seen = new Set<string>()
+  readonly net: Network
+  readonly model: ClustersModel
+
+  constructor(net: Network) {
+    this.net = net
+    this.model = new ClustersModel(net.parameters)
+  }
+
+  /** Does an act on both, and expects the same refusal. */
+  async both(name: string, send: () => Promise<unknown>, play: () => Refusal): Promise<void> {
+    const refusal = await send().then(
+      () => undefined,
+      (error: Error) => /custom error '(\w+)\(/.exec(error.message)?.[1] ?? error.message,
+    )
+    this.model.now = this.net.ethereum.now - this.net.ethereum.genesisTime
+    assert.equal(refusal, play(), name)
+    this.seen.add(`${name}: ${refusal ?? 'done'}`)
+  }
+
+  register = () => this.both('register', () => this.net.register(1, { checksIn: false }), () => this.model.register())
+
+  checkIn(id: number, age = 0): Promise<void> {
+    const { ethereum, producers, judge, memberOf } = this.net
+    const time = ethereum.now - age
+    const send = () => producers.checkIn(...signCheckIn(judge(producers), [memberOf(id)], time))
+    return this.both('checkIn', send, () => this.model.checkIn(id, time - ethereum.genesisTime))
+  }
+
+  async leave(id: number): Promise<void> {
+    const owned = this.net.producers.connect(await this.net.as(this.net.memberOf(id).owner))
+    await this.both('leave', () => owned.leaveNetwork(id), () => this.model.leave(id))
+  }
+
+  /** Looks at a few places, so that other acts come between the pieces of a draw. */
+  async draw(): Promise<void> {
+    const { net, model } = this
+    const [oldest] = model.open
+    if (oldest === undefined) return
+    const seedEpoch = Math.floor(oldest.time / EPOCH) + model.number('seedDelay') + 1
+    await net.toEpoch(seedEpoch + 3)
+    const sent = await net.clusters.draw(await net.seedProof(), at([2, 5, 30], randomInt(3)))
+    model.now = net.ethereum.now - net.ethereum.genesisTime
+    const filled = new Map((await eventsOf(sent, net.clusters, 'DrawFilled')).map((event) => [Number(event[0]), event[2].map(Number)]))
+    const next = await net.clusters.nextDraw()
+    if (next === BigInt(oldest.number)) this.seen.add('draw: paused')
+    while ((model.open[0]?.number ?? Infinity) < next) {
+      const { number, places } = at(model.open, 0)
+      const cluster = model.draw(orderOf(seedOf(hashOf(`mix ${seedEpoch}`), number), places.length))
+      assert.deepEqual(filled.get(number)?.toArray(), cluster, `draw ${number}`)
+      this.seen.add(cluster === undefined ? 'draw: cancelled' : 'draw: filled')
+    }
+  }
+
+  /** Tries a step of a pool's life, which is mostly the next one. */
+  async step(poolId: number): Promise<void> {
+    const { net, model } = this
+    const { stage, ether, members } = model.pool(poolId)
+    const isAny = randomInt(4) === 0
+    if (ether === 'setAside' && isAny) return this.both('lapse', () => net.pools.lapse(poolId), () => model.lapse(poolId))
+    if (ether === 'deposited' && (await net.pools.pool(poolId)).stage === STAGE.deposited) await this.#activate(poolId)
+    if (ether === 'deposited' && isAny) return this.both('exit', () => net.exitPool(poolId), () => model.exit(poolId))
+    if (stage === 'ceremony') {
+      return this.both('complete', () => (members.length === 0 ? net.completeDkg(poolId) : net.endTerm(poolId)), () => model.complete(poolId))
+    }
+    if (stage === 'serving' && ether === 'setAside') return this.both('deposit', () => net.deposit(poolId), () => model.deposit(poolId))
+    return this.both('requestDraw', () => net.clusters.requestDraw(poolId), () => model.requestDraw(poolId))
+  }
+
+  async act(): Promise<void> {
+    const { net, model } = this
+    const { producers } = net
+    const staying = model.producers.filter(({ leftAt }) => leftAt === undefined)
+    const id = 1 + randomInt(model.producers.length)
+    const leaver = anyOf(model.producers.filter(({ leftAt, isGone }) => leftAt !== undefined && !isGone))?.id ?? id
+    const living = model.pools.filter(({ stage }) => stage !== 'retired')
+    const dice = randomInt(100)
+    if (dice < 8) return staying.length < 11 ? this.register() : this.leave(id)
+    if (dice < 11) return this.leave(id)
+    if (dice < 14) return this.both('expel', () => producers.expel(id), () => model.expel(id))
+    if (dice < 21) return this.both('takeBond', () => producers.takeBond(leaver), () => model.takeBond(leaver))
+    if (dice < 24) return this.both('dropPlaces', () => producers.dropPlaces(2), () => model.dropPlaces(2))
+    if (dice < 34) return this.checkIn(id, randomInt(2) * randomInt(25 * EPOCH))
+    if (dice < 41) {
+      for (const each of staying) if (randomInt(5) > 0) await this.checkIn(each.id)
+    } else if (dice < 49) await net.wait({ epochs: 1 + randomInt(7) })
+    else if (dice < 64) await this.draw()
+    else if (dice < 72 && living.length < 4) await this.both('requestPool', net.requestPool, () => model.requestPool())
+    else if (living.length > 0) await this.step(anyOf(living)?.id ?? 0)
+  }
+
+  async compare(): Promise<void> {
+    const { net, model } = this
+    assert.equal(await net.producers.listed(), BigInt(model.list.length))
+    for (const { id, stage, members, next, termStart } of model.pools) {
+      const found = await net.clusters.cluster(id)
+      const actual = [STAGES[Number(found.stage)], [...found.members].map(Number), [...found.next].map(Number), Number(found.termStart)]
+      assert.deepEqual(actual, [stage, members, next, termStart], `pool ${id}`)
+    }
+  }
+
+  async #activate(poolId: number): Promise<void> {
+    await this.net.wait({ epochs: 18 })
+    await this.net.report(poolId)
+  }
+}
+
+describe('Draws in random lives', () => {
+  const seen = new Set<string>()
+
+  for (let seed = 1; seed <= LIVES; seed++) {
+    it(`A27 A34 nothing that anybody does after a request changes its draw, and each bond is free by its date: life ${seed}`, async () => {
+      const resume = useSeed(`draws ${seed}`)
+      const net = await startNetwork(await network.create(), { parameters: PARAMETERS, rules: RULES })
+      const life = new Life(net)
+      await net.wait({ epochs: 30 })
+      for (let i = 0; i < 9; i++) await life.register()
+      await net.stake(3_000n * 10n ** 18n)
+      for (let i = 1; i <= ACTS; i++) {
+        await life.act()
+        if (i % 55 === 0) await life.compare()
+      }
+
+      // Whatever draws are open, and whatever seats they hold.
+      for (const { id, leftAt } of life.model.producers) if (leftAt === undefined) await life.leave(id)
+      await net.wait({ epochs: PERIODS.bondWait })
+      for (const { id, isGone } of life.model.producers) if (!isGone) await net.producers.takeBond(id)
+      assert.equal(await net.producers.allBonds(), 0n)
+      // Every pool has worked, so nothing proves a fault.
+      assert.deepEqual(await net.producers.queryFilter(net.producers.filters.BondCharged()), [])
+      for (const outcome of life.seen) seen.add(outcome)
+      resume()
+    })
+  }
+
+  it('reach the cases that matter', () => {
+    const wanted = ['draw: filled', 'draw: paused', 'draw: cancelled', 'checkIn: DrawIsOpen', 'dropPlaces: done', 'requestDraw: done']
+    assert.deepEqual(
+      [...wanted, 'takeBond: done', 'takeBond: BondNotFree', 'expel: done'].filter((outcome) => !seen.has(outcome)),
+      [],
+    )
+  })
+})

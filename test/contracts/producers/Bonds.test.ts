@@ -1,0 +1,127 @@
+import assert from 'node:assert/strict'
+import { expect } from 'chai'
+import { parseEther } from 'ethers'
+import { network } from 'hardhat'
+import { at } from '../../support/at.ts'
+import { type Network, NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
+
+const eth = (amount: number) => parseEther(String(amount))
+const FAULT = { badDealing: 0n, slashed: 2n } as const
+
+describe('The book of bonds', () => {
+  let net: Network
+  let restore: () => Promise<void>
+  before(async () => {
+    net = await startNetwork(await network.create(), { parameters: SMALL, rules: NO_QUEUE })
+    await net.launch({ producers: 8 })
+    await net.stake(eth(68))
+    restore = await net.save()
+  })
+  beforeEach(() => restore())
+
+  const refuses = (sent: Promise<unknown>, error: string) => expect(sent).to.be.revertedWithCustomError(net.producers, error)
+  const charge = async (ids: number[], amount: bigint) => net.producers.connect(await net.as(net.pools)).charge(ids, amount, FAULT.slashed)
+  const worthOf = async (id: number) => net.stakingPool.getPooledEthByShares((await net.producers.producer(id)).shares)
+  const leave = async (id: number) => net.producers.connect(await net.as(net.memberOf(id).owner)).leaveNetwork(id)
+  const assertNear = (actual: bigint, expected: bigint) => expect(actual).to.be.closeTo(expected, 20n)
+  /** Takes wei out of the staking pool, and counts. */
+  async function lose(amount: bigint): Promise<void> {
+    await net.tip(-amount)
+    await net.count()
+  }
+  /** The book has the shares that its contract holds, and the bonds add up to them. */
+  async function assertWhole(): Promise<void> {
+    const all = await Promise.all(net.members.map(({ id }) => net.producers.producer(id)))
+    const sumOf = (some: typeof all) => some.reduce((sum, { shares }) => sum + shares, 0n)
+    const held = await net.stakingPool.sharesOf(net.producers)
+    assert.equal(await net.producers.allBonds(), held)
+    assert.ok(sumOf(all) <= held)
+    assertNear(sumOf(all), held)
+    assertNear(sumOf(all.filter(({ leftAt }) => leftAt === 0n)), await net.producers.stayingBonds())
+  }
+  afterEach(assertWhole)
+
+  it('A06 obeys only the contracts that prove faults and losses', async () => {
+    await refuses(net.producers.charge([1], 1n, FAULT.slashed), 'NotAllowed')
+    await refuses(net.producers.bearLoss(1n), 'NotAllowed')
+    await refuses(net.producers.connect(await net.as(net.pools)).chargeReported(1, 1n, FAULT.badDealing, net.thief), 'NotAllowed')
+  })
+
+  it('A28 A39 a charge is a sum of ETH, whatever the price of shares, and lifts no price at once', async () => {
+    await lose(eth(66))
+    await net.register(1)
+    const price = await net.stakingPool.getPooledEthByShares(eth(1))
+    assert.ok(price < eth(0.6))
+    await charge([9], eth(1))
+    assertNear(await worthOf(9), eth(3))
+    assertNear(await net.stakingPool.getPooledEthByShares(eth(1)), price)
+  })
+
+  it('A28 charges take no more than the bond, and no call fails for a bond that is empty or gone', async () => {
+    await leave(2)
+    await net.live({ days: 78 })
+    await net.producers.takeBond(2)
+    await expect(charge([1, 2], eth(5))).to.emit(net.producers, 'BondCharged').withArgs(1n, FAULT.slashed, eth(4), 0n)
+    await expect(charge([1, 2], eth(5))).to.emit(net.producers, 'BondCharged').withArgs(2n, FAULT.slashed, 0n, 0n)
+    assert.deepEqual([await worthOf(1), await worthOf(3)], [0n, eth(4)])
+  })
+
+  it('gives a twentieth of a reported charge to the reporter', async () => {
+    const disputes = net.producers.connect(await net.as(net.dkgDisputes))
+    for (let i = 0; i < 3; i++) await disputes.chargeReported(1, eth(3), FAULT.badDealing, net.stranger)
+    assert.equal(await net.stakingPool.sharesOf(net.stranger), eth(0.2))
+  })
+
+  it('shuts a producer out while its own charges are more than half a bond, until anybody adds to the bond', async () => {
+    const checkIn = () => net.checkIn([net.memberOf(1)])
+    await refuses(net.producers.addBond(1, { value: 1n }), 'BondTooLarge')
+    await charge([1], eth(2))
+    await checkIn()
+    await charge([1], 1n)
+    await refuses(checkIn(), 'ChargedTooMuch').withArgs(1n, eth(2) + 1n)
+    await refuses(net.producers.addBond(1, { value: eth(2.041) }), 'BondTooLarge')
+    await net.producers.addBond(1, { value: 1n })
+    await checkIn()
+    await net.producers.addBond(1, { value: eth(2.04) })
+    assert.equal((await net.producers.producer(1)).charged, 0n)
+    await leave(1)
+    await refuses(net.producers.addBond(1, { value: 1n }), 'HasLeft')
+  })
+
+  it('A49 takes a loss from all bonds alike, a leaver’s too, and shuts nobody out for it', async () => {
+    await leave(2)
+    await lose(eth(24))
+    for (const id of [1, 2]) assertNear(await worthOf(id), eth(1))
+    assertNear(await net.stakingPool.balanceOf(net.staker), eth(68))
+    await net.checkIn([net.memberOf(1)])
+    // Nobody pays for a loss that came before its ETH.
+    await net.register(1)
+    await net.producers.addBond(1, { value: eth(3) })
+    for (const id of [1, 9]) assertNear(await worthOf(id), eth(4))
+    assertNear(await worthOf(3), eth(1))
+  })
+
+  it('voids all bonds when less than a millionth is left, and starts a new book', async () => {
+    await leave(2)
+    await lose(eth(32) - eth(0.000032))
+    assertNear(await worthOf(1), eth(0.000004))
+    await lose(1_000n)
+    assert.equal(at(await net.producers.queryFilter(net.producers.filters.LossBorne()), 1).args.isVoid, true)
+    assert.equal(await net.producers.allBonds(), 0n)
+    await net.register(1)
+    await net.producers.addBond(1, { value: eth(2) })
+    await leave(3)
+    await charge([4], eth(1))
+    await net.live({ days: 78 })
+    await expect(net.producers.takeBond(2)).to.emit(net.producers, 'BondTaken').withArgs(2n, net.memberOf(2).owner, 0n)
+    for (const [id, worth] of [[9, 4], [1, 2], [4, 0]] as const) expect(await worthOf(id)).to.be.closeTo(eth(worth), eth(0.0001))
+  })
+
+  it('A47 charges nobody after the end of the network', async () => {
+    await net.wait({ seconds: Number(await net.windDown.declarableFrom()) - net.ethereum.now })
+    await net.windDown.declare()
+    await charge([1], eth(1))
+    await net.producers.connect(await net.as(net.dkgDisputes)).chargeReported(1, eth(1), FAULT.badDealing, net.thief)
+    assert.equal(await worthOf(1), eth(4))
+  })
+})
