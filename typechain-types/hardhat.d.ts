@@ -54,6 +54,7 @@ getContractFactory(name: 'BeaconStatesHarness', signerOrOptions?: ethers.Signer 
 getContractFactory(name: 'Bls12381Harness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Bls12381Harness__factory>
 getContractFactory(name: 'BoundKeyHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.BoundKeyHarness__factory>
 getContractFactory(name: 'DepositDataHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.DepositDataHarness__factory>
+getContractFactory(name: 'PermutationHarness', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.PermutationHarness__factory>
 getContractFactory(name: 'Reenterer', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Reenterer__factory>
 
   getContractAt(name: 'Clock', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Clock>
@@ -100,6 +101,7 @@ getContractAt(name: 'BeaconStatesHarness', address: string | ethers.Addressable,
 getContractAt(name: 'Bls12381Harness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Bls12381Harness>
 getContractAt(name: 'BoundKeyHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.BoundKeyHarness>
 getContractAt(name: 'DepositDataHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.DepositDataHarness>
+getContractAt(name: 'PermutationHarness', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.PermutationHarness>
 getContractAt(name: 'Reenterer', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Reenterer>
 
   deployContract(name: 'Clock', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Clock>
@@ -146,6 +148,7 @@ deployContract(name: 'BeaconStatesHarness', signerOrOptions?: ethers.Signer | De
 deployContract(name: 'Bls12381Harness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Bls12381Harness>
 deployContract(name: 'BoundKeyHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.BoundKeyHarness>
 deployContract(name: 'DepositDataHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.DepositDataHarness>
+deployContract(name: 'PermutationHarness', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.PermutationHarness>
 deployContract(name: 'Reenterer', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Reenterer>
 
   deployContract(name: 'Clock', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Clock>
@@ -192,6 +195,7 @@ deployContract(name: 'BeaconStatesHarness', args: any[], signerOrOptions?: ether
 deployContract(name: 'Bls12381Harness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Bls12381Harness>
 deployContract(name: 'BoundKeyHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.BoundKeyHarness>
 deployContract(name: 'DepositDataHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.DepositDataHarness>
+deployContract(name: 'PermutationHarness', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.PermutationHarness>
 deployContract(name: 'Reenterer', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Reenterer>
 
     // default types

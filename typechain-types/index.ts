@@ -94,5 +94,7 @@ export type { BoundKeyHarness } from './test/contracts/harness/BoundKeyHarness.t
 export { BoundKeyHarness__factory } from './factories/test/contracts/harness/BoundKeyHarness__factory.ts';
 export type { DepositDataHarness } from './test/contracts/harness/DepositDataHarness.ts';
 export { DepositDataHarness__factory } from './factories/test/contracts/harness/DepositDataHarness__factory.ts';
+export type { PermutationHarness } from './test/contracts/harness/PermutationHarness.ts';
+export { PermutationHarness__factory } from './factories/test/contracts/harness/PermutationHarness__factory.ts';
 export type { Reenterer } from './test/contracts/harness/Reenterer.ts';
 export { Reenterer__factory } from './factories/test/contracts/harness/Reenterer__factory.ts';

@@ -1,277 +1,198 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
-import { parseEther } from 'ethers'
+import { id as hashOf, parseEther, ZeroHash } from 'ethers'
 import { network } from 'hardhat'
 import { at } from '../../support/at.ts'
-import { KNOWN_MIX } from '../../support/network/chain.ts'
-import { drawnFor, mix, seated, startWithNine } from '../../support/network/clusters.ts'
-import { startNetwork } from '../../support/network/network.ts'
+import { lengthenList } from '../../support/clusters/crowds.ts'
+import { withinGas } from '../../support/contracts/gas-bounds.ts'
+import { eventsOf, type Network, NO_QUEUE, NO_SEED, receiptOf, SMALL, STAGE, startNetwork } from '../../support/network/network.ts'
 
-const connection = await network.create()
-const [ABSENT, _LEFT] = [1n, 0n]
-const NEVER = 2n ** 32n - 1n
-
-const fresh = () => startWithNine(connection)
-const load = () => connection.networkHelpers.loadFixture(fresh)
+const CLUSTER = { drawing: 1n, ceremony: 2n, serving: 3n, retired: 4n } as const
+/** A term of two days, so that little time has to pass. */
+const PARAMETERS = { ...SMALL, poolMax: parseEther('32'), term: 450n, deadline: 225n }
 
 describe('Clusters', () => {
-  it('are drawn for a requested pool, and take over when they have its key', async () => {
-    const world = await load()
-    const { clusters, ceremonies, parameters } = world
-    await expect(clusters.requestPool()).to.emit(clusters, 'PoolRequested').withArgs(1n)
-    await expect(clusters.requestDraw(1n)).to.be.revertedWithCustomError(clusters, 'DrawIsOpen').withArgs(1n, 1n)
-    await expect(clusters.connect(ceremonies).succeeded(1n)).to.be.revertedWithCustomError(clusters, 'DrawIsOpen')
-    assert.deepEqual([await clusters.poolsWithoutKey(), (await clusters.ceremonyOf(1n)).members.length], [1n, 0])
-    await expect(world.draw(mix('01'))).to.emit(clusters, 'DrawFilled')
-    const { members, round } = await clusters.ceremonyOf(1n)
-    assert.deepEqual([new Set(members).size, round, (await clusters.clusterOf(1n)).length], [4, 1n, 0])
-    await expect(clusters.connect(ceremonies).succeeded(1n))
-      .to.emit(clusters, 'ClusterChanged')
-      .withArgs(1n, [...members])
-    assert.deepEqual([[...(await clusters.clusterOf(1n))], await clusters.poolsWithoutKey()], [[...members], 0n])
-    // 4 seats of 9 × 100.
-    assert.equal(await clusters.seatsTaken(), (4n * 10_000n) / ((9n * parameters.meanSeats) / 10_000n))
+  let net: Network
+  let [empty, restore] = [async () => {}, async () => {}]
+  before(async () => {
+    net = await startNetwork(await network.create(), { parameters: PARAMETERS, rules: NO_QUEUE })
+    empty = await net.save()
+    await net.launch({ pools: 1, producers: 8 })
+    await net.stake(parseEther('100'))
+    restore = await net.save()
   })
+  beforeEach(() => restore())
 
-  it('pay the sender that carries out a draw, out of the fee', async () => {
-    const world = await load()
-    const { clusters, payroll, as, addresses, gain, deployer, epochNow, parameters } = world
-    await gain(parseEther('4'))
-    await world.toEpoch(BigInt(await epochNow()) + 2n * parameters.countInterval)
-    const count = { snapshotId: 1n, epoch: await epochNow(), prover: addresses.counts, proven: 1n, provenBefore: 0n }
-    await payroll.connect(await as(addresses.counts)).book(count)
-    await clusters.requestPool()
-    assert.equal((await payroll.upkeepOf(deployer, 0n)).shares, 0n)
-    await world.draw(mix('01'))
-    assert.ok((await payroll.upkeepOf(deployer, 0n)).shares > 0n)
+  const refuses = (sent: Promise<unknown>, error: string) => expect(sent).to.be.revertedWithCustomError(net.clusters, error)
+  const stageOf = async (poolId: number) => (await net.clusters.cluster(poolId)).stage
+  const leave = async (id: number) => net.producers.connect(await net.as(net.memberOf(id).owner)).leaveNetwork(id)
+  /** Makes the next transaction the first of an epoch, or the last before it. */
+  const nextIn = (epoch: bigint, shift = 0) => net.ethereum.mine(Number(epoch) * 32 - 1 + shift)
+  const termEnd = async () => (await net.clusters.cluster(1)).termStart + PARAMETERS.term
+  /** Lets the check-ins of these producers run out. */
+  async function vanish(ids: readonly bigint[]): Promise<void> {
+    for (const id of ids) net.absent.add(id)
+    await net.live({ days: 28 })
+  }
+
+  it('are drawn for a requested pool, and begin their term when they have its key', async () => {
+    await net.requestPool()
+    assert.equal(await stageOf(2), CLUSTER.drawing)
+    await net.draw()
+    const drawn = await net.clusters.cluster(2)
+    assert.deepEqual([drawn.stage, drawn.members.length, new Set(drawn.next).size, drawn.drawnRound], [CLUSTER.ceremony, 0, 4, 2n])
+    await expect(net.completeDkg(2)).to.emit(net.clusters, 'TermBegun').withArgs(2n, 2n, 0n, [...drawn.next])
+    const { stage, members, next, termStart } = await net.clusters.cluster(2)
+    assert.deepEqual([stage, [...members], next.length, termStart], [CLUSTER.serving, [...drawn.next], 0, BigInt(net.beacon.epoch)])
   })
 
   it('A69 are drawn only where enough producers have been there for long enough', async () => {
-    const { clusters, producers, register, toEpoch } = await startNetwork(connection, { joinAge: 3n })
-    for (let i = 0; i < 7; i++) await register()
-    await toEpoch(2)
-    await expect(clusters.requestPool()).to.be.revertedWithCustomError(clusters, 'TooFewProducers').withArgs(7n, 0n)
-    await toEpoch(3)
-    await clusters.requestPool()
-    assert.deepEqual([...(await producers.counts())], [7n, 7n])
+    await empty()
+    await net.register(5)
+    await net.stake(parseEther('100'))
+    await net.live({ days: 14 })
+    await refuses(net.requestPool(), 'TooFewProducers').withArgs(6n)
+    await net.register(1)
+    await net.live({ days: 13 })
+    await refuses(net.requestPool(), 'TooFewProducers')
+    await net.live({ days: 1 })
+    // A crowd that came later takes no seat.
+    await net.register(6)
+    await net.requestPool()
+    await net.draw()
+    assert.ok((await net.clusters.cluster(1)).next.every((id) => id <= 6n))
+    assert.equal(await stageOf(1), CLUSTER.ceremony)
   })
 
-  it('A69 a crowd that came and left before everybody else cannot keep pools from being requested', async () => {
-    const world = await startNetwork(connection)
-    const { clusters, producers, register, as, toEpoch } = world
-    for (let i = 0; i < 65; i++) {
-      const { id, owner } = await register()
-      await producers.connect(await as(owner)).leaveNetwork(id)
-    }
-    for (let i = 0; i < 7; i++) await register()
-    await toEpoch(4)
-    // One call looks at 64 newcomers. Anybody may make it alone, so that what it found stays.
-    await expect(clusters.requestPool()).to.be.revertedWithCustomError(clusters, 'TooFewProducers')
-    await producers.census()
-    await clusters.requestPool()
-  })
-
-  it('are not drawn for more pools than producers can serve, or than are needed', async () => {
-    const { clusters, register, toEpoch } = await startNetwork(connection, { meanSeats: 10_000n, sparePools: 2n })
-    for (let i = 0; i < 7; i++) await register()
-    await toEpoch(2)
-    await clusters.requestPool()
-    await expect(clusters.requestPool()).to.be.revertedWithCustomError(clusters, 'TooManySeats').withArgs(7n, 8n)
-    for (let i = 0; i < 9; i++) await register()
-    await clusters.requestPool()
-    await expect(clusters.requestPool()).to.be.revertedWithCustomError(clusters, 'EnoughSparePools').withArgs(2n, 2n)
-  })
-
-  it('A06 only contracts of the protocol tell of ceremonies, names, ends and seats', async () => {
-    const { clusters, producers, stranger } = await load()
-    const by = clusters.connect(stranger)
-    for (const send of [
-      () => by.succeeded(1n),
-      () => by.failed(1n),
-      () => by.replaceNext(1n, 1n),
-      () => by.name(1n, [1n], ABSENT),
-      () => by.close(1n),
-    ]) {
-      await expect(send()).to.be.revertedWithCustomError(clusters, 'NotAllowed').withArgs(stranger.address)
-    }
-    for (const send of [() => producers.takeSeats([1n]), () => producers.freeSeats([1n], false)]) {
-      await expect(send()).to.be.revertedWithCustomError(producers, 'NotAllowed')
+  it('A06 obey only the contracts of the protocol', async () => {
+    const { clusters } = net
+    for (const send of [() => clusters.open(2), () => clusters.beginTerm(1, ZeroHash), () => clusters.retire(1), () => clusters.retireOverdue(1)]) {
+      await refuses(send(), 'NotAllowed')
     }
   })
 
-  it('are asked for pools that exist, and for places that they have', async () => {
-    const world = await load()
-    const { clusters, ceremonies, as, addresses } = world
-    await expect(clusters.requestDraw(1n)).to.be.revertedWithCustomError(clusters, 'UnknownPool').withArgs(1n)
-    await drawnFor(world)
-    for (const places of [0n, 16n]) {
-      await expect(clusters.connect(ceremonies).replaceNext(1n, places))
-        .to.be.revertedWithCustomError(clusters, 'WrongPlaces')
-        .withArgs(places)
-    }
-    await clusters.connect(await as(addresses.pools)).close(1n)
-    await expect(clusters.requestDraw(1n)).to.be.revertedWithCustomError(clusters, 'UnknownPool').withArgs(1n)
-  })
-
-  it('A27 A72 members keep their bond in until the tail of their last seat has ended', async () => {
-    const world = await load()
-    const { clusters, producers, members, as, epochNow, toEpoch, addresses, parameters } = world
-    const id = at(await seated(world), 0)
-    const { owner } = at(members, Number(id) - 1)
-    await producers.connect(await as(owner)).leaveNetwork(id)
-    await toEpoch((await epochNow()) + 40)
-    await expect(producers.takeBond(id)).to.be.revertedWithCustomError(producers, 'StillSeated').withArgs(id, 1n)
-    await clusters.connect(await as(addresses.pools)).close(1n)
-    // Former members can still sign with their shares: the bond answers for that.
-    const until = BigInt(await epochNow()) + parameters.seatTail
-    await expect(producers.takeBond(id)).to.be.revertedWithCustomError(producers, 'StillAnswers').withArgs(id, until)
-    await producers.connect(world.ceremonies).charge([id], parseEther('0.1'), 4n)
-    await toEpoch(until)
-    await expect(producers.takeBond(id)).to.emit(producers, 'BondTaken').withArgs(id, owner, parseEther('3.9'))
-    await clusters.connect(await as(addresses.pools)).close(1n)
-  })
-
-  it('A27 A34 nobody gets out of a draw after its request: a producer that can be drawn keeps its bond in', async () => {
-    const world = await load()
-    const { clusters, producers, members, as, toEpoch } = world
-    await clusters.requestPool()
-    for (const { id, owner } of members) await producers.connect(await as(owner)).leaveNetwork(id)
-    await toEpoch(30)
-    for (const { id } of members) {
-      await expect(producers.takeBond(id)).to.be.revertedWithCustomError(producers, 'StillDrawable').withArgs(id, 2n)
-    }
-    await world.draw(mix('02'))
-    const drawn = [...(await clusters.ceremonyOf(1n)).members]
-    assert.equal(drawn.length, 4)
-    for (const { id } of members) {
-      if (drawn.includes(id)) await expect(producers.takeBond(id)).to.be.revertedWithCustomError(producers, 'StillSeated')
-      else await producers.takeBond(id)
-    }
+  it('A79 have one draw for each term: not before its end, not twice, and not before the deposit', async () => {
+    await net.requestPool()
+    await net.draw()
+    await net.completeDkg(2)
+    await nextIn(await termEnd(), -1)
+    await refuses(net.clusters.requestDraw(1), 'TooEarly')
+    await net.clusters.requestDraw(1)
+    await refuses(net.clusters.requestDraw(1), 'NoDrawDue')
+    await net.draw()
+    await net.wait({ days: 3 })
+    for (const poolId of [1, 2, 3]) await refuses(net.clusters.requestDraw(poolId), 'NoDrawDue').withArgs(poolId)
   })
 
   it('A35 a seed is the same for every prover at any time: one mix of one epoch', async () => {
-    const world = await load()
-    const { clusters, toEpoch, proveMix } = world
-    await clusters.requestPool()
-    assert.equal(await clusters.seedEpochOf(1n), 4n)
-    await toEpoch(9)
-    const states = await connection.ethers.getContractAt('BeaconStatesHarness', clusters)
-    const send = async (epoch: number, stateEpoch: number, layout: 'fixed' | 'progressive' = 'fixed') => {
-      const { timestamp, state, randao } = await proveMix(mix('07'), { epoch, stateEpoch, layout })
-      return clusters.draw(timestamp, state, randao, 128n)
-    }
-    await expect(send(4, 4)).to.be.revertedWithCustomError(states, 'MixNotFinal').withArgs(4n, 4n)
-    await expect(send(5, 6)).to.be.revertedWithCustomError(states, 'LeafNotProven')
+    await refuses(net.clusters.draw(NO_SEED, 99), 'NoOpenDraw')
+    await net.requestPool()
+    const epoch = net.beacon.epoch + 5
+    const requested = await net.save()
     const outcomes = new Set<string>()
-    for (const [stateEpoch, layout] of [
-      [5, 'fixed'],
-      [8, 'fixed'],
-      [9, 'progressive'],
-    ] as const) {
-      const snapshot = await connection.networkHelpers.takeSnapshot()
-      await send(4, stateEpoch, layout)
-      outcomes.add((await clusters.ceremonyOf(1n)).members.join())
-      await snapshot.restore()
+    for (const late of [3, 40]) {
+      await requested()
+      await net.toEpoch(epoch + late)
+      const [proof, { state }] = [await net.seedProof(), await net.ethereum.stateAt()]
+      await refuses(net.clusters.draw({ ...proof, randao: state.randaoMix(epoch + 1) }, 99), 'LeafNotProven')
+      await expect(net.clusters.draw(proof, 99)).to.emit(net.clusters, 'SeedProven').withArgs(epoch, hashOf(`mix ${epoch}`))
+      outcomes.add((await net.clusters.cluster(2)).next.join())
     }
     assert.equal(outcomes.size, 1)
-
-    // The ring of 64 mixes comes round: from then on it is the mix that replaced the first one, for everybody.
-    await toEpoch(68)
-    assert.equal(await clusters.seedEpochOf(1n), 68n)
-    await expect(send(4, 67)).to.be.revertedWithCustomError(states, 'MixNotFinal').withArgs(68n, 67n)
-    await toEpoch(69)
-    await send(68, 69)
-    await expect(clusters.draw(KNOWN_MIX.timestamp, KNOWN_MIX.state, KNOWN_MIX.randao, 1n)).to.be.revertedWithCustomError(
-      clusters,
-      'NoOpenDraw',
-    )
   })
 
-  it('A05 a state is refused once slots are shorter than at the deployment: its epochs would be wrong', async () => {
-    const { clusters, toEpoch, proveState, facts } = await load()
-    await clusters.requestPool()
-    await toEpoch(9)
-    const timestamp = facts.genesisTime + 40n * facts.secondsPerSlot
-    const { state, randaoMix } = await proveState({ slot: 40, mixes: [{ epoch: 4, mix: mix('07') }] }, timestamp)
-    await expect(clusters.draw(timestamp, state, randaoMix(4), 128n))
-      .to.be.revertedWithCustomError(clusters, 'SlotsTooShort')
-      .withArgs(40n, timestamp)
+  it('A35 take the mix that has replaced their seed, once the beacon chain has forgotten it', async () => {
+    await net.requestPool()
+    const epoch = await net.clusters.seedEpochOf(2)
+    await nextIn(epoch + 65_536n)
+    assert.equal(await net.clusters.seedEpochOf(2), epoch)
+    await net.draw()
+    assert.deepEqual([await net.clusters.seedEpochOf(2), await stageOf(2)], [epoch + 65_536n, CLUSTER.ceremony])
+  })
+
+  it('are not drawn while the chain does not finalize, so no deadline begins', async () => {
+    await nextIn(await termEnd())
+    await net.clusters.requestDraw(1)
+    const epoch = await net.clusters.seedEpochOf(2)
+    await net.toEpoch(epoch + 2n)
+    net.beacon.stallFinality()
+    await net.wait({ epochs: 30 })
+    const proof = await net.seedProof()
+    await refuses(net.clusters.draw(proof, 99), 'SeedNotFinal').withArgs(epoch, epoch)
+    await refuses(net.clusters.draw({ ...proof, finality: { ...proof.finality, epoch: epoch + 1n } }, 99), 'LeafNotProven')
+    await net.wait({ days: 2 })
+    await expect(net.exitPool(1)).to.be.revertedWithCustomError(net.poolWithdrawals, 'NotOverdue')
   })
 
   it('A81 draws of one epoch differ, need one proof, and come in the order of their requests', async () => {
-    const world = await load()
-    const { clusters } = world
-    for (let i = 0; i < 6; i++) await clusters.requestPool()
-    await world.draw(mix('03'), 9)
-    assert.equal(await clusters.nextDraw(), 2n)
-    while ((await clusters.nextDraw()) <= 6n) await clusters.draw(KNOWN_MIX.timestamp, KNOWN_MIX.state, KNOWN_MIX.randao, 30n)
-    const drawn = await clusters.queryFilter(clusters.filters.DrawFilled())
-    assert.deepEqual(
-      drawn.map(({ args }) => args.number),
-      [1n, 2n, 3n, 4n, 5n, 6n],
-    )
-    assert.equal(new Set(drawn.map(({ args }) => args.drawn.join())).size, 6)
-    assert.equal((await clusters.queryFilter(clusters.filters.SeedProven())).length, 1)
+    await nextIn(BigInt(net.beacon.epoch + 1))
+    for (let i = 0; i < 3; i++) await net.requestPool()
+    await net.toSeed()
+    const filled = await eventsOf(net.clusters.draw(await net.seedProof(), 7), net.clusters, 'DrawFilled')
+    assert.equal(filled.length, 1)
+    filled.push(...(await eventsOf(net.clusters.draw(NO_SEED, 99), net.clusters, 'DrawFilled')))
+    assert.deepEqual(filled.map((event) => event[1]), [2n, 3n, 4n])
+    assert.equal(new Set(filled.map((event) => event[2].join())).size, 3)
   })
 
-  it('A51 a draw that finds too few is cancelled, and delays no other one', async () => {
-    const world = await load()
-    const { clusters, producers, members, as, ceremonies, toEpoch, epochNow } = world
-    const cluster = await seated(world)
-    for (const { id, owner } of members) if (!cluster.includes(id)) await producers.connect(await as(owner)).leaveNetwork(id)
-    await clusters.connect(ceremonies).name(1n, [at(cluster, 0)], ABSENT)
-    await toEpoch((await epochNow()) + 4)
-    await clusters.requestDraw(1n)
-    await expect(world.draw(mix('04')))
-      .to.emit(clusters, 'DrawCancelled')
-      .withArgs(2n, 1n, 0n)
-    assert.equal(await clusters.nextDraw(), 3n)
-    assert.deepEqual([...(await clusters.clusterOf(1n))], cluster)
-    const { retryEpoch } = await clusters.cluster(1n)
-    await expect(clusters.requestDraw(1n))
-      .to.be.revertedWithCustomError(clusters, 'TooEarly')
-      .withArgs(retryEpoch, await epochNow())
-    for (let i = 0; i < 4; i++) await world.register()
-    await toEpoch(retryEpoch + 1n)
-    await clusters.requestDraw(1n)
-    await expect(world.draw(mix('05'))).to.emit(clusters, 'DrawFilled')
+  it('A51 a new pool lapses when its draw finds too few, and delays no other draw', async () => {
+    await vanish([1n, 2n, 3n])
+    await nextIn(BigInt(net.beacon.epoch + 1))
+    const free = await net.stakingPool.freeEther()
+    await net.requestPool()
+    await net.clusters.requestDraw(1)
+    await net.toSeed()
+    const sent = await net.clusters.draw(await net.seedProof(), 99)
+    await expect(sent).to.emit(net.clusters, 'DrawCancelled').withArgs(2n, 2n, 5n)
+    assert.deepEqual([(await net.pools.pool(2)).stage, await stageOf(2), await net.stakingPool.freeEther()], [STAGE.lapsed, CLUSTER.retired, free])
+    // A term needs no more than a cluster.
+    assert.equal(await stageOf(1), CLUSTER.ceremony)
   })
 
-  it('A51 a pool without a key is closed when too few producers are left for a cluster', async () => {
-    const world = await load()
-    const { clusters, producers, members, as, ceremonies, toEpoch } = world
-    await drawnFor(world)
-    await clusters.connect(ceremonies).failed(1n)
-    for (const { id, owner } of members.slice(3)) await producers.connect(await as(owner)).leaveNetwork(id)
-    await toEpoch((await clusters.cluster(1n)).retryEpoch)
-    await clusters.requestDraw(1n)
-    const drawn = world.draw(mix('04'))
-    await expect(drawn).to.emit(clusters, 'DrawCancelled').withArgs(2n, 1n, 3n)
-    await expect(drawn).to.emit(clusters, 'ClusterClosed').withArgs(1n)
-    assert.deepEqual([await clusters.poolsWithoutKey(), await clusters.seatsTaken()], [0n, 0n])
+  it('A26 a pool exits when the draw for its term finds too few, and its members keep their pay', async () => {
+    await vanish([1n, 2n, 3n, 4n, 5n])
+    await net.clusters.requestDraw(1)
+    await net.draw()
+    await refuses(net.clusters.requestDraw(1), 'NoDrawDue')
+    const [earned] = await net.payroll.earned(1)
+    await expect(net.exitPool(1)).to.emit(net.poolWithdrawals, 'WithdrawalAsked')
+    assert.ok(earned > 0n && (await net.payroll.earned(1))[0] === earned)
   })
 
-  it('A80 producers that register, leave and return are drawn no more often than their part of the list', async () => {
-    const world = await load()
-    const { clusters, producers, as, toEpoch, epochNow, register, draw } = world
-    // Four honest producers stay. The other five leave and come back under new names, time and again.
-    let returning = world.members.slice(4)
-    for (let i = 0; i < 4; i++) {
-      for (const { id, owner } of returning) await producers.connect(await as(owner)).leaveNetwork(id)
-      await toEpoch((await epochNow()) + 13)
-      for (const { id } of returning) await producers.takeBond(id)
-      returning = []
-      for (let k = 0; k < 4; k++) returning.push(await register())
+  it('are not drawn for a pool that has begun to exit since the request', async () => {
+    await nextIn(await termEnd())
+    await net.clusters.requestDraw(1)
+    net.beacon.exit((await net.validatorOf(1)).publicKey)
+    await net.wait({ epochs: 1 })
+    await expect(net.report(1)).to.emit(net.clusters, 'ClusterRetired').withArgs(1n)
+    await net.toSeed()
+    await expect(net.clusters.draw(await net.seedProof(), 99)).to.emit(net.clusters, 'DrawCancelled').withArgs(2n, 1n, 0n)
+    assert.deepEqual([await stageOf(1), (await net.clusters.clusterOf(1)).length], [CLUSTER.retired, 4])
+  })
+
+  it('A27 A34 nobody gets out of a draw by leaving after its request', async () => {
+    await net.requestPool()
+    for (let id = 1; id <= 8; id++) await leave(id)
+    await refuses(net.requestPool(), 'TooFewProducers')
+    await net.draw()
+    assert.equal(await stageOf(2), CLUSTER.ceremony)
+  })
+
+  it('A36 A51 a list of 5,000 places with eight producers is walked in pieces, with the same outcome', async () => {
+    await lengthenList(net, 5_000)
+    await net.requestPool()
+    await net.toSeed()
+    const [proof, ready] = [await net.seedProof(), await net.save()]
+    const outcomes: string[] = []
+    for (const places of [1_000, 700]) {
+      await ready()
+      const sent = await net.clusters.draw(proof, places)
+      await expect(sent).to.emit(net.clusters, 'DrawPaused').withArgs(2n, places)
+      withinGas((await receiptOf(sent)).gasUsed, 5_000 * places, `${places} places`)
+      while ((await stageOf(2)) === CLUSTER.drawing) await net.clusters.draw(NO_SEED, places)
+      outcomes.push((await net.clusters.cluster(2)).next.join())
     }
-    assert.equal((await producers.counts()).places, 9n)
-    await toEpoch((await epochNow()) + 2)
-    for (let i = 0; i < 40; i++) await clusters.requestPool()
-    await draw(mix('0b'))
-    while ((await clusters.nextDraw()) <= 40n) await clusters.draw(KNOWN_MIX.timestamp, KNOWN_MIX.state, KNOWN_MIX.randao, 128n)
-    let seats = 0n
-    for (const { id } of returning) seats += (await producers.producer(id)).seats
-    // 80 of 160 are fair. The standard deviation is 4.8.
-    assert.ok(seats >= 66n && seats <= 94n, `expected about 80 seats, got ${seats}`)
-    assert.equal((await producers.producer(at(returning, 0).id)).leaving, NEVER)
+    assert.match(at(outcomes, 0), /^\d,\d,\d,\d$/)
+    assert.equal(outcomes[0], outcomes[1])
   })
 })

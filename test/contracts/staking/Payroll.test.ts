@@ -1,230 +1,167 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther, type Signer } from 'ethers'
-import type { ProtocolParameters } from '../../../deploy/parameters.ts'
+import { network } from 'hardhat'
 import { at } from '../../support/at.ts'
-import { SECONDS_PER_EPOCH } from '../../support/network/money.ts'
-import { type MoneyLife, moneyLife } from '../../support/network/money-life.ts'
+import { eventsOf, type Network, NO_ATTENDANCE, NO_BALANCE, NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
 import { randomFrom } from '../../support/randomness.ts'
 
 const ETH = parseEther('1')
-const INTERVAL = 10
-/** The parts that a count is paid for beside its pools. */
-const WHOLE_COUNT = 40n
+const DAY = 86_400
+/** Parts of a count beside its pools, and of a draw. */
+const [FIXED, DRAW] = [28n, 30n]
 
-/** A network with active pools, whose first count is paid in epoch 100. */
-async function withPools(pools: number, choices: Partial<ProtocolParameters> = {}): Promise<MoneyLife> {
-  const life = await moneyLife({ countInterval: BigInt(INTERVAL), ...choices })
-  for (let i = 0; i < pools; i++) await life.openPool()
-  await life.count()
-  return life
-}
+describe('The payroll', () => {
+  let net: Network
+  let restore: () => Promise<void>
+  /** Two pools of 480 ETH and one of 160 earn. Only tips are gains. */
+  before(async () => {
+    net = await startNetwork(await network.create(), { parameters: { ...SMALL, term: 450n }, rules: { ...NO_QUEUE, reward: 0 } })
+    await net.launch({ pools: 2, producers: 20, isActive: false })
+    await net.stake(160n * ETH)
+    await net.activate([1, 2, ...(await net.makePools())])
+    restore = await net.save()
+  })
+  beforeEach(() => restore())
 
-/** Counts a gain of an ETH in an epoch. Returns the bETH shares of its fee. */
-async function gain(life: MoneyLife, epoch: number, prover: Signer = life.deployer): Promise<bigint> {
-  const { money, payroll } = life
-  money.toEpoch(epoch)
-  await money.give(ETH)
-  await life.count(prover)
-  return at(await payroll.queryFilter(payroll.filters.FeeShared(), 'latest'), 0).args.fee
-}
+  const eventOf = async (sent: Parameters<typeof eventsOf>[0], name: string) => (await eventsOf(sent, net.payroll, name))[0]
+  const earned = async (poolId: number) => (await net.payroll.earned(poolId)).shares
+  const upkeepOf = async (helper: Signer) => (await net.payroll.upkeepOf(helper, 64)).shares
+  /** Counts a gain. Returns how its fee was shared. */
+  async function gain(amount: bigint) {
+    await net.tip(amount)
+    return at(await eventsOf(net.count(), net.payroll, 'FeeShared'), 0)
+  }
 
-const sharesOf = async ({ payroll }: MoneyLife, pool: number) => (await payroll.earned(pool)).shares
-const owed = async ({ payroll }: MoneyLife, who: Signer) => (await payroll.upkeepOf(await who.getAddress(), 100)).shares
-const priceOf = async ({ payroll }: MoneyLife) => at((await payroll.queryFilter(payroll.filters.CountPaid())).slice(-1), 0).args.price
+  it('shares the commission among the pools with an index, by their ETH, until they stop', async () => {
+    await net.stake(480n * ETH)
+    await net.makePools()
+    const { fee, lockers, pools } = await gain(10n * ETH)
+    assert.deepEqual([fee, lockers], [ETH, 0n])
+    expect(pools).to.be.closeTo((ETH * 9n) / 10n, 10n ** 7n)
+    assert.deepEqual(await Promise.all([1, 2, 3, 4].map(earned)), [(pools * 3n) / 7n, (pools * 3n) / 7n, pools / 7n, 0n])
 
-/** Each division loses less than a wei. */
-const about = (actual: bigint, due: bigint) => assert.ok(actual - due <= 4n && due - actual <= 4n, `${actual}, expected ${due}`)
-
-/** Claims all upkeep. Returns the shares that came. */
-async function claim({ payroll, stakingPool, send }: MoneyLife, who: Signer): Promise<bigint> {
-  const before = await stakingPool.sharesOf(who)
-  const { snapshotIds } = await payroll.upkeepOf(await who.getAddress(), 100)
-  await send(() => payroll.connect(who).claimUpkeep([...snapshotIds]))
-  return (await stakingPool.sharesOf(who)) - before
-}
-
-describe('The payroll', function () {
-  this.timeout(600_000)
-
-  it('shares the commission equally among active pools, from the count that finds them to their end', async () => {
-    const life = await withPools(2)
-    const { payroll, stakingPool } = life
-    assert.equal(await payroll.activePools(), 2n)
-    // Nobody has locked CDT. A tenth of the fee is set aside for upkeep.
-    const first = await gain(life, 5)
-    assert.equal(first, ETH / 10n)
-    assert.deepEqual([await sharesOf(life, 1), await sharesOf(life, 2)], [(first * 9n) / 20n, (first * 9n) / 20n])
-    await life.endPool(1)
-    const second = await gain(life, 6)
-    about(await sharesOf(life, 1), (first * 9n) / 20n)
-    about(await sharesOf(life, 2), (first * 9n) / 20n + (second * 9n) / 10n)
-    // A pool that comes later gets nothing of what was before.
-    await life.openPool()
-    const third = await gain(life, 7)
-    about(await sharesOf(life, 3), (third * 9n) / 20n)
-    assert.equal(await stakingPool.sharesOf(payroll), first + second + third)
+    net.beacon.slash((await net.validatorOf(1)).publicKey)
+    await net.wait({ epochs: 1 })
+    await net.report(1)
+    assert.equal(await net.payroll.earningEther(), 640n * ETH)
+    const second = await gain(10n * ETH)
+    assert.deepEqual([await earned(1), await earned(3)], [0n, pools / 7n + second.pools / 4n])
   })
 
-  it('keeps the commission while no pool is active, and gives it to the next that are', async () => {
-    const life = await withPools(0)
-    const fees = [await gain(life, 5), await gain(life, 6)]
-    await life.openPool()
-    fees.push(await gain(life, 7))
-    about(
-      await sharesOf(life, 1),
-      fees.reduce((sum, fee) => sum + (fee * 9n) / 10n, 0n),
-    )
+  it('weighs a pool by its balance at the start of each term', async () => {
+    ;(await net.validatorOf(3)).balance += 40e9
+    await net.live({ days: 2 })
+    assert.equal(await net.payroll.earningEther(), 1_120n * ETH)
+    await net.rotate(3)
+    assert.equal(await net.payroll.earningEther(), 1_160n * ETH)
   })
 
-  it('A66 the first pools get no more CDT than if there were many', async () => {
-    const emission = 365n * 86_400n * ETH // 1 CDT a second
-    const life = await withPools(1, { nominalPools: 4n, cdtEmission: emission })
-    const { payroll, money } = life
-    const earned = async (pool: number) => (await payroll.earned(pool)).cdt
-    const epochs = (count: number) => BigInt(count * SECONDS_PER_EPOCH) * ETH
-    await gain(life, 100)
-    assert.equal(await earned(1), epochs(100) / 4n)
-    // Four more pools: from now on five share it.
-    for (let i = 0; i < 4; i++) await life.openPool()
-    await life.count()
-    money.toEpoch(150)
-    await life.endPool(1)
-    assert.equal(await earned(1), epochs(100) / 4n + epochs(50) / 5n)
-    await gain(life, 200)
-    assert.equal(await earned(1), epochs(100) / 4n + epochs(50) / 5n, 'an ending pool earns no more')
-    assert.equal(await earned(5), epochs(50) / 5n + epochs(50) / 4n)
-    const all = await Promise.all([1, 2, 3, 4, 5].map(earned))
-    assert.ok(all.reduce((sum, cdt) => sum + cdt, 0n) <= epochs(200))
+  it('gives a fifth of the fee to lockers of CDT, if there are any', async () => {
+    await net.cdt.connect(await net.as(net.payroll)).mint(net.stranger, ETH)
+    await net.cdt.connect(net.stranger).approve(net.cdtStaking, ETH)
+    await net.cdtStaking.connect(net.stranger).lock(ETH)
+    await net.wait({ days: 1 })
+    const { fee, lockers } = await gain(10n * ETH)
+    assert.deepEqual([lockers, await net.stakingPool.sharesOf(net.cdtStaking)], [fee / 5n, fee / 5n])
   })
 
-  it('A62 pays each pool that was proven alike, in small pieces or large, whoever proves the last', async () => {
-    const life = await withPools(5)
-    const { alice, bob, carol, money, payroll, prove, snapshot } = life
-    await gain(life, INTERVAL)
-    money.toEpoch(2 * INTERVAL)
-    await money.give(ETH)
-    // Carol opens a count and never ends it.
-    await prove(await snapshot(carol), carol, 2)
-    const counted = await snapshot(alice)
-    for (let i = 0; i < 3; i++) await prove(counted, alice, 1)
-    await prove(counted, carol, 1)
-    assert.equal(await owed(life, alice), 0n, 'the count may never be completed')
-    await prove(counted, bob)
-    const price = await priceOf(life)
-    assert.ok(price > 0n)
-    assert.deepEqual(
-      [await owed(life, alice), await owed(life, carol), await owed(life, bob)],
-      [3n * price, price, (1n + WHOLE_COUNT) * price],
-    )
-    assert.equal(await claim(life, alice), 3n * price)
-    assert.deepEqual([await claim(life, alice), await claim(life, bob)], [0n, (1n + WHOLE_COUNT) * price])
-    assert.deepEqual([...(await payroll.upkeepOf(carol, 100)).snapshotIds], [counted])
+  it('A66 the first pools get no more CDT than if there were a hundred full ones', async () => {
+    const [before, since] = [(await net.payroll.earned(1)).cdt, net.ethereum.now]
+    await net.wait({ days: 1 })
+    const expected = (net.parameters.cdtEmission * BigInt(net.ethereum.now - since)) / BigInt(365 * DAY) / 100n
+    expect((await net.payroll.earned(1)).cdt - before).to.be.closeTo(expected, 10n ** 6n)
   })
 
-  it('A62 nobody loses what can still be paid: a claim that comes too early', async () => {
-    const life = await withPools(2)
-    const { alice, bob, money, payroll, prove, send, snapshot } = life
-    await gain(life, INTERVAL)
-    money.toEpoch(2 * INTERVAL)
-    const counted = await snapshot()
-    await prove(counted, alice, 1)
-    await send(() => payroll.connect(alice).claimUpkeep([counted]))
-    await prove(counted, bob)
-    assert.equal(await claim(life, alice), await priceOf(life))
+  it('raises the price of a count from a day after the last one, for a day, to all that was set aside before it', async () => {
+    await gain(100n * ETH)
+    const counted = await net.stakingPool.countedAt()
+    const prices = await Promise.all([1, 1.5, 2, 9].map((days) => net.payroll.priceAt(counted + BigInt(days * DAY), 3)))
+    const parts = FIXED + 3n
+    assert.deepEqual(prices, [0n, ETH / 2n / parts, ETH / parts, ETH / parts])
+
+    await net.wait({ days: 1.5 })
+    await net.tip(500n * ETH)
+    const price = await net.payroll.priceAt(net.ethereum.now + 12, 3)
+    const paid = await eventOf(net.count(net.stranger), 'CountPaid')
+    assert.deepEqual([paid?.price, paid?.parts], [price, parts])
+    for (let i = 0; i < 2; i++) await net.payroll.connect(net.stranger).claimUpkeep([])
+    assert.equal(await net.stakingPool.sharesOf(net.stranger), price * parts)
   })
 
-  it('A62 A73 many counts are paid once in an interval, and take nothing from the one that is due', async () => {
-    const [quiet, busy] = [await withPools(2), await withPools(2)]
-    for (const life of [quiet, busy]) await gain(life, 2 * INTERVAL)
-    // The same gains, counted one by one by somebody who wants to be paid for each.
-    for (let epoch = 1; epoch <= INTERVAL; epoch++) await gain(busy, 2 * INTERVAL + epoch, busy.bob)
-    assert.equal(await owed(busy, busy.bob), 0n)
-    await quiet.money.give(BigInt(INTERVAL) * ETH)
-    for (const life of [quiet, busy]) await gain(life, 3 * INTERVAL + 5, life.alice)
-    const [expected, actual] = [await owed(quiet, quiet.alice), await owed(busy, busy.alice)]
-    assert.ok(expected > 0n)
-    // The price of a share differs a little: it rose earlier in one of them.
-    assert.ok(actual * 100n > expected * 99n && actual * 99n < expected * 100n, `${actual}, expected ${expected}`)
+  it('A62 pays each pool that was proven alike, whoever proves the last, and a claim that comes too early loses nothing', async () => {
+    await gain(100n * ETH)
+    await net.wait({ days: 2 })
+    const snapshotId = await net.snapshot()
+    await net.counts.connect(net.stranger).count(...(await net.countOf(snapshotId, 1, 2)))
+    await expect(net.payroll.connect(net.stranger).claimUpkeep([snapshotId])).not.to.emit(net.payroll, 'UpkeepClaimed')
+    const { price } = (await eventOf(net.counts.connect(net.thief).count(...(await net.countOf(snapshotId))), 'CountPaid')) ?? assert.fail()
+    assert.deepEqual([await upkeepOf(net.stranger), await upkeepOf(net.thief)], [2n * price, (FIXED + 1n) * price])
+    assert.deepEqual([...(await net.payroll.upkeepOf(net.stranger, 9)).snapshotIds], [snapshotId])
+    await net.payroll.connect(net.stranger).claimUpkeep([snapshotId, snapshotId])
+    assert.equal(await net.stakingPool.sharesOf(net.stranger), 2n * price)
   })
 
-  it('the price of a count rises until somebody finds it worth counting, to all that is set aside', async () => {
-    const life = await withPools(2)
-    const { payroll } = life
-    const fee = await gain(life, 5)
-    const parts = 2n + WHOLE_COUNT
-    const prices = await Promise.all(
-      [0, INTERVAL, INTERVAL + 1, INTERVAL + 5, 2 * INTERVAL, 9 * INTERVAL].map((e) => payroll.priceAt(e, 2)),
-    )
-    const full = fee / 10n
-    assert.deepEqual(prices, [0n, 0n, full / 10n / parts, full / 2n / parts, full / parts, full / parts])
-  })
-
-  it('pays for fillings and withdrawals at the price of the last count, while the upkeep fund lasts', async () => {
-    const life = await withPools(1)
-    const { alice, payroll, stakingPool } = life
-    await life.openPool(life.deployer, alice)
-    assert.equal(await owed(life, alice), 0n, 'no count was paid yet')
-    await gain(life, INTERVAL + 1)
-    await life.openPool(life.deployer, alice)
-    const price = await priceOf(life)
-    assert.equal(await owed(life, alice), 15n * price)
-    // A count that takes all that is set aside leaves nothing for others.
-    await gain(life, 5 * INTERVAL)
-    const before = await owed(life, alice)
-    await life.openPool(life.deployer, alice)
-    const after = await owed(life, alice)
-    assert.ok(after - before < 2n + WHOLE_COUNT, 'what the division by parts has left')
-    assert.equal(await claim(life, alice), after)
-    assert.ok((await stakingPool.sharesOf(payroll)) > 0n)
+  it('pays for other upkeep at the price of the last paid count, while the fund lasts', async () => {
+    await gain(100n * ETH)
+    await net.wait({ days: 1.25 })
+    const { price } = (await eventOf(net.count(), 'CountPaid')) ?? assert.fail()
+    await net.clusters.requestDraw(1)
+    await net.toSeed()
+    await net.clusters.connect(net.stranger).draw(await net.seedProof(), 99)
+    assert.equal(await upkeepOf(net.stranger), DRAW * price)
+    const before = await upkeepOf(net.deployer)
+    await net.endTerm(1)
+    const rest = (await upkeepOf(net.deployer)) - before
+    assert.ok(rest > 0n && rest < 68n * price)
+    assert.equal(await net.payroll.priceAt(net.ethereum.now + 9 * DAY, 3), 0n)
   })
 
   it('A09 A73 whatever is done, upkeep costs no more than its part of the fee, and all pay is there', async () => {
-    const life = await withPools(4)
-    const { alice, bob, carol, money, payroll, prove, snapshot, stakingPool } = life
-    const people = [alice, bob, carol]
-    const random = randomFrom(0x9e3779b97f4a7c15n)
-    const someone = () => at(people, Number(random(3n)))
-    let [epoch, claimed] = [0, 0n]
-    for (let i = 0; i < 20; i++) {
-      epoch += Number(random(BigInt(INTERVAL)))
-      money.toEpoch(epoch)
-      if (random(4n) > 0n) await money.give(random(ETH))
-      const roll = random(5n)
-      if (roll === 0n) await life.openPool(life.deployer, someone())
-      if (roll === 1n && epoch > 0) claimed += await claim(life, someone())
-      const counted = await snapshot(someone())
-      const pieces = random(4n)
-      for (let piece = 0n; piece < pieces; piece++) await prove(counted, someone(), 1)
-      if (random(3n) > 0n) await prove(counted, someone())
+    const [dice, helpers] = [randomFrom(41n), [net.deployer, net.stranger, net.thief]]
+    const caller = net.payroll.connect(await net.as(net.pools))
+    let fees = 0n
+    for (let i = 0; i < 12; i++) {
+      await net.wait({ seconds: 60 + Number(dice(BigInt(2 * DAY))) })
+      await net.tip(dice(ETH))
+      fees += (await eventOf(net.count(at(helpers, i % 3)), 'FeeShared'))?.fee
+      await caller.did(dice(6n), at(helpers, Number(dice(3n))))
     }
-    const shared = await payroll.queryFilter(payroll.filters.FeeShared())
-    const fees = shared.reduce((sum, { args }) => sum + args.fee, 0n)
-    const unclaimed = await Promise.all(people.map((who) => owed(life, who)))
-    const upkeep = unclaimed.reduce((sum, shares) => sum + shares, claimed)
-    assert.ok(upkeep > 0n && upkeep <= fees / 10n, `upkeep ${upkeep} of ${fees}`)
-    const pools = await Promise.all([...life.balances.keys()].map((pool) => sharesOf(life, pool)))
-    const promised = pools.reduce((sum, shares) => sum + shares, upkeep - claimed)
-    const held = await stakingPool.sharesOf(payroll)
-    assert.equal(held, fees - claimed)
-    assert.ok(promised <= held && held - promised <= fees / 10n, `promised ${promised} of ${held}`)
-    for (const who of people) await claim(life, who)
-    assert.equal(await stakingPool.sharesOf(payroll), held - (upkeep - claimed))
+    let upkeep = 0n
+    for (const helper of helpers) upkeep += (await eventOf(net.payroll.connect(helper).claimUpkeep([]), 'UpkeepClaimed'))?.shares ?? 0n
+    assert.ok(upkeep > 0n && upkeep <= fees / 10n)
+    const fund = (await net.payroll.priceAt(net.ethereum.now + 9 * DAY, 0)) * FIXED
+    const owed = (await earned(1)) + (await earned(2)) + (await earned(3)) + fund
+    const left = (await net.stakingPool.sharesOf(net.payroll)) - owed
+    assert.ok(left >= 0n && left < 2_000_000n, `${left} shares belong to nobody`)
   })
 
-  it('obeys only the contracts that it serves', async () => {
-    const { payroll, money, alice } = await withPools(0)
-    const count = { snapshotId: 1, epoch: 1, prover: alice.address, proven: 0, provenBefore: 0 }
-    const token = payroll.connect(alice)
-    for (const call of [
-      () => token.book(count),
-      () => token.proved(1, alice, 1),
-      () => token.did(0, alice),
-      () => token.start(1),
-      () => token.stop(1),
+  it('A27 after the end of the network nobody’s ETH is stuck in pay that no term has released', async () => {
+    ;(await net.validatorOf(1)).balance += 10e9
+    await net.live({ days: 2 })
+    await net.rotate(1)
+    await expect(net.payroll.burnUnpaid([1])).to.be.revertedWithCustomError(net.payroll, 'NotWoundDown')
+    await net.wait({ days: 29 })
+    await net.windDown.declare()
+    await net.payroll.burnUnpaid([1, 2, 3, 3])
+    for (const { id } of net.members) await net.payroll.claimPay(id)
+    await net.payroll.claimUpkeep([])
+    // Each member that was paid keeps one share in its slot.
+    assert.equal(await net.stakingPool.sharesOf(net.payroll), 4n)
+  })
+
+  it('A06 obeys only the contracts that it serves', async () => {
+    const { payroll, thief } = net
+    for (const send of [
+      () => payroll.book({ snapshotId: 1, timestamp: 1, prover: thief, proven: 1, provenBefore: 0 }),
+      () => payroll.proved(1, thief, 1),
+      () => payroll.did(0, thief),
+      () => payroll.start(1, 1),
+      () => payroll.endTerm(1, NO_ATTENDANCE, NO_BALANCE),
+      () => payroll.forfeit(1, 1, 1),
+      () => payroll.stop(1, { balance: 1, epoch: 1, mayHaveLeft: false, isCharged: false }),
     ]) {
-      await money.next()
-      await expect(call()).to.be.revertedWithCustomError(payroll, 'NotAllowed')
+      await expect(send()).to.be.revertedWithCustomError(payroll, 'NotAllowed')
     }
   })
 })

@@ -12,53 +12,36 @@ import { makeComplaint } from '../../../operator/protocol/dkg/complaint.ts'
 import { joinKeyPoint, sharePad, xorShare } from '../../../operator/protocol/dkg/dealing.ts'
 import { ceremonyDigest, complaintDigest, dealingHash } from '../../../operator/protocol/messages/ceremony.ts'
 import { signEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
+import { at } from '../at.ts'
+import type { Network } from '../network/network.ts'
 import { randomBytes } from '../randomness.ts'
-import type { Judge } from './signatures.ts'
 
 const NO_POINT: Hex = `0x${'00'.repeat(128)}`
 const noProof = { challenge: `0x${'00'.repeat(32)}`, response: `0x${'00'.repeat(32)}` } as const
 export const randomScalar = (): Scalar => scalarFromBigInt(BigInt(`0x${randomBytes(40).toString('hex')}`))
 
-/** Tells under which domain ceremonies are signed. */
-type Judged = { judgeOf(name: 'keyGeneration'): Judge }
-type Signer = { readonly id: bigint; readonly operatorKey: string }
-
-type Choices = {
-  readonly poolId: bigint
-  /** 0: a key generation. From 1: an attempt to rotate. */
-  readonly attempt?: number
-  readonly round?: number
-  /** The next cluster, and the present one that deals in a rotation. */
-  readonly members: readonly bigint[]
-  readonly presentMembers?: readonly bigint[]
-}
-
 /**
- * A ceremony in one hand: every member's secrets, dealings and complaints, made with the operators' own code and signed with
+ * The last ceremony of a pool in one hand: every member's secrets, dealings and complaints, made with the operators' own code and signed with
  * their keys, in the form that DkgDisputes takes them.
  */
-export function makeCeremony({ pools, producers }: { readonly pools: Judged; readonly producers: readonly Signer[] }, choices: Choices) {
-  const { poolId, attempt = 0, round = 0, members, presentMembers = [] } = choices
-  const everyone = [...members, ...presentMembers]
-  const judge = pools.judgeOf('keyGeneration')
+export async function makeCeremony(net: Network, poolId: number, changes: Partial<AttemptName> = {}) {
+  const { round, members, dealers } = await net.clusters.ceremonyOf(poolId)
+  const everyone = [...members, ...dealers]
   const context: AttemptName = {
-    chainId: judge.chainId,
-    contract: toAddress(judge.verifyingContract.toLowerCase()),
-    poolId: toPoolId(Number(poolId)),
-    attempt,
-    round,
+    chainId: net.chainId,
+    contract: toAddress(net.addresses.ceremonies.toLowerCase()),
+    poolId: toPoolId(poolId),
+    round: Number(round),
+    attempt: 1,
+    ...changes,
   }
   const size = members.length
   const threshold = thresholdOf(size)
   const ephemeral = everyone.map(randomScalar)
   const joinKeys: readonly Hex[] = ephemeral.map((secret) => g1ToEip2537(multiply(G, secret)))
-  const base = attempt === 0 ? H : G
+  const base = dealers.length === 0 ? H : G
 
-  const operatorKey = (member: number): Uint8Array => {
-    const producer = producers.find(({ id }) => id === everyone[member - 1])
-    if (producer === undefined) throw new Error(`expected a producer as member ${member}`)
-    return hexToBytes(producer.operatorKey as Hex)
-  }
+  const operatorKey = (member: number): Uint8Array => hexToBytes(net.memberOf(at(everyone, member - 1)).operatorKey as Hex)
   const secretOf = (member: number): Scalar => ephemeral[member - 1] ?? randomScalar()
   const joinOf = (member: number, joinKey = joinKeys[member - 1] ?? NO_POINT) =>
     signEcdsa(ceremonyDigest(context, { kind: 'join', member: member as MemberIndex, joinKey, proof: noProof }), operatorKey(member))
@@ -80,6 +63,7 @@ export function makeCeremony({ pools, producers }: { readonly pools: Judged; rea
   }
   /** As the contract takes it, signed by its dealer (and the dealer's join key by it too). */
   const signed = (dealing: Dealing, by: number = dealing.dealer) => ({
+    attempt: context.attempt,
     dealer: dealing.dealer,
     joinKeys: concat(dealing.joinKeys.map((key) => key ?? NO_POINT)),
     commitments: concat(dealing.commitments),
@@ -97,11 +81,19 @@ export function makeCeremony({ pools, producers }: { readonly pools: Judged; rea
     signature: signEcdsa(complaintDigest(context, complaint, dealingHash(context, dealing)), operatorKey(by)),
     joinSignature: joinOf(complaint.member, dealing.joinKeys[complaint.member - 1] ?? NO_POINT),
   })
+  /** An honest dealing, but for the share of one member. */
+  const dealBadly = (dealer: number, member: number, share = scalarToBytes(randomScalar())): Dealing => {
+    const dealing = deal(dealer)
+    return { ...dealing, ciphertexts: dealing.ciphertexts.with(member - 1, encrypt(dealer, member, share)) }
+  }
+  const dispute = (dealing: Dealing, complaint: Complaint) =>
+    net.dkgDisputes.disputeDealing(poolId, signed(dealing), signedComplaint(dealing, complaint))
   return {
-    context: { ...context, size, threshold, ...(attempt === 0 ? {} : { presentSize: presentMembers.length }) },
+    dispute,
+    dealBadly,
+    context: { ...context, size, threshold, ...(dealers.length === 0 ? {} : { presentSize: dealers.length }) },
     joinKeys,
     deal,
-    encrypt,
     signed,
     complain,
     signedComplaint,

@@ -6,4 +6,5 @@ export type { BeaconStatesHarness } from './BeaconStatesHarness.ts';
 export type { Bls12381Harness } from './Bls12381Harness.ts';
 export type { BoundKeyHarness } from './BoundKeyHarness.ts';
 export type { DepositDataHarness } from './DepositDataHarness.ts';
+export type { PermutationHarness } from './PermutationHarness.ts';
 export type { Reenterer } from './Reenterer.ts';

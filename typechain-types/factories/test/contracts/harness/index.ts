@@ -6,4 +6,5 @@ export { BeaconStatesHarness__factory } from './BeaconStatesHarness__factory.ts'
 export { Bls12381Harness__factory } from './Bls12381Harness__factory.ts';
 export { BoundKeyHarness__factory } from './BoundKeyHarness__factory.ts';
 export { DepositDataHarness__factory } from './DepositDataHarness__factory.ts';
+export { PermutationHarness__factory } from './PermutationHarness__factory.ts';
 export { Reenterer__factory } from './Reenterer__factory.ts';

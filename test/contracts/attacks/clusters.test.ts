@@ -1,0 +1,171 @@
+import assert from 'node:assert/strict'
+import { expect } from 'chai'
+import { parseEther } from 'ethers'
+import { network } from 'hardhat'
+import { at } from '../../support/at.ts'
+import { addPools, ROOMY } from '../../support/clusters/crowds.ts'
+import { makeCeremony } from '../../support/contracts/dealings.ts'
+import { eventsOf, type Network, receiptOf, STAGE, startNetwork } from '../../support/network/network.ts'
+
+const DAY = 86_400
+const [BOND, CHARGE] = [parseEther('4'), parseEther('0.1')]
+const PLACES = Array.from({ length: 16 }, (_, place) => place)
+
+/** Each of these attacks worked on the second edition. */
+describe('Attacks of clusters and their members, with mainnet.json', () => {
+  let net: Network
+  let [unstaked, restore] = [async () => {}, async () => {}]
+  /** 32 producers. The second term of two pools has just begun. */
+  before(async () => {
+    net = await startNetwork(await network.create())
+    await net.launch()
+    unstaked = await net.save()
+    await net.launch({ pools: 2 })
+    await toTermEnd(2)
+    for (const poolId of [1, 2]) await net.rotate(poolId)
+    restore = await net.save()
+  })
+  beforeEach(() => restore())
+
+  async function toTermEnd(poolId: number): Promise<void> {
+    await net.live({ epochs: (await net.clusters.cluster(poolId)).termStart + net.parameters.term - BigInt(net.beacon.epoch) })
+  }
+  async function drawNext(poolId: number): Promise<void> {
+    await toTermEnd(poolId)
+    await net.clusters.requestDraw(poolId)
+    await net.draw()
+  }
+  const chargedOf = async (id: bigint) => (await net.producers.producer(id)).charged
+  const charges = () => net.producers.queryFilter(net.producers.filters.BondCharged())
+
+  it('A65 A71 an owner of 96 producers that has captured a pool takes at most 0.1 ETH from each of 32 honest ones', async () => {
+    const honest = net.members.map(({ id }) => id)
+    await net.register(96, { owner: net.thief.address })
+    await toTermEnd(1)
+    await net.rotate(1)
+    const seats = [...(await net.clusters.clusterOf(1))]
+    const victims = seats.filter((id) => honest.includes(id))
+    assert.ok(victims.length > 0 && victims.length <= 5, `${victims.length} honest members`)
+    const worth = async (id: bigint) => net.stakingPool.getPooledEthByShares((await net.producers.producer(id)).shares)
+    const before = await worth(1n)
+
+    // It does all that t members can do: it idles, vetoes the rotation, and has the pool slashed on its way out.
+    const validator = await net.validatorOf(1)
+    validator.isOffline = true
+    await drawNext(1)
+    await net.live({ days: 7, epochs: 1 })
+    await net.exitPool(1)
+    net.beacon.slash(validator.publicKey)
+    await net.wait({ epochs: 1 })
+    await net.report(1)
+    await net.live({ days: 50 })
+    await net.reportAll()
+    assert.equal((await net.pools.pool(1)).stage, STAGE.closed)
+
+    for (const id of honest) {
+      assert.equal(await chargedOf(id), victims.includes(id) ? CHARGE : 0n)
+      assert.ok((await worth(id)) >= before - CHARGE)
+    }
+    for (const id of seats) assert.equal(await chargedOf(id), CHARGE)
+  })
+
+  it('A32 A63 A79 an owner of a third that keeps five members offline keeps the seats that it was drawn for', async () => {
+    const online = PLACES.slice(5)
+    const members = [...(await net.clusters.clusterOf(1))]
+    for (let week = 1; week < 8; week++) {
+      await net.live({ days: 7 })
+      await expect(net.clusters.requestDraw(1)).to.be.revertedWithCustomError(net.clusters, 'TooEarly')
+    }
+    await drawNext(1)
+    const { next } = await net.clusters.cluster(1)
+    // With the five offline it stalls the rotation for six days. Then it signs them absent.
+    await net.live({ days: 6 })
+    await expect(net.clusters.requestDraw(1)).to.be.revertedWithCustomError(net.clusters, 'NoDrawDue')
+    assert.deepEqual([...(await net.clusters.clusterOf(1))], members)
+    const attendance = PLACES.map((place) => (online.includes(place) ? 10_000 : 0))
+    await net.endTerm(1, { attendance, signers: online, result: { members: online, dealers: online } })
+    assert.deepEqual([[...(await net.clusters.clusterOf(1))], await charges()], [[...next], []])
+  })
+
+  it('A26 a pool whose seven members idle and veto the rotation exits after 63 days, and stakers lose no ETH', async () => {
+    const [validator, members, since] = [await net.validatorOf(1), [...(await net.clusters.clusterOf(1))], net.ethereum.now]
+    const staked = await net.stakingPool.balanceOf(net.staker)
+    validator.isOffline = true
+    await drawNext(1)
+    const nine = PLACES.slice(7)
+    await expect(net.endTerm(1, { result: { dealers: nine } })).to.be.revertedWithCustomError(net.ceremonies, 'TooFewSigners')
+    await net.live({ days: 7, epochs: 1 })
+    await net.exitPool(1)
+    await net.wait({ epochs: 8 })
+    assert.ok(validator.exit <= net.beacon.epoch && net.ethereum.now - since < 63.2 * DAY)
+    await net.report(1)
+    await net.live({ days: 11 })
+    assert.deepEqual([validator.balance, await net.reportAll()], [0, [1]])
+
+    let paid = 0n
+    for (const { id } of net.members) {
+      paid += await chargedOf(id)
+      assert.equal((await chargedOf(id)) > 0n, members.includes(id))
+    }
+    expect(paid).to.be.closeTo(BigInt(validator.lost) * 10n ** 9n, parseEther('0.001'))
+    assert.ok((await net.stakingPool.balanceOf(net.staker)) > staked)
+  })
+
+  it('A27 all 32 producers of a launch without stakers have their bonds 77 days after they left', async () => {
+    await unstaked()
+    // Their own ETH makes a pool, and half of them hold its seats.
+    await net.makePools()
+    for (const { id, owner } of net.members) await net.producers.connect(await net.as(owner)).leaveNetwork(id)
+    await net.live({ days: 77 })
+    for (const { id, owner } of net.members) {
+      await net.producers.takeBond(id)
+      assert.ok((await net.stakingPool.balanceOf(owner)) > BOND)
+    }
+  })
+
+  it('A78 a cluster that serves two fifths of the time earns next to nothing, whatever it signs', async () => {
+    const validator = await net.validatorOf(1)
+    validator.isOffline = true
+    await net.live({ epochs: (net.parameters.term * 3n) / 5n })
+    validator.isOffline = false
+    const payOf = async (poolId: number): Promise<bigint> => {
+      await toTermEnd(poolId)
+      return at(await eventsOf(net.rotate(poolId), net.payroll, 'TermPaid'), 0).shares
+    }
+    const [lazy, diligent] = [await payOf(1), await payOf(2)]
+    const fullPay = (net.parameters.poolMax * net.parameters.term * 33n * 8n) / 10n ** 10n
+    assert.ok(lazy < fullPay / 20n && lazy < diligent / 5n, `${lazy} of ${fullPay}, beside ${diligent}`)
+  })
+
+  it('A62 A73 a bot that counts 300 pools every 224 epochs earns no more than its gas, and one that waits earns about its gas', async () => {
+    const net = await startNetwork(await network.create(), { parameters: ROOMY })
+    const gasPrice = 2n * 10n ** 8n
+    await net.launch()
+    await addPools(net, { active: 300 })
+    const earned = async () => net.stakingPool.getPooledEthByShares((await net.payroll.upkeepOf(net.thief, 9)).shares)
+    let cost = 0n
+    for (let i = 0; i < 3; i++) {
+      await net.ethereum.mine(net.beacon.slot + (i === 0 ? 1 : 224) * 32 - 2)
+      cost = (await receiptOf(net.count(net.thief))).gasUsed * gasPrice
+    }
+    assert.equal(await earned(), 0n)
+
+    // Whoever waits longer than this loses the count to somebody else.
+    let time = net.ethereum.now
+    while ((await net.payroll.priceAt(time, 300)) * 328n < cost) time += 384
+    await net.wait({ seconds: time - net.ethereum.now })
+    await net.count(net.thief)
+    expect(await earned()).to.be.within(cost, 2n * cost)
+  })
+
+  it('A33 a bad dealer that completes the rotation itself is still convicted', async () => {
+    await drawNext(1)
+    const [made, { members, next }] = [await makeCeremony(net, 1), await net.clusters.cluster(1)]
+    const place = members.findIndex((id) => id !== next[0])
+    const bad = made.dealBadly(17 + place, 1)
+    await net.ceremonies.connect(net.thief).endTerm(...(await net.termEndOf(1)))
+    await net.live({ days: 55 })
+    await expect(made.dispute(bad, made.complain(bad, 1))).to.emit(net.dkgDisputes, 'DealerConvicted')
+    assert.equal(await chargedOf(at(members, place)), parseEther('1'))
+  })
+})

@@ -1,0 +1,216 @@
+import assert from 'node:assert/strict'
+import { expect } from 'chai'
+import { parseEther } from 'ethers'
+import { network } from 'hardhat'
+import { at } from '../../support/at.ts'
+import { eventsOf, type Network, NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
+
+const GWEI = 10n ** 9n
+const CHARGE = parseEther('0.1')
+const FAULT = { slashed: 2n, fall: 4n } as const
+/** Terms of five days. */
+const PARAMETERS = { ...SMALL, term: 1_125n, deadline: 450n, sweepTime: 10n }
+
+describe('The pay of a term', () => {
+  let net: Network
+  let restore: () => Promise<void>
+  let members: bigint[]
+  /** The term of pool 1 is over, and its next cluster is drawn. */
+  before(async () => {
+    net = await startNetwork(await network.create(), { parameters: PARAMETERS, rules: NO_QUEUE })
+    await net.launch({ pools: 1, producers: 8 })
+    await nextDraw()
+    members = [...(await net.clusters.clusterOf(1))]
+    restore = await net.save()
+  })
+  beforeEach(() => restore())
+
+  async function nextDraw(): Promise<void> {
+    await net.live({ epochs: PARAMETERS.term })
+    await net.clusters.requestDraw(1)
+    await net.draw()
+  }
+  const refuses = (sent: Promise<unknown>, error: string) => expect(sent).to.be.revertedWithCustomError(net.payroll, error)
+  const eventOf = async (sent: Parameters<typeof eventsOf>[0], name: string) => at(await eventsOf(sent, net.payroll, name), 0)
+  const chargedOf = async (ids = members) => Promise.all(ids.map(async (id) => (await net.producers.producer(id)).charged))
+  const each = (amount: bigint) => members.map(() => amount)
+  /** Gives the validator a balance that differs by so many wei from the start of its term. */
+  async function grow(amount: bigint): Promise<void> {
+    ;(await net.validatorOf(1)).balance = Number((await net.payroll.baselineOf(1)).balance + amount / GWEI)
+    net.beacon.change({ reward: 0 })
+    await net.wait({ epochs: 1 })
+  }
+  const overdue = () => net.wait({ epochs: PARAMETERS.deadline + 1n })
+  async function slash(): Promise<void> {
+    net.beacon.slash((await net.validatorOf(1)).publicKey)
+    await net.wait({ epochs: 1 })
+  }
+  /** Has the pool exit for its missed deadline, and reports it between its exit and its withdrawal. */
+  async function stop() {
+    await overdue()
+    await net.exitPool(1)
+    await net.live({ epochs: 100 })
+    return net.report(1)
+  }
+
+  it('goes to each member by its attendance, and the rest goes back to the fee', async () => {
+    const [earned] = await net.payroll.earned(1)
+    const attendance = [10_000, 5_000, 0, 9_999]
+    const paid = await eventOf(net.endTerm(1, { attendance }), 'TermPaid')
+    assert.equal(paid.shares, earned)
+    assert.ok(earned > 0n && paid.cdt > 0n)
+    let returned = earned
+    for (const [place, id] of members.entries()) {
+      const [part, cdt] = [earned, paid.cdt].map((whole) => (whole * BigInt(at(attendance, place))) / 40_000n)
+      returned -= part ?? 0n
+      await net.payroll.connect(net.stranger).claimPay(id)
+      await expect(net.payroll.claimPay(id)).not.to.emit(net.payroll, 'PayClaimed')
+      const { owner } = net.memberOf(id)
+      // One share stays in its slot.
+      assert.deepEqual([await net.stakingPool.sharesOf(owner), await net.cdt.balanceOf(owner)], [part ? part - 1n : 0n, cdt])
+    }
+    assert.deepEqual([paid.returned, (await net.payroll.earned(1))[0]], [returned, 0n])
+    assert.ok((await eventOf(net.count(), 'FeeShared')).fee >= returned)
+  })
+
+  it('A40 A65 needs t members of this cluster, who sign for this pool and term', async () => {
+    await refuses(net.endTerm(1, { signers: [0, 1] }), 'TooFewSigners')
+    await refuses(net.endTerm(1, { termStart: 1n }), 'InvalidClusterSignature')
+    await refuses(net.endTerm(1, { attendance: [1, 1, 1] }), 'WrongAttendance').withArgs(4n, 3n)
+    await refuses(net.endTerm(1, { attendance: [1, 10_001, 1, 1] }), 'WrongAttendance').withArgs(4n, 1n)
+    const [, result, signed, balance] = await net.termEndOf(1)
+    const { signatures } = signed
+    for (const changes of [
+      { attendance: [10_000, 10_000, 10_000, 0] },
+      { signers: 0b1011n },
+      { signatures: signatures.slice(1) },
+      { signatures: signatures.map(() => at(signatures, 0)) },
+    ]) {
+      await refuses(net.ceremonies.endTerm(1, result, { ...signed, ...changes }, balance), 'InvalidClusterSignature')
+    }
+  })
+
+  it('A56 needs the balance of this validator, from the last day', async () => {
+    const old = await net.balanceOf(1)
+    const epoch = net.beacon.epoch
+    await net.toEpoch(epoch + 226)
+    const [, result, signed, balance] = await net.termEndOf(1)
+    await refuses(net.ceremonies.endTerm(1, result, signed, old), 'StateTooOld').withArgs(epoch + 1, epoch)
+    const other = (await net.ethereum.stateAt(balance.timestamp)).state.balances([(await net.validatorOf(1)).index ^ 4])
+    await expect(net.ceremonies.endTerm(1, result, signed, { ...balance, proof: other })).to.revert(net.ethers)
+    await net.ceremonies.endTerm(1, result, signed, balance)
+  })
+
+  it('is at most an eighth of the growth, and its CDT is cut in the same part', async () => {
+    await grow(parseEther('0.08'))
+    const sent = await net.endTerm(1)
+    const { shares, cdt } = await eventOf(sent, 'TermMeasured')
+    expect(await net.stakingPool.getPooledEthByShares(shares)).to.be.closeTo(parseEther('0.01'), 2n)
+    const whole = await net.payroll.earned(1, { blockTag: (sent.blockNumber ?? 0) - 1 })
+    assert.ok(whole.shares > shares)
+    expect(cdt).to.be.closeTo((whole.cdt * shares) / whole.shares, cdt / 1_000n)
+    assert.deepEqual(await chargedOf(), each(0n))
+  })
+
+  for (const [fall, charge] of [
+    [0n, 0n],
+    [parseEther('0.2'), parseEther('0.05')],
+    [parseEther('3'), CHARGE],
+  ] as const) {
+    it(`is nothing after a fall of ${fall} wei, and each member pays ${charge}`, async () => {
+      await grow(-fall)
+      const { shares, cdt } = await eventOf(net.endTerm(1), 'TermMeasured')
+      assert.deepEqual([shares, cdt, await chargedOf()], [0n, 0n, each(charge)])
+      const others = net.members.map(({ id }) => id).filter((id) => !members.includes(id))
+      assert.deepEqual(await chargedOf(others), each(0n))
+    })
+  }
+
+  it('A44 starts from the balance that ended the last term, and the next cluster answers for its own fall in full', async () => {
+    await grow(-parseEther('3'))
+    await net.endTerm(1)
+    await nextDraw()
+    await grow(-parseEther('0.2'))
+    const charges = await eventsOf(net.endTerm(1), net.producers, 'BondCharged')
+    assert.equal(charges.length, 4)
+    for (const { fault, shares } of charges) {
+      assert.equal(fault, FAULT.fall)
+      expect(await net.stakingPool.getPooledEthByShares(shares)).to.be.closeTo(parseEther('0.05'), 9n)
+    }
+  })
+
+  it('A59 is whole if the pool gave ETH back to stakers, and the next term is measured again', async () => {
+    await net.request(parseEther('100'))
+    await net.ask()
+    await net.show(1)
+    await net.live({ epochs: 300 })
+    const [earned] = await net.payroll.earned(1)
+    const { before, balance, shares } = await eventOf(net.endTerm(1), 'TermMeasured')
+    assert.deepEqual([balance < before, shares, await chargedOf()], [true, earned, each(0n)])
+    await nextDraw()
+    await grow(0n)
+    assert.equal((await eventOf(net.endTerm(1), 'TermMeasured')).shares, 0n)
+  })
+
+  it('is nothing after a missed deadline, but nobody is charged for the deadline', async () => {
+    await overdue()
+    const [earned] = await net.payroll.earned(1)
+    await expect(net.exitPool(1)).to.emit(net.payroll, 'PayReturned').withArgs(1n, earned)
+    assert.deepEqual([await chargedOf(), [...(await net.payroll.payOf(at(members, 0)))]], [each(0n), [0n, 0n]])
+  })
+
+  it('A28 A65 costs a member one charge at most, if its pool idles, misses the deadline, idles on, and is slashed', async () => {
+    await grow(-parseEther('0.3'))
+    await overdue()
+    await net.exitPool(1)
+    assert.deepEqual(await chargedOf(), each(parseEther('0.075')))
+    await grow(-parseEther('0.04'))
+    await net.wait({ epochs: 10 })
+    await net.report(1)
+    assert.deepEqual(await chargedOf(), each(parseEther('0.085')))
+    await slash()
+    await net.report(1)
+    assert.deepEqual(await chargedOf(), each(CHARGE))
+  })
+
+  it('A28 charges no fall beside a slashing', async () => {
+    await grow(-parseEther('3'))
+    await slash()
+    const charges = await eventsOf(net.report(1), net.producers, 'BondCharged')
+    assert.deepEqual([charges.map(({ fault }) => fault), await chargedOf()], [each(FAULT.slashed), each(CHARGE)])
+  })
+
+  describe('that is the last', () => {
+    it('A40 is fixed by the report of the exit, and paid once, by an attendance of that term', async () => {
+      const forfeited = await net.attendanceOf(1)
+      await refuses(net.payroll.endLastTerm(1, forfeited), 'NoLastPay')
+      const { shares } = await eventOf(stop(), 'TermMeasured')
+      await net.live({ days: 3 })
+      assert.deepEqual([shares > 0n, (await net.payroll.earned(1)).shares, await net.payroll.earningEther()], [true, shares, 0n])
+      await refuses(net.payroll.endLastTerm(1, forfeited), 'InvalidClusterSignature')
+      const signed = await net.attendanceOf(1)
+      await net.payroll.endLastTerm(1, signed)
+      assert.equal((await net.payroll.payOf(at(members, 0))).shares, shares / 4n - 1n)
+      await refuses(net.payroll.endLastTerm(1, signed), 'NoLastPay')
+      await refuses(net.payroll.returnPay(1), 'NoLastPay')
+    })
+
+    it('goes back to the fee if nobody has signed by the deadline', async () => {
+      await refuses(net.payroll.returnPay(1), 'NoLastPay')
+      const { shares } = await eventOf(stop(), 'TermMeasured')
+      const until = net.beacon.epoch + Number(PARAMETERS.deadline)
+      await net.ethereum.mine((until + 1) * 32 - 2)
+      await refuses(net.payroll.returnPay(1), 'StillSignable').withArgs(until, until)
+      await expect(net.payroll.returnPay(1)).to.emit(net.payroll, 'PayReturned').withArgs(1n, shares)
+      await refuses(net.payroll.endLastTerm(1, await net.attendanceOf(1)), 'NoLastPay')
+    })
+
+    it('A25 A59 charges no fall if the first report comes when an exit that was asked for is paid out', async () => {
+      await overdue()
+      await net.exitPool(1)
+      await net.live({ days: 12 })
+      assert.equal((await eventOf(net.report(1), 'TermMeasured')).balance, 0n)
+      assert.deepEqual(await chargedOf(), each(0n))
+    })
+  })
+})
