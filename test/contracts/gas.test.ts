@@ -88,7 +88,10 @@ describe('Gas of the contracts', () => {
     const net = await startNetwork(await network.create(), { rules: NO_QUEUE })
     const { clusters, members, parameters, producers } = net
     await net.launch({ pools: 1, producers: 48 })
-    await measure('register', producers.register(...newProducer(net.judge(producers), net.stranger.address).registration, { value: parameters.bond }))
+    await measure(
+      'register',
+      producers.register(...newProducer(net.judge(producers), net.stranger.address).registration, { value: parameters.bond }),
+    )
     await lengthenList(net, 5_000)
     const draw = async (found: readonly Member[]) => {
       await net.toSeed()

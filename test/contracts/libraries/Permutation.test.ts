@@ -42,7 +42,10 @@ describe('Permutation', () => {
   it('gives each number one place, in squares and beside them, as the model of draws does', async () => {
     for (const length of [1, 2, 3, 4, 5, 7, 9, 10, 16, 17, 32, 255, 256, 257]) {
       const order = [...(await harness.order(id(`seed ${length}`), length, length))].map(Number)
-      assert.deepEqual(order.toSorted((a, b) => a - b), [...Array(length).keys()])
+      assert.deepEqual(
+        order.toSorted((a, b) => a - b),
+        [...Array(length).keys()],
+      )
       assert.deepEqual(order, [...orderOf(id(`seed ${length}`), length)])
     }
   })
@@ -51,15 +54,31 @@ describe('Permutation', () => {
     const drawn = (await orders(7_500, 7, 4)).map((order) => order.join())
     const kinds = new Map([...new Set(drawn)].map((kind, i) => [kind, i]))
     assert.equal(kinds.size, 7 * 6 * 5 * 4)
-    assertFair('clusters', tally(kinds.size, drawn.map((kind) => kinds.get(kind) ?? 0)))
+    assertFair(
+      'clusters',
+      tally(
+        kinds.size,
+        drawn.map((kind) => kinds.get(kind) ?? 0),
+      ),
+    )
   })
 
   it('A80 is fair for 16 of 32: for each producer, and for owners of a row, a column or a stretch of the list', async () => {
     const drawn = await orders(2_500, 32, 16)
     assertFair('seats', tally(32, drawn.flat()))
-    assertFair('first seats', tally(32, drawn.map((order) => at(order, 0))))
+    assertFair(
+      'first seats',
+      tally(
+        32,
+        drawn.map((order) => at(order, 0)),
+      ),
+    )
     // The network works on a square with a side of 6. Places that share a half are the first that a weak one keeps together.
-    const owners = { rows: (place: number) => place < 12, columns: (place: number) => place % 6 < 2, odd: (place: number) => place % 3 === 1 }
+    const owners = {
+      rows: (place: number) => place < 12,
+      columns: (place: number) => place % 6 < 2,
+      odd: (place: number) => place % 3 === 1,
+    }
     for (const [name, owns] of Object.entries(owners)) {
       const owned = [...Array(32).keys()].filter(owns).length
       // The cells are 3 seats or fewer, 4 … 7 seats, and 8 or more.

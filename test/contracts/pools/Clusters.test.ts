@@ -41,7 +41,9 @@ describe('Clusters', () => {
     await net.draw()
     const drawn = await net.clusters.cluster(2)
     assert.deepEqual([drawn.stage, drawn.members.length, new Set(drawn.next).size, drawn.drawnRound], [CLUSTER.ceremony, 0, 4, 2n])
-    await expect(net.completeDkg(2)).to.emit(net.clusters, 'TermBegun').withArgs(2n, 2n, 0n, [...drawn.next])
+    await expect(net.completeDkg(2))
+      .to.emit(net.clusters, 'TermBegun')
+      .withArgs(2n, 2n, 0n, [...drawn.next])
     const { stage, members, next, termStart } = await net.clusters.cluster(2)
     assert.deepEqual([stage, [...members], next.length, termStart], [CLUSTER.serving, [...drawn.next], 0, BigInt(net.beacon.epoch)])
   })
@@ -66,7 +68,12 @@ describe('Clusters', () => {
 
   it('A06 obey only the contracts of the protocol', async () => {
     const { clusters } = net
-    for (const send of [() => clusters.open(2), () => clusters.beginTerm(1, ZeroHash), () => clusters.retire(1), () => clusters.retireOverdue(1)]) {
+    for (const send of [
+      () => clusters.open(2),
+      () => clusters.beginTerm(1, ZeroHash),
+      () => clusters.retire(1),
+      () => clusters.retireOverdue(1),
+    ]) {
       await refuses(send(), 'NotAllowed')
     }
   })
@@ -95,7 +102,9 @@ describe('Clusters', () => {
       await net.toEpoch(epoch + late)
       const [proof, { state }] = [await net.seedProof(), await net.ethereum.stateAt()]
       await refuses(net.clusters.draw({ ...proof, randao: state.randaoMix(epoch + 1) }, 99), 'LeafNotProven')
-      await expect(net.clusters.draw(proof, 99)).to.emit(net.clusters, 'SeedProven').withArgs(epoch, hashOf(`mix ${epoch}`))
+      await expect(net.clusters.draw(proof, 99))
+        .to.emit(net.clusters, 'SeedProven')
+        .withArgs(epoch, hashOf(`mix ${epoch}`))
       outcomes.add((await net.clusters.cluster(2)).next.join())
     }
     assert.equal(outcomes.size, 1)
@@ -131,7 +140,10 @@ describe('Clusters', () => {
     const filled = await eventsOf(net.clusters.draw(await net.seedProof(), 7), net.clusters, 'DrawFilled')
     assert.equal(filled.length, 1)
     filled.push(...(await eventsOf(net.clusters.draw(NO_SEED, 99), net.clusters, 'DrawFilled')))
-    assert.deepEqual(filled.map((event) => event[1]), [2n, 3n, 4n])
+    assert.deepEqual(
+      filled.map((event) => event[1]),
+      [2n, 3n, 4n],
+    )
     assert.equal(new Set(filled.map((event) => event[2].join())).size, 3)
   })
 
@@ -144,7 +156,10 @@ describe('Clusters', () => {
     await net.toSeed()
     const sent = await net.clusters.draw(await net.seedProof(), 99)
     await expect(sent).to.emit(net.clusters, 'DrawCancelled').withArgs(2n, 2n, 5n)
-    assert.deepEqual([(await net.pools.pool(2)).stage, await stageOf(2), await net.stakingPool.freeEther()], [STAGE.lapsed, CLUSTER.retired, free])
+    assert.deepEqual(
+      [(await net.pools.pool(2)).stage, await stageOf(2), await net.stakingPool.freeEther()],
+      [STAGE.lapsed, CLUSTER.retired, free],
+    )
     // A term needs no more than a cluster.
     assert.equal(await stageOf(1), CLUSTER.ceremony)
   })
@@ -166,7 +181,9 @@ describe('Clusters', () => {
     await net.wait({ epochs: 1 })
     await expect(net.report(1)).to.emit(net.clusters, 'ClusterRetired').withArgs(1n)
     await net.toSeed()
-    await expect(net.clusters.draw(await net.seedProof(), 99)).to.emit(net.clusters, 'DrawCancelled').withArgs(2n, 1n, 0n)
+    await expect(net.clusters.draw(await net.seedProof(), 99))
+      .to.emit(net.clusters, 'DrawCancelled')
+      .withArgs(2n, 1n, 0n)
     assert.deepEqual([await stageOf(1), (await net.clusters.clusterOf(1)).length], [CLUSTER.retired, 4])
   })
 

@@ -41,7 +41,12 @@ class Life {
     this.seen.add(`${name}: ${refusal ?? 'done'}`)
   }
 
-  register = () => this.both('register', () => this.net.register(1, { checksIn: false }), () => this.model.register())
+  register = () =>
+    this.both(
+      'register',
+      () => this.net.register(1, { checksIn: false }),
+      () => this.model.register(),
+    )
 
   checkIn(id: number, age = 0): Promise<void> {
     const { ethereum, producers, judge, memberOf } = this.net
@@ -52,7 +57,11 @@ class Life {
 
   async leave(id: number): Promise<void> {
     const owned = this.net.producers.connect(await this.net.as(this.net.memberOf(id).owner))
-    await this.both('leave', () => owned.leaveNetwork(id), () => this.model.leave(id))
+    await this.both(
+      'leave',
+      () => owned.leaveNetwork(id),
+      () => this.model.leave(id),
+    )
   }
 
   /** Looks at a few places, so that other acts come between the pieces of a draw. */
@@ -80,14 +89,37 @@ class Life {
     const { net, model } = this
     const { stage, ether, members } = model.pool(poolId)
     const isAny = randomInt(4) === 0
-    if (ether === 'setAside' && isAny) return this.both('lapse', () => net.pools.lapse(poolId), () => model.lapse(poolId))
+    if (ether === 'setAside' && isAny)
+      return this.both(
+        'lapse',
+        () => net.pools.lapse(poolId),
+        () => model.lapse(poolId),
+      )
     if (ether === 'deposited' && (await net.pools.pool(poolId)).stage === STAGE.deposited) await this.#activate(poolId)
-    if (ether === 'deposited' && isAny) return this.both('exit', () => net.exitPool(poolId), () => model.exit(poolId))
+    if (ether === 'deposited' && isAny)
+      return this.both(
+        'exit',
+        () => net.exitPool(poolId),
+        () => model.exit(poolId),
+      )
     if (stage === 'ceremony') {
-      return this.both('complete', () => (members.length === 0 ? net.completeDkg(poolId) : net.endTerm(poolId)), () => model.complete(poolId))
+      return this.both(
+        'complete',
+        () => (members.length === 0 ? net.completeDkg(poolId) : net.endTerm(poolId)),
+        () => model.complete(poolId),
+      )
     }
-    if (stage === 'serving' && ether === 'setAside') return this.both('deposit', () => net.deposit(poolId), () => model.deposit(poolId))
-    return this.both('requestDraw', () => net.clusters.requestDraw(poolId), () => model.requestDraw(poolId))
+    if (stage === 'serving' && ether === 'setAside')
+      return this.both(
+        'deposit',
+        () => net.deposit(poolId),
+        () => model.deposit(poolId),
+      )
+    return this.both(
+      'requestDraw',
+      () => net.clusters.requestDraw(poolId),
+      () => model.requestDraw(poolId),
+    )
   }
 
   async act(): Promise<void> {
@@ -100,9 +132,24 @@ class Life {
     const dice = randomInt(100)
     if (dice < 8) return staying.length < 11 ? this.register() : this.leave(id)
     if (dice < 11) return this.leave(id)
-    if (dice < 14) return this.both('expel', () => producers.expel(id), () => model.expel(id))
-    if (dice < 21) return this.both('takeBond', () => producers.takeBond(leaver), () => model.takeBond(leaver))
-    if (dice < 24) return this.both('dropPlaces', () => producers.dropPlaces(2), () => model.dropPlaces(2))
+    if (dice < 14)
+      return this.both(
+        'expel',
+        () => producers.expel(id),
+        () => model.expel(id),
+      )
+    if (dice < 21)
+      return this.both(
+        'takeBond',
+        () => producers.takeBond(leaver),
+        () => model.takeBond(leaver),
+      )
+    if (dice < 24)
+      return this.both(
+        'dropPlaces',
+        () => producers.dropPlaces(2),
+        () => model.dropPlaces(2),
+      )
     if (dice < 34) return this.checkIn(id, randomInt(2) * randomInt(25 * EPOCH))
     if (dice < 41) {
       for (const each of staying) if (randomInt(5) > 0) await this.checkIn(each.id)

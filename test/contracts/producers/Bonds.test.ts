@@ -61,8 +61,12 @@ describe('The book of bonds', () => {
     await leave(2)
     await net.live({ days: 78 })
     await net.producers.takeBond(2)
-    await expect(charge([1, 2], eth(5))).to.emit(net.producers, 'BondCharged').withArgs(1n, FAULT.slashed, eth(4), 0n)
-    await expect(charge([1, 2], eth(5))).to.emit(net.producers, 'BondCharged').withArgs(2n, FAULT.slashed, 0n, 0n)
+    await expect(charge([1, 2], eth(5)))
+      .to.emit(net.producers, 'BondCharged')
+      .withArgs(1n, FAULT.slashed, eth(4), 0n)
+    await expect(charge([1, 2], eth(5)))
+      .to.emit(net.producers, 'BondCharged')
+      .withArgs(2n, FAULT.slashed, 0n, 0n)
     assert.deepEqual([await worthOf(1), await worthOf(3)], [0n, eth(4)])
   })
 
@@ -114,7 +118,12 @@ describe('The book of bonds', () => {
     await charge([4], eth(1))
     await net.live({ days: 78 })
     await expect(net.producers.takeBond(2)).to.emit(net.producers, 'BondTaken').withArgs(2n, net.memberOf(2).owner, 0n)
-    for (const [id, worth] of [[9, 4], [1, 2], [4, 0]] as const) expect(await worthOf(id)).to.be.closeTo(eth(worth), eth(0.0001))
+    for (const [id, worth] of [
+      [9, 4],
+      [1, 2],
+      [4, 0],
+    ] as const)
+      expect(await worthOf(id)).to.be.closeTo(eth(worth), eth(0.0001))
   })
 
   it('A47 charges nobody after the end of the network', async () => {

@@ -138,7 +138,9 @@ describe('Producers', () => {
       const before = await net.producers.producer(1)
       await net.wait({ days: 7 })
       const time = net.ethereum.now - 60
-      await expect(checkIn([first, net.memberOf(2)], time)).to.emit(net.producers, 'CheckedIn').withArgs(2n, time)
+      await expect(checkIn([first, net.memberOf(2)], time))
+        .to.emit(net.producers, 'CheckedIn')
+        .withArgs(2n, time)
       for (const older of [time, time - 1]) await expect(checkIn([first], older)).not.to.emit(net.producers, 'CheckedIn')
       const { checkedIn, eligibleFrom, eligibleUntil } = await net.producers.producer(1)
       assert.deepEqual([checkedIn, eligibleFrom, eligibleUntil], [BigInt(time), before.eligibleFrom, BigInt(time + LIFE)])
