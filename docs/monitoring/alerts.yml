@@ -57,6 +57,21 @@ groups:
         annotations:
           summary: "Producer {{ $labels.producer }} lacks its share of a pool, and cannot sign for it."
           runbook: this-member-is-absent
+      - alert: OpenPoolsCheckInOld
+        # An operator checks in every 7 days. A value is NaN after the producer has left.
+        expr: time() - openpools_last_check_in_timestamp_seconds > 9 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "Producer {{ $labels.producer }} has not checked in for nine days, or never. It is drawn only while it does."
+          runbook: the-check-in-is-old
+      - alert: OpenPoolsTermOverdue
+        expr: time() - openpools_term_end_timestamp_seconds > 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The key of pool {{ $labels.pool }} has not rotated a day after its term. Producer {{ $labels.producer }} can lose the term's pay."
+          runbook: a-term-is-overdue
       - alert: OpenPoolsBondCharged
         # A value is NaN until the operator has read the bond. `>= 0` leaves those out.
         expr: openpools_charged_eth > min_over_time((openpools_charged_eth >= 0)[3d:5m])

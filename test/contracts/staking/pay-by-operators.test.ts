@@ -1,92 +1,57 @@
 import assert from 'node:assert/strict'
-import type { BaseContract } from 'ethers'
-import { parseEther } from 'ethers'
 import { network } from 'hardhat'
-import type { Epoch, ProducerId } from '../../../client/ids.ts'
-import { hexToBytes, toAddress, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
-import { type PayCase, type Payroll, refusalOf, type Sheet } from '../../operator/simulation/pay/payroll.ts'
+import { hexToBytes, toAddress, toEpoch, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
+import { type AttendanceArgs, type PayCase, refusalOf } from '../../operator/simulation/pay/payroll.ts'
 import { runPay } from '../../operator/simulation/pay/run.ts'
-import { at } from '../../support/at.ts'
-import { startPool } from '../../support/network/pool-life.ts'
+import { NO_QUEUE, startNetwork } from '../../support/network/network.ts'
 
-const connection = await network.create()
 const FULL = 10_000n
-const SCHEDULES = 10
+const SCHEDULES = 3
 
-describe('Pay sheets that operators sign, with liars, crashes and bad networks', () => {
-  /** A cluster whose sheet is due. */
-  const start = async () => {
-    const life = await startPool(connection)
-    life.grow(parseEther('1'))
-    await life.count()
-    await life.toSheet()
-    return life
-  }
-
-  it('A78 are judged by the contract as by the model of simulations, and pay each member its part', async () => {
-    const life = await start()
-    const { clusters, facts, payroll, poolId } = life
-    const { since, dueEpoch } = await payroll.sheetDue(poolId)
+describe('The attendance that operators sign, with liars, crashes and bad networks', () => {
+  it('A78 is judged by the contract as by the model of simulations, and pays each of 16 members its part', async () => {
+    const net = await startNetwork(await network.create(), { rules: NO_QUEUE })
+    const { clusters, payroll } = net
+    await net.launch({ pools: 1 })
+    await net.live({ days: 5 })
+    net.beacon.exit(await net.pools.publicKey(1))
+    await net.toEpoch((await net.validatorOf(1)).exit)
+    await net.report(1)
+    const { members, termStart } = await clusters.termOf(1)
     const known: PayCase = {
-      chainId: life.chainId,
+      chainId: net.chainId,
       payroll: toAddress(payroll.target),
-      chain: {
-        genesisTime: Number(facts.genesisTime),
-        secondsPerSlot: Number(facts.secondsPerSlot),
-        slotsPerEpoch: Number(facts.slotsPerEpoch),
-      },
-      period: { poolId: toPoolId(poolId), since: Number(since) as Epoch, until: Number(dueEpoch) as Epoch },
-      members: [...(await clusters.clusterOf(poolId))].map(toProducerId),
-      keyOf: (id: ProducerId) => hexToBytes(at(life.members, id - 1).operatorKey),
+      term: { poolId: toPoolId(1), termStart: toEpoch(termStart) },
+      members: [...members].map(toProducerId),
+      keyOf: (id) => hexToBytes(net.memberOf(id).operatorKey),
     }
-    const contract: BaseContract = payroll
-    const pay = contract.getFunction('payBySheet')
-    const isRefused = async (sheet: Sheet, balance: unknown): Promise<boolean> =>
-      pay.staticCall(poolId, sheet, balance).then(
-        () => false,
-        () => true,
-      )
-    const judged = { taken: 0, refused: 0 }
-    const real: Payroll = {
-      case: known,
-      read: async ({ method, args }) => (await contract.getFunction(method).staticCallResult(...args)).toObject(),
-      async payBySheet(sheet, balance) {
-        for (const other of forgeriesOf(sheet)) {
-          const refusal = refusalOf(known, other)
-          assert.equal(await isRefused(other, balance), refusal !== undefined, `the model says: ${refusal}`)
-          judged[refusal === undefined ? 'taken' : 'refused'] += 1
-        }
-        if (await isRefused(sheet, balance)) return 'refused'
-        await pay.send(poolId, sheet, balance)
-        return undefined
-      },
-      balanceProof: async () => (await life.proveBalance()) as never,
-    }
-    const snapshot = await connection.networkHelpers.takeSnapshot()
+    const argsOf = (args: AttendanceArgs) => [1, { ...args, attendance: [...args.attendance] }] as const
     for (let seed = 1; seed <= SCHEDULES; seed++) {
-      const { shares } = await payroll.earned(poolId)
-      const { violations, paid = [] } = await runPay({ seed, size: known.members.length, payroll: real })
+      const { violations, paid = assert.fail('nothing was signed') } = await runPay({ seed, size: members.length, given: known })
       assert.deepEqual(violations, [], `seed ${seed}`)
-      for (const [place, id] of known.members.entries()) {
-        const [got, due] = [(await payroll.payOf(id)).shares, (shares * BigInt(paid[place] ?? 0)) / FULL / BigInt(paid.length)]
-        // One share stays in the slot.
-        assert.ok(due > 0n && due - got <= 2n && got <= due, `seed ${seed}: member ${id} got ${got} of ${due}`)
+      for (const other of [paid, ...forgeriesOf(paid)]) {
+        const refusal = await payroll.endLastTerm.staticCall(...argsOf(other)).then(() => undefined, String)
+        assert.equal(refusal?.match(/custom error '(\w+)/)?.[1], refusalOf(known, other))
       }
-      await snapshot.restore()
+      if (seed < SCHEDULES) continue
+      const { cdt } = await payroll.earned(1)
+      assert.ok(cdt > 0n)
+      await payroll.endLastTerm(...argsOf(paid))
+      for (const [place, id] of members.entries()) {
+        assert.equal((await payroll.payOf(id)).cdt, (cdt * BigInt(paid.attendance[place] ?? 0)) / FULL / BigInt(members.length))
+      }
     }
-    assert.ok(judged.taken >= SCHEDULES && judged.refused >= 3 * SCHEDULES, JSON.stringify(judged))
   })
 })
 
-/** Returns the sheet itself, and some that its members have not signed. */
-function forgeriesOf(sheet: Sheet): readonly Sheet[] {
-  const { attendance, signers, signatures, until } = sheet
-  const lowest = signers & -signers
+/** Returns attendances that t members have not signed. */
+function forgeriesOf(args: AttendanceArgs): readonly AttendanceArgs[] {
+  const { attendance, signers, signatures } = args
   return [
-    sheet,
-    { ...sheet, until: (until - 1) as Epoch },
-    { ...sheet, attendance: attendance.map((part) => Math.max(0, part - 1)) },
-    { ...sheet, signers: signers ^ lowest, signatures: signatures.slice(1) },
-    { ...sheet, signatures: signatures.toReversed() },
+    { ...args, attendance: attendance.map((part) => Math.abs(part - 1)) },
+    { ...args, attendance: attendance.slice(1) },
+    { ...args, signers: signers ^ (signers & -signers), signatures: signatures.slice(1) },
+    { ...args, signers: signers | (1n << 16n) },
+    { ...args, signatures: signatures.toReversed() },
   ]
 }

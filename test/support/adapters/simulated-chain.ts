@@ -9,12 +9,19 @@ import type { ChainRpc } from '../../../ethereum/execution/rpc.ts'
 import { NetworkFeed } from '../../../operator/adapters/chain/network-feed.ts'
 import { NetworkStore } from '../../../operator/adapters/chain/network-store.ts'
 import { createReader } from '../../../upkeep/contracts/contracts.ts'
-import { readDeployment } from '../../../upkeep/contracts/deployment.ts'
+import { type Deployment, readDeployment } from '../../../upkeep/contracts/deployment.ts'
 import { readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
 import type { NetworkState } from '../../../upkeep/core/network.ts'
 import { recordingLog } from './log.ts'
 
 type Failure = { readonly code?: number; readonly message: string; readonly data?: unknown }
+
+/** Returns the slots of a chain on which they keep their length. */
+export const scheduleOf = ({ chain }: Deployment) => ({
+  genesisTimeMs: chain.genesisTime * 1_000,
+  slotDurationMs: chain.secondsPerSlot * 1_000,
+  slotsPerEpoch: chain.slotsPerEpoch,
+})
 
 /** Stands between a feed and the simulated network. The test chooses what is final, and what the client lacks. */
 export class SimulatedChain {
@@ -63,6 +70,7 @@ export class SimulatedChain {
     const feed = new NetworkFeed({
       ...{ rpc, deployment, log: this.log, reader: createReader({ rpc, deployment }) },
       store: new NetworkStore({ store, identity: rpc.identity, directory: deployment.addresses.directory }),
+      spec: scheduleOf(deployment),
       held: () => this.held,
       finalPayload: async () => {
         const block = this.final === undefined ? undefined : await rpc.block(this.final)

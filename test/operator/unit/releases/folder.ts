@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import type { Epoch, ProducerId, Root, Slot } from '../../../../client/ids.ts'
-import { toAddress, toPoolId, toProducerId, toPublicKey } from '../../../../ethereum/core/parse.ts'
+import { toAddress, toPoolId, toProducerId } from '../../../../ethereum/core/parse.ts'
 import { NetworkStore } from '../../../../operator/adapters/chain/network-store.ts'
 import { openStore } from '../../../../operator/adapters/store/sqlite.ts'
 import { STATE_FILE } from '../../../../operator/app/config.ts'
@@ -10,7 +10,7 @@ import { Attendance } from '../../../../operator/pay/attendance.ts'
 import { createSigner, openSigner } from '../../../../operator/signer/open.ts'
 import { type NetworkState, NO_NETWORK } from '../../../../upkeep/core/network.ts'
 import { type PendingTransaction, PendingTransactions } from '../../../../upkeep/transactions/pending.ts'
-import { producerOf } from '../keygen/support/chain.ts'
+import { producerWith } from '../../../support/network-state.ts'
 import { password, rootOf, scryptCost, withCode, withShare } from '../signer/support.ts'
 
 const POOL = toPoolId(1)
@@ -22,7 +22,7 @@ const transaction: PendingTransaction = {
   ...{ maxFeePerGas: 30n, maxPriorityFeePerGas: 1n, sentAt: 1_700_000_000_000, sentAtBlock: 11 },
 }
 const duty = { poolId: POOL, type: 'attestation', slot: 64 as Slot, members: [1, 2].map(toProducerId) } as const
-const period = { poolId: POOL, since: 0 as Epoch, until: 32 as Epoch }
+const term = { poolId: POOL, termStart: 0 as Epoch }
 
 const attestation = (source: number, target: number, root = 1): AttestationToSign => ({
   ...{ poolId: POOL, round: 0, slot: (target * 32) as Slot, signingRoot: rootOf(root) },
@@ -37,7 +37,8 @@ const rotation = {
   ...{ presentRound: 0, presentSize: 1, presentThreshold: 1, groupKey: '0x', receiver: 1 },
 } as unknown as Parameters<Awaited<ReturnType<typeof openSigner>>['rotation']['begin']>[0]
 
-const attendanceIn = (store: ReturnType<typeof openStore>) => new Attendance({ store, slotsPerEpoch: 32, payPeriod: 32 })
+const attendanceIn = (store: ReturnType<typeof openStore>) =>
+  new Attendance({ store, slotsPerEpoch: 32, poolOf: () => ({ ...term, terms: [] }) })
 
 /** Makes the data folder of an operator that has done a little of everything. */
 export async function makeFolder(dataDir: string): Promise<void> {
@@ -54,14 +55,14 @@ export async function makeFolder(dataDir: string): Promise<void> {
   const store = openStore(join(dataDir, STATE_FILE))
   const state: NetworkState = {
     ...NO_NETWORK,
-    producers: new Map([[toProducerId(1), producerOf(1, address, toPublicKey(`0x${'a0'.repeat(48)}`))]]),
+    producers: new Map([[toProducerId(1), producerWith({ operator: address, charged: 3n })]]),
   }
   new NetworkStore({ store, identity, directory: address }).save({ block, state })
   new PendingTransactions({ store, chainId: 7n, address }).put(transaction)
   const attendance = attendanceIn(store)
   attendance.signed(duty, [1 as ProducerId])
   attendance.included(duty)
-  attendance.save(2 as Epoch)
+  attendance.save()
   store.close()
 }
 
@@ -91,6 +92,6 @@ export async function assertKnown(dataDir: string): Promise<void> {
   const read = new NetworkStore({ store, identity, directory: address }).read()
   assert.deepEqual([read?.block, read?.state.producers.get(toProducerId(1))?.operator], [block, address])
   assert.deepEqual(new PendingTransactions({ store, chainId: 7n, address }).all(), [transaction])
-  assert.deepEqual(attendanceIn(store).of(period, duty.members), [10_000, 0])
+  assert.deepEqual(attendanceIn(store).of(term, duty.members), [10_000, 0])
   store.close()
 }

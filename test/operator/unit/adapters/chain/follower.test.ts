@@ -9,7 +9,7 @@ import { startFollower } from '../../../../../operator/adapters/chain/follower.t
 import { openStore } from '../../../../../operator/adapters/store/sqlite.ts'
 import type { NetworkState } from '../../../../../upkeep/core/network.ts'
 import type { ChainView } from '../../../../../upkeep/core/ports/chain.ts'
-import { SimulatedChain } from '../../../../support/adapters/simulated-chain.ts'
+import { SimulatedChain, scheduleOf } from '../../../../support/adapters/simulated-chain.ts'
 import { startNetwork } from '../../../../support/network/network.ts'
 
 test('the chain is followed through outages, and past a listener that fails', async (t) => {
@@ -28,6 +28,7 @@ test('the chain is followed through outages, and past a listener that fails', as
   let look = (): void => {}
   const options = {
     ...{ rpc: chain.rpc, deployment: await chain.deployment(), store, log: chain.log, finalPayload: async () => undefined },
+    spec: scheduleOf(await chain.deployment()),
     pollMs: 5,
     onNews(wake: () => void) {
       look = wake
@@ -49,7 +50,7 @@ test('the chain is followed through outages, and past a listener that fails', as
     throw new Error('a listener that fails')
   })
   const first = until(1)
-  await world.register()
+  await world.register(1, { checksIn: false })
   look()
   assert.equal((await first).head, follower.view().head)
 
@@ -59,7 +60,7 @@ test('the chain is followed through outages, and past a listener that fails', as
     if (++refused === 3) chain.answer = () => undefined
     throw new ChainError('UNREACHABLE', 'nobody answers')
   }
-  await world.register()
+  await world.register(1, { checksIn: false })
   const { headBlock, finalizedBlock } = await second
   assert.deepEqual([headBlock, finalizedBlock], [await connection.networkHelpers.time.latestBlock(), 0])
   assert.equal(chain.log.lines.filter((line) => line.startsWith('cannot follow the execution client')).length, 1)

@@ -13,15 +13,7 @@ import { openStore, type SqliteStore } from '../../../../../operator/adapters/st
 import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
 import type { NetworkState } from '../../../../../upkeep/core/network.ts'
 import { SimulatedChain } from '../../../../support/adapters/simulated-chain.ts'
-import { randomAction } from '../../../../support/network/draws-actions.ts'
-import { ContractLife, performAlike } from '../../../../support/network/draws-life.ts'
-import { DrawsModel } from '../../../../support/network/draws-model.ts'
-import { startNetwork } from '../../../../support/network/network.ts'
-import { startPool } from '../../../../support/network/pool-life.ts'
-import { randomInt, useSeed } from '../../../../support/randomness.ts'
-
-/** Least acts of people in a random life. */
-const ACTS = 60
+import { NO_QUEUE, SMALL, startNetwork } from '../../../../support/network/network.ts'
 
 function newStore(t: TestContext): SqliteStore {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-feed-'))
@@ -37,56 +29,79 @@ function newStore(t: TestContext): SqliteStore {
 async function begin(t: TestContext) {
   const connection = await network.create()
   t.after(() => connection.close())
-  const world = await startNetwork(connection)
+  const world = await startNetwork(connection, { parameters: SMALL, rules: NO_QUEUE })
   const [chain, provider] = [new SimulatedChain(connection, world.addresses.directory), new BrowserProvider(connection.provider as never)]
-  return { world, chain, provider, store: newStore(t), helpers: connection.networkHelpers }
+  const register = async () => (await world.register(1, { checksIn: false }))[0] ?? assert.fail()
+  const mine = async (blocks = 1): Promise<void> => {
+    for (let i = 0; i < blocks; i++) await world.ethereum.mine()
+  }
+  return { world, chain, provider, store: newStore(t), helpers: { register, mine, time: connection.networkHelpers.time } }
 }
 
 const idsOf = ({ producers }: NetworkState): readonly number[] => [...producers.keys()]
 
-test('events tell of every change: after whatever people do, the feed has what the contracts say', async (t) => {
-  const connection = await network.create()
-  t.after(() => connection.close())
-  const reset = useSeed('network feed')
-  t.after(reset)
-  const parameters = { seed: 1, size: 4, meanSeats: 40, minProducers: 5, joinAge: 1 }
-  const [model, life] = [new DrawsModel(parameters), await ContractLife.start(connection, parameters)]
-  const chain = new SimulatedChain(connection, life.world.addresses.directory)
-  chain.final = await connection.networkHelpers.time.latestBlock()
-  const feed = await chain.follow(newStore(t))
-  for (let i = 0; i < 8; i++) await performAlike({ epoch: 1, do: 'register', producer: 0 }, [model, life])
-  let epoch = 2
-  for (let i = 0; i < ACTS || feed.head.state.pools.size < 3; i++) {
-    epoch += randomInt(2)
-    await performAlike(randomAction(model, epoch), [model, life])
-    while (model.queue.length > 0 && model.seedEpoch() < epoch) {
-      await performAlike({ epoch, do: 'draw', pool: 0, seedEpoch: 0, drawn: null }, [model, life])
-    }
-    if (randomInt(3) === 0) chain.final = feed.head.number
+test('events tell of every change: in each step of producers and pools, the feed has what the contracts say', async (t) => {
+  const { world, chain, store, helpers } = await begin(t)
+  const { producers, clusters, pools, parameters } = world
+  await world.launch({ producers: 17 })
+  chain.final = await helpers.time.latestBlock()
+  const feed = await chain.follow(store)
+  /** Takes a step, and makes it final. So the next step's events are the only ones that count. */
+  const after = async (step: () => Promise<unknown>): Promise<NetworkState> => {
+    const before = feed.head.state
+    await step()
     await feed.poll()
-    assert.deepEqual(feed.head.state, await chain.all('latest'))
-    assert.deepEqual(feed.final.state, await chain.all(feed.final.block.number))
+    const state = await chain.all('latest')
+    assert.notDeepEqual(state, before, String(step))
+    assert.deepEqual(feed.head.state, state, String(step))
+    chain.final = feed.head.number
+    await helpers.mine()
+    await feed.poll()
+    assert.deepEqual(feed.final.state, state, String(step))
+    return state
   }
-})
-
-test('a pool is followed from its key to the end of its validator', async (t) => {
-  const connection = await network.create()
-  t.after(() => connection.close())
-  const life = await startPool(connection)
-  const chain = new SimulatedChain(connection, life.addresses.directory)
-  const feed = await chain.follow(newStore(t))
-  const pool = feed.head.state.pools.get(toPoolId(1))
-  assert.equal(pool?.members.length, 4)
-  assert.deepEqual([pool?.validatorIndex, pool?.isFilled, pool?.isEnding, pool?.ceremony], [0, true, false, undefined])
-  assert.deepEqual(pool?.terms, [{ round: 1, from: 0 }])
-  assert.deepEqual(feed.head.state, await chain.all('latest'))
+  const toNextCluster = async (): Promise<void> => {
+    await after(() => world.live({ epochs: parameters.term + 1n }))
+    await after(() => clusters.requestDraw(1))
+    await after(() => world.draw())
+  }
+  await world.stake(parameters.poolMax)
+  await after(() => world.requestPool())
+  await after(() => world.draw())
+  await after(() => world.completeDkg(1))
+  await after(() => world.deposit(1))
+  await after(() => world.requestPool())
+  await after(() => world.activate([1]))
+  await after(async () => producers.connect(await world.as(world.addresses.pools)).charge([1], 10n ** 17n, 2))
+  await after(() => producers.addBond(1, { value: 10n ** 16n }))
+  await after(async () => producers.connect(await world.as(world.memberOf(2).owner)).leaveNetwork(2))
+  await after(() => world.draw())
+  await toNextCluster()
+  await after(() => pools.lapse(2))
+  await after(() => world.endTerm(1))
+  await toNextCluster()
+  await after(() => producers.takeBond(2))
+  await world.wait({ epochs: parameters.deadline + 1n })
+  await after(() => world.exitPool(1))
+  await world.wait({ days: 30 })
+  const last = await after(() => world.report(1))
+  assert.deepEqual(
+    [...last.pools.values()].map(({ stage }) => stage),
+    ['closed', 'lapsed'],
+  )
+  // Amounts are too large for JSON's numbers.
+  const saved = new NetworkStore({ store, identity: chain.rpc.identity, directory: toAddress(world.addresses.directory) }).read()?.state
+  assert.deepEqual(
+    [saved?.producers.get(toProducerId(1))?.charged, saved?.pools.get(toPoolId(1))?.amount],
+    [last.producers.get(toProducerId(1))?.charged, parameters.poolMax / 10n ** 9n],
+  )
 })
 
 test('a start reads final blocks from the contracts, a restart goes on, and all that was missed is there', async (t) => {
-  const { world, chain, store, helpers } = await begin(t)
-  for (let i = 0; i < 3; i++) await world.register()
+  const { chain, store, helpers } = await begin(t)
+  for (let i = 0; i < 3; i++) await helpers.register()
   chain.final = await helpers.time.latestBlock()
-  await world.register()
+  await helpers.register()
   const first = await chain.follow(store)
   assert.deepEqual(
     [idsOf(first.final.state), idsOf(first.head.state)],
@@ -98,7 +113,7 @@ test('a start reads final blocks from the contracts, a restart goes on, and all 
   assert.equal(await first.poll(), false, 'nothing has moved')
 
   // More blocks than are followed one by one.
-  await world.register()
+  await helpers.register()
   for (let i = 0; i < 150; i++) await helpers.mine()
   const again = await chain.follow(store)
   assert.deepEqual(
@@ -116,11 +131,11 @@ test('a start reads final blocks from the contracts, a restart goes on, and all 
 
 test('what an abandoned branch did is gone, producers too', async (t) => {
   const { world, chain, store, helpers } = await begin(t)
-  await world.register()
+  await helpers.register()
   const feed = await chain.follow(store)
-  const common = await helpers.takeSnapshot()
-  const gone = await world.register()
-  await world.register()
+  const common = await world.save()
+  const gone = await helpers.register()
+  await helpers.register()
   await feed.poll()
   assert.deepEqual(idsOf(feed.head.state), [1, 2, 3])
   assert.equal(feed.head.state.producers.get(toProducerId(2))?.operator, gone.operator.toLowerCase())
@@ -128,9 +143,9 @@ test('what an abandoned branch did is gone, producers too', async (t) => {
   await world.producers.connect(await world.as(gone.owner)).leaveNetwork(2)
   await feed.poll()
 
-  await common.restore()
+  await common()
   await helpers.mine()
-  const other = await world.register()
+  const other = await helpers.register()
   await feed.poll()
   assert.deepEqual(idsOf(feed.head.state), [1, 2])
   assert.equal(feed.head.state.producers.get(toProducerId(2))?.operator, other.operator.toLowerCase())
@@ -138,13 +153,13 @@ test('what an abandoned branch did is gone, producers too', async (t) => {
   await world.producers.connect(await world.as(other.owner)).leaveNetwork(2)
   await feed.poll()
   assert.deepEqual(feed.head.state, await chain.all('latest'))
-  assert.notEqual(feed.head.state.producers.get(toProducerId(2))?.leaving, undefined)
+  assert.notEqual(feed.head.state.producers.get(toProducerId(2))?.left, undefined)
 })
 
 test('events that the client did not serve with their block are found when it is final', async (t) => {
-  const { world, chain, store, helpers } = await begin(t)
+  const { chain, store, helpers } = await begin(t)
   const feed = await chain.follow(store)
-  await world.register()
+  await helpers.register()
   chain.answer = (method) => (method === 'eth_getLogs' ? [] : undefined)
   await feed.poll()
   assert.deepEqual(idsOf(feed.head.state), [])
@@ -156,19 +171,19 @@ test('events that the client did not serve with their block are found when it is
 })
 
 test('a client that loses events hides no change of a pool whose share this node holds', async (t) => {
-  const connection = await network.create()
-  t.after(() => connection.close())
-  const life = await startPool(connection)
-  const chain = new SimulatedChain(connection, life.addresses.directory)
-  chain.final = await connection.networkHelpers.time.latestBlock()
+  const { world, chain, helpers } = await begin(t)
+  await world.launch({ pools: 1 })
+  chain.final = await helpers.time.latestBlock()
   const feed = await chain.follow(newStore(t))
   chain.answer = (method) => (method === 'eth_getLogs' ? [] : undefined)
   chain.held = [toPoolId(1)]
-  await life.report({ exitEpoch: 9, withdrawableEpoch: 265 })
-  chain.final = await connection.networkHelpers.time.latestBlock()
-  await connection.networkHelpers.mine()
+  world.beacon.exit(await world.pools.publicKey(1))
+  await helpers.mine(2)
+  await world.report(1)
+  chain.final = await helpers.time.latestBlock()
+  await helpers.mine()
   await feed.poll()
-  for (const { state } of [feed.final, feed.head]) assert.equal(state.pools.get(toPoolId(1))?.isEnding, true)
+  for (const { state } of [feed.final, feed.head]) assert.equal(state.pools.get(toPoolId(1))?.stage, 'exiting')
 })
 
 test('a client that tells of more producers than there is memory for is refused', async (t) => {
@@ -184,11 +199,11 @@ test('a client that tells of more producers than there is memory for is refused'
 })
 
 test('while the client lacks the final block’s state, what was saved serves, or what the head shows', async (t) => {
-  const { world, chain, store, helpers } = await begin(t)
-  await world.register()
+  const { chain, store, helpers } = await begin(t)
+  await helpers.register()
   chain.final = await helpers.time.latestBlock()
   await chain.follow(store)
-  await world.register()
+  await helpers.register()
   chain.final = await helpers.time.latestBlock()
   const { hash } = (await chain.rpc.block(chain.final)) ?? {}
   await helpers.mine(2)
@@ -198,7 +213,13 @@ test('while the client lacks the final block’s state, what was saved serves, o
     if (method === 'eth_call' && beganBeforeRestore) throw new ChainError('REFUSED', 'missing trie node', { rpcCode: -32_000 })
   }
   const restarted = await chain.follow(store)
-  assert.deepEqual([idsOf(restarted.final.state), idsOf(restarted.head.state)], [[1], [1, 2]])
+  assert.deepEqual(
+    [idsOf(restarted.final.state), idsOf(restarted.head.state)],
+    [
+      [1, 2],
+      [1, 2],
+    ],
+  )
   await helpers.mine()
   await restarted.poll()
   assert.equal(chain.log.lines.length, 1, 'it says once that the state is forgotten')
@@ -219,7 +240,7 @@ test('a final block in the middle of the deployment stops neither a start nor th
   const { deploymentBlock } = await openNetwork(provider, world.addresses.directory)
   chain.final = deploymentBlock - 1
   const early = await chain.follow(store)
-  await world.register()
+  await helpers.register()
   chain.final = deploymentBlock + 1
   await early.poll()
   const late = await chain.follow(newStore(t))
@@ -231,12 +252,10 @@ test('a final block in the middle of the deployment stops neither a start nor th
 })
 
 test('on a new disk, a pool has its duties although the client lacks the final state', async (t) => {
-  const connection = await network.create()
-  t.after(() => connection.close())
-  const life = await startPool(connection)
-  const chain = new SimulatedChain(connection, life.addresses.directory)
-  chain.final = await connection.networkHelpers.time.latestBlock()
-  await connection.networkHelpers.mine(2)
+  const { world, chain, helpers } = await begin(t)
+  await world.launch({ pools: 1 })
+  chain.final = await helpers.time.latestBlock()
+  await helpers.mine(2)
   const head = await chain.rpc.block('latest')
   chain.answer = (method, [, at]) => {
     const isKept = at === 'latest' || (at as { readonly blockHash?: string } | undefined)?.blockHash === head?.hash
@@ -244,13 +263,16 @@ test('on a new disk, a pool has its duties although the client lacks the final s
   }
   const feed = await chain.follow(newStore(t))
   const pool = feed.final.state.pools.get(toPoolId(1))
-  assert.deepEqual([pool?.validatorIndex, pool?.terms, feed.final.block.number], [0, [{ round: 1, from: 0 }], chain.final])
+  assert.deepEqual(
+    [pool?.validatorIndex, pool?.terms, feed.final.block.number],
+    [(await world.validatorOf(1)).index, [{ round: 1, from: 0 }], chain.final],
+  )
   assert.deepEqual(feed.head.state, await chain.all('latest'))
 })
 
 for (const how of ['code 4444', 'null'] as const) {
   test(`a client that has pruned blocks and events (${how}) serves a first start, and a start after a long pause`, async (t) => {
-    const { world, chain, store, helpers } = await begin(t)
+    const { chain, store, helpers } = await begin(t)
     let oldest = 1
     chain.answer = (method, [asked]) => {
       const number =
@@ -259,11 +281,11 @@ for (const how of ['code 4444', 'null'] as const) {
       if (how === 'null' && method !== 'eth_getLogs') return null
       throw new ChainError('REFUSED', 'pruned history unavailable', { rpcCode: 4444 })
     }
-    await world.register()
+    await helpers.register()
     assert.deepEqual(idsOf((await chain.follow(store)).head.state), [1], 'before anything is final')
     chain.final = await helpers.time.latestBlock()
     await chain.follow(store)
-    await world.register()
+    await helpers.register()
     for (let i = 0; i < 140; i++) await helpers.mine()
     oldest = chain.final + 5
     // The beacon node has synced from a checkpoint, and tells no finality yet.
@@ -283,8 +305,8 @@ test('a data folder serves one deployment on one chain', async (t) => {
 })
 
 test('an address that is no text, and thousands of events about one producer, cost others next to nothing', async (t) => {
-  const { world, chain, store } = await begin(t)
-  const [one] = [await world.register(), await world.register()]
+  const { world, chain, store, helpers } = await begin(t)
+  const [one] = [await helpers.register(), await helpers.register()]
   const feed = await chain.follow(store)
   const data = world.producers.interface.encodeFunctionData('setPeerAddress', [one.id, 'xx']).replace(/7878(0*)$/, 'fffe$1')
   await (await world.as(one.owner)).sendTransaction({ to: world.addresses.producers, data })

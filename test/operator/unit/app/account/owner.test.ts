@@ -5,6 +5,7 @@ import { after, before, describe, it } from 'node:test'
 import { nextText } from '../../../../../cli/producer/register.ts'
 import { toAddress, toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { makeKeys } from '../../../../../operator/app/account/keys.ts'
+import { leave } from '../../../../../operator/app/account/leave.ts'
 import { register, registrations } from '../../../../../operator/app/account/register.ts'
 import { restoreBond, restoringTransaction } from '../../../../../operator/app/account/restore-bond.ts'
 import { publicKeysOf } from '../../../../../operator/signer/open.ts'
@@ -35,7 +36,7 @@ describe('what an owner does for a producer', () => {
     assert.equal(await restoringTransaction(request), undefined)
     assert.equal((await restoreBond(request, { keyFile }, approve)).transaction, null)
 
-    await chain.producers.connect(await chain.as(chain.addresses.rotations)).charge([1], ETH / 10n, 2)
+    await chain.producers.connect(await chain.as(chain.addresses.pools)).charge([1], ETH / 10n, 2)
     const printed = await restoringTransaction(request)
     await assert.rejects(restoreBond(request, { keyFile }, decline), /declined/)
     const { missing, transaction } = await restoreBond(request, { keyFile }, approve)
@@ -82,6 +83,16 @@ describe('what an owner does for a producer', () => {
       register({ ...request, address: there }, approve, () => undefined),
       { code: 'ALREADY_REGISTERED' },
     )
+    assert.match(asked.at(-1) ?? '', /after you have left\n.*bears a loss of any pool before stakers do/)
+
+    // The second one leaves again.
+    const leaving = { rpcUrl: place.rpcUrl, directory: place.directory, producer: { id: toProducerId(id + 1) }, takeBond: false }
+    const listener = { wallet: { keyFile }, wait: false, approve, onProgress() {}, onTrouble() {} }
+    const { standing, refusal, bondFreeAt } = await leave(leaving, listener)
+    const known = await chain.producers.producer(id + 1)
+    assert.deepEqual([standing, refusal, bondFreeAt], ['leaving', 'BondNotFree', Number(known.bondFreeAt) * 1_000])
+    assert.ok(asked.at(-1)?.includes(`is free from ${new Date(bondFreeAt).getUTCFullYear()}-`))
+    await assert.rejects(restoringTransaction(leaving), /has left: nothing can be added/)
   })
 
   it('a registration asks for gas only if the account that pays it is low, and says to restart an operator that runs', async () => {

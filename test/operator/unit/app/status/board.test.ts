@@ -3,42 +3,43 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { network } from 'hardhat'
-import { toPoolId, toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { openStore } from '../../../../../operator/adapters/store/sqlite.ts'
-import { readBond } from '../../../../../operator/app/account/bond.ts'
+import { hexToBytes, toPoolId, toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { missingBond, readBond } from '../../../../../operator/app/account/bond.ts'
 import { readEarnings } from '../../../../../operator/app/account/earnings.ts'
 import { noteBackup } from '../../../../../operator/app/last-backup.ts'
+import { createMetrics } from '../../../../../operator/app/metrics.ts'
 import { createStatusBoard, type StatusSources } from '../../../../../operator/app/status/board.ts'
 import { createCeremonyStatistics } from '../../../../../operator/app/status/ceremony-statistics.ts'
 import { createDutyStatistics } from '../../../../../operator/app/status/duty-statistics.ts'
 import type { Readiness } from '../../../../../operator/app/status/readiness.ts'
 import type { OperatorStatus } from '../../../../../operator/app/status.ts'
-import { IProducerRegistry__factory } from '../../../../../typechain-types/factories/contracts/interfaces/IProducerRegistry__factory.ts'
+import { type CheckInPorts, startCheckIns } from '../../../../../operator/check-ins/service.ts'
+import { signEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
 import { createReader } from '../../../../../upkeep/contracts/contracts.ts'
-import type { NetworkState, Pool } from '../../../../../upkeep/core/network.ts'
-import type { ChainFollower } from '../../../../../upkeep/core/ports/chain.ts'
+import type { Pool } from '../../../../../upkeep/core/network.ts'
+import type { Call, ChainView } from '../../../../../upkeep/core/ports/chain.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
-import { SimulatedChain } from '../../../../support/adapters/simulated-chain.ts'
-import { startPool } from '../../../../support/network/pool-life.ts'
+import { SimulatedChain, scheduleOf } from '../../../../support/adapters/simulated-chain.ts'
+import { NO_QUEUE, SMALL, startNetwork } from '../../../../support/network/network.ts'
+import { memoryStore } from '../../pay/support.ts'
 import { folderOf } from '../../signer/support.ts'
 
 const POOL = toPoolId(1)
+const DAY_MS = 86_400_000
 
-test('a producer sees its pools, what phase they are in, and what it has earned', async (t) => {
+test('a producer sees its pools, its dates, its bond and what it has earned', async (t) => {
   const connection = await network.create()
   t.after(() => connection.close())
-  const life = await startPool(connection)
-  const chain = new SimulatedChain(connection, life.addresses.directory)
+  const net = await startNetwork(connection, { parameters: SMALL, rules: NO_QUEUE })
+  await net.launch({ pools: 1 })
+  const chain = new SimulatedChain(connection, net.addresses.directory)
+  const deployment = await chain.deployment()
+  const contracts = { ...createReader({ rpc: chain.rpc, deployment }), ...deployment, chainId: net.chainId }
   let head = await chain.all('latest')
-  const follower = {
-    view: () => ({ head, finalized: head, headBlock: 9, finalizedBlock: 9, finalizedTimestamp: 0 }),
-  } as unknown as ChainFollower
-  const self = toProducerId(head.pools.get(POOL)?.members[0])
-  const contracts = createReader({ rpc: chain.rpc, deployment: await chain.deployment() })
-  const earnings = await readEarnings({ contracts, chain: follower, self })
-  assert.deepEqual([...earnings.paidUntil.keys()], [POOL])
-  assert.equal(earnings.pooledEth, 0n, 'no pay sheet came yet')
-  assert.ok(earnings.counted > 0)
+  const view = () => ({ head, finalized: head, headBlock: 9, headTimestamp: net.ethereum.now, finalizedBlock: 9, finalizedTimestamp: 0 })
+  const held = head.pools.get(POOL) ?? assert.fail()
+  const self = toProducerId(held.members[0])
+  const earnings = await readEarnings({ contracts, self })
 
   const dataDir = folderOf(t)
   const records = [
@@ -46,13 +47,16 @@ test('a producer sees its pools, what phase they are in, and what it has earned'
     { type: 'attestation', state: 'missed', included: false },
     { type: 'selection', state: 'completed' },
   ]
-  const read = (known: typeof earnings | undefined, shares: readonly object[] = []): OperatorStatus => {
+  const read = (shares: readonly object[] = []): OperatorStatus => {
     const producer = {
-      ...{ self, shares: { pools: () => shares }, earnings: () => known, bond: () => undefined, dutyRecords: () => records },
-      ceremonies: createCeremonyStatistics(recordingLog()),
+      ...{ self, shares: { pools: () => shares }, earnings: () => earnings, bond: () => undefined, dutyRecords: () => records },
+      ...{ ceremonies: createCeremonyStatistics(recordingLog()), checkInObstacle: () => undefined },
     }
-    const versions = () => ({ beacon: ['Lodestar/v1.46.0', null], execution: [] })
-    const sources = { dataDir, statistics: createDutyStatistics(), producers: [producer], chain: follower, versions }
+    const sources = {
+      ...{ dataDir, statistics: createDutyStatistics(), producers: [producer], chain: { view }, parameters: deployment.parameters },
+      beacon: { spec: scheduleOf(deployment), latest: () => ({}) },
+      versions: () => ({ beacon: ['Lodestar/v1.46.0', null], execution: [] }),
+    }
     const readiness = {
       obstacles: () => [],
       state: 'running',
@@ -61,59 +65,108 @@ test('a producer sees its pools, what phase they are in, and what it has earned'
     } as unknown as Readiness
     return createStatusBoard(sources as unknown as StatusSources, { readiness }).read()
   }
-  const [pool] = read(earnings).pools
-  assert.deepEqual(pool, {
-    ...{
-      poolId: POOL,
-      producerId: self,
-      phase: 'active',
-      members: head.pools.get(POOL)?.members,
-      publicKey: head.pools.get(POOL)?.publicKey,
-    },
-    ...{ validatorIndex: 0, share: false, paidUntil: earnings.paidUntil.get(POOL) },
+  const gauge = async (name: string): Promise<number> => {
+    const line = (await createMetrics().expose(read())).split('\n').find((one) => one.startsWith(`openpools_${name}_timestamp_seconds{`))
+    return Number(line?.split(' ')[1]) * 1_000
+  }
+
+  await t.test('its seat, and when its term ends', async () => {
+    const termEndsAt = net.ethereum.timeOf((held.termStart ?? 0) * 32) * 1_000 + 56 * DAY_MS
+    const { members, publicKey, validatorIndex } = held
+    const seat = { poolId: POOL, producerId: self, phase: 'active', members, publicKey, validatorIndex, share: false }
+    assert.deepEqual(read().pools, [{ ...seat, termEndsAt, rotationDeadlineAt: null }])
+    assert.equal(await gauge('term_end'), termEndsAt)
+    assert.deepEqual(
+      [1, 2].map((round) => read([{ poolId: POOL, round }]).pools[0]?.share),
+      [true, false],
+    )
+
+    /** Returns the same seat, earlier or later in its pool's life. */
+    const seatWith = (change: Partial<Pool>) => {
+      const before = head
+      head = { ...head, pools: new Map([[POOL, { ...held, ...change }]]) }
+      const [changed] = read().pools
+      head = before
+      return [changed?.phase, changed?.termEndsAt, changed?.rotationDeadlineAt]
+    }
+    const ceremony = { round: 2, isRotation: true, members: [self], since: (held.termStart ?? 0) + 12_599 } as unknown as Pool['ceremony']
+    assert.deepEqual(seatWith({ ceremony }), ['active', termEndsAt, termEndsAt + 7 * DAY_MS])
+    assert.deepEqual(seatWith({ ceremony, members: [toProducerId(99)] }), ['active', null, termEndsAt + 7 * DAY_MS])
+    assert.deepEqual(seatWith({ clusterStage: 'retired' }), ['ending', null, null])
+    assert.equal(seatWith({ stage: 'deposited' })[0], 'entry queue')
+    assert.equal(seatWith({ stage: 'requested' })[0], 'deposit')
+    assert.equal(seatWith({ stage: 'requested', groupKey: undefined })[0], 'key generation')
   })
-  const { beacon, execution } = read(earnings).endpoints
-  assert.deepEqual(
-    [...beacon, ...execution].map(({ version }) => version),
-    ['Lodestar/v1.46.0', null, null, null],
-  )
-  assert.equal(read(earnings, [{ groupKey: pool?.publicKey }]).pools[0]?.share, true)
-  assert.equal(read(earnings).producers[0]?.attendance, 0.25)
 
-  assert.equal(read(earnings).backedUpAt, null, 'a signer process has the keys')
-  mkdirSync(join(dataDir, 'signer'))
-  assert.equal(read(earnings).backedUpAt, 0)
-  await noteBackup(dataDir, '/mnt/backup')
-  assert.ok((read(earnings).backedUpAt ?? 0) > 0)
+  await t.test('its nodes, its attendance, the last count and its backup', async () => {
+    const { endpoints, producers, countedAt } = read()
+    assert.deepEqual(
+      [...endpoints.beacon, ...endpoints.execution].map(({ version }) => version),
+      ['Lodestar/v1.46.0', null, null, null],
+    )
+    assert.deepEqual([producers[0]?.attendance, producers[0]?.earned?.pooledEth], [0.25, '0'])
+    assert.ok(Math.abs((countedAt ?? 0) - net.ethereum.now * 1_000) < 60_000)
+    assert.equal(read().backedUpAt, null, 'a signer process has the keys')
+    mkdirSync(join(dataDir, 'signer'))
+    assert.equal(read().backedUpAt, 0)
+    await noteBackup(dataDir, '/mnt/backup')
+    assert.ok((read().backedUpAt ?? 0) > 0)
+  })
 
-  // Each reading stands for a new process.
-  const bond = async () => {
-    const store = openStore(join(dataDir, 'state.sqlite'))
-    const found = await readBond({ contracts: { read: contracts.read, parameters }, store, self })
-    store.close()
-    return [found.missing, found.charged].map((wei) => (Number(wei) / 1e18).toFixed(2))
-  }
-  const { parameters } = await chain.deployment()
-  assert.deepEqual(await bond(), ['0.00', '0.00'])
-  const { ethers, networkHelpers } = connection
-  await networkHelpers.setBalance(life.addresses.pools, 10n ** 20n)
-  const registry = IProducerRegistry__factory.connect(life.addresses.producers, await ethers.getImpersonatedSigner(life.addresses.pools))
-  await registry.charge([self], 10n ** 18n, 0)
-  assert.deepEqual(await bond(), ['1.00', '1.00'])
-  await registry.addBond(self, { value: 10n ** 18n / 2n })
-  assert.deepEqual(await bond(), ['0.50', '1.00'])
+  await t.test('a check-in that the contract takes, although another producer of the process has left', async () => {
+    const other = toProducerId(held.members[1])
+    await net.producers.connect(await net.as(net.memberOf(other).owner)).leaveNetwork(other)
+    await net.wait({ days: 8 })
+    head = await chain.all('latest')
+    const now = net.ethereum.now * 1_000
+    const call = await new Promise<Call>((send) => {
+      const producers = [other, self].map((id) => ({
+        ...{ self: id, store: memoryStore(), shares: { pools: () => [] } },
+        operatorKey: { signOnce: (_: unknown, digest: never) => signEcdsa(digest, hexToBytes(net.memberOf(id).operatorKey)) },
+      }))
+      const ports = {
+        ...{ producers, isReady: () => true, isReached: () => false, log: recordingLog() },
+        chain: {
+          view,
+          onChange(listener: (view: ChainView) => void) {
+            listener(view())
+            return () => {}
+          },
+        },
+        contracts: { ...contracts, send: (sent: Call) => new Promise(() => send(sent)) },
+      }
+      startCheckIns(ports as unknown as CheckInPorts, t.signal)
+    })
+    await net.producers.getFunction(call.method)(...call.args)
+    head = await chain.all('latest')
+    const [{ checkedInAt, drawable, bondFreeAt } = assert.fail()] = read().producers
+    assert.deepEqual([checkedInAt, drawable?.until, bondFreeAt], [now, now + 28 * DAY_MS, null])
+    assert.deepEqual([await gauge('last_check_in'), await gauge('drawable_until')], [now, now + 28 * DAY_MS])
+  })
 
-  /** The same pool, earlier or later in its life. */
-  const phaseWith = (change: Partial<Pool>): string | undefined => {
-    const before = head
-    head = { ...head, pools: new Map([[POOL, { ...head.pools.get(POOL), ...change } as Pool]]) } satisfies NetworkState
-    const phase = read(undefined).pools[0]?.phase
-    head = before
-    return phase
-  }
-  const ceremony = { round: 1, attempt: 0, members: [self], since: 1 } as unknown as Pool['ceremony']
-  assert.equal(phaseWith({}), 'filled')
-  assert.equal(phaseWith({ isFilled: false }), 'spare')
-  assert.equal(phaseWith({ isEnding: true }), 'ending')
-  assert.equal(phaseWith({ publicKey: undefined, members: [], ceremony }), 'key generation')
+  await t.test('what its bond lacks, and when that is free', async () => {
+    const bond = async () => {
+      const found = await readBond({ contracts, self })
+      return [found.missing, found.charged].map((wei) => (Number(wei) / 1e18).toFixed(2))
+    }
+    assert.deepEqual(await bond(), ['0.00', '0.00'])
+    await net.count()
+    await net.producers.connect(await net.as(net.addresses.pools)).charge([self], 10n ** 18n, 0)
+    assert.deepEqual(await bond(), ['1.00', '1.00'])
+    await net.producers.addBond(self, { value: 10n ** 18n / 2n })
+    assert.deepEqual(await bond(), ['0.50', '0.50'])
+    await net.producers.connect(await net.as(net.memberOf(self).owner)).leaveNetwork(self)
+    assert.deepEqual(await bond(), ['0.00', '0.50'])
+    head = await chain.all('latest')
+    const freeAt = net.ethereum.now * 1_000 + 77 * DAY_MS
+    assert.deepEqual(
+      [read().producers[0]?.bondFreeAt, await gauge('bond_free'), await gauge('last_check_in')],
+      [freeAt, freeAt, Number.NaN],
+    )
+  })
+})
+
+test('a bond lacks what losses have taken, or the producer’s own charges if rewards have filled it', () => {
+  const missing = (held: bigint, charged: bigint) => missingBond({ leftAt: 0n, charged }, { held, full: 40n })
+  assert.deepEqual([missing(30n, 0n), missing(30n, 4n), missing(45n, 4n), missing(45n, 0n)], [10n, 10n, 4n, 0n])
 })

@@ -64,6 +64,7 @@ describe('readiness', () => {
   it('is not there while a producer of the folder is left out, and says why', async () => {
     const { readiness } = await running({ lost: ['run "openpools restore"'] })
     assert.deepEqual(readiness.obstacles(), [{ code: 'RECORDS_LOST', reason: 'run "openpools restore"' }])
+    assert.equal(readiness.canWork(), true, 'the others check in')
   })
 
   it('is not there while a new producer of this node waits for a restart, which no stranger can pretend', async () => {
@@ -92,6 +93,7 @@ describe('readiness', () => {
     readiness.enter('waiting for the beacon node: connect ECONNREFUSED')
     const reason = 'the operator is waiting for the beacon node: connect ECONNREFUSED'
     assert.deepEqual(readiness.obstacles(), [{ code: 'STARTING', reason }])
+    assert.equal(readiness.canWork(), false)
     for (const kind of ['beacon', 'execution'] as const) assert.deepEqual(readiness.healthOf(kind), [])
   })
 

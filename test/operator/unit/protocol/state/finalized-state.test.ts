@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { toEpoch, toRoot, toValidatorIndex } from '../../../../../ethereum/core/parse.ts'
+import { toEpoch, toProducerId, toRoot, toValidatorIndex } from '../../../../../ethereum/core/parse.ts'
 import { isAttemptOver } from '../../../../../operator/ceremonies/attempts.ts'
 import { finalizedStateOf } from '../../../../../operator/protocol/state/finalized-state.ts'
 import { isRoundOver, signingTerm } from '../../../../../operator/protocol/state/terms.ts'
 import { isClosed, type NetworkState, NO_NETWORK, type Pool } from '../../../../../upkeep/core/network.ts'
-import { poolWith } from '../../../../support/network-state.ts'
+import { poolWith, producerWith } from '../../../../support/network-state.ts'
 
 const first = { round: 1, from: toEpoch(0) }
 const serving = poolWith({ stage: 'indexed', clusterStage: 'serving', validatorIndex: toValidatorIndex(9), terms: [first] })
@@ -34,6 +34,13 @@ describe('the final part of a head', () => {
   it('lets no attempt of an earlier run pass for a failed one, whose result may be final by now', () => {
     const pool = finalAt(500, poolWith({ clusterStage: 'serving', terms: [first] }), networkOf(generating)) ?? assert.fail()
     assert.equal(isAttemptOver({ pool, epoch: toEpoch(500) }, { round: 1, attempt: 1 }, 24), false)
+  })
+
+  it('has the producers that the final block has registered, and no term that began later', () => {
+    const producers = [499, 500, 501].map((registered, at) => producerWith({ id: toProducerId(at + 1), registered }))
+    const head = { ...NO_NETWORK, producers: new Map(producers.map((one) => [one.id, one])) }
+    assert.deepEqual([...finalizedStateOf(head, { epoch: toEpoch(1), timestamp: 500 }, NO_NETWORK).producers.keys()], [1, 2])
+    assert.equal(finalAt(100, { ...rotated, termStart: toEpoch(100) })?.termStart, undefined)
   })
 
   it('keeps what an earlier run knew, unless the head shows more', () => {
