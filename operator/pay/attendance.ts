@@ -64,12 +64,12 @@ export class Attendance implements DutyWitness {
     this.save()
   }
 
-  /** Writes what is new to the disk, and forgets terms that are paid. Throws like `keep`. */
-  save(isPaid?: (term: TermId) => boolean): void {
+  /** Writes what is new, and forgets terms that are over for good. Throws like `keep`. */
+  save(isOver?: (term: TermId) => boolean): void {
     const { store } = this.#ports
     store.transaction(() => {
       for (const [key, record] of this.#unsaved) store.put(SPACE, key, JSON.stringify(record))
-      if (isPaid !== undefined) for (const [key] of store.list(SPACE)) if (isPaid(termIn(key))) store.delete(SPACE, key)
+      if (isOver !== undefined) for (const [key] of store.list(SPACE)) if (isOver(termIn(key))) store.delete(SPACE, key)
     })
     this.#unsaved.clear()
   }

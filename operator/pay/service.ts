@@ -77,7 +77,7 @@ class PayService implements TermEvidence {
     this.#run('reading the pay of last terms', () => this.#payouts.readLastTerms(view, epoch))
     if (epoch === this.#lookedIn) return
     this.#lookedIn = epoch
-    this.#run('saving attendance', async () => this.#ports.attendance.save((term) => this.#isPaid(term, view)))
+    this.#run('saving attendance', async () => this.#ports.attendance.save((term) => this.#isOver(term, view)))
     this.#run('claiming pay', () => this.#payouts.claim(epoch))
   }
 
@@ -117,8 +117,12 @@ class PayService implements TermEvidence {
     return members.includes(this.#ports.self) || next.includes(this.#ports.self) ? { poolId, termStart, members, next } : undefined
   }
 
-  #isPaid({ poolId, termStart }: TermId, view: ChainView): boolean {
-    return termStart < (view.finalized.pools.get(poolId)?.termStart ?? 0) || this.#payouts.isSettled(poolId, view)
+  #isOver({ poolId, termStart }: TermId, view: ChainView): boolean {
+    const pool = view.finalized.pools.get(poolId)
+    if (pool?.termStart === undefined) return false
+    // The pool has ended before the next cluster could take it over.
+    const isOfOthers = pool.clusterStage === 'retired' && !pool.members.includes(this.#ports.self)
+    return termStart < pool.termStart || isOfOthers || this.#payouts.isSettled(poolId, view)
   }
 
   /** Starts some work, unless it still runs since an earlier block. */

@@ -179,6 +179,17 @@ describe('the pay service', () => {
     assert.equal(store.size(), 0)
   })
 
+  it('forgets an attendance as a next member, if the pool ends before its rotation', async () => {
+    const { world, store, start, pass, receive } = setUp(6, ROTATION)
+    start()
+    receive(3, signedBy([1, 2, 3]))
+    assert.equal(store.size(), 1)
+    world.pool = { ...world.pool, ceremony: undefined, clusterStage: 'retired' }
+    world.final = world.pool
+    await pass(1)
+    assert.equal(store.size(), 0)
+  })
+
   it('uses no attendance of an overdue term for the last term that follows it', async () => {
     const { world, sent, told, start, pass, receive } = setUp(2, ROTATION)
     start()

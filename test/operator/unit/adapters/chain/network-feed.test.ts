@@ -65,7 +65,7 @@ test('events tell of every change: in each step of producers and pools, the feed
     await after(() => clusters.requestDraw(1))
     await after(() => world.draw())
   }
-  await world.stake(parameters.poolMax)
+  await world.stake(parameters.poolMax + parameters.bond)
   await after(() => world.requestPool())
   await after(() => world.draw())
   await after(() => world.completeDkg(1))
