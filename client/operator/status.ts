@@ -27,7 +27,7 @@ export type ProducerSummary = {
   readonly drawable: { readonly from: number; readonly until: number } | null
   /** What keeps the operator from checking the producer in. */
   readonly checkInObstacle: CheckInObstacle | null
-  /** When the bond can be taken, unless the price is in doubt then. Null while the producer stays. */
+  /** When the bond is free, unless the price is in doubt then. Null while the producer stays. */
   readonly bondFreeAt: number | null
 }
 

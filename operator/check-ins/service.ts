@@ -74,7 +74,7 @@ class CheckIns {
     this.#joinAge = parameters.joinAge * chain.slotsPerEpoch * chain.secondsPerSlot
   }
 
-  /** Sends a check-in if one is due. Throws `ChainError`, or what the signer or the store throws. */
+  /** Sends a check-in if one is due. Throws `ChainError`, or the signer's or store's error. */
   async look(view: ChainView): Promise<void> {
     const { producers, log } = this.#ports
     const now = view.headTimestamp

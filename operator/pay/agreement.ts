@@ -41,7 +41,7 @@ export type AgreementOptions = {
 
 /**
  * Collects t signatures of a term's attendance. Each member repeats all reports that it knows. A
- * member votes for the attendance that follows from them, unless it knows a report that is left out.
+ * member votes for the attendance that follows from them, unless it knows one that is left out.
  *
  * There is no leader, and no round. Each member collects votes for itself, and liars cannot take
  * one away. They can only add their own reports, once each. Several signed attendances do no harm:

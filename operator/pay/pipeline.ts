@@ -41,12 +41,12 @@ export type PayPorts = {
   readonly log: Log
 }
 
-/** A term that is over, with the members that have served it, and the next cluster if there is one. */
+/** A term that is over, with its members, and the next cluster if there is one. */
 export type EndedTerm = TermId & { readonly members: readonly ProducerId[]; readonly next: readonly ProducerId[] }
 
 /**
  * Gets the signed attendance of a term: report → vote → keep → hand on. A member repeats its part
- * until it has that. A member of the next cluster only asks for it. Whoever has it answers with it.
+ * until it has that. A member of the next cluster only asks for it. A node that has it answers.
  */
 export class TermEnd {
   readonly term: EndedTerm

@@ -8,7 +8,7 @@ import type { ContractAddresses, ContractName } from '../../../upkeep/core/ports
 
 /**
  * The contracts whose events change a `NetworkState`. Each such event names its producer or pool.
- * `LossBorne` names nobody, but it changes only what bonds are worth, which is no part of the state.
+ * `LossBorne` names nobody, but what bonds are worth is no part of the state.
  */
 const WATCHED: readonly ContractName[] = ['producers', 'clusters', 'pools']
 
