@@ -19,6 +19,7 @@ import { OperationPool } from './beacon/pools/operation-pool.ts'
 import { PayloadAttestationPool } from './beacon/pools/payload-attestations.ts'
 import { SyncPool } from './beacon/pools/sync-pool.ts'
 import { BlockProducer } from './beacon/producer.ts'
+import { ProtocolBuilder } from './beacon/protocol-builder.ts'
 import { runSlots } from './beacon/slots.ts'
 import { startExecutionClient } from './execution/client.ts'
 import { ACCOUNTS, CHAIN_ID, MNEMONIC, SLOTNUM_FILE } from './execution/constants.ts'
@@ -94,7 +95,8 @@ export async function startNode(options: ChainOptions): Promise<Node> {
     const producer = new BlockProducer({ chain, attestations, sync, operations, payloadAttestations, feeRecipients })
     const builder = new Builder(chain)
     const relay = options.builderUrl === undefined ? undefined : getClient({ baseUrl: options.builderUrl }, { config })
-    const context: ApiContext = { chain, producer, attestations, sync, operations, payloadAttestations, feeRecipients, builder, relay }
+    const builders = { builder, protocolBuilder: new ProtocolBuilder(chain), relay }
+    const context: ApiContext = { chain, producer, attestations, sync, operations, payloadAttestations, feeRecipients, ...builders }
     const api = await startApi({ context, host, port: options.beaconPort, log })
 
     const duties = new LocalDuties({ chain, producer, attestations, sync, payloadAttestations, keys })

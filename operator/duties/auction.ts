@@ -56,6 +56,8 @@ export class Auction {
   readonly #ports: Ports
   readonly #byRoot = new Map<Root, Entry>()
   readonly #byValue = new WeakMap<Uint8Array, Entry>()
+  /** Values of members whose bids do not count. They do not count when these members lead, either. */
+  readonly #suspect = new WeakSet<Uint8Array>()
   readonly #heard = { bid: new Set<MemberIndex>(), prepare: new Set<MemberIndex>() }
   readonly #listeners = new Set<() => void>()
   readonly #closing = Promise.withResolvers<void>()
@@ -103,10 +105,12 @@ export class Auction {
    * Looks at one of each kind for each member.
    */
   receive(from: MemberIndex, value: Uint8Array, kind: 'bid' | 'prepare'): void {
+    const { pool, slot } = this.duty
+    const isTrusted = this.#ports.builders.trusts(pool.members[from - 1], slot)
+    if (!isTrusted) this.#suspect.add(value)
     if (this.#heard[kind].has(from)) return
     this.#heard[kind].add(from)
-    const { pool, slot } = this.duty
-    const counts = value.length > 0 && value.length <= MOST_BID_BYTES && this.#ports.builders.trusts(pool.members[from - 1], slot)
+    const counts = isTrusted && value.length > 0 && value.length <= MOST_BID_BYTES
     const entry = counts ? this.#entryOf(value) : undefined
     if (entry !== undefined) entry.from ??= from
     const judging = entry === undefined ? Promise.resolve() : this.#check(entry)
@@ -137,7 +141,9 @@ export class Auction {
     const entry = this.#entryOf(value)
     void this.#check(entry)
     const { block } = entry
-    return block !== undefined && this.fits(block) && (vouched || this.#isGood(entry, block)) ? block : undefined
+    if (block === undefined || !this.fits(block)) return undefined
+    const isSuspect = block.bid !== undefined && entry.from === undefined && this.#suspect.has(value)
+    return vouched || (!isSuspect && this.#isGood(entry, block)) ? block : undefined
   }
 
   /** Checks the facts that are the same for all members. */

@@ -7,6 +7,7 @@ import type { OperationPool } from '../beacon/pools/operation-pool.ts'
 import type { PayloadAttestationPool } from '../beacon/pools/payload-attestations.ts'
 import type { SyncPool } from '../beacon/pools/sync-pool.ts'
 import type { BlockProducer } from '../beacon/producer.ts'
+import type { ProtocolBuilder } from '../beacon/protocol-builder.ts'
 
 /** What the Beacon API serves from. */
 export type ApiContext = {
@@ -19,6 +20,7 @@ export type ApiContext = {
   readonly feeRecipients: FeeRecipients
   /** The chain's own builder. It serves its API beside the Beacon API. */
   readonly builder: Builder
+  readonly protocolBuilder: ProtocolBuilder
   /** Where this beacon node asks for builders' blocks, if it does. */
   readonly relay?: ApiClient | undefined
 }

@@ -4,17 +4,18 @@ import { ForkName } from '@lodestar/params'
 import { ssz } from '@lodestar/types'
 import type { FastifyRequest, RouteOptions } from 'fastify'
 
-/** This node reaches no builders, so it takes only an empty list of them. */
+/** This node asks no builder directly, so it takes only an empty list of them. */
 const BuilderConfig = new ContainerType(
   { minBid: ssz.UintBn64, builderBoostFactor: ssz.UintBn64, builders: new ListCompositeType(ssz.Root, 1) },
   { jsonCase: 'eth2' },
 )
 
-async function checkBuilderConfig({ headers, body }: FastifyRequest): Promise<void> {
+async function checkBuilderConfig({ headers, body, query }: FastifyRequest): Promise<void> {
   if (headers['eth-consensus-version'] !== ForkName.gloas) throw new ApiError(400, 'The header Eth-Consensus-Version has to be gloas')
   try {
-    const { builders } = body instanceof Uint8Array ? BuilderConfig.deserialize(body) : BuilderConfig.fromJson(body)
+    const { builders, builderBoostFactor } = body instanceof Uint8Array ? BuilderConfig.deserialize(body) : BuilderConfig.fromJson(body)
     if (builders.length > 0) throw new Error('it names builders')
+    Object.assign(query as object, { builder_boost_factor: String(builderBoostFactor) })
   } catch (error) {
     throw new ApiError(400, `The body has to be a BuilderConfig without builders: ${String(error)}`)
   }

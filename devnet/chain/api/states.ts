@@ -8,6 +8,9 @@ import {
   computeSyncPeriodAtEpoch,
   getRandaoMix,
 } from '@lodestar/state-transition'
+import { getBuilderStatus } from '@lodestar/types'
+import { toHex } from '@lodestar/utils'
+import { asGloasState } from '../beacon/forks.ts'
 import type { ApiContext } from './context.ts'
 import { resolveState, versionAt } from './ids.ts'
 import { findValidator, selectValidators, validatorResponse } from './validators.ts'
@@ -18,6 +21,7 @@ type Methods = Pick<
   | 'getStateFork'
   | 'getStateRandao'
   | 'getStateFinalityCheckpoints'
+  | 'getStateBuilders'
   | 'getStateValidator'
   | 'getStateValidators'
   | 'postStateValidators'
@@ -55,6 +59,19 @@ export function stateMethods({ chain }: ApiContext): Methods {
     async getStateRoot({ stateId }) {
       const { state, meta } = resolveState(chain, stateId)
       return { data: { root: state.hashTreeRoot() }, meta }
+    },
+
+    async getStateBuilders({ stateId, builderIds = [], statuses = [] }) {
+      const { state, meta } = resolveState(chain, stateId)
+      const builders = asGloasState(state)?.builders.getAllReadonlyValues()
+      if (builders === undefined) throw new ApiError(400, `The state of slot ${state.slot} is before Gloas`)
+      const isWanted = (wanted: readonly unknown[], ...names: readonly unknown[]): boolean =>
+        wanted.length === 0 || names.some((name) => wanted.includes(name))
+      const all = builders.map((builder, index) => ({ index, builder, status: getBuilderStatus(builder, state.finalizedCheckpoint.epoch) }))
+      return {
+        data: all.filter((one) => isWanted(builderIds, one.index, toHex(one.builder.pubkey)) && isWanted(statuses, one.status)),
+        meta,
+      }
     },
 
     async getStateFork({ stateId }) {

@@ -3,7 +3,8 @@ import { ApiError, type ApplicationMethods } from '@lodestar/api/server'
 import { DOMAIN_RANDAO, ForkName } from '@lodestar/params'
 import { computeEpochAtSlot, computeSigningRoot, createIndexedSignatureSetFromComponents } from '@lodestar/state-transition'
 import { type electra, type gloas, ProducedBlockSource, ssz } from '@lodestar/types'
-import { fromHex, toRootHex } from '@lodestar/utils'
+import { fromHex, toHex, toRootHex } from '@lodestar/utils'
+import { BUILDER_PRICE_GWEI } from '../beacon/builder-key.ts'
 import { hasSeparatePayloads } from '../beacon/forks.ts'
 import { verifyAggregateAndProof } from '../beacon/pools/attestations.ts'
 import { verifyPreferences } from '../beacon/pools/preferences.ts'
@@ -30,7 +31,7 @@ function graffitiBytes(graffiti: string | undefined): Uint8Array {
 
 /** Serves what a validator client needs for its duties. */
 export function validatorMethods(context: ApiContext): Methods {
-  const { chain, producer, attestations, sync, feeRecipients, relay } = context
+  const { chain, producer, attestations, sync, feeRecipients, relay, protocolBuilder } = context
 
   /** Throws unless it is the slot now and the reveal is its proposer's. */
   const checkProposal = (slot: number, randaoReveal: Uint8Array, skipRandaoVerification: boolean): void => {
@@ -66,6 +67,20 @@ export function validatorMethods(context: ApiContext): Methods {
       })
     })
 
+  /** Returns a block of Gloas with the builder's bid. Undefined if there is none, or a poor one. */
+  async function buy(wanted: ProposalRequest) {
+    const { builderBoostFactor = 100n } = wanted
+    const builder = protocolBuilder.find()
+    if (builder === undefined || builderBoostFactor === 0n) return undefined
+    const produced = await produce({ ...wanted, feeRecipient: toHex(builder.address) })
+    const executionPayloadValue = BigInt(BUILDER_PRICE_GWEI) * WEI_PER_GWEI
+    if ((executionPayloadValue * builderBoostFactor) / 100n <= produced.payload.value) return undefined
+    const terms = { builderIndex: builder.index, feeRecipient: feeRecipients.of(produced.block.proposerIndex) }
+    const data = await chain.serial.run(async () => protocolBuilder.bid(produced, terms))
+    const values = { executionPayloadValue, consensusBlockValue: BigInt(produced.consensusReward) * WEI_PER_GWEI }
+    return { data, meta: { version: ForkName.gloas, executionPayloadIncluded: false, ...values } }
+  }
+
   return {
     ...dutyMethods(context),
 
@@ -95,6 +110,8 @@ export function validatorMethods(context: ApiContext): Methods {
     },
 
     async produceBlockV4(wanted) {
+      const bought = await buy(wanted)
+      if (bought !== undefined) return bought
       const { block, payload, envelope, consensusReward } = await produce(wanted)
       if (envelope === undefined) throw new ApiError(400, `The payload of slot ${wanted.slot} is in its block; use version 3`)
       if (!wanted.includePayload) throw new ApiError(501, 'This node does not keep payloads; set include_payload')

@@ -1,4 +1,3 @@
-import { SecretKey } from '@chainsafe/blst'
 import { DOMAIN_APPLICATION_BUILDER, DOMAIN_BEACON_PROPOSER, ForkSeq } from '@lodestar/params'
 import {
   computeDomain,
@@ -11,14 +10,14 @@ import { toHex } from '@lodestar/utils'
 import { HDNodeWallet } from 'ethers'
 import { ACCOUNTS, CHAIN_ID, MNEMONIC } from '../execution/constants.ts'
 import type { BuiltPayload } from '../execution/engine.ts'
+import { BUILDER_KEY, BUILDER_PRICE_GWEI } from './builder-key.ts'
 import type { BeaconChain } from './chain.ts'
 import { InvalidOperationError } from './errors.ts'
 import { payloadAttributes } from './producer.ts'
 import { areValid } from './signatures.ts'
 import type { StoredBlock } from './store.ts'
 
-/** Wei that the builder pays for each block, whatever the block earns. */
-const PRICE = 10n ** 17n
+const PRICE = BigInt(BUILDER_PRICE_GWEI) * 10n ** 9n
 /** A contract may take the payment. */
 const PAYMENT_GAS = 100_000
 const MAX_FEE = 100n * 10n ** 9n
@@ -38,7 +37,6 @@ type Registration = bellatrix.SignedValidatorRegistrationV1
  */
 export class Builder {
   readonly #chain: BeaconChain
-  readonly #key = SecretKey.fromKeygen(new Uint8Array(32).fill(0xb1))
   /** The last of the accounts with ETH. */
   readonly #wallet = HDNodeWallet.fromPhrase(MNEMONIC, undefined, `m/44'/60'/0'/0/${ACCOUNTS - 1}`)
   readonly #registrations = new Map<string, Registration['message']>()
@@ -53,7 +51,7 @@ export class Builder {
   }
 
   get publicKey(): string {
-    return toHex(this.#key.toPublicKey().toBytes())
+    return toHex(BUILDER_KEY.toPublicKey().toBytes())
   }
 
   /** Throws `InvalidOperationError` if the validator has not signed. */
@@ -107,9 +105,9 @@ export class Builder {
     forgetOldest(this.#payloads)
 
     const header = executionPayloadToPayloadHeader(ForkSeq.electra, built.payload) as electra.ExecutionPayloadHeader
-    const pubkey = this.#key.toPublicKey().toBytes()
+    const pubkey = BUILDER_KEY.toPublicKey().toBytes()
     const message = { header, blobKzgCommitments: built.commitments, executionRequests: built.requests, value: PRICE, pubkey }
-    return { message, signature: this.#key.sign(computeSigningRoot(ssz.electra.BuilderBid, message, this.#domain())).toBytes() }
+    return { message, signature: BUILDER_KEY.sign(computeSigningRoot(ssz.electra.BuilderBid, message, this.#domain())).toBytes() }
   }
 
   /** Returns the payload of a signed block. Throws `InvalidOperationError`. */

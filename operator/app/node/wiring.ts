@@ -25,6 +25,7 @@ import { watchNodes } from '../status/node-checks.ts'
 import { Readiness, RUNNING } from '../status/readiness.ts'
 import { versionText } from '../version.ts'
 import { createBeaconHub } from './beacon-hub.ts'
+import { crowdingWarner } from './crowding.ts'
 import { assertNoDoppelganger, watchDoppelgangers } from './doppelganger.ts'
 import { connectExecution, unlessSyncing } from './execution.ts'
 import { createFinalPayload } from './final-payload.ts'
@@ -152,6 +153,8 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   }
   meet()
   chain.onChange(meet)
+  const warnOfCrowding = crowdingWarner(selves, log)
+  chain.onChange(() => warnOfCrowding(chain.view().head.pools.values()))
   board.add({ network })
   const watched = { ...records, network, heartbeats, assumeSigned: () => assumeSigned(records, signal), end: lifecycle.end }
   watchDoppelgangers(watched, heard, signal).catch(logged(log, 'looking for doppelgangers', signal))

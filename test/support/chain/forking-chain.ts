@@ -20,6 +20,7 @@ import { OperationPool } from '../../../devnet/chain/beacon/pools/operation-pool
 import { PayloadAttestationPool } from '../../../devnet/chain/beacon/pools/payload-attestations.ts'
 import { SyncPool } from '../../../devnet/chain/beacon/pools/sync-pool.ts'
 import { BlockProducer } from '../../../devnet/chain/beacon/producer.ts'
+import { ProtocolBuilder } from '../../../devnet/chain/beacon/protocol-builder.ts'
 import { startExecutionClient } from '../../../devnet/chain/execution/client.ts'
 import { Engine } from '../../../devnet/chain/execution/engine.ts'
 import { createLog } from '../../../devnet/chain/log.ts'
@@ -127,6 +128,7 @@ export class ForkingChain {
       const context = {
         chain,
         builder: new Builder(chain),
+        protocolBuilder: new ProtocolBuilder(chain),
         producer: presentOf(() => present.branch.producer),
         attestations: presentOf(() => present.branch.attestations),
         sync: presentOf(() => present.branch.sync),

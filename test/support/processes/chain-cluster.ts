@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Contract, HDNodeWallet, parseEther } from 'ethers'
+import type { phase0 } from '@lodestar/types'
+import { Contract, HDNodeWallet } from 'ethers'
 import { thresholdOf } from '../../../client/cluster.ts'
 import type { Address, Gwei, MemberIndex, PoolId, ProducerId, Root, ValidatorIndex } from '../../../client/ids.ts'
 import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
@@ -52,6 +53,20 @@ export const patiently = (condition: () => Promise<boolean>) => (): Promise<bool
     if (error instanceof BeaconError && error.code !== 'MALFORMED') return false
     throw error
   })
+
+/** Sends a signed deposit to the deposit contract, and waits until the chain has it. */
+export async function sendDeposit(chain: RunningChain, data: phase0.DepositData): Promise<void> {
+  // The beacon node sets the preset, which comes before anything of Lodestar's.
+  const { ssz } = await import('@lodestar/types')
+  const provider = await connectProvider(chain.executionUrl)
+  const wallet = HDNodeWallet.fromPhrase(chain.mnemonic, undefined, "m/44'/60'/0'/0/0").connect(provider)
+  const call = new Contract(chain.depositContract, DEPOSIT_ABI, wallet).getFunction('deposit')
+  const sent = await call(data.pubkey, data.withdrawalCredentials, data.signature, ssz.phase0.DepositData.hashTreeRoot(data), {
+    value: BigInt(data.amount) * 10n ** 9n,
+  })
+  await sent.wait()
+  provider.destroy()
+}
 
 type ProcessOverrides = {
   /** Returns what stands between the members and the beacon node. */
@@ -112,16 +127,7 @@ export async function startChainCluster(
       amount: ETHER * 10 ** 9,
       signature: hexToBytes(crypto.scheme.combine(partials.slice(1), thresholdOf(SIZE))),
     }
-    // The beacon node sets the preset, which comes before anything of Lodestar's.
-    const { ssz } = await import('@lodestar/types')
-    const provider = await connectProvider(chain.executionUrl)
-    const wallet = HDNodeWallet.fromPhrase(chain.mnemonic, undefined, "m/44'/60'/0'/0/0").connect(provider)
-    const call = new Contract(chain.depositContract, DEPOSIT_ABI, wallet).getFunction('deposit')
-    const sent = await call(data.pubkey, data.withdrawalCredentials, data.signature, ssz.phase0.DepositData.hashTreeRoot(data), {
-      value: parseEther(String(ETHER)),
-    })
-    await sent.wait()
-    provider.destroy()
+    await sendDeposit(chain, data)
   }
 
   function startMember(self: ProducerId, { node, validatorIndex }: Pick<ChainCluster, 'node' | 'validatorIndex'>): DutyService[] {

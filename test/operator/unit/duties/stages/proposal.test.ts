@@ -232,10 +232,19 @@ describe('the proposal stages', () => {
   })
 
   it('ignore the bids of a member whose block did not come, and go on asking builders', async () => {
-    const { builders, publish } = await proposing({ bids: [built(150), built(200)] })
+    const { builders, publish, question } = await proposing({ bids: [built(150), built(200)] })
     await assert.rejects(publish(built(200)), { code: 'NO_PAYLOAD' })
     const trusted = (at: number) => pool.members.map((producer: ProducerId) => builders.trusts(producer, at))
     assert.deepEqual([trusted(101), builders.isWanted(101)], [[true, true, false, true], true])
+    const verdicts = []
+    for (const leader of [3, 4]) {
+      const value = encodeBlock(built(300 + leader))
+      question.onMessage?.(member(leader), { value } as QbftMessage)
+      question.isValid(value, false)
+      await settle()
+      verdicts.push(question.isValid(value, false))
+    }
+    assert.deepEqual(verdicts, [false, true])
     assert.ok(trusted(100 + DISTRUST_EPOCHS * 32).every(Boolean))
   })
 

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Gwei } from '../../client/ids.ts'
+import { BUILDER_KEY, BUILDER_PRICE_GWEI } from '../../devnet/chain/beacon/builder-key.ts'
+import { bytesToHex, hexToBytes, toPublicKey, toRoot } from '../../ethereum/core/parse.ts'
+import { connectProvider } from '../../ethereum/execution/provider.ts'
+import { until } from '../support/adapters/wait.ts'
+import { FEE_RECIPIENT, patiently, sendDeposit, startChainCluster } from '../support/processes/chain-cluster.ts'
+
+/** The cluster's validator is active a few epochs before. */
+const GLOAS_EPOCH = 9
+const STAKE_GWEI = 100 * 10 ** 9
+const PAUSE_MS = 200
+const PATIENCE_MS = 600_000
+
+it('a cluster takes a builder’s bid after Gloas, and the chain pays its pool', { timeout: 1_200_000 }, async (test) => {
+  const { chain, node, stop } = await startChainCluster({ gloasEpoch: GLOAS_EPOCH, slotSeconds: 2 })
+  test.after(stop)
+  const waitFor = (what: string, isThere: () => Promise<boolean>) =>
+    until(
+      what,
+      patiently(() => sleep(PAUSE_MS).then(isThere)),
+      PATIENCE_MS,
+    )
+
+  // The fork makes builders of the deposits with such credentials that still wait in the queue.
+  const lastEpochs = (GLOAS_EPOCH - 2) * node.spec.slotsPerEpoch
+  await waitFor('the last epochs before the fork', async () => ((await node.header('head'))?.slot ?? 0) >= lastEpochs)
+  const [pubkey, credentials] = [BUILDER_KEY.toPublicKey().toBytes(), toRoot(`0xb0${'00'.repeat(11)}${'b1'.repeat(20)}`)]
+  const message = { publicKey: toPublicKey(bytesToHex(pubkey)), withdrawalCredentials: credentials, amount: BigInt(STAKE_GWEI) as Gwei }
+  const signature = BUILDER_KEY.sign(hexToBytes(node.signingRoots.deposit(message))).toBytes()
+  await sendDeposit(chain, { pubkey, withdrawalCredentials: hexToBytes(credentials), amount: STAKE_GWEI, signature })
+
+  // The cluster's own blocks are empty. So nothing but a builder's payment can reach its pool.
+  const provider = await connectProvider(chain.executionUrl)
+  test.after(() => provider.destroy())
+  const before = await provider.getBalance(FEE_RECIPIENT)
+  await waitFor('a builder’s payment', async () => (await provider.getBalance(FEE_RECIPIENT)) > before)
+  assert.equal(((await provider.getBalance(FEE_RECIPIENT)) - before) % (BigInt(BUILDER_PRICE_GWEI) * 10n ** 9n), 0n)
+})
