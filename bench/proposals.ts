@@ -10,8 +10,8 @@ const LINES = [
 ] as const
 
 /**
- * When a cluster publishes its block, and what liars cost it. The clock is simulated, so the machine
- * does not matter.
+ * When a cluster publishes its block, and what liars cost it. The clock is simulated, so the
+ * machine does not matter.
  */
 export async function benchProposals({ size, slots }: Pick<Setting, 'size' | 'slots'>): Promise<BenchResult> {
   const figures = []

@@ -56,7 +56,7 @@ export class Auction {
   readonly #ports: Ports
   readonly #byRoot = new Map<Root, Entry>()
   readonly #byValue = new WeakMap<Uint8Array, Entry>()
-  /** Values of members whose bids do not count. They do not count when these members lead, either. */
+  /** Values of distrusted members. Their bids do not count when they lead, either. */
   readonly #suspect = new WeakSet<Uint8Array>()
   readonly #heard = { bid: new Set<MemberIndex>(), prepare: new Set<MemberIndex>() }
   readonly #listeners = new Set<() => void>()
@@ -176,7 +176,7 @@ export class Auction {
     if (from !== pool.self && source !== undefined) this.#ports.builders.distrust(source, slot)
   }
 
-  /** Calls the listener when a refused block may be acceptable. Returns a function that stops it. */
+  /** Calls back when a refused block may be acceptable. Returns a function that stops it. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)

@@ -34,7 +34,7 @@ export class ProtocolBuilder {
       : undefined
   }
 
-  /** Returns a block with this builder's bid for its payload. Call it only within `chain.serial`. */
+  /** Returns a block with this builder's bid. Call it only within `chain.serial`. */
   bid(produced: ProducedBlock, terms: { readonly builderIndex: number; readonly feeRecipient: Uint8Array }): gloas.BeaconBlock {
     const own = asGloas(produced.block)
     if (own === undefined) throw new Error(`Slot ${produced.block.slot} is before Gloas`)

@@ -11,8 +11,8 @@ import type { BlockReader } from './cache.ts'
 type Node = { readonly session: BeaconSession; readonly blocks: BlockReader; readonly spec: ChainSpec }
 
 /**
- * Returns whether a block's bid is for this slot and parent, and whether its builder can pay. A liar
- * could otherwise win with a bid that was made for another proposer. Throws `BeaconError`.
+ * Returns whether a block's bid is for this slot and parent, and whether its builder can pay. A
+ * liar could otherwise win with a bid for another proposer. Throws `BeaconError`.
  */
 export async function isBidValid({ session, blocks, spec }: Node, { slot, parentRoot, bid }: ProducedBlock): Promise<boolean> {
   const parent = bid && (await blocks.body(parentRoot))

@@ -47,7 +47,7 @@ function postForBlock(
   return httpClient.request(route as unknown as Route<Produce>, wish, init)
 }
 
-/** Has the node build a block with its payload or a builder's bid, from Gloas on. Throws `BeaconError`. */
+/** Has the node build a block of Gloas, with its payload or a bid. Throws `BeaconError`. */
 export async function produceSeparate(
   { session, reading }: { readonly session: BeaconSession; readonly reading: BlockReading },
   { slot, randaoReveal, fromBuilders }: { readonly slot: Slot; readonly randaoReveal: BlsSignature; readonly fromBuilders: boolean },
