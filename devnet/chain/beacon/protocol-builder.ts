@@ -38,9 +38,11 @@ export class ProtocolBuilder {
   bid(produced: ProducedBlock, terms: { readonly builderIndex: number; readonly feeRecipient: Uint8Array }): gloas.BeaconBlock {
     const own = asGloas(produced.block)
     if (own === undefined) throw new Error(`Slot ${produced.block.slot} is before Gloas`)
-    const message = { ...own.body.signedExecutionPayloadBid.message, ...terms, value: BUILDER_PRICE_GWEI }
-    const signature = BUILDER_KEY.sign(getExecutionPayloadBidSigningRoot(this.#chain.config, message)).toBytes()
-    const block = { ...own, body: { ...own.body, signedExecutionPayloadBid: { message, signature } } }
+    // A copy by spreading would keep the roots that SSZ has cached in the objects.
+    const block = ssz.gloas.BeaconBlock.deserialize(ssz.gloas.BeaconBlock.serialize(own))
+    const bid = block.body.signedExecutionPayloadBid
+    Object.assign(bid.message, terms, { value: BUILDER_PRICE_GWEI })
+    bid.signature = BUILDER_KEY.sign(getExecutionPayloadBidSigningRoot(this.#chain.config, bid.message)).toBytes()
     this.#chain.trial(block as unknown as ProducedBlock['block'])
     const envelope = { ...envelopeOf(block, produced.payload), builderIndex: terms.builderIndex }
     this.#offered.set(toRootHex(ssz.gloas.BeaconBlock.hashTreeRoot(block)), envelope)
