@@ -76,7 +76,7 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
       ? []
       : [['port', () => dialFinding(address, nodesOf(checkup.directory, clients, signal))] as const]),
     ...notReady.map(({ reason }) => ['operator', () => ({ what: 'operator', found: 'is not ready', advice: reason })] as const),
-    ['check-in', () => producers.filter(({ bondFreeAt }) => bondFreeAt === null).map(checkInFinding)],
+    ...producers.filter(({ bondFreeAt }) => bondFreeAt === null).map((one) => ['check-in', () => checkInFinding(one)] as const),
     ['disk', () => diskFinding(checkup.dataDir)],
     ['memory', memoryFinding],
   ]

@@ -25,18 +25,18 @@ describe('The attendance that operators sign, with liars, crashes and bad networ
       members: [...members].map(toProducerId),
       keyOf: (id) => hexToBytes(net.memberOf(id).operatorKey),
     }
-    const argsOf = (args: AttendanceArgs) => [1, { ...args, attendance: [...args.attendance] }] as const
+    const plain = (args: AttendanceArgs) => ({ ...args, attendance: [...args.attendance] })
     for (let seed = 1; seed <= SCHEDULES; seed++) {
       const { violations, paid = assert.fail('nothing was signed') } = await runPay({ seed, size: members.length, given: known })
       assert.deepEqual(violations, [], `seed ${seed}`)
       for (const other of [paid, ...forgeriesOf(paid)]) {
-        const refusal = await payroll.endLastTerm.staticCall(...argsOf(other)).then(() => undefined, String)
+        const refusal = await payroll.endLastTerm.staticCall(1, plain(other)).then(() => undefined, String)
         assert.equal(refusal?.match(/custom error '(\w+)/)?.[1], refusalOf(known, other))
       }
       if (seed < SCHEDULES) continue
       const { cdt } = await payroll.earned(1)
       assert.ok(cdt > 0n)
-      await payroll.endLastTerm(...argsOf(paid))
+      await payroll.endLastTerm(1, plain(paid))
       for (const [place, id] of members.entries()) {
         assert.equal((await payroll.payOf(id)).cdt, (cdt * BigInt(paid.attendance[place] ?? 0)) / FULL / BigInt(members.length))
       }

@@ -1,5 +1,5 @@
 import { faultsOf, thresholdOf } from '../../../../client/cluster.ts'
-import type { Epoch, ProducerId, Slot, ValidatorIndex } from '../../../../client/ids.ts'
+import type { Epoch, ProducerId, Root, Slot, ValidatorIndex } from '../../../../client/ids.ts'
 import type { Store } from '../../../../ethereum/core/ports/store.ts'
 import type { TermEvidence } from '../../../../operator/core/ports/term.ts'
 import { Attendance } from '../../../../operator/pay/attendance.ts'
@@ -104,7 +104,7 @@ export async function runPay({ seed, size, given }: { seed: number; size: number
     async send({ method, args }: Call): Promise<TransactionOutcome> {
       if (method !== 'endLastTerm' || next.length > 0) violations.push(`${method} was sent`)
       judge(args[1] as AttendanceArgs)
-      return { status: 'included', hash: sha('transaction'), blockNumber: 1, gasUsed: 1n }
+      return { status: 'included', hash: sha('transaction') as Root, blockNumber: 1, gasUsed: 1n }
     },
   } as unknown as Contracts
 
