@@ -1,0 +1,188 @@
+import assert from 'node:assert/strict'
+import { Transaction } from 'ethers'
+import type { Hex, PublicKey } from '../../../client/ids.ts'
+import { ChainError } from '../../../client/rpc/errors.ts'
+import { gasLimitOf } from '../../../client/rpc/gas-limit.ts'
+import { toQuantity } from '../../../client/rpc/quantity.ts'
+import { toAddress, toPoolId, toProducerId, toRoot } from '../../../ethereum/core/parse.ts'
+import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
+import { silentLog } from '../../../ethereum/core/ports/log.ts'
+import type { Rpc } from '../../../ethereum/execution/rpc.ts'
+import type { AnchoredState } from '../../../ethereum/proofs/anchored-state.ts'
+import { Backoff } from '../../../upkeep/backoff.ts'
+import { createContracts } from '../../../upkeep/contracts/contracts.ts'
+import { readDeployment } from '../../../upkeep/contracts/deployment.ts'
+import { decodeRevert } from '../../../upkeep/contracts/revert.ts'
+import { readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
+import type { ChainView, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
+import type { ProofCall } from '../../../upkeep/core/ports/proofs.ts'
+import { Steadiness } from '../../../upkeep/core/steadiness.ts'
+import { performUpkeep } from '../../../upkeep/pipeline.ts'
+import { callWith } from '../../../upkeep/proofs/calls.ts'
+import { provableMoment, type Task, type UpkeepPorts, type Work } from '../../../upkeep/task.ts'
+import type { TransactionRequest } from '../../../upkeep/transactions/pending.ts'
+import { at } from '../at.ts'
+import { NEVER } from '../ethereum/beacon-rules.ts'
+import type { Anchored } from '../ethereum/ethereum.ts'
+import { type Network, REQUEST_FEE } from './network.ts'
+
+/** Bytes of the largest transaction that execution clients take. */
+const LARGEST = 131_072
+/** Blocks of the longest turn. */
+const TURN = 8
+const GAS_PRICE = 10n ** 9n
+
+export type Sent = { readonly method: string; readonly bytes: number; readonly gas: bigint }
+export type Upkeep = Awaited<ReturnType<typeof upkeepOn>>
+
+const upTo = (last: number) => Array.from({ length: last }, (_, place) => place + 1)
+
+/**
+ * Lets the shipped upkeep work on the real contracts. One operator has the turns of all producers.
+ * A transaction fails the test if a client would not take it, or if it reverts.
+ */
+export async function upkeepOn(net: Network) {
+  const { ethereum, beacon } = net
+  const { signal } = new AbortController()
+  const sent: Sent[] = []
+  const [backoff, sentIn] = [new Backoff(), new Map<string, number>()]
+  let [steadiness, noted, headBlock] = [new Steadiness(), beacon.epoch, 0]
+  /** The newest state that the operator can prove. */
+  let newest = await ethereum.stateAt()
+  const ports = {
+    payer: toAddress(at(net.signers, 5).address),
+    contracts: await contractsOf(net, sent),
+    beacon: nodeOf(net, () => newest),
+    proofs: {
+      prove: async (call: ProofCall) =>
+        callWith(anchoredOf(net, call.kind === 'count' ? await ethereum.stateAt(call.timestamp) : newest), call),
+      balanceProof: () => assert.fail('upkeep needs no such proof'),
+    },
+    gasPrice: async () => GAS_PRICE,
+    maxExitFee: REQUEST_FEE,
+    log: silentLog,
+  }
+
+  /** Makes a block. Returns all pools, and the producers if they are wanted. */
+  async function look(hasProducers: boolean) {
+    await ethereum.mine()
+    newest = await ethereum.stateAt()
+    const last = await readLastIds(ports.contracts, 'latest')
+    const ids = { producers: upTo(hasProducers ? last.producerId : 0).map(toProducerId), pools: upTo(last.poolId).map(toPoolId) }
+    return readNetwork(ports.contracts, ids, 'latest')
+  }
+
+  /** Returns what a person works with, as `openpools rescue` does. */
+  async function work(): Promise<Work> {
+    const moment = (await provableMoment(ports.beacon, await look(false), signal)) ?? assert.fail('expected a state')
+    return { ...ports, ...moment, backoff, signal, steadyEpochs: 0, send: ports.contracts.send }
+  }
+
+  /** Gives each task one turn. The operator has followed the chain since the last turn. */
+  async function turn(): Promise<void> {
+    const head = await look(true)
+    for (; noted < beacon.epoch; noted++) steadiness.note({ epoch: noted, finalizedEpoch: beacon.finalizedEpoch })
+    headBlock += TURN
+    let line: Promise<unknown> = Promise.resolve()
+    const run = async (task: Task, given: Work): Promise<void> => {
+      line = line.then(() => task.run(given))
+      await line
+    }
+    const operator = { ...ports, selves: [...head.producers.keys()] } as unknown as UpkeepPorts
+    await performUpkeep(operator, { view: { head, headBlock } as ChainView, backoff, steadiness, sentIn, run }, signal)
+  }
+
+  /** Gives turns until nothing more is sent. Returns the methods that were called. */
+  async function settle(): Promise<readonly string[]> {
+    const first = sent.length
+    for (let known = -1; known < sent.length; await turn()) {
+      known = sent.length
+      assert.ok(known < first + 100, `upkeep comes to no end: ${sent.at(-1)?.method}`)
+    }
+    return sent.slice(first).map(({ method }) => method)
+  }
+
+  /** Makes the operator forget that it has followed the chain. */
+  function restart(): void {
+    ;[steadiness, noted] = [new Steadiness(), beacon.epoch]
+  }
+
+  return { sent, work, settle, restart }
+}
+
+async function contractsOf({ ethers, signers, addresses, chainId }: Network, sent: Sent[]) {
+  const signer = at(signers, 5)
+  const request = (method: string, params: unknown[]) =>
+    ethers.provider.send(method, params).catch((cause: unknown) => Promise.reject(new ChainError('REFUSED', String(cause))))
+  const deployment = await readDeployment((to, data) => request('eth_call', [{ to, data }, 'latest']), toAddress(addresses.directory))
+
+  async function simulate({ to, data, value }: TransactionRequest) {
+    try {
+      await ethers.provider.send('eth_call', [{ from: signer.address, to, data, value: toQuantity(value) }, 'latest'])
+      return undefined
+    } catch (error) {
+      const known = decodeRevert((error as { readonly data?: Hex }).data ?? '')
+      if (known === undefined) throw error
+      return { status: 'refused', error: known.name, args: known.args } as const
+    }
+  }
+
+  async function sendNow(call: TransactionRequest): Promise<TransactionOutcome> {
+    const refusal = await simulate(call)
+    if (refusal !== undefined) return refusal
+    const { to, data, value, label } = call
+    const gasLimit = gasLimitOf({ estimate: await signer.estimateGas({ to, data, value }), blockGasLimit: undefined })
+    assert.ok(gasLimit <= 2n ** 24n, `${label} needs a gas limit of ${gasLimit}`)
+    const response = await signer.sendTransaction({ to, data, value, gasLimit })
+    const bytes = Transaction.from(response).serialized.length / 2 - 1
+    assert.ok(bytes <= LARGEST, `${label} has ${bytes} bytes`)
+    const { hash, blockNumber, gasUsed } = (await response.wait()) ?? assert.fail('expected a receipt')
+    sent.push({ method: at(label.split('.'), 1), bytes, gas: gasUsed })
+    return { status: 'included', hash: toRoot(hash), blockNumber, gasUsed }
+  }
+
+  // Each transaction has a slot of its own.
+  let line: Promise<unknown> = Promise.resolve()
+  const send = (call: TransactionRequest): Promise<TransactionOutcome> => {
+    const outcome = line.then(() => sendNow(call))
+    line = outcome
+    return outcome
+  }
+  return createContracts({ rpc: { identity: { chainId }, request } as unknown as Rpc, deployment, sender: { simulate, send } })
+}
+
+/** Returns a beacon node whose headers all lead to the newest provable state. */
+function nodeOf({ beacon, ethereum }: Network, newest: () => Anchored): BeaconNode {
+  const { slotSchedule, preset } = beacon.rules
+  const [first, ...slotChanges] = slotSchedule.map(({ epoch, seconds }) => ({ epoch, slotMs: seconds * 1_000 }))
+  const spec = { slotsPerEpoch: preset.slotsPerEpoch, genesisTimeMs: ethereum.genesisTime * 1_000, slotDurationMs: first?.slotMs, slotChanges }
+  const infoOf = (id: number | PublicKey) => {
+    const index = typeof id === 'number' ? id : beacon.validators.get(id)?.index
+    const record = index === undefined ? undefined : newest().state.recordOf(index)
+    const never = { activationEpoch: NEVER, exitEpoch: NEVER, withdrawableEpoch: NEVER }
+    return record === undefined ? [] : [{ ...never, ...record, index, balance: BigInt(record.balance) }]
+  }
+  return {
+    spec,
+    header: async () => ({ slot: Number(newest().state.state.header.slot) }),
+    finality: async () => ({ finalized: { epoch: beacon.finalizedEpoch } }),
+    validators: async (ids: readonly (number | PublicKey)[]) => ids.flatMap(infoOf),
+  } as unknown as BeaconNode
+}
+
+/** Returns a simulated state in the shape that the prover's thread has. */
+function anchoredOf({ beacon }: Network, { timestamp, state }: Anchored): AnchoredState {
+  const { header, genesisBranch } = state.state
+  const indexOf = (publicKey: string) => {
+    const index = beacon.validators.get(publicKey)?.index
+    return index !== undefined && index < state.registryLength ? index : undefined
+  }
+  const provable = {
+    ...state,
+    ...{ slot: Number(header.slot), slotsPerEpoch: beacon.rules.preset.slotsPerEpoch, validatorCount: state.registryLength },
+    ...{ genesisBranch, indexOf, balanceOf: (index: number) => BigInt(state.recordOf(index)?.balance ?? assert.fail('no balance')) },
+    latestBlockHash: () => (beacon.rules.layout === 'progressive' ? state.latestBlockHash() : undefined),
+    pendingWithdrawals: beacon.pendingPartials.map(({ publicKey }) => ({ validatorIndex: BigInt(indexOf(publicKey) ?? 0) })),
+  }
+  return { header, timestamp, state: provable } as unknown as AnchoredState
+}
