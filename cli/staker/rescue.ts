@@ -3,7 +3,7 @@ import type { Call } from '../../client/actions.ts'
 import { ethText } from '../../client/amounts.ts'
 import { countGas, GAS_KEPT } from '../../client/gas.ts'
 import { latest } from '../../client/network.ts'
-import { overview, valueOfShares } from '../../client/queries.ts'
+import { exitFeeOf, overview, valueOfShares } from '../../client/queries.ts'
 import { span } from '../../client/text.ts'
 import { untilNoneWaits } from '../../ethereum/transactions/stuck.ts'
 import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
@@ -70,8 +70,10 @@ export async function rescue(flags: BeaconFlags & { readonly amount: Amount }): 
   const { seen, balance, wrapped, open } = await holdingsOf(account)
   const queued = open.reduce((sum, each) => sum + (each.stage === 'ready' ? each.claimable : each.amount), 0n)
   const asked = amount === 'all' ? balance + valueOfShares(seen, wrapped) : open.length === 0 ? amount : 0n
+  const fee = exitFeeOf(network, asked)
   const summary = [
-    `Rescue ${ethText(asked)} of your stake, and ${ethText(queued)} of open requests. You receive about ${ethText(asked + queued)}.`,
+    `Rescue ${ethText(asked)} of your stake, and ${ethText(queued)} of open requests. You receive about ${ethText(asked - fee + queued)}.`,
+    `The exit fee is ${ethText(fee)}. It goes to the stakers who stay.`,
     'That can take hours, or months if Ethereum’s queues are long. A request cannot be taken back. Pools that have to give ETH cost more gas, and a fee each.',
   ]
   await approve(flags, { provider: network.provider, address }, { summary, transactions: [], gas: GAS_KEPT + (await gasOfCount(account)) })

@@ -17,8 +17,7 @@ const GWEI = 480e9
 const [ACTIVE, QUEUED, BETWEEN] = [300, 200, 7]
 const STAKE = 480n * BigInt(ACTIVE + QUEUED) * ETH
 
-const slotOf = (key: number, mapping: bigint) =>
-  BigInt(keccak256(AbiCoder.defaultAbiCoder().encode(['uint32', 'uint256'], [key, mapping])))
+const slotOf = (key: number, mapping: bigint) => BigInt(keccak256(AbiCoder.defaultAbiCoder().encode(['uint32', 'uint256'], [key, mapping])))
 const packed = (...fields: (readonly [value: number | bigint, bit: number])[]) =>
   fields.reduce((word, [value, bit]) => word | (BigInt(value) << BigInt(bit)), 0n)
 const keyOf = (number: number) => `${keccak256(toBeHex(number))}${'00'.repeat(16)}`
@@ -46,7 +45,8 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
         ;(beacon.validators as Map<string, Validator>).set(publicKey, { index, publicKey, withdrawalCredentials, ...epochs, ...rest })
         continue
       }
-      for (let i = 0; i < BETWEEN; i++) beacon.deposit({ publicKey: keyOf(1e6 * id + i), withdrawalCredentials: toBeHex(0, 32), amount: 32e9 })
+      for (let i = 0; i < BETWEEN; i++)
+        beacon.deposit({ publicKey: keyOf(1e6 * id + i), withdrawalCredentials: toBeHex(0, 32), amount: 32e9 })
       beacon.deposit({ publicKey, withdrawalCredentials, amount: GWEI })
     }
     await set(0n, packed([9, 0], [ACTIVE + QUEUED, 32], [net.ethereum.now, 64]))
@@ -76,10 +76,10 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
     assert.ok((await net.stakingPool.totalSupply()) - before < ETH && (await net.stakingPool.totalSupply()) >= before)
   })
 
-  it('asks 64 of them for their ETH, which is too long for one transaction', async () => {
+  it('asks 80 of them for their ETH, which is too long for one transaction', async () => {
     await forgePools()
-    await net.request(64n * 480n * ETH)
-    for (let turn = 0; turn < 4; turn++) await withdraw(await upkeep.work(), await net.stakingPool.freeEther())
+    await net.request(80n * 480n * ETH)
+    for (let turn = 0; turn < 3; turn++) await withdraw(await upkeep.work(), await net.stakingPool.freeEther())
     assert.ok(upkeep.sent.length > 1 && at(upkeep.sent, 0).bytes > 60_000)
     assert.ok((await net.poolWithdrawals.coming()) + (await net.stakingPool.freeEther()) >= 0n)
   })

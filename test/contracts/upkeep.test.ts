@@ -11,7 +11,7 @@ let net: Network
 let upkeep: Upkeep
 
 /** Lets time pass, and then the operator works. Returns what it has sent. */
-async function after(period: Period): Promise<readonly string[]> {
+async function later(period: Period): Promise<readonly string[]> {
   await net.wait(period)
   return upkeep.settle()
 }
@@ -20,7 +20,7 @@ async function live(days: number, step = 6): Promise<readonly string[]> {
   const methods: string[] = []
   for (let left = days; left > 0; left -= step) {
     await net.checkIn()
-    methods.push(...(await after({ days: Math.min(step, left) })))
+    methods.push(...(await later({ days: Math.min(step, left) })))
   }
   return beyondCounts(methods)
 }
@@ -36,20 +36,21 @@ describe('The shipped upkeep, with mainnet.json behind an entry queue of 51 days
     await net.stake(832n * ETH)
     assert.deepEqual(await live(13), [], 'no producer is old enough')
     assert.deepEqual(await live(2), ['requestPool', 'requestPool'])
-    assert.deepEqual(await after({ epochs: 7 }), [], 'the seed is not final')
-    assert.deepEqual(await after({ epochs: 2 }), ['draw'])
+    await net.toEpoch((await net.clusters.seedEpochOf(1)) + 2n)
+    assert.deepEqual(await upkeep.settle(), [], 'the seed is not final')
+    assert.deepEqual(await later({ epochs: 1 }), ['draw'])
     for (const poolId of [1, 2]) {
       await net.completeDkg(poolId)
       await net.deposit(poolId)
     }
 
-    assert.deepEqual(await after({ days: 2.1 }), ['snapshot', 'count'])
+    assert.deepEqual(await later({ days: 2.1 }), ['snapshot', 'count'])
     assert.equal(await net.stakingPool.totalSupply(), 960n * ETH + net.parameters.deadShares, 'pools in the queue count as what was sent')
     assert.deepEqual(await live(51), ['report', 'report'])
     assert.deepEqual([await stageOf(1), await stageOf(2)], [STAGE.indexed, STAGE.indexed])
 
     assert.deepEqual(await live(3), ['requestDraw', 'requestDraw'])
-    assert.deepEqual(beyondCounts(await after({ epochs: 9 })), ['draw'])
+    assert.deepEqual(beyondCounts(await later({ epochs: 9 })), ['draw'])
     await net.endTerm(1)
     assert.deepEqual(await live(6.9), [], 'the next cluster of pool 2 has its deadline')
     assert.deepEqual(await live(0.2), ['exitPool', 'report'])
@@ -60,7 +61,7 @@ describe('The shipped upkeep, with mainnet.json behind an entry queue of 51 days
     // The exit gives 480 ETH, and pool 1 the rest.
     const requestId = await net.request(600n * ETH)
     assert.deepEqual(beyondCounts(await upkeep.settle()), ['withdrawFromPools'])
-    assert.deepEqual(beyondCounts(await after({ epochs: 1 })), ['showWithdrawal'])
+    assert.deepEqual(beyondCounts(await later({ epochs: 1 })), ['showWithdrawal'])
     assert.ok((await live(12)).includes('report'))
     assert.equal(await stageOf(2), STAGE.closed)
     assert.equal((await net.withdrawalQueue.request(requestId)).isPaid, true)
@@ -87,19 +88,19 @@ describe('The shipped upkeep', function () {
   const toTermEnd = () => net.live({ epochs: net.parameters.term })
 
   it('sends nothing while nothing is due, and counts when the pay covers the gas', async () => {
-    assert.deepEqual(await after({ days: 0.9 }), [])
-    assert.deepEqual(await after({ days: 0.2 }), [], 'the pay has only begun to rise')
+    assert.deepEqual(await later({ days: 0.9 }), [])
+    assert.deepEqual(await later({ days: 0.2 }), [], 'the pay has only begun to rise')
     await net.tip(10n * ETH)
-    assert.deepEqual(await after({ days: 1 }), ['snapshot', 'count'])
-    assert.deepEqual(await after({ days: 1.1 }), ['snapshot', 'count'])
+    assert.deepEqual(await later({ days: 1 }), ['snapshot', 'count'])
+    assert.deepEqual(await later({ days: 1.1 }), ['snapshot', 'claimUpkeep', 'count'])
   })
 
   it('pays a request soon after `requestAge`', async () => {
     await net.stake(20n * ETH)
     await net.wait({ days: 0.2 })
     const requestId = await net.request(10n * ETH)
-    assert.deepEqual(await after({ epochs: 9 }), [])
-    assert.deepEqual(await after({ epochs: 1 }), ['snapshot', 'count'])
+    assert.deepEqual(await later({ epochs: 9 }), [])
+    assert.deepEqual(await later({ epochs: 1 }), ['snapshot', 'count'])
     assert.equal((await net.withdrawalQueue.request(requestId)).isPaid, true)
   })
 
@@ -110,7 +111,7 @@ describe('The shipped upkeep', function () {
     assert.deepEqual(await live(6.9), [])
     assert.deepEqual(await live(0.2), ['lapse'])
     net.beacon.stallFinality(false)
-    assert.ok((await after({ epochs: 2 })).includes('requestPool'))
+    assert.ok((await later({ epochs: 2 })).includes('requestPool'))
   })
 
   it('requests no pool whose draw would find too few producers', async () => {
@@ -129,9 +130,9 @@ describe('The shipped upkeep', function () {
     upkeep.restart()
     assert.deepEqual(beyondCounts(await upkeep.settle()), [], 'neither a draw, nor the end of the network')
     await net.checkIn(net.members.slice(0, 4))
-    assert.deepEqual(beyondCounts(await after({ epochs: 100 })), [], 'the first that are back would get all pools')
+    assert.deepEqual(beyondCounts(await later({ epochs: 100 })), [], 'the first that are back would get all pools')
     await net.checkIn()
-    assert.deepEqual(beyondCounts(await after({ epochs: 1 })), Array(4).fill('requestDraw'))
+    assert.deepEqual(beyondCounts(await later({ epochs: 1 })), Array(4).fill('requestDraw'))
   })
 
   it('lets pools exit in the end if too few producers are left, and expels the absent', async () => {
@@ -140,55 +141,59 @@ describe('The shipped upkeep', function () {
     upkeep.restart()
     assert.deepEqual(await live(6.9), [])
     assert.deepEqual(await live(0.2), Array(4).fill('requestDraw'))
-    const methods = await after({ epochs: 9 })
+    const methods = await later({ epochs: 9 })
     assert.equal(methods.filter((method) => method === 'exitPool').length, 4)
     await live(0.5)
-    const later = await live(14, 7)
-    assert.equal(later.filter((method) => method === 'returnPay').length, 4, 'nobody has signed the last terms')
-    assert.equal(later.filter((method) => method === 'expel').length, 21)
+    const methodsThen = await live(14, 7)
+    assert.equal(methodsThen.filter((method) => method === 'returnPay').length, 4, 'nobody has signed the last terms')
+    assert.equal(methodsThen.filter((method) => method === 'expel').length, 21)
   })
 
   for (const trouble of ['an outage', 'a stall of finality']) {
     it(`gives clusters three attempts after ${trouble}, before it has an overdue pool exit`, async () => {
       await toTermEnd()
       await upkeep.settle()
-      assert.ok((await after({ epochs: 9 })).includes('draw'))
+      assert.ok((await later({ epochs: 9 })).includes('draw'))
       net.beacon.stallFinality(trouble !== 'an outage')
       await net.wait({ days: 8 })
       if (trouble === 'an outage') upkeep.restart()
       assert.deepEqual(beyondCounts(await upkeep.settle()), [])
       net.beacon.stallFinality(false)
-      assert.deepEqual(beyondCounts(await after({ epochs: 140 })), [])
+      assert.deepEqual(beyondCounts(await later({ epochs: 140 })), [])
       for (const poolId of [1, 2, 3]) await net.endTerm(poolId)
-      assert.deepEqual(beyondCounts(await after({ epochs: 5 })), ['exitPool', 'report'])
+      assert.deepEqual(beyondCounts(await later({ epochs: 5 })), ['exitPool', 'report'])
       assert.equal(await stageOf(4), STAGE.exiting)
     })
   }
 
   it('reports a lone slashing, and makes no count for it', async () => {
     await slash(2)
-    assert.deepEqual(await after({ epochs: 1 }), ['report'])
+    assert.deepEqual(await later({ epochs: 1 }), ['report'])
   })
 
   it('puts the price in doubt at once after a mass slashing, counts seldom then, and lifts the doubt on time', async () => {
     await net.stake(20n * ETH)
-    await net.ethereum.mine()
+    await net.wait({ epochs: 10 })
     for (const poolId of [1, 2, 3]) await slash(poolId)
     const requestId = await net.request(10n * ETH)
     assert.deepEqual(await upkeep.settle(), ['report', 'report', 'report', 'snapshot', 'count'])
     assert.equal(await net.stakingPool.isInDoubt(), true)
-    assert.deepEqual(await after({ days: 0.9 }), [], 'no count would pay the request')
-    await net.toEpoch((await net.pools.pool(1)).penaltyEpoch - 3n)
+    assert.deepEqual(await later({ days: 0.9 }), [], 'no count would pay the request')
+    await slash(4)
+    assert.deepEqual(await later({ epochs: 1 }), ['report'])
+    // The doubt lasts until the last penalty.
+    await net.toEpoch((await net.pools.pool(4)).penaltyEpoch - 20n)
     await upkeep.settle()
     assert.equal(await net.stakingPool.isInDoubt(), true)
-    assert.deepEqual(await after({ epochs: 3 }), ['snapshot', 'count'])
+    assert.deepEqual(await later({ epochs: 19 }), [])
+    assert.deepEqual(await later({ epochs: 1 }), ['snapshot', 'count'])
     assert.equal((await net.withdrawalQueue.request(requestId)).isPaid, true)
   })
 
   it('makes the clock use SLOTNUM once the chain has it', async () => {
     assert.deepEqual(await upkeep.settle(), [])
     await net.ethereum.tellSlotAt(await net.clock.probe())
-    assert.deepEqual(await after({ epochs: 1 }), [], 'it looks once a day')
-    assert.deepEqual(beyondCounts(await after({ days: 1 })), ['adoptSlotNumber'])
+    assert.deepEqual(await later({ epochs: 1 }), [], 'it looks once a day')
+    assert.deepEqual(beyondCounts(await later({ days: 1 })), ['adoptSlotNumber'])
   })
 })

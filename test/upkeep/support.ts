@@ -1,48 +1,35 @@
 import type { Epoch, Hex } from '../../client/ids.ts'
+import MAINNET from '../../deploy/parameters/mainnet.json' with { type: 'json' }
 import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toValidatorIndex } from '../../ethereum/core/parse.ts'
 import type { ValidatorInfo } from '../../ethereum/core/ports/beacon.ts'
 import type { NetworkState, Pool, Producer } from '../../upkeep/core/network.ts'
 import type { Call, ChainView, Contracts, TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
-import { ProofsError } from '../../upkeep/core/ports/proofs.ts'
 import { startUpkeep } from '../../upkeep/service.ts'
 import { recordingLog } from '../support/adapters/log.ts'
+import { poolWith, producerWith } from '../support/network-state.ts'
 
 export const SLOTS_PER_EPOCH = 32
 export const ETHER = 10n ** 18n
-/** Epochs. */
-export const RULES = {
-  ...{ rotationPeriod: 1_000, replaceWait: 10, ceremonyDeadline: 24, countInterval: 80, windDownAfter: 6_000, showTime: 20 },
-  poolMax: 480n * ETHER,
-}
+export const SECONDS_PER_EPOCH = 12 * SLOTS_PER_EPOCH
+/** The parameters of mainnet, except that one producer is enough for a pool. */
+export const RULES = { ...MAINNET.epochs, ...MAINNET.genesisEpochs, clusterSize: 1, minProducers: 1 }
 
-export const producerOf = (id: number, changes: Partial<Producer> = {}): Producer => ({
-  id: toProducerId(id),
-  owner: toAddress(`0x${'aa'.repeat(20)}`),
-  operator: toAddress(`0x${id.toString(16).padStart(40, '0')}`),
-  signingKey: toPublicKey(`0x${'bb'.repeat(48)}`),
-  peerAddress: '',
-  registered: toEpoch(0),
-  leaving: undefined,
-  isGone: false,
-  ...changes,
-})
+/** A producer that can be drawn. */
+export const producerOf = (id: number): Producer =>
+  producerWith({
+    id: toProducerId(id),
+    operator: toAddress(`0x${id.toString(16).padStart(40, '0')}`),
+    eligible: { from: 0, until: Number.POSITIVE_INFINITY },
+  })
 
-/** A pool of producers 1 to 4 that earns. */
-export const poolOf = (id: number, changes: Partial<Pool> = {}): Pool => ({
-  id: toPoolId(id),
-  members: [1, 2, 3, 4].map(toProducerId),
-  publicKey: toPublicKey(`0x${id.toString(16).padStart(96, '0')}`),
-  publicSharesHash: undefined,
-  terms: [],
-  ceremony: undefined,
-  replacement: { wholeSince: toEpoch(500), retryFrom: toEpoch(0), outSince: toEpoch(500), out: [], lastDraw: 1 },
-  validatorIndex: toValidatorIndex(id),
-  isFilled: true,
-  isEnding: false,
-  isSlashed: false,
-  isClosed: false,
-  ...changes,
-})
+const keyOf = (id: number) => toPublicKey(`0x${id.toString(16).padStart(96, '0')}`)
+
+/** A pool that earns. Its validator has the same number. */
+export const poolOf = (id: number, changes: Partial<Pool> = {}): Pool =>
+  poolWith({
+    ...{ id: toPoolId(id), stage: 'indexed', clusterStage: 'serving', termStart: toEpoch(500) },
+    ...{ publicKey: keyOf(id), validatorIndex: toValidatorIndex(id), ...changes },
+  })
 
 export const networkOf = (producers: readonly Producer[], pools: readonly Pool[] = []): NetworkState => ({
   producers: new Map(producers.map((one) => [one.id, one])),
@@ -52,6 +39,7 @@ export const networkOf = (producers: readonly Producer[], pools: readonly Pool[]
 export const validatorOf = (index: number, changes: Partial<ValidatorInfo> = {}): ValidatorInfo =>
   ({
     index: toValidatorIndex(index),
+    publicKey: keyOf(index),
     status: 'active_ongoing',
     balance: 480n * 10n ** 9n,
     slashed: false,
@@ -67,22 +55,33 @@ export type Answers = Record<string, unknown>
 /** What the contracts say when nothing is due. */
 const QUIET: Answers = {
   'stakingPool.isEnded': false,
-  'stakingPool.countedEpoch': 1_000n,
+  'stakingPool.isInDoubt': false,
+  'stakingPool.countedAt': BigInt(1_000 * SECONDS_PER_EPOCH),
+  'stakingPool.withdrawalCredentials': `0x${'02'.repeat(32)}`,
   'stakingPool.freeEther': 0n,
   'stakingPool.getPooledEthByShares': (shares: bigint) => shares,
   'clusters.oldestRequest': 2n ** 256n - 1n,
-  'counts.lastPayableRequest': 0n,
   'counts.lastCounted': 5n,
   'poolWithdrawals.coming': 0n,
   'payroll.priceAt': 0n,
   'payroll.upkeepOf': { shares: 0n, snapshotIds: [] },
   'withdrawalQueue.finalize': 0n,
   'withdrawalQueue.nextRequestId': 1n,
+  'withdrawalQueue.waitingSince': 0n,
   'withdrawalQueue.request': { shares: 0n, value: 0n },
 }
 
 const REFUSED: TransactionOutcome = { status: 'refused', error: 'NotDue', args: {} }
 const INCLUDED: TransactionOutcome = { status: 'included', hash: `0x${'00'.repeat(32)}` as never, blockNumber: 1, gasUsed: 1n }
+
+const CALLS = {
+  draw: { contract: 'clusters', method: 'draw' },
+  report: { contract: 'pools', method: 'report' },
+  exit: { contract: 'poolWithdrawals', method: 'exitPool' },
+  count: { contract: 'counts', method: 'count' },
+  withdraw: { contract: 'poolWithdrawals', method: 'withdrawFromPools' },
+  show: { contract: 'poolWithdrawals', method: 'showWithdrawal' },
+} as const
 
 const STAKING_POOL: Hex = `0x${'cc'.repeat(20)}`
 
@@ -96,11 +95,7 @@ export class UpkeepWorld {
   readonly due = new Map<string, (call: Call) => void>()
   network: NetworkState
   validators: readonly ValidatorInfo[] = []
-  /** The balances that were final, if others than now. */
-  finalized: readonly ValidatorInfo[] | undefined
   epoch = 1_001 as Epoch
-  isStateGone = false
-  poolEther = 0n
   /** What each operator has (wei). */
   wallet = 10n ** 18n
   /** The size of calls. */
@@ -141,6 +136,14 @@ export class UpkeepWorld {
     return this.blocks((count * SLOTS_PER_EPOCH) / 4)
   }
 
+  /** Makes a block in each epoch up to this one. */
+  async follow(last: number): Promise<void> {
+    while (this.epoch < last) {
+      this.epoch = toEpoch(this.epoch + 1)
+      await this.blocks(1)
+    }
+  }
+
   labels(): readonly string[] {
     return this.sent.map(({ label }) => label)
   }
@@ -150,9 +153,9 @@ export class UpkeepWorld {
     const slot = () => this.epoch * SLOTS_PER_EPOCH + 1
     const contracts = {
       parameters: RULES,
-      chain: { shardCommitteePeriod: 256 },
+      chain: { shardCommitteePeriod: 256, slotsPerEpoch: SLOTS_PER_EPOCH, secondsPerSlot: 12 },
       addresses: { stakingPool: STAKING_POOL },
-      balance: async (address: Hex) => (address === STAKING_POOL ? this.poolEther : this.wallet),
+      balance: async (address: Hex) => (address === STAKING_POOL ? 0n : this.wallet),
       bytesOf: (call: Call) => this.bytesOf(call),
       estimate: async (call: Call) => this.gasOf(call),
       read: async ({ contract, method, args }: Call) => {
@@ -185,17 +188,13 @@ export class UpkeepWorld {
       beacon: {
         spec: { slotsPerEpoch: SLOTS_PER_EPOCH, genesisTimeMs: 0, slotDurationMs: 12_000 },
         header: async () => ({ slot: slot(), parentRoot: 'parent' }),
-        validators: async (_: unknown, state: string) => (state === 'finalized' ? (this.finalized ?? this.validators) : this.validators),
+        finality: async () => ({ finalized: { epoch: this.epoch - 2 } }),
+        validators: async () => this.validators,
       } as never,
       proofs: {
         prove: async (call) => {
           this.proven.push(call.kind)
-          if (this.isStateGone) throw new ProofsError('NO_STATE', 'the beacon node does not have the state of slot 5')
-          const methods = { withdraw: 'withdrawFromPools', idle: 'exitIdle', show: 'showExit' } as const
-          const contract = { draw: 'clusters', count: 'counts', close: 'counts' }[call.kind as 'draw']
-          const isWithdrawal = call.kind in methods
-          const method = isWithdrawal ? methods[call.kind as 'show'] : call.kind
-          return { contract: isWithdrawal ? 'poolWithdrawals' : (contract ?? 'pools'), method, args: [call] } as Call
+          return { ...CALLS[call.kind], args: [call] }
         },
         balanceProof: async () => undefined,
       },

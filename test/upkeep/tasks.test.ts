@@ -1,13 +1,10 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
-import type { Epoch, MemberIndex } from '../../client/ids.ts'
-import { toEpoch, toProducerId } from '../../ethereum/core/parse.ts'
+import type { Epoch } from '../../client/ids.ts'
 import type { Pool } from '../../upkeep/core/network.ts'
 import type { Call } from '../../upkeep/core/ports/chain.ts'
-import { clusterTasks } from '../../upkeep/tasks/clusters.ts'
-import { type Answers, ETHER, networkOf, poolOf, producerOf, RULES, SLOTS_PER_EPOCH, UpkeepWorld, validatorOf } from './support.ts'
+import { type Answers, ETHER, networkOf, poolOf, producerOf, RULES, SECONDS_PER_EPOCH, UpkeepWorld, validatorOf } from './support.ts'
 
-const MEMBERS = [1, 2, 3, 4]
 const GWEI = 10n ** 9n
 
 /** Returns what was to be proven for a call: the world in memory sends it as the call's argument. */
@@ -16,60 +13,15 @@ const aboutOf = (sent: Pick<UpkeepWorld['sent'][number], 'call'> | undefined): u
 let world: UpkeepWorld
 afterEach(() => world?.stop())
 
-describe('Tasks about clusters', () => {
-  const producers = MEMBERS.map((id) => producerOf(id, { leaving: id === 2 ? toEpoch(900) : undefined }))
-  const replacement = (changes: Partial<Pool['replacement']>) => ({ ...poolOf(1).replacement, ...changes })
-  /** The tasks that a pool adds to those that there always are. */
-  const tasksOf = (epoch: number, changes: Partial<Pool>): readonly string[] => {
-    const network = networkOf(producers, [poolOf(7, { members: [1, 3].map(toProducerId), ...changes })])
-    const moment = { network, epoch: toEpoch(epoch), slot: (epoch * SLOTS_PER_EPOCH) as never }
-    return clusterTasks(moment, RULES as never)
-      .map(({ id }) => id)
-      .slice(3)
-  }
-  const ceremony = { round: 3, attempt: 0, members: [], since: toEpoch(1_000) }
-  const place = 1 as MemberIndex
-
-  it('name members that have left, once', () => {
-    const members = [1, 2, 3].map(toProducerId)
-    assert.deepEqual(tasksOf(600, { members }), ['clusters/nameLeaver/7/2'])
-    assert.deepEqual(tasksOf(501, { members, replacement: replacement({ out: [2 as MemberIndex] }) }), [])
-  })
-
-  it('request a draw when the cluster is old, or a member is out for some time', () => {
-    assert.deepEqual(tasksOf(1_499, {}), [])
-    assert.deepEqual(tasksOf(1_500, {}), ['clusters/requestDraw/7'])
-    assert.deepEqual(tasksOf(1_500, { isEnding: true }), [])
-    assert.deepEqual(tasksOf(1_500, { validatorIndex: undefined }), [])
-    assert.deepEqual(tasksOf(509, { replacement: replacement({ out: [place] }) }), [])
-    assert.deepEqual(tasksOf(510, { replacement: replacement({ out: [place] }) }), ['clusters/requestDraw/7'])
-    assert.deepEqual(tasksOf(510, { replacement: replacement({ out: [place], retryFrom: toEpoch(511) }) }), [])
-  })
-
-  it('request another draw after a key generation that failed, and none before the first draw', () => {
-    assert.deepEqual(tasksOf(600, { members: [], validatorIndex: undefined }), [])
-    const failed = { members: [], validatorIndex: undefined, replacement: replacement({ retryFrom: toEpoch(600) }) }
-    assert.deepEqual(tasksOf(599, failed), [])
-    assert.deepEqual(tasksOf(600, failed), ['clusters/requestDraw/7'])
-  })
-
-  it('end ceremonies that came to nothing, and pools whose key cannot rotate', () => {
-    assert.deepEqual(tasksOf(1_048, { ceremony }), [])
-    assert.deepEqual(tasksOf(1_049, { ceremony }), ['keyGeneration/failDkg/7'])
-    const rotation = { ceremony: { ...ceremony, attempt: 2 }, replacement: replacement({ retryFrom: toEpoch(60) }) }
-    assert.deepEqual(tasksOf(1_049, rotation), ['rotations/failRotation/7'])
-    assert.deepEqual(tasksOf(1_060, rotation), ['rotations/failRotation/7', 'exitStuck/7'])
-  })
-})
-
+// test/contracts/upkeep.test.ts has the tasks on the real contracts. Here are sizes, fees and urgencies.
 describe('Tasks with proofs', () => {
   const begin = (pools: readonly Pool[], answers: Answers = {}): UpkeepWorld => {
     world = new UpkeepWorld(networkOf([producerOf(1)], pools), answers).start(1)
     return world
   }
 
-  it('draw when the seed is known', async () => {
-    begin([], { 'clusters.oldestRequest': 1_000n, 'clusters.nextDraw': 4n, 'clusters.seedEpochOf': 1_001n })
+  it('draw when the seed is final', async () => {
+    begin([], { 'clusters.oldestRequest': 1_000n, 'clusters.nextDraw': 4n, 'clusters.seedEpochOf': 999n })
     world.due.set('clusters.draw', () => undefined)
     await world.blocks(2)
     assert.deepEqual(world.proven, [])
@@ -81,100 +33,39 @@ describe('Tasks with proofs', () => {
     assert.equal(placesOf(world.sent[0]?.call), 64, 'as many places as the gas allows')
   })
 
-  it('prove a pool when the beacon chain has its validator', async () => {
-    begin([poolOf(1, { validatorIndex: undefined, isFilled: false })])
-    await world.blocks(2)
-    assert.deepEqual(world.proven, [])
-    world.validators = [validatorOf(1)]
-    await world.blocks(1)
-    assert.deepEqual(world.proven, ['prove'])
-  })
-
-  it('fill a pool when enough ETH is free, and try again later what was refused', async () => {
-    begin([poolOf(1, { isFilled: false })], { 'stakingPool.freeEther': 30n * ETHER })
-    world.validators = [validatorOf(1, { status: 'pending_initialized' })]
-    await world.blocks(2)
-    assert.deepEqual(world.proven, [])
-    world.answers['stakingPool.freeEther'] = 32n * ETHER
-    await world.blocks(3)
-    assert.deepEqual(world.proven, ['fill'])
-    world.epoch = 1_002 as Epoch
-    await world.blocks(3)
-    assert.deepEqual(world.proven, ['fill', 'fill'])
-    world.epoch = 1_003 as Epoch
-    await world.blocks(3)
-    assert.deepEqual(world.proven, ['fill', 'fill'])
-    // A full pool waits for nothing.
-    world.answers['stakingPool.freeEther'] = RULES.poolMax
-    world.due.set('pools.fill', () => undefined)
-    await world.blocks(1)
-    assert.deepEqual(world.labels(), ['pools.fill'])
-  })
-
-  it('fill a pool that a gift has made eligible, without any ETH', async () => {
-    begin([poolOf(1, { isFilled: false })])
-    world.validators = [validatorOf(1, { status: 'pending_queued' })]
-    await world.blocks(1)
-    assert.deepEqual(world.proven, ['fill'])
-  })
-
-  it('report exits and slashings that are news, and close what is empty', async () => {
-    const pools = [1, 2, 3, 4, 5].map((id) => poolOf(id, { isEnding: id > 2 }))
-    begin(pools)
-    const exit = { exitEpoch: 900, withdrawableEpoch: 1_200 }
+  it('report what is news, and only an index without haste', async () => {
+    const stages = ['deposited', 'deposited', 'indexed', 'indexed', 'exiting', 'exiting', 'stopped', 'stopped'] as const
+    begin(stages.map((stage, at) => poolOf(at + 1, { stage })))
+    const [exiting, exited] = [1_002, 1_001].map((exitEpoch) => ({ exitEpoch, withdrawableEpoch: exitEpoch + 256 }))
     world.validators = [
-      validatorOf(1),
-      validatorOf(2, exit),
-      validatorOf(3, exit),
-      validatorOf(4, { ...exit, slashed: true }),
-      validatorOf(5, { exitEpoch: 900, withdrawableEpoch: 1_000, balance: 5n as never }),
+      ...[validatorOf(2), validatorOf(3), validatorOf(4, exiting), validatorOf(5, exiting), validatorOf(6, exited)],
+      validatorOf(7, { ...exited, slashed: true }),
+      validatorOf(8, { exitEpoch: 700, withdrawableEpoch: 1_001, balance: 5n as never }),
     ]
-    const done = ({ args, method }: Call): void => {
-      const { id } = (args[0] as { readonly pool: Pool }).pool
-      const changed = poolOf(id, { isEnding: true, isSlashed: true, isClosed: method === 'close' })
-      world.network = { ...world.network, pools: new Map([...world.network.pools, [id, changed]]) }
-    }
-    for (const label of ['pools.report', 'counts.close']) world.due.set(label, done)
-    await world.turns(4)
-    const about = world.sent.map(({ label, call }) => [label, (call.args[0] as { pool: { id: number } }).pool.id])
-    assert.deepEqual(about, [
-      ['pools.report', 2],
-      ['pools.report', 4],
-      ['counts.close', 5],
-    ])
+    world.due.set('pools.report', () => undefined)
+    await world.blocks(1)
+    const reports = world.sent.map((sent) => {
+      const { pool, shown } = aboutOf(sent) as { readonly pool: Pool; readonly shown: Pool }
+      return `${pool.id} ${shown.stage} ${sent.call.urgency ?? 1}`
+    })
+    assert.deepEqual(reports.sort(), ['2 indexed 1', '4 exiting 10', '6 stopped 10', '7 stopped 10', '8 closed 10'])
   })
 
-  it('show that a pool loses ETH, again after a count interval, if it has lost enough by then', async () => {
-    begin([poolOf(1)], { 'poolWithdrawals.seen': { epoch: 0n, balance: 0n } })
+  it('try again later what was refused, but report a slashing at once', async () => {
+    begin([poolOf(1, { stage: 'deposited' })])
     world.validators = [validatorOf(1)]
-    world.due.set('poolWithdrawals.exitIdle', () => {
-      world.answers['poolWithdrawals.seen'] = { epoch: BigInt(world.epoch), balance: world.validators[0]?.balance }
-    })
-    await world.blocks(1)
-    assert.deepEqual(world.labels(), [])
-    world.finalized = [validatorOf(1, { balance: (480n * GWEI + 1n) as never })]
-    await world.turns(1)
-    assert.equal(world.labels().length, 1)
-    assert.equal(world.sent[0]?.call.value, 7n)
-    // Parts per million that were lost, count intervals since the last proof, and the proofs in all.
-    for (const [lost, intervals, proofs] of [
-      [30n, 0.9, 1],
-      [20n, 1, 1],
-      [21n, 1, 2],
-      [21n, 2, 2],
-      [41n, 2, 3],
-      [1n, 7, 3],
-      [1n, 7.1, 4],
-      [-1n, 1, 5],
-    ] as const) {
-      const seen = world.answers['poolWithdrawals.seen'] as { readonly epoch: bigint; readonly balance: bigint }
-      world.epoch = (Number(seen.epoch) + intervals * RULES.countInterval) as Epoch
-      const now = seen.balance - (seen.balance * lost) / 1_000_000n
-      world.validators = [validatorOf(1, { balance: now as never })]
-      world.finalized = [validatorOf(1, { balance: (now + 1n) as never })]
-      await world.turns(1)
-      assert.equal(world.labels().length, proofs, `${lost} ppm after ${intervals} intervals`)
+    for (const [epoch, tries] of [
+      [1_001, 1],
+      [1_002, 2],
+      [1_003, 2],
+    ]) {
+      world.epoch = epoch as Epoch
+      await world.blocks(3)
+      assert.equal(world.proven.length, tries)
     }
+    world.validators = [validatorOf(1, { slashed: true, exitEpoch: 1_010 })]
+    await world.blocks(1)
+    assert.equal(world.proven.length, 3)
   })
 
   it('take ETH out of pools when open requests lack it, and a pool can give', async () => {
@@ -186,7 +77,7 @@ describe('Tasks with proofs', () => {
     })
     world.due.set('poolWithdrawals.withdrawFromPools', () => undefined)
     world.validators = [validatorOf(1, { activationEpoch: 900 }), validatorOf(2, { exitEpoch: 990 })]
-    world.network = networkOf([producerOf(1)], [poolOf(1), poolOf(2, { isEnding: true })])
+    world.network = networkOf([producerOf(1)], [poolOf(1), poolOf(2, { stage: 'stopped' })])
     await world.blocks(1)
     assert.deepEqual(world.labels(), [])
     world.validators = [validatorOf(1), validatorOf(2)]
@@ -207,7 +98,7 @@ describe('Tasks with proofs', () => {
       [1, 2, 3, 4].map((id) => poolOf(id)),
       { 'poolWithdrawals.coming': 64n * ETHER, 'poolWithdrawals.asked': asked },
     )
-    world.due.set('poolWithdrawals.showExit', () => undefined)
+    world.due.set('poolWithdrawals.showWithdrawal', () => undefined)
     await world.blocks(1)
     assert.deepEqual(world.labels(), [])
     world.epoch = 1_002 as Epoch
@@ -221,20 +112,40 @@ describe('Tasks with proofs', () => {
 
 describe('The end of the network', () => {
   it('is declared when nobody counts any more, and then pools are asked to exit', async () => {
-    world = new UpkeepWorld(networkOf([producerOf(1)], [poolOf(1), poolOf(2)]), { 'counts.snapshot': 6n }).start(1)
+    world = new UpkeepWorld(networkOf([producerOf(1)], [poolOf(1), poolOf(2)]), { 'windDown.declarableFrom': 0n }).start(1)
     world.validators = [validatorOf(1), validatorOf(2, { exitEpoch: 9_000 })]
     world.due.set('windDown.declare', () => {
       world.answers['stakingPool.isEnded'] = true
     })
     world.due.set('poolWithdrawals.exitAll', () => undefined)
-    world.epoch = 6_999 as Epoch
-    await world.blocks(1)
+    // The operator comes back after an outage. Counts get three attempts' time.
+    world.epoch = (1_000 + RULES.windDownAfter) as Epoch
+    await world.follow(world.epoch + 6 * RULES.ceremonyDeadline)
     assert.deepEqual(world.labels(), [])
-    world.epoch = 7_000 as Epoch
+    world.epoch = (world.epoch + 1) as Epoch
     await world.blocks(3)
     assert.deepEqual(world.labels(), ['windDown.declare', 'poolWithdrawals.exitAll'])
     const { args, value } = world.sent[1]?.call ?? assert.fail('nothing sent')
     assert.deepEqual([args, value], [[[1]], 7n])
+  })
+
+  it('is declared when a request is older than `unpaidAfter`, but not while ETH is on its way', async () => {
+    const [requested, due] = [1_000, 1_000 + RULES.unpaidAfter]
+    world = new UpkeepWorld(networkOf([producerOf(1)]), {
+      'stakingPool.countedAt': BigInt(due * SECONDS_PER_EPOCH),
+      'withdrawalQueue.waitingSince': BigInt(requested * SECONDS_PER_EPOCH),
+      'counts.doubtedAt': 0n,
+      'windDown.declarableFrom': 0n,
+    }).start(1)
+    world.due.set('windDown.declare', () => undefined)
+    world.epoch = (due - 150) as Epoch
+    await world.follow(due - 1)
+    world.answers['poolWithdrawals.coming'] = ETHER
+    await world.follow(due + 1)
+    assert.deepEqual(world.labels(), [])
+    world.answers['poolWithdrawals.coming'] = 0n
+    await world.blocks(1)
+    assert.deepEqual(world.labels(), ['windDown.declare'])
   })
 
   it('asks as many pools at a time as the gas allows, and the others next', async () => {

@@ -36,7 +36,8 @@ async function returnPay(work: Work): Promise<void> {
     if (shares === 0n) continue
     const baseline = await read<{ readonly stopped: bigint }>(work, 'payroll', 'baselineOf', id)
     const isLate = epoch > Number(baseline.stopped) + contracts.parameters.deadline
-    if (isLate) await work.send({ contract: 'payroll', method: 'returnPay', args: [id] })
+    const outcome = isLate ? await work.send({ contract: 'payroll', method: 'returnPay', args: [id] }) : undefined
+    if (outcome?.status === 'included') backoff.end('returnPay')
   }
 }
 

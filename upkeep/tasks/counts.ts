@@ -50,7 +50,9 @@ export const countTask: Task = {
     const counted = await countedAt(work)
     const isDoubted = await isInDoubt(work)
     // Until a count has begun the doubt, people buy and sell at a price that is too high.
-    const isTurning = isDoubted !== ((await doubtEnd(work)) !== undefined)
+    // The pause bounds the gas, if counts disagree with this node about the doubt.
+    const hasPaused = timeOf(work) - counted >= secondsOf(work, 'requestAge')
+    const isTurning = hasPaused && isDoubted !== ((await doubtEnd(work)) !== undefined)
     const need = isTurning ? { since: counted + 1 } : await needOf(work, { counted, isDoubted })
     if (need === undefined || need.since > timeOf(work)) return
     await countAll(withUrgency(work, { age: timeOf(work) - counted, least: isTurning ? HAS_DEADLINE : 1 }), need)

@@ -82,9 +82,9 @@ describe('a count by a staker', () => {
     const answers: Readonly<Record<string, (...args: readonly bigint[]) => unknown>> = {
       lastCounted: () => (chain.nextPoolId > POOLS ? 6n : 5n),
       snapshot: () => 7n,
-      snapshotOf: (id) => ({ timestamp: id === 6n ? 384_012n : 12n, lastRequestId: 0n, lastPoolId: POOLS, nextPoolId: chain.nextPoolId }),
-      provable: () => ({ poolIds: [], validators: [] }),
-      pools: () => [],
+      snapshotOf: (id) => ({ timestamp: id === 6n ? 384_012n : 12n, lastPoolId: POOLS, nextPoolId: chain.nextPoolId }),
+      provable: () => ({ poolIds: [], validators: [], queued: [] }),
+      withdrawalCredentials: () => `0x${'02'.repeat(32)}`,
     }
     const work = {
       ...{ epoch: 1_000, slot: 32_001, backoff: new Backoff(), signal: new AbortController().signal },
@@ -106,7 +106,7 @@ describe('a count by a staker', () => {
     } as unknown as Work
     return { work, firstPools: () => sent.map(({ args }) => Number(args[1])) }
   }
-  const need = { since: 1_000, request: 0n }
+  const need = { since: 384_000 }
 
   it('goes on behind what an operator has proven first', async () => {
     const { work, firstPools } = workWith((chain) => {

@@ -1,7 +1,5 @@
 import { numberOf, readFlags, refuse as refuseAs } from '../../../scripts/support/flags.ts'
 import { hashCrypto, realCrypto } from './crypto.ts'
-import { ExitChain } from './exits/chain.ts'
-import { runExits } from './exits/run.ts'
 import { runCeremonySeed } from './keygen/run.ts'
 import { describeCeremonyFailure, deviation, FULL, runCeremonySeeds } from './keygen/seeds.ts'
 import { runPay } from './pay/run.ts'
@@ -19,7 +17,6 @@ const HELP = `Runs clusters of shipped duty services on a simulated clock, netwo
                 five liars, alone, after a week's outage, and after three weeks without finality (30 schedules)
   --ceremony    key generations with up to f liars (5000 schedules of 4 members, 2000 of 7, 50 of 24), instead of duties
   --pay         the attendance that ends a term, instead of duties (1000 schedules)
-  --exits       pools that nobody serves, or that liars say so of, on the real contracts (50 schedules)
   --storm       bad networks last up to two epochs and a half, not a few slots
   --bls         real BLS and secp256k1 signatures instead of keyed hashes`
 
@@ -31,7 +28,6 @@ const OPTIONS = {
   rotation: { type: 'boolean', default: false },
   ceremony: { type: 'boolean', default: false },
   pay: { type: 'boolean', default: false },
-  exits: { type: 'boolean', default: false },
   storm: { type: 'boolean', default: false },
   bls: { type: 'boolean', default: false },
 } as const
@@ -71,26 +67,6 @@ async function pay(size: number | undefined): Promise<number> {
     if (violations.length === 0) continue
     total.failed += 1
     console.error(describeFailure({ seed, size: members, violations }, ' --pay'))
-  }
-  console.log(JSON.stringify(total))
-  return total.failed > 0 ? 1 : 0
-}
-
-async function exits(): Promise<number> {
-  const only = values.seed === undefined ? undefined : count('seed', values.seed)
-  const last = only ?? lastOf(50)
-  const start = await ExitChain.repeatable()
-  const total = { schedules: 0, failed: 0, exits: 0, proofs: 0, late: 0 }
-  for (let seed = only ?? from; seed <= last; seed++) {
-    const trace = only === undefined ? undefined : (line: string) => console.log(line)
-    const { violations, exitAfter, proofs, late } = await runExits(start, { seed, ...(trace && { trace }) })
-    total.schedules += 1
-    total.exits += exitAfter === undefined ? 0 : 1
-    total.proofs += proofs
-    total.late += late
-    if (violations.length === 0) continue
-    total.failed += 1
-    console.error(describeFailure({ seed, size: 4, violations }, ' --exits'))
   }
   console.log(JSON.stringify(total))
   return total.failed > 0 ? 1 : 0
@@ -146,7 +122,6 @@ async function main(): Promise<number> {
   const size = values.members === undefined ? undefined : membersOf(values.members)
   if (values.rotation) return rotation(size ?? 4)
   if (values.pay) return pay(size)
-  if (values.exits) return exits()
   if (values.ceremony) return ceremony(size)
   const crypto = values.bls ? await realCrypto() : undefined
   const storm = values.storm ? 'long' : 'short'

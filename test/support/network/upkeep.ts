@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { Transaction } from 'ethers'
+import { MOST_CALL_GAS } from '../../../client/batch.ts'
 import type { Hex, PublicKey } from '../../../client/ids.ts'
 import { ChainError } from '../../../client/rpc/errors.ts'
-import { gasLimitOf } from '../../../client/rpc/gas-limit.ts'
 import { toQuantity } from '../../../client/rpc/quantity.ts'
 import { toAddress, toPoolId, toProducerId, toRoot } from '../../../ethereum/core/parse.ts'
 import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
@@ -28,6 +28,8 @@ import { type Network, REQUEST_FEE } from './network.ts'
 
 /** Bytes of the largest transaction that execution clients take. */
 const LARGEST = 131_072
+/** EIP-7825. */
+const MOST_GAS = 2n ** 24n
 /** Blocks of the longest turn. */
 const TURN = 8
 const GAS_PRICE = 10n ** 9n
@@ -63,8 +65,9 @@ export async function upkeepOn(net: Network) {
     log: silentLog,
   }
 
-  /** Makes a block. Returns all pools, and the producers if they are wanted. */
+  /** Makes two blocks, so that the state has what the last transaction asked for. Returns all pools, and the producers if they are wanted. */
   async function look(hasProducers: boolean) {
+    await ethereum.mine()
     await ethereum.mine()
     newest = await ethereum.stateAt()
     const last = await readLastIds(ports.contracts, 'latest')
@@ -131,12 +134,11 @@ async function contractsOf({ ethers, signers, addresses, chainId }: Network, sen
     const refusal = await simulate(call)
     if (refusal !== undefined) return refusal
     const { to, data, value, label } = call
-    const gasLimit = gasLimitOf({ estimate: await signer.estimateGas({ to, data, value }), blockGasLimit: undefined })
-    assert.ok(gasLimit <= 2n ** 24n, `${label} needs a gas limit of ${gasLimit}`)
-    const response = await signer.sendTransaction({ to, data, value, gasLimit })
+    const response = await signer.sendTransaction({ to, data, value, gasLimit: MOST_GAS })
     const bytes = Transaction.from(response).serialized.length / 2 - 1
     assert.ok(bytes <= LARGEST, `${label} has ${bytes} bytes`)
     const { hash, blockNumber, gasUsed } = (await response.wait()) ?? assert.fail('expected a receipt')
+    assert.ok(gasUsed <= MOST_CALL_GAS, `${label} takes ${gasUsed} gas, and leaves no margin`)
     sent.push({ method: at(label.split('.'), 1), bytes, gas: gasUsed })
     return { status: 'included', hash: toRoot(hash), blockNumber, gasUsed }
   }
@@ -155,7 +157,12 @@ async function contractsOf({ ethers, signers, addresses, chainId }: Network, sen
 function nodeOf({ beacon, ethereum }: Network, newest: () => Anchored): BeaconNode {
   const { slotSchedule, preset } = beacon.rules
   const [first, ...slotChanges] = slotSchedule.map(({ epoch, seconds }) => ({ epoch, slotMs: seconds * 1_000 }))
-  const spec = { slotsPerEpoch: preset.slotsPerEpoch, genesisTimeMs: ethereum.genesisTime * 1_000, slotDurationMs: first?.slotMs, slotChanges }
+  const spec = {
+    slotsPerEpoch: preset.slotsPerEpoch,
+    genesisTimeMs: ethereum.genesisTime * 1_000,
+    slotDurationMs: first?.slotMs,
+    slotChanges,
+  }
   const infoOf = (id: number | PublicKey) => {
     const index = typeof id === 'number' ? id : beacon.validators.get(id)?.index
     const record = index === undefined ? undefined : newest().state.recordOf(index)

@@ -27,20 +27,22 @@ test('refusals are sentences with amounts in ETH and what to do', () => {
   assert.match(refusal('stakingPool', 'DepositTooSmall', [ETH / 100n, 1n]), /at least 0\.01 ETH, this one is 1 wei: deposit more$/)
   assert.match(refusal('withdrawalQueue', 'NothingToClaim', [9n]), /no ETH waits for withdrawal request 9: try again after the next count/)
   assert.match(refusal('cdtStaking', 'AmountTooLarge', [1n, ETH, 3n * ETH]), /position 1 holds 1 CDT, less than 3 CDT: unlock less$/)
-  assert.match(refusal('cdtStaking', 'StillLocked', [1n, 1_800_000_000n]), /is locked until 2027-01-15T08:00:00\.000Z$/)
+  assert.match(refusal('cdtStaking', 'StillLocked', [1n, 1_800_000_000n]), /is locked until 2027-01-15 08:00 UTC$/)
 })
 
 test('why a bond is not given yet', () => {
-  assert.match(refusal('producers', 'HasLeft', [3n, 30n]), /left in epoch 30: "openpools leave --status --producer 3" shows what is next$/)
+  assert.match(
+    refusal('producers', 'HasLeft', [3n, 1_800_000_000n]),
+    /left on 2027-01-15 08:00 UTC: "openpools leave --status --producer 3" shows what is next$/,
+  )
   assert.match(refusal('producers', 'HasNotLeft', [3n]), /producer 3 has not asked to leave: "openpools leave" does$/)
-  assert.match(refusal('producers', 'StillSeated', [3n, 2n]), /producer 3 still has seats \(2\): keep the operator running/)
-  assert.match(refusal('producers', 'StillAnswers', [3n, 77n]), /answers for former seats until epoch 77: wait$/)
+  assert.match(refusal('producers', 'BondNotFree', [3n, 1_800_000_000n]), /producer 3 is free on 2027-01-15 08:00 UTC: take it then$/)
 })
 
 test('everything that a person’s command can be refused for has its sentence', () => {
   const met: readonly (readonly [ContractName, readonly string[]])[] = [
-    ['stakingPool', ['DepositTooSmall', 'TooMuchIdle', 'PriceOutOfDate', 'SharesWorthless', 'NotEnoughShares', 'RequestTooSmall']],
-    ['stakingPool', ['WoundDown', 'NotWoundDown']],
+    ['stakingPool', ['DepositTooSmall', 'NoRoom', 'PriceOutOfDate', 'SharesWorthless', 'NotEnoughShares', 'RequestTooSmall']],
+    ['stakingPool', ['PriceInDoubt', 'WoundDown', 'NotWoundDown']],
     ['withdrawalQueue', ['NotRequestOwner', 'NothingToClaim', 'AlreadyPaid', 'PaymentRefused']],
     ['cdtStaking', ['LockTooSmall', 'NotPositionOwner', 'StillLocked', 'AmountTooLarge']],
     [
@@ -49,7 +51,7 @@ test('everything that a person’s command can be refused for has its sentence',
     ],
     [
       'producers',
-      ['PeerAddressTooLong', 'UnknownProducer', 'NotOwner', 'HasLeft', 'HasNotLeft', 'StillSeated', 'StillAnswers', 'StillDrawable'],
+      ['PeerAddressTooLong', 'UnknownProducer', 'NotOwner', 'HasLeft', 'HasNotLeft', 'BondNotFree', 'ChargedTooMuch', 'UnknownOperator'],
     ],
   ]
   const example = (type: string): unknown =>
@@ -70,7 +72,7 @@ test('everything that a person’s command can be refused for has its sentence',
 })
 
 test('an unknown refusal is told by name and values, other errors without a dump', () => {
-  assert.equal(refusal('clusters', 'CeremonyIsOpen', [3n]), 'the contract refused with CeremonyIsOpen (poolId 3)')
+  assert.equal(refusal('clusters', 'NoDrawDue', [3n]), 'the contract refused with NoDrawDue (poolId 3)')
   assert.equal(explain(revert('0x')), 'the contract refused, without a reason')
   const unknown = makeError('could not coalesce error', 'UNKNOWN_ERROR', { error: { message: 'sender is not an EOA' } } as never)
   assert.equal(explain(unknown), 'the execution client refused: sender is not an EOA')

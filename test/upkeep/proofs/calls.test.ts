@@ -8,6 +8,7 @@ import type { AnchoredState } from '../../../ethereum/proofs/anchored-state.ts'
 import { openState } from '../../../ethereum/proofs/provable-state.ts'
 import { ssz } from '../../../ethereum/ssz.ts'
 import type { ProofCall } from '../../../upkeep/core/ports/proofs.ts'
+import type { Standing } from '../../../upkeep/core/validators.ts'
 import { callWith } from '../../../upkeep/proofs/calls.ts'
 
 const EPOCH = 1_000
@@ -15,6 +16,9 @@ const NEVER = Number.POSITIVE_INFINITY
 const GWEI = 10n ** 9n
 const ETHER = 10n ** 18n
 const ID = toPoolId(7)
+const CREDENTIALS = toRoot(`0x${'00'.repeat(32)}`)
+/** The first bytes of the keys whose deposits of 96 ETH are in the entry queue. */
+const QUEUE = [0x33, 0x22, 0x11]
 const SHARD_COMMITTEE_PERIOD = 256
 
 type Content = { readonly ether: number; readonly activation?: number; readonly exit?: number; readonly slashed?: boolean }
@@ -35,6 +39,11 @@ function anchored(validators: readonly Content[], withdrawals: readonly number[]
     const entry = { validatorIndex, amount: BigInt(i + 1), withdrawableEpoch: EPOCH + i }
     view.pendingPartialWithdrawals.push(ssz.electra.PendingPartialWithdrawal.toViewDU(entry))
   }
+  for (const byte of QUEUE) {
+    const deposit = { ...ssz.electra.PendingDeposit.defaultValue(), pubkey: new Uint8Array(48).fill(byte), amount: 96e9 }
+    view.pendingDeposits.push(ssz.electra.PendingDeposit.toViewDU(deposit))
+  }
+  view.finalizedCheckpoint.epoch = EPOCH - 2
   view.commit()
   const state = openState({ fork, bytes: type.serialize(view.toValue()), slotsPerEpoch: 32 })
   const zero = toRoot(`0x${'00'.repeat(32)}`)
@@ -47,49 +56,62 @@ const indicesOf = (records: unknown) => (records as readonly { readonly index: n
 const argsOf = (from: AnchoredState, call: ProofCall) => callWith(from, call)?.args
 
 describe('The proof of a count', () => {
-  const poolOf = (validator: number, arrived: number) => ({ validator: toValidatorIndex(validator), sent: 96n * GWEI, arrived })
-  const proofOf = (from: AnchoredState, first: number, pools: readonly ReturnType<typeof poolOf>[]) => {
-    const args = argsOf(from, { kind: 'count', snapshotId: 20, timestamp: from.timestamp, first, size: 9, pools })
-    assert.deepEqual(args?.slice(0, 3), [20, first, 9])
-    return args?.[3] as Readonly<Record<'records' | 'balances' | 'payload', unknown>>
+  const queuedOf = (id: number, byte: string) => ({ id: toPoolId(id), publicKey: toPublicKey(`0x${byte.repeat(48)}`), amount: 96n * GWEI })
+  const count = (from: AnchoredState, changes: Partial<Extract<ProofCall, { kind: 'count' }>>) => {
+    const about = { snapshotId: 20, timestamp: from.timestamp, first: 1, size: 9, validators: [], queued: [], credentials: CREDENTIALS }
+    return callWith(from, { kind: 'count', ...about, ...changes })
   }
+  const proofOf = (...given: Parameters<typeof count>) =>
+    count(...given)?.args[3] as Readonly<Record<'balances' | 'queued' | 'deposits' | 'payload', unknown>>
+  const from = anchored([{ ether: 96 }, { ether: 96 }])
 
-  it('has the records of pools whose ETH is still awaited at the snapshot, in order', () => {
-    const from = anchored([{ ether: 1 }, { ether: 1 }, { ether: 90 }, { ether: 1 }, { ether: 89 }])
-    const { records, balances, payload } = proofOf(from, 1, [poolOf(4, 0), poolOf(0, 20), poolOf(1, 21), poolOf(2, 0), poolOf(3, 0)])
-    assert.deepEqual(indicesOf(records), [4, 1, 3])
-    assert.deepEqual(balances, from.state.balances(places(0, 1, 2, 3, 4)))
-    assert.deepEqual(payload, [])
+  it('leaves out validators that came after the snapshot', () => {
+    assert.deepEqual(proofOf(from, { validators: places(1, 2, 0) }).balances, from.state.balances(places(0, 1)))
+  })
+
+  it('names the pools in the order of their places in the entry queue', () => {
+    const { queued, deposits } = proofOf(from, { queued: [queuedOf(4, '11'), queuedOf(5, '33')] })
+    assert.deepEqual([queued, deposits], [[5, 4], from.state.pendingDeposits([0, 2])])
+  })
+
+  it('comes after the report of a pool that has left the queue', () => {
+    const call = count(from, { queued: [queuedOf(4, '11'), queuedOf(5, '02')] })
+    const [id, proof] = (call ?? assert.fail('no call')).args as [number, { readonly record: unknown }]
+    assert.deepEqual([call?.method, id, proof.record], ['report', 5, from.state.validator(toValidatorIndex(1))])
+  })
+
+  it('fails with the name of a pool whose deposit is nowhere', () => {
+    assert.throws(() => count(from, { queued: [queuedOf(4, '44')] }), { code: 'FAILED', message: /neither the deposit .* of pool 4$/ })
   })
 
   it('has the hash of the last payload with its first call, where states have it', () => {
-    const from = anchored([{ ether: 96 }], [], 'gloas')
-    assert.deepEqual(proofOf(from, 1, [poolOf(0, 1)]).payload, [from.state.latestBlockHash()])
-    assert.deepEqual(proofOf(from, 2, [poolOf(0, 1)]).payload, [])
+    const gloas = anchored([{ ether: 96 }], [], 'gloas')
+    assert.deepEqual(proofOf(gloas, { first: 1 }).payload, [gloas.state.latestBlockHash()])
+    assert.deepEqual(proofOf(gloas, { first: 2 }).payload, [])
+    assert.deepEqual(proofOf(from, { first: 1 }).payload, [])
   })
 })
 
-describe('Calls about one pool', () => {
-  const pool = { id: ID, validator: toValidatorIndex(0) }
+describe('A report', () => {
+  const from = anchored([
+    { ether: 32 },
+    { ether: 32, exit: EPOCH + 1 },
+    { ether: 1, exit: EPOCH },
+    { ether: 0.999, exit: EPOCH },
+    { ether: 32, exit: EPOCH + 1, slashed: true },
+  ])
+  /** Returns the validators for which the state shows at least so much. */
+  const showing = (stage: Standing['stage'], isSlashed = false) =>
+    places(0, 1, 2, 3, 4, 5).filter((validator) =>
+      callWith(from, { kind: 'report', pool: { id: ID, validator }, shown: { stage, isSlashed } }),
+    )
 
-  it('prove a validator as soon as the beacon chain has it', () => {
-    const from = anchored([{ ether: 1 }, { ether: 1 }])
-    const prove = (byte: string) => argsOf(from, { kind: 'prove', id: ID, publicKey: toPublicKey(`0x${byte.repeat(48)}`) })
-    assert.deepEqual(prove('02'), [ID, from.timestamp, prove('02')?.[2], from.state.validator(toValidatorIndex(1))])
-    assert.equal(prove('03'), undefined)
-  })
-
-  it('report an exit', () => {
-    assert.equal(argsOf(anchored([{ ether: 32 }]), { kind: 'report', pool }), undefined)
-    assert.equal(argsOf(anchored([{ ether: 32, exit: EPOCH + 5 }]), { kind: 'report', pool })?.[0], ID)
-  })
-
-  it('close a pool that is withdrawable and empty', () => {
-    const close = (content: Content) => argsOf(anchored([content]), { kind: 'close', pool })?.[0]
-    assert.equal(close({ ether: 0, exit: EPOCH + 1 }), undefined)
-    assert.equal(close({ ether: 1, exit: EPOCH }), undefined)
-    assert.equal(close({ ether: 0, exit: EPOCH }), ID)
-    assert.equal(close({ ether: 0.999, exit: EPOCH }), ID)
+  it('waits for a state that shows what the beacon node has told', () => {
+    assert.deepEqual(showing('indexed'), [0, 1, 2, 3, 4])
+    assert.deepEqual(showing('exiting'), [1, 2, 3, 4])
+    assert.deepEqual(showing('stopped'), [2, 3, 4])
+    assert.deepEqual(showing('stopped', true), [4])
+    assert.deepEqual(showing('closed'), [3])
   })
 })
 
@@ -99,12 +121,11 @@ describe('Withdrawals from pools', () => {
     const args = argsOf(from, { kind: 'withdraw', ...demand })
     return args && indicesOf(args[2])
   }
-  const show = (from: AnchoredState, validator: number, request: { readonly asked: number; readonly isExit: boolean }) =>
+  const show = (from: AnchoredState, validator: number, request: { readonly asked: number }) =>
     callWith(from, {
       kind: 'show',
       pool: { id: ID, validator: toValidatorIndex(validator) },
       asked: toEpoch(request.asked),
-      isExit: request.isExit,
     })
 
   it('prove as many pools as it takes, in their order', () => {
@@ -122,23 +143,18 @@ describe('Withdrawals from pools', () => {
 
   it('are shown by a younger state, the newest one of the validator', () => {
     const from = anchored([{ ether: 96 }, { ether: 96 }], [1, 0, 1, 0])
-    assert.equal(show(from, 1, { asked: EPOCH, isExit: false }), undefined)
-    const shown = show(from, 1, { asked: EPOCH - 1, isExit: false })
+    assert.equal(show(from, 1, { asked: EPOCH }), undefined)
+    const shown = show(from, 1, { asked: EPOCH - 1 })
     assert.deepEqual([shown?.method, shown?.args[3]], ['showWithdrawal', from.state.pendingWithdrawal(2)])
-    assert.equal(show(anchored([{ ether: 96 }, { ether: 96 }], [0]), 1, { asked: 1, isExit: false }), undefined)
-  })
-
-  it('are shown by the exit that was asked for', () => {
-    assert.equal(show(anchored([{ ether: 96 }]), 0, { asked: 1, isExit: true }), undefined)
-    assert.equal(show(anchored([{ ether: 96, exit: EPOCH + 9 }]), 0, { asked: 1, isExit: true })?.method, 'showExit')
+    assert.equal(show(anchored([{ ether: 96 }, { ether: 96 }], [0]), 1, { asked: 1 }), undefined)
   })
 })
 
 describe('A draw', () => {
-  it('waits until the mix of its epoch is final', () => {
+  it('waits until a later epoch than that of its seed is final', () => {
     const from = anchored([])
-    assert.equal(argsOf(from, { kind: 'draw', places: 128, seedEpoch: toEpoch(EPOCH) }), undefined)
-    const args = argsOf(from, { kind: 'draw', places: 128, seedEpoch: toEpoch(EPOCH - 1) })
-    assert.deepEqual(args?.[2], from.state.randaoMix(toEpoch(EPOCH - 1)))
+    assert.equal(argsOf(from, { kind: 'draw', places: 128, seedEpoch: toEpoch(EPOCH - 2) }), undefined)
+    const [proof] = argsOf(from, { kind: 'draw', places: 128, seedEpoch: toEpoch(EPOCH - 3) }) as [Readonly<Record<string, unknown>>]
+    assert.deepEqual([proof.randao, proof.finality], [from.state.randaoMix(toEpoch(EPOCH - 3)), from.state.finalizedEpoch()])
   })
 })

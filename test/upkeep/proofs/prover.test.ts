@@ -53,6 +53,7 @@ describe('The thread of proofs', () => {
     const { ssz } = await import('@lodestar/types')
     const state = ssz.electra.BeaconState.defaultValue()
     state.slot = slot
+    state.finalizedCheckpoint.epoch = 3
     state.validators = Array.from({ length: 5 }, () => ssz.phase0.Validator.defaultValue())
     state.balances = [1, 2, 3, 4, 5]
     there = toRoot(bytesToHex(ssz.electra.BeaconState.hashTreeRoot(state)))
@@ -73,7 +74,7 @@ describe('The thread of proofs', () => {
     const proven = { header: anchor.header, genesisBranch: state.genesisBranch }
     const [balance, drawn] = await Promise.all([ask(questionOf()), ask(questionOf(there, call))])
     assert.deepEqual(balance, { answer: { timestamp: 1_492, state: proven, proof: state.balances([VALIDATOR]) } })
-    const args = [1_492, proven, state.randaoMix(toEpoch(1)), 128]
+    const args = [{ timestamp: 1_492, state: proven, randao: state.randaoMix(toEpoch(1)), finality: state.finalizedEpoch() }, 128]
     assert.deepEqual(drawn, { answer: { contract: 'clusters', method: 'draw', args } })
     assert.deepEqual(served, [there])
   })
@@ -196,7 +197,7 @@ describe('Proofs', () => {
   })
 
   it('of a count come from the state before the snapshot, across missed slots', async () => {
-    const count = { kind: 'count', snapshotId: 3, first: 1, size: 0, pools: [] } as const
+    const count = { kind: 'count', snapshotId: 3, first: 1, size: 0, validators: [], queued: [], credentials: '0x' as never } as const
     const proofs = createTested()
     await proofs.prove({ ...count, timestamp: 1_000 + 20 * SLOT_SECONDS })
     assert.deepEqual(asked, [18])

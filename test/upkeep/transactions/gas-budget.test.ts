@@ -68,6 +68,15 @@ describe('the limits for gas', { timeout: 120_000 }, () => {
     assert.equal(BigInt(budget.status().spent), before - (await own()) - 1n)
   })
 
+  it('hold a cheap call back that is wasted without a dear one, such as a snapshot without its count', async (t) => {
+    const { start, mineAt } = await begin(t)
+    const { sender } = start()
+    await mineAt(20n)
+    const sendBefore = (gas: bigint) => sender.send({ ...transfer(1n), sequel: { gas, urgency: HAS_DEADLINE } })
+    await assert.rejects(sendBefore(30_000_000n), { code: 'HELD_BACK' })
+    assert.equal((await sendBefore(6_000_000n)).status, 'included')
+  })
+
   it('hold for every call if the person says so', async (t) => {
     const { start, mineAt } = await begin(t, { maxUrgency: 1 })
     await mineAt(100n)
