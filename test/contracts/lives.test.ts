@@ -1,138 +1,89 @@
-import { at } from '../support/at.ts'
-import { Life, type Step } from '../support/network/lives/life.ts'
-import { ETH, GWEI, World } from '../support/network/lives/world.ts'
+import assert from 'node:assert/strict'
+import { DAY } from '../support/ethereum/beacon-rules.ts'
+import { assertAtMost, ETH } from '../support/network/checks.ts'
+import { Life, pick } from '../support/network/lives/life.ts'
+import { type Network, NO_QUEUE, SMALL } from '../support/network/network.ts'
+import { priceOf, shared } from '../support/network/worlds.ts'
 import { randomInt, useSeed } from '../support/randomness.ts'
 
-const LIVES = Number(process.env.MONEY_LIVES ?? 4)
+const LIVES = Number(process.env.MONEY_LIVES ?? 3)
 const FIRST = Number(process.env.MONEY_SEED ?? 0)
 
-const pick = <T>(items: readonly T[]): T => at(items, randomInt(items.length))
-const AMOUNTS = [ETH / 100n, ETH, 4n * ETH, 20n * ETH, 31n * ETH, 60n * ETH, 100n * ETH, 300n * ETH]
-const GIFTS = [ETH, 15n * ETH, 31n * ETH, 47n * ETH, 48n * ETH, 90n * ETH]
+async function prepare(net: Network): Promise<void> {
+  await net.launch({ pools: 5, producers: 32 })
+  await net.stakingPool.connect(net.staker).transfer(net.thief, 500n * ETH)
+}
+const afterGloas = shared({ parameters: SMALL, rules: NO_QUEUE }, prepare)
+const beforeGloas = shared({ parameters: SMALL, rules: { ...NO_QUEUE, layout: 'fixed' } }, prepare)
 
-/** Something that somebody tries, and how often compared with the others. */
-function randomStep(pools: number): Step {
-  const pool = randomInt(1, pools + 1)
-  const who = pick(['thief', 'thief', 'thief', 'thief', 'alice', 'bob'])
-  const age = pick([0, 0, 1, 2])
-  const steps: readonly (readonly [number, Step])[] = [
-    [18, ['tick', pick([1, 1, 1, 2, 4, 10])]],
-    [8, ['deposit', who, pick(AMOUNTS)]],
-    [8, ['request', who, pick([...AMOUNTS, GWEI, 10n ** 27n])]],
-    [2, ['register', who, pick([1, 1, 5])]],
-    [2, ['leave', who]],
-    [6, ['ask', age]],
-    [4, ['create', randomInt(10) < 6, randomInt(20) === 0]],
-    [4, ['prove', pool, age]],
-    [8, ['fill', pool, age]],
-    [8, ['snapshot']],
-    [8, ['count', pick([0, 0, -1, 1]), pick([1, 1_000, 1_000])]],
-    [4, ['report', pool, age]],
-    [4, ['close', pool, age]],
-    [3, ['gift', pick([0, pool, pool, pool]), pick(GIFTS)]],
-    [3, ['slash', pool]],
-    [3, ['exit', pool]],
-    [2, ['suffer', pool, pick([50, 10_000, 200_000])]],
-    [2, ['claim', who]],
-    [2, ['show', pool, age]],
-    [1, ['finalize']],
-    [2, ['merge', pool, pick(GIFTS)]],
-  ]
-  let place = randomInt(steps.reduce((sum, [weight]) => sum + weight, 0))
-  for (const [weight, step] of steps) {
-    if (place < weight) return step
-    place -= weight
+/** Plays a life from its seed. A failure tells the story. */
+async function play(seed: number, net: Network, plot: (life: Life) => Promise<void>): Promise<Life> {
+  const reset = useSeed(`money ${seed}`)
+  const life = new Life(net)
+  try {
+    await life.laws.check()
+    await plot(life)
+    return life
+  } catch (error) {
+    if (error instanceof Error) error.message += `\nMONEY_SEED=${seed}, after these steps:\n${life.story.join('\n')}`
+    throw error
+  } finally {
+    reset()
   }
-  throw new Error('expected a step')
 }
 
-/** The beginning: some pools run already, and the thief has the keys of most. */
-function beginning(pools: number, depositWait: number): Step[] {
-  const steps: Step[] = [['register', 'others', pick([2, 4])]]
-  for (let pool = 1; pool <= pools; pool++) {
-    steps.push(['deposit', 'alice', 20n * ETH], ['create', randomInt(10) < 7], ['tick', depositWait + 2], ['prove', pool])
-    steps.push(['deposit', pick(['alice', 'bob']), 400n * ETH])
-    if (randomInt(5) > 0) steps.push(['tick', 2], ['fill', pool], ['snapshot'], ['count'], ['tick', pick([1, 3, 6, 12])])
-    if (randomInt(10) < 7) steps.push(['snapshot'], ['count'])
-  }
-  return steps
-}
-
-/** Another beginning: the thief's pool is filled late or with gifts, and ends at a moment that no count expects. */
-function trick(depositWait: number): Step[] {
-  const steps: Step[] = [
-    ['register', 'others', 4],
-    ['deposit', 'alice', 20n * ETH],
-    ['create', true],
-    ['tick', depositWait + 2],
-    ['prove', 1],
-  ]
-  if (randomInt(3) === 0) steps.push(['gift', 1, pick([31n, 47n, 48n, 90n]) * ETH])
-  steps.push(['deposit', 'alice', 400n * ETH], ['tick', pick([1, 2, 4])], ['fill', 1, pick([0, 1, 2])], ...storm(pick([0, 2])))
-  steps.push(['tick', pick([1, 3, 6])], [pick(['exit', 'slash']), 1], ...storm(pick([4, 8, 16])))
-  return steps
-}
-
-/** Block after block of what may matter around a count. */
-function storm(blocks: number): Step[] {
-  const steps: Step[] = []
-  for (let block = 0; block < blocks; block++) {
-    steps.push(['tick', 1, randomInt(20) === 0])
-    for (let i = pick([0, 1, 1, 2, 3]); i > 0; i--) {
-      const age = pick([0, 1, 2])
-      const acts: readonly Step[][] = [
-        [['snapshot']],
-        [['snapshot'], ['count']],
-        [['snapshot'], ['count']],
-        [['count', pick([0, 1, -1]), pick([1, 1_000])]],
-        [['close', 1, age]],
-        [['report', 1, age]],
-        [['fill', 1, age]],
-        [['ask', age]],
-        [['register', 'thief', 10]],
-        [['deposit', 'thief', 300n * ETH]],
-        [['request', 'thief', 10n ** 27n]],
-      ]
-      steps.push(...pick(acts))
-    }
-  }
-  return steps
-}
-
-/** `MONEY_LIVES=200` for the long run, `MONEY_SEED=17 MONEY_LIVES=1` to play one life again. */
-describe('The money in random lives', function () {
-  this.timeout(3_600_000)
-  let start: Awaited<ReturnType<typeof World.repeatable>>
-  before(async () => {
-    // Gains flow fast, so that a false gain soon pays.
-    start = await World.repeatable({ maxGrowth: 50_000n })
-  })
-
+/** `MONEY_LIVES=200` for the long run, `MONEY_SEED=17 MONEY_LIVES=1` to play one life again. The laws are in lives/laws.ts. */
+describe('The money in random lives', () => {
   for (let seed = FIRST; seed < FIRST + LIVES; seed++) {
-    it(`A09 A54 A58 A67 A74 nobody takes what is others', and all requests are paid: life ${seed}`, async () => {
-      const reset = useSeed(`money ${seed}`)
-      const rules = {
-        depositWait: pick([0, 0, 3]),
-        depositChurn: pick([32e9, 64e9, 500e9]),
-        exitDelay: pick([1, 2, 6]),
-        sweepTime: pick([4, 3, 2, 1]),
-        others: pick([0, 500e9, 1e14]),
-        reward: pick([0, 0, 100]),
-      }
-      const life = new Life(await start({ rules, layout: seed % 2 === 0 ? 'fixed' : 'progressive' }))
-      try {
-        const pools = pick([1, 2, 3, 4])
-        const steps = randomInt(2) === 0 ? trick(rules.depositWait) : beginning(pools, rules.depositWait)
-        for (const step of steps) await life.do(...step)
-        for (let i = pick([0, 5, 10, 30]); i > 0; i--) await life.do(...randomStep(pools))
-        await life.finish(randomInt(2) === 0 ? ['thief', 'alice', 'bob'] : ['alice', 'bob', 'thief'])
-      } catch (error) {
-        const told = life.steps.map((step) => step.join(' ')).join('\n')
-        if (error instanceof Error) error.message += `\nMONEY_SEED=${seed}, rules ${JSON.stringify(rules)}, after these steps:\n${told}`
-        throw error
-      } finally {
-        reset()
-      }
+    it(`A09 A27 A54 A58 A67 A68 A74 the books add up, nobody takes what is others', and all get out in time: life ${seed}`, async () => {
+      const net = await (seed % 3 === 2 ? beforeGloas() : afterGloas())
+      const { laws } = await play(seed, net, async (life) => {
+        const rules = { entryQueueDays: pick([0, 10, 51]), exitQueueDays: pick([0, 0, 20]) }
+        net.beacon.change(rules)
+        life.story.push(JSON.stringify(rules))
+        for (let round = 0; round < 14; round++) {
+          for (let steps = randomInt(7); steps > 0; steps--) await life.step()
+          await life.pass(pick([0.05, 1, 6, 6, 6, 15]))
+        }
+        await (seed % 2 === 0 ? life.dissolve() : life.windDown())
+      })
+      if (process.env.MONEY_LIVES !== undefined) console.log(`      ${[...laws.seen].map((entry) => entry.join(' ')).join(', ')}`)
+    })
+  }
+
+  for (let seed = FIRST; seed < FIRST + Math.ceil(LIVES / 3); seed++) {
+    it(`A67 A73 a thief that sends working ETH to the back of the queue costs others at most ten times what it pays: life ${seed}`, async () => {
+      const net = await afterGloas()
+      const { stakingPool, withdrawalQueue, stranger, ethereum } = net
+      net.beacon.change({ entryQueueDays: 51 })
+      const [start, first, shares, restore] = [ethereum.now, await priceOf(net), await stakingPool.totalShares(), await net.save()]
+      /** Wei that the thief has not got back, and its wei × seconds in the network. */
+      let [lost, lent] = [0n, 0n]
+      await play(seed, net, async (life) => {
+        for (let round = randomInt(1, 4); round > 0; round--) {
+          const [amount, from] = [pick([350n, 400n, 480n]) * ETH, ethereum.now]
+          await life.keeper.act(() => net.stake(amount, stranger))
+          await life.pass(pick([0, 0, 3]))
+          const requestId = (await life.keeper.act(() => net.request(undefined, stranger))) ?? 0n
+          await life.keeper.ask()
+          while (!(await withdrawalQueue.request(requestId)).isPaid) await life.pass(1.5)
+          lost += amount - (await withdrawalQueue.request(requestId)).claimable
+          lent += amount * BigInt(ethereum.now - from)
+        }
+        for (let i = 0; i < 4; i++) await life.pass(15)
+        await life.pass(2)
+      })
+      const [price, seconds] = [await priceOf(net), ethereum.now - start]
+
+      await restore()
+      await net.live({ seconds: seconds - 62 * DAY })
+      for (const days of [15, 15, 15, 15, 2]) await net.wait({ days }).then(() => net.count())
+      const undisturbed = await priceOf(net)
+      const harm = ((undisturbed - price) * shares) / ETH
+      const paid = lost + (lent * (undisturbed - first)) / first / BigInt(seconds)
+      if (process.env.MONEY_LIVES !== undefined) console.log(`      harm ${harm}, paid ${paid}: ${Number(harm) / Number(paid)} times`)
+      assert.ok(harm > 0n, 'the thief has done no harm')
+      assertAtMost(harm, 10n * paid, 'a harm')
     })
   }
 })

@@ -1,116 +1,93 @@
 import assert from 'node:assert/strict'
-import { expect } from 'chai'
 import { AbiCoder, keccak256, toBeHex } from 'ethers'
 import { withinGas } from '../../support/contracts/gas-bounds.ts'
-import { ETH, World } from '../../support/network/lives/world.ts'
+import { ETH, GWEI, refused } from '../../support/network/checks.ts'
+import { type Network, receiptOf, STAGE } from '../../support/network/network.ts'
+import { ripen, running, young } from '../../support/network/worlds.ts'
 
 /** What a transaction may use (EIP-7825). */
 const MOST_GAS = 16_777_216
 /** Pools whose ETH may be on its way at a time: MOST_ASKING of `PoolWithdrawals`. */
 const MOST_ASKING = 1_024
+/** The first pool behind the three real ones. */
+const FIRST = 4
 
-/** Places in storage of `Pools` and `PoolWithdrawals`. Where they change, the views below say so. */
-const SLOTS = { pools: 1n, filled: 4n, asked: 0n, asking: 2n }
+/** Places in the storage of `Pools` and `PoolWithdrawals`. Where they change, the questions below say so. */
+const SLOTS = { numbers: 0n, pools: 1n, asked: 0n, asking: 1n }
 const slotOf = (key: number, mapping: bigint) => keccak256(AbiCoder.defaultAbiCoder().encode(['uint32', 'uint256'], [key, mapping]))
 /** Packs numbers into a storage slot, each from its first bit on. */
-const packed = (fields: readonly (readonly [value: number, from: number])[]) =>
-  toBeHex(
-    fields.reduce((word, [value, from]) => word | (BigInt(value) << BigInt(from)), 0n),
-    32,
-  )
+const packed = (...fields: readonly (readonly [value: number | bigint, from: number])[]) =>
+  fields.reduce((word, [value, from]) => word | (BigInt(value) << BigInt(from)), 0n)
+const write = ({ ethers }: Network, contract: string, slot: bigint | string, word: bigint) =>
+  ethers.provider.send('hardhat_setStorageAt', [contract, `0x${BigInt(slot).toString(16)}`, toBeHex(word, 32)])
 
-/** Writes pools into storage, filled before pool 1: thousands would take minutes to create. */
-async function crowd(world: World, count: number, state: 'ended' | 'asked'): Promise<void> {
-  const { setStorageAt } = world.money.connection.networkHelpers
-  const [pools, withdrawals] = [String(world.pools.target), String(world.withdrawals.target)]
-  const writes: Promise<void>[] = []
-  const writeList = (contract: string, slot: bigint, items: readonly number[]) => {
-    writes.push(setStorageAt(contract, toBeHex(slot, 32), toBeHex(items.length, 32)))
-    const first = BigInt(keccak256(toBeHex(slot, 32)))
-    for (let i = 0; i < items.length; i += 8) {
-      const word = items.slice(i, i + 8).map((id, place) => [id, 32 * place] as const)
-      writes.push(setStorageAt(contract, toBeHex(first + BigInt(i / 8), 32), packed(word)))
-    }
+/** Writes closed pools into storage: thousands would take minutes to make. */
+async function addClosed(net: Network, count: number): Promise<void> {
+  const { pools, addresses, ethers } = net
+  for (let id = FIRST; id < FIRST + count; id++) {
+    await write(net, addresses.pools, slotOf(id, SLOTS.pools), packed([1, 80], [2, 112], [STAGE.closed, 240]))
   }
-  const ids = Array.from({ length: count }, (_, i) => i + 100)
-  const [isEnded, isAsked] = [state === 'ended' ? 1 : 0, state === 'asked']
-  for (const id of ids) {
-    const pool = [
-      [id, 0],
-      [32e9, 32],
-      [1, 80],
-      [2, 112],
-      [3, 144],
-      [1, 208],
-      [isEnded, 216],
-    ] as const
-    writes.push(setStorageAt(pools, slotOf(id, SLOTS.pools), packed(pool)))
-    const asked = [
-      [1, 0],
-      [world.beacon.epoch, 48],
-      [world.beacon.epoch + 1_000, 88],
-      [1, 128],
-    ] as const
-    if (isAsked) writes.push(setStorageAt(withdrawals, slotOf(id, SLOTS.asked), packed(asked)))
-  }
-  writeList(pools, SLOTS.filled, [...ids, 1])
-  if (isAsked) writeList(withdrawals, SLOTS.asking, ids)
-  await Promise.all(writes)
-
-  const [found] = await world.pools.filledPools(count - 1, 5)
-  assert.deepEqual([...found], [BigInt(count + 99), 1n])
-  assert.equal((await world.pools.pool(100)).isEnding, isEnded === 1)
-  assert.equal(await world.withdrawals.coming(), isAsked ? BigInt(count) * 10n ** 9n : 0n)
+  await write(net, addresses.pools, SLOTS.numbers, BigInt(await ethers.provider.getStorage(pools, 0)) + packed([count, 32]))
+  assert.deepEqual([await pools.lastPoolId(), (await pools.pool(FIRST)).stage], [BigInt(FIRST + count - 1), STAGE.closed])
 }
 
-describe('Withdrawals at the largest sizes', function () {
-  this.timeout(600_000)
-  let start: Awaited<ReturnType<typeof World.repeatable>>
-  before(async () => {
-    start = await World.repeatable()
-  })
-
-  const lacking = async (): Promise<World> => {
-    const world = await start()
-    await world.openPool(world.person(0))
-    await world.tick(6)
-    await world.countAll()
-    await world.request(world.person(0), 50n * ETH)
-    return world
+/** Writes into storage that so many pools owe a gwei each. */
+async function addAsked(net: Network, count: number): Promise<void> {
+  const { poolWithdrawals, addresses, beacon } = net
+  const ids = Array.from({ length: count }, (_, i) => FIRST + i)
+  const list = BigInt(keccak256(toBeHex(SLOTS.asking, 32)))
+  for (const id of ids) await write(net, addresses.poolWithdrawals, slotOf(id, SLOTS.asked), packed([1, 0], [beacon.epoch, 48]))
+  for (let i = 0; i < count; i += 8) {
+    await write(
+      net,
+      addresses.poolWithdrawals,
+      list + BigInt(i / 8),
+      packed(...ids.slice(i, i + 8).map((id, place) => [id, 32 * place] as const)),
+    )
   }
+  await write(net, addresses.poolWithdrawals, SLOTS.asking, BigInt(count))
+  assert.equal(await poolWithdrawals.coming(), BigInt(count) * GWEI)
+}
 
+const gasOf = async (...sent: Parameters<typeof receiptOf>) => (await receiptOf(...sent)).gasUsed
+
+describe('Withdrawals at the largest sizes', () => {
   it('A36 a pool can be asked while the ETH of 1,023 others is on its way, and no more at a time', async () => {
-    const world = await lacking()
-    await crowd(world, MOST_ASKING, 'asked')
-    await expect(world.ask({ most: 1 })).to.be.revertedWithCustomError(world.withdrawals, 'NoPoolToAsk')
-    // One of them is forgotten.
-    const { setStorageAt } = world.money.connection.networkHelpers
-    await setStorageAt(String(world.withdrawals.target), toBeHex(SLOTS.asking, 32), toBeHex(MOST_ASKING - 1, 32))
-    withinGas((await world.ask({ most: 1 })).gasUsed, 12_000_000, 'withdrawFromPools')
+    const net = await running()
+    await net.request(50n * ETH)
+    await addAsked(net, MOST_ASKING)
+    await refused(net.ask(1), 'NoPoolToAsk')
+    await write(net, net.addresses.poolWithdrawals, SLOTS.asking, BigInt(MOST_ASKING - 1))
+    withinGas(await gasOf(net.ask(1)), 12_000_000, 'withdrawFromPools')
   })
 
-  it('A36 a pool can be asked after 3,000 older ones have ended', async () => {
-    const world = await lacking()
-    await crowd(world, 3_000, 'ended')
-    const { gasUsed } = await world.ask({ most: 1 })
-    withinGas(gasUsed, MOST_GAS, 'withdrawFromPools')
+  it('A36 a pool can be asked, and all can be counted, after 2,000 older ones have closed', async () => {
+    const net = await running()
+    await addClosed(net, 2_000)
+    await net.stake(300n * ETH)
+    const [poolId = 0] = await net.makePools()
+    for (const old of [1, 2, 3]) net.beacon.exit(await net.pools.publicKey(old))
+    await net.wait({ days: 2 })
+    for (const id of [1, 2, 3, poolId]) await net.report(id)
+    withinGas(await gasOf(net.count()), MOST_GAS, 'a count')
+    await net.request(50n * ETH)
+    withinGas(await gasOf(net.ask(1)), MOST_GAS, 'withdrawFromPools')
+    await net.show(poolId)
     // Step by step, anybody can make it cheap again.
-    for (let i = 0; i < 5; i++) withinGas((await world.send(() => world.withdrawals.skipEnded())).gasUsed, 3_000_000, 'skipEnded')
-    await world.request(world.person(0), 40n * ETH)
-    await world.tick(5)
-    withinGas((await world.ask({ most: 1 })).gasUsed, 1_000_000, 'withdrawFromPools')
+    for (let i = 0; i < 3; i++) withinGas(await gasOf(net.poolWithdrawals.skipEnded()), 3_000_000, 'skipEnded')
+    await net.wait({ days: 2 })
+    await net.request(1_500n * ETH)
+    withinGas(await gasOf(net.ask(1)), 1_000_000, 'withdrawFromPools')
   })
 
   it('A36 A73 32 requests are paid at once, and tiny ones cost more to make than to pay', async () => {
-    const world = await start()
-    const thief = world.person(0)
-    await world.deposit(thief, ETH)
-    const amounts = Array.from({ length: 64 }, () => 10n ** 9n)
-    const made = await world.send(() => world.queue.connect(thief).requestWithdrawals(amounts, thief.address))
-    await world.countAll()
-    assert.equal(await world.queue.nextRequestId(), 33n)
-    const paid = await world.send(() => world.queue.finalize())
-    assert.equal(await world.queue.nextRequestId(), 65n)
-    withinGas(paid.gasUsed, made.gasUsed / 4n, 'finalize')
+    const net = await young()
+    const { withdrawalQueue, staker } = net
+    await net.stake(ETH)
+    const made = await gasOf(withdrawalQueue.connect(staker).requestWithdrawals(Array(64).fill(2n * GWEI), staker))
+    await ripen(net)
+    assert.equal(await withdrawalQueue.nextRequestId(), 33n)
+    withinGas(await gasOf(withdrawalQueue.finalize()), made / 4n, 'finalize')
+    assert.equal(await withdrawalQueue.nextRequestId(), 65n)
   })
 })

@@ -126,6 +126,7 @@ describe('Attacks on the price', () => {
     await net.register(4)
     await net.stake(464n * ETH)
     const [poolId = 0] = await net.makePools()
+    await net.ethereum.mine()
     const withdrawalCredentials = `0x01${'99'.repeat(31)}`
     beacon.deposit({ publicKey: await net.pools.publicKey(poolId), withdrawalCredentials, amount: 31e9 })
     await net.live({ days: 1 })

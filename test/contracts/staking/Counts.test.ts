@@ -12,12 +12,12 @@ async function assetsOf(net: Network, snapshotId?: bigint): Promise<bigint> {
   return (await eventsOf(sent, net.counts, 'CountCompleted'))[0]?.[1]
 }
 
-/** Returns the three running pools, and two more that wait in an entry queue of two days. All ETH together are 2,160. */
+/** Returns the three running pools, and two more that wait in an entry queue of two days. All ETH together are 2,400. */
 async function withQueued(): Promise<Network> {
   const net = await running()
   net.beacon.change({ entryQueueDays: 2 })
-  await net.register(4)
-  await net.stake(704n * ETH)
+  await net.register(6)
+  await net.stake(936n * ETH)
   await net.makePools(2)
   await net.wait({ epochs: 1 })
   return net
@@ -92,8 +92,8 @@ describe('Counts', () => {
     await refused(prove(1, 2), 'NothingToProve', 3)
     await prove(2, 3)
     assert.equal(await net.stakingPool.reserve(), 0n)
-    assert.deepEqual((await net.counts.provable(snapshotId, 100, 1, 0)).flat(), [])
-    assert.equal(await assetsOf(net, snapshotId), 2_161n * ETH)
+    assert.equal((await net.counts.provable(snapshotId, 100, 1, 0)).validators.length, 0)
+    assert.equal(await assetsOf(net, snapshotId), 2_401n * ETH)
   })
 
   for (const layout of ['progressive', 'fixed'] as const) {
@@ -147,7 +147,7 @@ describe('Counts', () => {
       const deposits = state.pendingDeposits([fifth, state.positionOf(deposit) ?? 0])
       await refused(count({ queued: [5n, 4n], deposits }), 'DepositNotProven', 4)
     }
-    await refused(count({ deposits: { ...proof.deposits, leaves: proof.deposits.leaves.toReversed() } }), 'RootMismatch')
+    await refused(count({ deposits: { ...proof.deposits, leaves: proof.deposits.leaves.toReversed() } }), 'DepositsNotProven')
     // Entries that nobody needs do no harm.
     const positions = [
       ...proof.deposits.deposits.map(({ position }) => Number(position)),
@@ -165,10 +165,10 @@ describe('Counts', () => {
     await net.wait({ days: 1.5 })
     // Both pools have their validators. The copy lets the prover leave the first of them unreported, and only that.
     await move(net, 5, -10n * ETH)
-    assert.equal(await assetsOf(net), 2_150n * ETH)
+    assert.equal(await assetsOf(net), 2_390n * ETH)
     assert.deepEqual([(await net.pools.pool(4)).stage, (await net.pools.pool(5)).stage], [STAGE.deposited, STAGE.indexed])
     await net.wait({ days: 1 })
-    assert.equal(await assetsOf(net), 2_630n * ETH)
+    assert.equal(await assetsOf(net), 2_870n * ETH)
   })
 
   it('A58 a pool that closes during a count is still in it, and no later count proves it', async () => {
@@ -197,11 +197,11 @@ describe('Counts', () => {
     const { leaves } = proof.balances
     for (const [place, leaf] of leaves.entries()) {
       const balances = { ...proof.balances, leaves: leaves.with(place, `0xff${leaf.slice(4)}`) }
-      await refused(net.counts.count(snapshotId, first, length, { ...proof, balances }), 'RootMismatch')
+      await refused(net.counts.count(snapshotId, first, length, { ...proof, balances }), 'BalancesNotProven')
     }
     // With an empty registry every pool would count as what was sent.
     const none = (await net.ethereum.stateAt((await net.counts.snapshotOf(snapshotId)).timestamp)).state.balances([])
-    await refused(net.counts.count(snapshotId, first, length, { ...proof, balances: { ...none, leaves: [ZeroHash] } }), 'RootMismatch')
+    await refused(net.counts.count(snapshotId, first, length, { ...proof, balances: { ...none, leaves: [ZeroHash] } }), 'BalancesNotProven')
   })
 
   it('A62 a count costs no more beside open ones', async () => {

@@ -1,39 +1,28 @@
 import assert from 'node:assert/strict'
-import { expect } from 'chai'
-import { parseEther } from 'ethers'
-import { moneyLife } from '../../support/network/money-life.ts'
+import { ETH, refused } from '../../support/network/checks.ts'
+import { running } from '../../support/network/worlds.ts'
 
-const ETH = parseEther('1')
-
-describe('The price of wbETH for exchanges and lending markets', function () {
-  this.timeout(600_000)
-
+describe('The price of wbETH for exchanges and lending markets', () => {
   it('is that of wbETH now, with the time of the last count and the price of each earlier one', async () => {
-    const { rateAdapter, wrapped, money, count, deposit, alice } = await moneyLife({ releaseTime: 1n, maxGrowth: 10_000n })
+    const net = await running()
+    const { rateAdapter, wrappedBondEther, counts, stakingPool } = net
     assert.equal(await rateAdapter.getRate(), ETH)
-    for (const round of [0, 1]) await expect(rateAdapter.getRoundData(round)).to.be.revertedWithCustomError(rateAdapter, 'NoDataPresent')
-    await expect(rateAdapter.latestRoundData()).to.be.revertedWithCustomError(rateAdapter, 'NoDataPresent')
-    await deposit(alice, 100n * ETH)
     const rounds: bigint[][] = []
-    for (const epoch of [10, 20]) {
-      money.toEpoch(epoch)
-      await money.give(ETH)
-      await count()
-      const time = BigInt(money.timeOf(epoch))
-      const id = BigInt(rounds.length + 1)
+    for (let i = 0; i < 2; i++) {
+      await net.tip(ETH)
+      await net.live({ days: 1 })
+      const [id, time] = [await counts.historyLength(), await stakingPool.countedAt()]
       rounds.push([id, await rateAdapter.getRate(), time, time, id])
       assert.deepEqual([...(await rateAdapter.latestRoundData())], rounds.at(-1))
     }
     // The gain flows into the price. The round stays as it was.
-    money.toEpoch(30)
-    await money.next()
-    await money.connection.networkHelpers.mine()
+    await net.wait({ days: 1 })
+    const [last = 0n, counted = 0n, time] = rounds.at(-1) ?? []
     const [id, answer, , updatedAt] = await rateAdapter.latestRoundData()
-    assert.equal(answer, await wrapped.convertToAssets(ETH))
-    assert.ok(answer > (rounds[1]?.[1] ?? 0n), `${answer}`)
-    assert.deepEqual([id, updatedAt], [2n, BigInt(money.timeOf(20))])
+    assert.deepEqual([id, answer, updatedAt], [last, await wrappedBondEther.convertToAssets(ETH), time])
+    assert.ok(answer > counted, `${answer}`)
     for (const round of rounds) assert.deepEqual([...(await rateAdapter.getRoundData(round[0] ?? 0n))], round)
-    await expect(rateAdapter.getRoundData(3)).to.be.revertedWithCustomError(rateAdapter, 'NoDataPresent')
+    for (const round of [0n, last + 1n]) await refused(rateAdapter.getRoundData(round), 'NoDataPresent', round)
     const facts = [await rateAdapter.decimals(), await rateAdapter.version(), await rateAdapter.description()]
     assert.deepEqual(facts, [18n, 1n, 'wbETH / ETH exchange rate'])
   })

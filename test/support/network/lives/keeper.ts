@@ -1,0 +1,113 @@
+import assert from 'node:assert/strict'
+import { DAY } from '../../ethereum/beacon-rules.ts'
+import { refusalOf } from '../checks.ts'
+import { eventsOf, type Network, STAGE } from '../network.ts'
+import type { Laws } from './laws.ts'
+
+/** The values of `IClusters.Stage`. */
+const CLUSTER = { ceremony: 2n, serving: 3n, retired: 4n }
+
+/** Does all that honest producers do, in rounds. A refusal that it does not expect fails the test. */
+export class Keeper {
+  /** Pools whose clusters end no ceremony. */
+  readonly vetoed = new Set<number>()
+  readonly #net: Network
+  readonly #laws: Laws
+  #checkedIn = 0
+
+  constructor(net: Network, laws: Laws) {
+    this.#net = net
+    this.#laws = laws
+  }
+
+  /** Sends calls, and checks all laws. Returns undefined if a contract refuses with one of these errors. */
+  async act<T>(calls: () => Promise<T>, expected: readonly string[] | 'any' = []): Promise<T | undefined> {
+    const result = await calls().catch((error) => {
+      if (expected !== 'any' && !expected.includes(refusalOf(error).name)) throw error
+      refusalOf(error)
+      return undefined
+    })
+    await this.#laws.check()
+    return result
+  }
+
+  async count(): Promise<void> {
+    const { counts, countOf, ethereum } = this.#net
+    await ethereum.mine()
+    await this.act(async () => counts.count(...(await countOf(await this.#laws.snapshot()))))
+  }
+
+  async round(): Promise<void> {
+    const net = this.#net
+    await this.act(net.reportAll)
+    await this.count()
+    if ((await net.stakingPool.freeEther()) >= (await net.stakingPool.leastPool())) {
+      await this.act(net.requestPool, ['PriceInDoubt', 'TooFewProducers'])
+    }
+    await this.#serve()
+    if (net.ethereum.now > this.#checkedIn + 10 * DAY) {
+      this.#checkedIn = net.ethereum.now
+      await net.checkIn()
+    }
+    if ((await net.stakingPool.freeEther()) < 0n) await this.ask()
+    await this.#freeBonds()
+    await this.#laws.checkWaits()
+  }
+
+  /** Asks pools for ETH, and shows that the beacon chain has taken the requests on. */
+  async ask(): Promise<void> {
+    const { ask, poolWithdrawals, beacon, validatorOf, show, wait, reportAll } = this.#net
+    const asked = await this.act(() => eventsOf(ask(16), poolWithdrawals, 'WithdrawalAsked'), ['NothingLacking', 'NoPoolToAsk'])
+    if (asked === undefined) return
+    await wait({ epochs: 1 })
+    for (const [poolId] of asked) {
+      const { publicKey } = await validatorOf(Number(poolId))
+      if (beacon.pendingPartials.some((partial) => partial.publicKey === publicKey))
+        await this.act(() => show(Number(poolId)), ['NothingToShow'])
+    }
+    await this.act(reportAll)
+  }
+
+  async #pools() {
+    const { views, pools } = this.#net
+    return views.pools(Array.from({ length: Number(await pools.lastPoolId()) }, (_, i) => i + 1))
+  }
+
+  /** Takes each pool's next step. */
+  async #serve(): Promise<void> {
+    const net = this.#net
+    const { term, deadline } = net.parameters
+    for (const { poolId, pool, cluster } of await this.#pools()) {
+      const isDue = cluster.stage === CLUSTER.serving && pool.deposited > 0n && cluster.termStart + term <= net.beacon.epoch
+      if (isDue) await net.clusters.requestDraw(poolId)
+    }
+    await this.act(net.draw)
+    for (const view of await this.#pools()) {
+      const [poolId, { stage, requested }, { cluster }, epoch] = [Number(view.poolId), view.pool, view, BigInt(net.beacon.epoch)]
+      const isWilling = !this.vetoed.has(poolId)
+      if (stage === STAGE.requested) {
+        if (epoch > requested + deadline) await this.act(() => net.pools.lapse(poolId))
+        else if (isWilling) await this.#deposit(poolId, cluster.stage === CLUSTER.ceremony)
+      } else if (cluster.stage === CLUSTER.ceremony && isWilling) await this.act(() => net.endTerm(poolId))
+      else if (stage === STAGE.indexed && cluster.stage !== CLUSTER.serving)
+        await this.act(() => net.exitPool(poolId), ['CannotExit', 'NotOverdue'])
+    }
+  }
+
+  async #deposit(poolId: number, needsKey: boolean): Promise<void> {
+    if (needsKey) await this.#net.completeDkg(poolId)
+    await this.act(() => this.#net.deposit(poolId), ['PriceInDoubt', 'TooLate'])
+  }
+
+  /** Each bond is free `bondWait` after its producer has left, unless the price is in doubt. */
+  async #freeBonds(): Promise<void> {
+    const { producers, stakingPool, ethereum, parameters, secondsOf } = this.#net
+    const taken = new Set((await producers.queryFilter(producers.filters.BondTaken())).map(({ args }) => args[0]))
+    for (const event of await producers.queryFilter(producers.filters.ProducerLeft())) {
+      const [id] = event.args
+      if (taken.has(id) || (await event.getBlock()).timestamp + secondsOf(parameters.bondWait) > ethereum.now) continue
+      const isTaken = (await this.act(() => producers.takeBond(id), ['PriceInDoubt'])) !== undefined
+      assert.equal(isTaken, !(await stakingPool.isInDoubt()))
+    }
+  }
+}
