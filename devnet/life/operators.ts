@@ -101,10 +101,16 @@ function nameByNumber(operator: Operator): void {
   operator.owner = { ...owner, name: `owner-${producerId}`, keyFile: moved(owner.keyFile, `owner-${producerId}.json`) }
 }
 
-/** Has a producer leave by the CLI, as its owner. */
-export async function leave({ folder, owner }: Operator, network: Endpoints, processes: Processes): Promise<void> {
+/** Has a producer leave by the CLI, as its owner. With `--take-bond` it takes its bond. */
+export async function leave(
+  { folder, owner }: Operator,
+  network: Endpoints,
+  processes: Processes,
+  flags: readonly string[] = [],
+): Promise<void> {
   await processes.run(CLI, [
     'leave',
+    ...flags,
     ...['--data-dir', folder, '--rpc-url', network.executionUrl, '--directory', network.directory],
     ...['--owner-key-file', owner.keyFile, '--owner-password-file', owner.passwordFile, '--yes', '--json'],
   ])

@@ -195,10 +195,9 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     )
   })
 
-  it('reports no lost share of a pool that is not its own', async () => {
-    const { status, stderr } = await openpools(['lost-share', '--pool', '1', ...keys('printed'), ...network()])
-    assert.equal(status, 1)
-    assert.match(stderr, /^openpools: the contract refused: this operator is no member of pool 1/)
+  it('checks in by itself, so that it can be drawn', async () => {
+    const { producers } = await first.until('a check-in', (status) => (status.producers[0]?.drawable ?? null) !== null)
+    assert.deepEqual([producers[0]?.checkInObstacle, producers[0]?.bondFreeAt], [null, null])
   })
 
   it('ends cleanly on SIGTERM and starts again, at another address', async () => {
@@ -242,13 +241,13 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     const asked = await leave(...(await ownerFlags(2)))
     assert.equal(asked.status, 0, asked.stderr)
     assert.match(asked.stdout, /^Asked to leave \(transaction 0x[0-9a-f]{64}\)\.\nProducer [12] is leaving\. Its bond is 4 ETH\.$/m)
-    assert.match(asked.stdout, /^Its bond answers for former seats until 20\d\d-/m)
+    assert.match(asked.stdout, /^Its bond is free from 20\d\d-/m)
     const looked = JSON.parse((await leave('--status', '--json')).stdout) as LeaveOutcome
-    assert.deepEqual([looked.standing, looked.refusal, looked.transaction], ['leaving', 'StillAnswers', null])
+    assert.deepEqual([looked.standing, looked.refusal, looked.transaction], ['leaving', 'BondNotFree', null])
     const again = await leave(...(await ownerFlags(2)))
     assert.doesNotMatch(again.stdout, /Asked to leave/)
     assert.match((await leave()).stderr, /^openpools: the owner's key is needed: give --owner-key-file and/)
-    await second.until('the own leave known', ({ producers }) => producers[0]?.leaving !== null)
+    await second.until('the own leave known', ({ producers }) => producers[0]?.bondFreeAt !== null)
   })
 
   it('needs little memory', () => {

@@ -51,7 +51,7 @@ export const bondStage: Stage<AfterWithdrawals, BondBack> = {
       screen.status(`the bond of ${leaver.name} is free in ${Math.max(0, left)} s`)
       return left <= 0 ? true : undefined
     }, signal)
-    if (!(await producers.producer(leaver.producerId)).isGone) await leave(leaver, world.network, world.processes)
+    if (!(await producers.producer(leaver.producerId)).isGone) await leave(leaver, world.network, world.processes, ['--take-bond'])
     const taken = await until(async () => (await producers.queryFilter(producers.filters.BondTaken(leaver.producerId), 0))[0], signal)
     const bondReturned = await stakingPool.getPooledEthByShares(taken.args.shares)
     return { added: { bondReturned }, summary: `${leaver.owner.name} has ${Number(formatEther(bondReturned)).toFixed(4)} bETH back` }
