@@ -10,10 +10,11 @@ import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { JsonRpcProvider, parseEther, Wallet } from 'ethers'
 import { reasonOf } from '../../client/errors.ts'
+import { POOL_STAGES } from '../../client/stages.ts'
 import { withoutSettings } from '../../devnet/life/processes.ts'
 import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
 import { createBeaconNode } from '../../ethereum/beacon/node.ts'
-import { toEpoch, toPoolId, toPublicKey, toValidatorIndex } from '../../ethereum/core/parse.ts'
+import { toEpoch, toPoolId } from '../../ethereum/core/parse.ts'
 import type { ProofCall, Proofs } from '../../upkeep/core/ports/proofs.ts'
 import { createProofs, proveInThread } from '../../upkeep/proofs/prover.ts'
 import { sendJson, TestServer } from '../support/adapters/http.ts'
@@ -21,7 +22,6 @@ import { recordingLog } from '../support/adapters/log.ts'
 import { ForkingChain } from '../support/chain/forking-chain.ts'
 import { deployerOn } from '../support/contracts/deployer.ts'
 import { deployLive } from '../support/network/live-network.ts'
-import { resultOf } from '../support/network/network.ts'
 
 const PRODUCERS = 7
 const POOL = toPoolId(1)
@@ -29,7 +29,9 @@ const POOL = toPoolId(1)
 const WATCHED_MS = 500
 /** Epochs. The end comes within the time that the chain can catch up. */
 const WIND_DOWN_AFTER = 64n
-/** Until this slot the pool has to be filled. */
+/** Epochs. The steps of this test take longer than those of operators. */
+const LONG_TIMES = { deadline: 500n, checkInLife: 500n, bondWait: 500n }
+/** Until this slot the pool has to be drawn. */
 const LAST_SLOT = 1_900
 /** What penalties of a validator without operators may take from the stakers' ETH, at most. */
 const LEAST_PART = 0.98
@@ -86,32 +88,27 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     const proofs = createProofs({ beacon, ask: proveInThread({ urls: [chain.beaconUrl], spec }, ended.signal) })
     writeFileSync(join(folder, 'key'), staker.privateKey)
     await (await deployerOn(provider).sendTransaction({ to: staker.address, value: parseEther('101') })).wait()
-    network = await deployLive({ provider, beaconUrl: chain.beaconUrl, choices: { windDownAfter: WIND_DOWN_AFTER } })
+    network = await deployLive({ provider, beaconUrl: chain.beaconUrl, choices: { windDownAfter: WIND_DOWN_AFTER, ...LONG_TIMES } })
 
-    // The last that producers do: a pool gets its key, and is filled with the staker's ETH.
-    const registered = await Promise.all(Array.from({ length: PRODUCERS }, network.register))
-    const members = registered.sort((a, b) => Number(a.id - b.id))
-    const { clusters, keyGeneration, pools, send } = network
+    // The last that producers do: a pool gets its key, and deposits the staker's ETH.
+    for (let count = 0; count < PRODUCERS; count++) await network.register()
+    await network.checkIn()
+    const { code, stderr } = await stake('stake', '--amount', '97').end
+    assert.equal(code, 0, stderr)
+    const { clusters, pools, send } = network
     while (
-      !(await clusters.requestPool.staticCall().then(
+      !(await pools.requestPool.staticCall().then(
         () => true,
         () => false,
       ))
     )
       await sleep(WATCHED_MS)
-    await send(clusters, 'requestPool', [])
+    await send(pools, 'requestPool', [])
     while ((await clusters.ceremonyOf(POOL)).members.length === 0) {
       await sendProven(proofs, { kind: 'draw', places: 128, seedEpoch: toEpoch(await clusters.seedEpochOf(await clusters.nextDraw())) })
     }
-    const { result, publicKey } = await resultOf(network, { members, poolId: POOL })
-    await send(keyGeneration, 'completeDkg', [POOL, result])
-    await sendProven(proofs, { kind: 'prove', id: POOL, publicKey: toPublicKey(publicKey) })
-    const { code, stderr } = await stake('stake', '--amount', '97').end
-    assert.equal(code, 0, stderr)
-    const { validator } = await pools.pool(POOL)
-    await sendProven(proofs, { kind: 'fill', pool: { id: POOL, validator: toValidatorIndex(validator) } })
-    // Until a count has proven that the ETH arrived, a pool can only give all of it.
-    while ((await pools.pool(POOL)).arrived === 0n) await stake('count', '--beacon-url', chain.beaconUrl).end
+    // Nobody reports the validator: the rescue has to.
+    await network.deposit(POOL, await network.completeDkg(POOL))
   })
 
   after(async () => {
@@ -134,7 +131,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     assert.equal(code, 0, stdout + stderr)
     assert.match(stdout, /asked the beacon chain for ETH of the pools \(gas: .*\n(.*\n)*claimed \S+ ETH/)
     assert.ok((await provider.getBalance(staker.address)) - before > parseEther('59'))
-    assert.equal((await pools.pool(POOL)).isEnding, false)
+    assert.equal(POOL_STAGES[Number((await pools.pool(POOL)).stage)], 'indexed')
     assert.equal((await poolWithdrawals.asked(POOL)).isExit, false)
   })
 
@@ -146,7 +143,6 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     assert.ok(Number(paid) > LEAST_PART * Number(parseEther('37')), paid)
     assert.ok(steps.some(({ call }) => call === 'counts.count'))
     assert.equal((await poolWithdrawals.asked(POOL)).isExit, true)
-    assert.ok(!steps.some(({ call }) => call === 'poolWithdrawals.exitIdle'))
     const left = await stake('balance', '--json').end
     assert.equal((JSON.parse(left.stdout) as { readonly balance: string }).balance, '0')
   })

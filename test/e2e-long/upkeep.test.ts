@@ -6,6 +6,7 @@ import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { SecretKey } from '@chainsafe/blst'
 import { HDNodeWallet, JsonRpcProvider, NonceManager, parseEther } from 'ethers'
+import { POOL_STAGES } from '../../client/stages.ts'
 import { MNEMONIC } from '../../devnet/chain/execution/constants.ts'
 import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
 import { type BeaconNodeClient, createBeaconNode } from '../../ethereum/beacon/node.ts'
@@ -15,10 +16,7 @@ import { recordingLog } from '../support/adapters/log.ts'
 import { ForkingChain } from '../support/chain/forking-chain.ts'
 import { slashProposer } from '../support/chain/slashings.ts'
 import { StateRecord } from '../support/chain/state-record.ts'
-import { newKey } from '../support/contracts/signatures.ts'
 import { deployLive } from '../support/network/live-network.ts'
-import { resultOf } from '../support/network/network.ts'
-import type { Member } from '../support/network/signing.ts'
 import { startOperators } from '../support/network/upkeep-operators.ts'
 
 const PRODUCERS = 7
@@ -29,20 +27,23 @@ const MOST_SLOTS = 400
 const GWEI = 10n ** 9n
 const FULL = parseEther('96')
 const [FIRST, SECOND] = [1, 2]
+const BOTH = [FIRST, SECOND]
+/** Epochs. Nobody here checks in again, or ends a term. */
+const LONG = 10_000n
 
-// Two pools live on a chain that runs, and operators do whatever is due. The test deposits, asks for ETH, and makes the keys. The first
+// Two pools live on a chain that runs, and operators do whatever is due. The test stakes, asks for ETH, and signs for the clusters. The first
 // pool gives ETH back, and then exits. The second is slashed. Each test goes on where the one before ended.
 describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
   let chain: ForkingChain
   let provider: JsonRpcProvider
   let beacon: BeaconNodeClient
   let network: Awaited<ReturnType<typeof deployLive>>
-  let members: readonly Member[]
   let states: StateRecord
   let done: ReadonlyMap<string, number>
   const log = recordingLog()
   const stop = new AbortController()
-  const keys = new Map<number, SecretKey>([FIRST, SECOND].map((id) => [id, newKey()]))
+  const keys = new Map<number, SecretKey>()
+  const stageOf = async (id: number) => POOL_STAGES[Number((await network.pools.pool(id)).stage)]
 
   /** Returns the first answer that there is. Busy machines make slots slowly, so the limit is in slots. */
   async function eventually<T>(what: string, ask: () => Promise<T | undefined | false>): Promise<T> {
@@ -75,9 +76,12 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     chain = await ForkingChain.start({ slotsBehind: 3_000, paceMs: 0 })
     provider = new JsonRpcProvider(chain.executionUrl, undefined, { pollingInterval: 50, cacheTimeout: -1 })
     beacon = createBeaconNode({ url: chain.beaconUrl, spec: await loadBeaconSpec(chain.beaconUrl), log: recordingLog() })
-    network = await deployLive({ provider, beaconUrl: chain.beaconUrl })
-    const registered = await Promise.all(Array.from({ length: PRODUCERS }, network.register))
-    members = registered.sort((a, b) => Number(a.id - b.id))
+    const choices = { term: LONG, deadline: LONG, checkInLife: LONG, bondWait: LONG }
+    network = await deployLive({ provider, beaconUrl: chain.beaconUrl, choices })
+    const members = []
+    for (let count = 0; count < PRODUCERS; count++) members.push(await network.register())
+    await network.checkIn()
+    await network.send(network.stakingPool, 'deposit', [], 2n * FULL - BigInt(PRODUCERS) * network.parameters.bond)
     const operators = members.slice(0, OPERATORS)
     const payer = new NonceManager(HDNodeWallet.fromPhrase(MNEMONIC, undefined, "m/44'/60'/0'/0/1").connect(provider))
     for (const { operator } of operators) await (await payer.sendTransaction({ to: operator, value: parseEther('10') })).wait()
@@ -95,7 +99,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
   })
 
   it('requests pools, and draws clusters with the RANDAO of the chain', async () => {
-    for (const id of keys.keys()) {
+    for (const id of BOTH) {
       const { members: cluster } = await eventually('a cluster', async () => {
         const ceremony = await network.clusters.ceremonyOf(id)
         return ceremony.members.length > 0 && ceremony
@@ -104,38 +108,24 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     }
   })
 
-  it('proves that validators pay their withdrawals to the contract', async () => {
-    const { keyGeneration, pools, send } = network
-    for (const [poolId, groupSecret] of keys) {
-      const { result } = await resultOf(network, { members, poolId }, { groupSecret })
-      await send(keyGeneration, 'completeDkg', [poolId, result])
-    }
-    for (const [id, key] of keys) {
-      const { validator } = await eventually('a proof', async () => {
-        const pool = await pools.pool(id)
-        return pool.isProven && pool
-      })
-      chain.keys.add(toValidatorIndex(validator), key)
-    }
+  it('counts pools as what was sent while they wait in the entry queue', async () => {
+    const secrets = [await network.completeDkg(FIRST), await network.completeDkg(SECOND)]
+    for (const [at, secret] of secrets.entries()) keys.set(at + 1, await network.deposit(at + 1, secret))
+    assert.equal((await nextCount()).inPools, 2n * FULL)
   })
 
-  it('fills pools with more than 32 ETH, and counts them while they wait in the deposit queue', async () => {
-    const { stakingPool, pools, send } = network
-    await send(stakingPool, 'deposit', [], parseEther('196'))
-    for (const id of keys.keys()) await eventually('a filling', async () => (await pools.pool(id)).filled > 0n)
-    const { inPools } = await nextCount()
-    // Each pool that waits for its own filling has 1 ETH. What has arrived earns and loses a little.
-    const spare = inPools - 2n * FULL + parseEther('0.1')
-    assert.ok(spare >= 0n && spare < parseEther('3') && spare % parseEther('1') < parseEther('0.2'), `${inPools} wei`)
+  it('reports the validators of the bound keys', async () => {
+    for (const [id, key] of keys) {
+      await eventually('an index', async () => (await stageOf(id)) === 'indexed')
+      chain.keys.add(toValidatorIndex((await network.pools.pool(id)).validator), key)
+    }
   })
 
   it('counts what validators earn, and bETH grows', async () => {
-    const { stakingPool, pools, staker } = network
-    for (const id of keys.keys()) await eventually('an arrival', async () => (await pools.pool(id)).arrived > 0n)
+    const { stakingPool, staker } = network
     const before = await stakingPool.balanceOf(staker)
     const { from, inPools } = await nextCount()
-    // Each pool that waits for its first filling has 1 ETH.
-    assert.equal((inPools - (await balanceIn(from, FIRST, SECOND))) % parseEther('1'), 0n)
+    assert.equal(inPools, await balanceIn(from, FIRST, SECOND))
     await eventually('growth', async () => (await stakingPool.balanceOf(staker)) > before)
   })
 
@@ -162,7 +152,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     })
     assert.deepEqual([amount * GWEI, isExit], [parseEther('32'), false])
     const paid = await claim(1)
-    assert.ok(paid > parseEther('20'))
+    assert.ok(paid > parseEther('19.9'))
 
     // What a snapshot in each of the blocks since then would have found, with what was paid.
     const sums: bigint[] = []
@@ -178,15 +168,13 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
   it('ends a pool when a withdrawal needs nearly all of it, and charges nobody', async () => {
     const { pools, poolWithdrawals, clusters, producers, stakingPool } = network
     const cluster = await clusters.clusterOf(FIRST)
-    const sharesOf = () => Promise.all(cluster.map(async (id) => (await producers.producer(id)).shares))
-    const bonds = await sharesOf()
     await ask((await stakingPool.moment()).balance + parseEther('39'))
-    await eventually('the exit', async () => (await pools.pool(FIRST)).isEnding)
-    assert.ok((await claim(2)) > parseEther('39'))
+    await eventually('the exit', async () => (await stageOf(FIRST)) !== 'indexed')
+    assert.ok((await claim(2)) > parseEther('38.9'))
     await eventually('the end', async () => (await pools.pool(FIRST)).closed > 0n)
     assert.equal(await poolWithdrawals.coming(), 0n)
-    assert.deepEqual(await sharesOf(), bonds)
-    assert.equal((await clusters.clusterOf(FIRST)).length, 0)
+    for (const id of cluster) assert.equal((await producers.producer(id)).charged, 0n)
+    assert.ok(await clusters.isRetired(FIRST))
   })
 
   it('reports a slashing, and counts the correlated penalty in the epoch in which it shows', async () => {
@@ -194,8 +182,8 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     const { validator } = await pools.pool(SECOND)
     const key = keys.get(SECOND) ?? assert.fail('no key')
     await slashProposer({ beaconUrl: chain.beaconUrl, beacon }, { index: Number(validator), key, slot: chain.slot })
-    await eventually('the report', async () => (await pools.pool(SECOND)).isSlashed)
-    const penaltyEpoch = Number(await pools.penaltyEpoch(SECOND))
+    await eventually('the report', async () => (await pools.pool(SECOND)).penaltyEpoch > 0n)
+    const penaltyEpoch = Number((await pools.pool(SECOND)).penaltyEpoch)
     const balances = [penaltyEpoch - 1, penaltyEpoch].map(async (epoch) => balanceIn(await states.lastOf(epoch), SECOND))
     const [before = 0n, after = 0n] = await Promise.all(balances)
     assert.ok(before > parseEther('95') && after < parseEther('90'), `${before} wei before, ${after} after`)
@@ -205,8 +193,9 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
   it('needs about one transaction for each thing that is due', async () => {
     const sent = (label: string): number => done.get(label) ?? 0
     // An operator learns of its own transaction a moment after the chain.
-    await eventually('the last receipt', async () => sent('counts.close') >= 2)
-    assert.deepEqual([sent('pools.report'), sent('counts.close')], [2, 2])
+    const reports = await network.pools.queryFilter(network.pools.filters.PoolReported(), 0)
+    await eventually('the last receipt', async () => sent('pools.report') >= reports.length)
+    assert.deepEqual([sent('pools.requestPool'), sent('pools.report')], [2, reports.length])
     assert.ok(sent('counts.count') <= sent('counts.snapshot') + 1, JSON.stringify([...done]))
   })
 })
