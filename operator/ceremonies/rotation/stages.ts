@@ -36,7 +36,8 @@ export async function reshareKey(run: RotationRun): Promise<never> {
   const isDealer = await join(run)
   const context = await session.board.until(() => session.blame.context(), signal)
   // Nobody deals or agrees while too few members are there for a result.
-  const gathered = waitForMembers(run, () => session.joined())
+  // A member with two joins counts. Otherwise it could keep a late member from going on.
+  const gathered = waitForMembers(run, () => membersTo(context.size).filter((member) => session.board.has('join', member)))
   const parts: Promise<unknown>[] = [gathered]
   if (isDealer) parts.push(gathered.then(() => deal(run, context)))
   if (context.receiver !== undefined) parts.push(receive({ ...run, context, receiver: context.receiver, gathered }))

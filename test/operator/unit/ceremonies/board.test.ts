@@ -66,6 +66,22 @@ function open({ self = 12 }: { readonly self?: number } = {}) {
 }
 
 describe('a board', () => {
+  it('repeats more and more rarely while nothing happens, and at the full pace again after news', async () => {
+    const { board, from, sent, scheduler } = open()
+    const repeatsUntil = async (time: number): Promise<number> => {
+      sent.length = 0
+      scheduler.at(time, () => {})
+      await scheduler.run(time, () => false)
+      return sent.filter(({ to, text }) => to === 11 && text === 'here').length
+    }
+    board.say(note(2, 'here'))
+    assert.equal(await repeatsUntil(8 * REPEAT_MS), 8)
+    await repeatsUntil(100 * REPEAT_MS)
+    assert.equal(await repeatsUntil(420 * REPEAT_MS), 10)
+    from(11, vote(1, 'yes'))
+    assert.equal(await repeatsUntil(424 * REPEAT_MS), 4)
+  })
+
   it('holds one statement of each author and kind, whoever brings it', () => {
     const { board, from } = open()
     assert.equal(from(13, vote(1, 'yes')), 'new')
