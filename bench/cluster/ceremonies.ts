@@ -5,7 +5,7 @@ import type { Clock } from '../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import { startCeremonies } from '../../operator/ceremonies/service.ts'
 import type { Network } from '../../operator/core/ports/network.ts'
-import { aggregateSignatures, verifySignature } from '../../operator/protocol/bls/signatures.ts'
+import { aggregateSignatures, verifyEach, verifySignature } from '../../operator/protocol/bls/signatures.ts'
 import { verifyEcdsa } from '../../operator/protocol/messages/ecdsa.ts'
 import type { Signer } from '../../operator/signer/open.ts'
 import { poolWith, producerWith } from '../../test/support/network-state.ts'
@@ -80,7 +80,7 @@ export function startBenchCeremonies(options: {
       operatorKey: signer.operatorKey,
       signingKey: signer.signingKey,
       verifyEcdsa,
-      scheme: { verify: verifySignature, aggregate: aggregateSignatures },
+      scheme: { verify: verifySignature, verifyEach, aggregate: aggregateSignatures },
       disputes: { raise: async () => {} },
       restoredIn: undefined,
       observer: {

@@ -1,8 +1,8 @@
-import type { BlsSignature, MemberIndex, ProducerId, PublicKey, Root } from '../../client/ids.ts'
+import type { BlsSignature, MemberIndex, PublicKey, Root } from '../../client/ids.ts'
 import { g1FromCompressed, g1FromPublicShare } from '../protocol/bls/points.ts'
 import { haveDegreeBelow } from '../protocol/bls/polynomials.ts'
 import { type CeremonyResult, resultDigest } from '../protocol/messages/ceremony.ts'
-import type { Endorsement, ResultMessage } from '../protocol/messages/ceremony-codec.ts'
+import type { Endorsement, ResultMessage, SignatureMessage } from '../protocol/messages/ceremony-codec.ts'
 import { membersTo, type Run } from './run.ts'
 
 /** A result, and the digest that members sign. */
@@ -31,10 +31,8 @@ export class Endorsements {
 
   /** Returns the drawn members that have shown their shares of that result. */
   holders(): readonly MemberIndex[] {
-    const named = this.#named
-    const holds = (said: ResultMessage): boolean =>
-      this.#digestOf(said) === named?.digest && this.#isGood(said, said.publicShares[said.member - 1], said.partial)
-    return this.#results().flatMap((said) => (holds(said) ? [said.member] : []))
+    const named = this.#results().filter((said) => this.#digestOf(said) === this.#named?.digest)
+    return this.#good(named, (said) => [said.publicShares[said.member - 1], said.partial]).map(({ member }) => member)
   }
 
   /** Returns the members of whose producer no signature has come. */
@@ -50,20 +48,24 @@ export class Endorsements {
    */
   signed(): Signed | undefined {
     const { ports, ceremony, session } = this.#run
-    const { context, members, rotation } = ceremony
-    const byProducer = new Map<ProducerId, BlsSignature>()
-    for (const said of session.board.got('signature').values()) {
-      const producer = members[said.member - 1]
-      if (producer !== undefined && this.#isGood(said, producer.signingKey, said.signature)) byProducer.set(producer.id, said.signature)
-    }
+    const heard = [...session.board.got('signature').values()]
+    // No signature is checked before enough have come.
+    if (this.#counted(heard) === undefined) return undefined
+    const counted = this.#counted(this.#good(heard, ({ member, signature }) => [ceremony.members[member - 1]?.signingKey, signature]))
+    return counted && { members: counted.map(({ member }) => member), signature: ports.scheme.aggregate(counted.map(({ signature }) => signature)) }
+  }
+
+  /** Returns a signature for each seat that these producers fill. Undefined if they are too few. */
+  #counted(signed: readonly SignatureMessage[]): readonly Omit<SignatureMessage, 'kind'>[] | undefined {
+    const { context, members, rotation } = this.#run.ceremony
+    const byProducer = new Map(signed.map(({ member, signature }) => [members[member - 1]?.id, signature]))
     const holders = this.holders()
     const counted = members.flatMap(({ id }, at) => {
       const [member, signature] = [(at + 1) as MemberIndex, byProducer.get(id)]
       return signature !== undefined && (member > context.size || holders.includes(member)) ? [{ member, signature }] : []
     })
     const drawn = counted.filter(({ member }) => member <= context.size).length
-    if (drawn < context.threshold || counted.length - drawn < (rotation?.view.presentThreshold ?? 0)) return undefined
-    return { members: counted.map(({ member }) => member), signature: ports.scheme.aggregate(counted.map(({ signature }) => signature)) }
+    return drawn < context.threshold || counted.length - drawn < (rotation?.view.presentThreshold ?? 0) ? undefined : counted
   }
 
   #results(): readonly ResultMessage[] {
@@ -98,16 +100,24 @@ export class Endorsements {
     }
   }
 
-  #isGood(said: Endorsement, key: PublicKey | undefined, signature: BlsSignature): boolean {
-    const known = this.#verdicts.get(said)
-    if (known !== undefined || this.#named === undefined) return known === true
+  /** Returns the messages whose signature holds. Checks new ones at once, and each if that fails. */
+  #good<Said extends Endorsement>(all: readonly Said[], claimOf: (said: Said) => readonly [PublicKey | undefined, BlsSignature]): readonly Said[] {
     const { ports, ceremony } = this.#run
-    const isGood = key !== undefined && ports.scheme.verify(key, this.#named.digest, signature)
-    this.#verdicts.set(said, isGood)
-    if (isGood) return true
-    const { poolId, round } = ceremony.context
-    const facts = { pool: poolId, round, kind: said.kind, producer: ceremony.members[said.member - 1]?.id }
-    ports.log.warn('invalid signature of a ceremony result', facts)
-    return false
+    const digest = this.#named?.digest
+    if (digest === undefined) return []
+    const news = all.flatMap((said) => {
+      const [publicKey, signature] = claimOf(said)
+      return publicKey === undefined || this.#verdicts.has(said) ? [] : [{ said, publicKey, signature }]
+    })
+    const areGood = news.length > 1 && ports.scheme.verifyEach(news, digest)
+    for (const { said, publicKey, signature } of news) {
+      const isGood = areGood || ports.scheme.verify(publicKey, digest, signature)
+      this.#verdicts.set(said, isGood)
+      if (isGood) continue
+      const { poolId, round } = ceremony.context
+      const producer = ceremony.members[said.member - 1]?.id
+      ports.log.warn('invalid signature of a ceremony result', { pool: poolId, round, kind: said.kind, producer })
+    }
+    return all.filter((said) => this.#verdicts.get(said))
   }
 }

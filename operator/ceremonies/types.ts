@@ -74,6 +74,8 @@ export type CeremonyObserver = {
 /** BLS signatures, by shares and by the producers' signing keys. */
 export type SignatureScheme = {
   verify(publicKey: PublicKey, root: Root, signature: BlsSignature): boolean
+  /** Returns whether all signatures hold. That costs less than `verify` for each. */
+  verifyEach(signed: readonly { readonly publicKey: PublicKey; readonly signature: BlsSignature }[], root: Root): boolean
   aggregate(signatures: readonly BlsSignature[]): BlsSignature
 }
 

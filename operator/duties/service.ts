@@ -57,7 +57,7 @@ export type DutyServicePorts = {
   readonly metrics: DutyMetrics
   readonly settings: {
     /**
-     * EIP-712 domain separator of `KeyGeneration`. The members' consensus messages are signed under
+     * EIP-712 domain separator of `Ceremonies`. The members' consensus messages are signed under
      * it.
      */
     readonly domainSeparator: Root

@@ -5,10 +5,10 @@
  * Stands for:
  *   operator/signer/protection/share-terms.ts  `isBound`, `mayHaveForgotten`, `presentMaySign`
  *   operator/protocol/state/terms.ts           `lastCertain`, `takesOver`, `isOver`
- *   operator/rotation/service.ts               a member takes part in final attempts only
- *   operator/rotation/publish.ts               `pledge`: only while finality is close
- *   operator/ceremonies/after-restore.ts       no `pledge` in an attempt from before a restore
- *   contracts/pools/Rotations.sol              `chain`
+ *   operator/ceremonies/service.ts             a member takes part in final attempts only
+ *   operator/ceremonies/publish.ts             `pledge`: only while finality is close
+ *   operator/ceremonies/service.ts             no `pledge` in an attempt from before a restore
+ *   contracts/pools/Ceremonies.sol             `chain`
  *
  * The model watches the signatures for one epoch, WATCHED. The draw of the next cluster is final in
  * epoch 0, and it has two attempts. No agreement is needed for a signature.

@@ -4,7 +4,7 @@ import type { BlsSignature, PartialSignature, PublicKey, Root } from '../../../c
 import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
 import type { CeremonyPorts } from '../../../operator/ceremonies/types.ts'
 import type { ThresholdScheme } from '../../../operator/duties/types.ts'
-import { aggregateSignatures, verifySignature } from '../../../operator/protocol/bls/signatures.ts'
+import { aggregateSignatures, verifyEach, verifySignature } from '../../../operator/protocol/bls/signatures.ts'
 import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
 import { type EcdsaVerifier, verifyEcdsa as verifyAgain } from '../../../operator/protocol/messages/ecdsa.ts'
 
@@ -25,5 +25,7 @@ export const scheme: CeremonyPorts['scheme'] & ThresholdScheme = {
   combine: combinePartials,
   verify: (key: string, root: Root, signature: BlsSignature | PartialSignature) =>
     once(`${key}${root}${signature}`, () => verifySignature(key as PublicKey, root, signature)),
+  verifyEach: (signed, root) =>
+    once(JSON.stringify([signed.map((one) => one.publicKey + one.signature), root]), () => verifyEach(signed, root)),
   aggregate: aggregateSignatures,
 }

@@ -14,7 +14,7 @@ import type { AttemptName, Dealing } from '../../../../operator/core/ports/cerem
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
 import { G } from '../../../../operator/protocol/bls/generators.ts'
 import { g1ToEip2537, multiply } from '../../../../operator/protocol/bls/points.ts'
-import { aggregateSignatures, verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
+import { aggregateSignatures, verifyEach, verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
 import { makeComplaint } from '../../../../operator/protocol/dkg/complaint.ts'
 import { possessionStatement } from '../../../../operator/protocol/dkg/join.ts'
 import { type CeremonyStatement, ceremonyDigest, complaintDigest, dealingHash } from '../../../../operator/protocol/messages/ceremony.ts'
@@ -49,7 +49,7 @@ const membersOf = (count: number) =>
 const scalar = scalarsOf(6n)
 const signed = (digest: Root, by = PEER) => signEcdsa(digest, faultyKey(by))
 
-const scheme = { verify: verifySignature, aggregate: aggregateSignatures }
+const scheme = { verify: verifySignature, verifyEach, aggregate: aggregateSignatures }
 function portsOf(log: Log) {
   const clock = new ProcessClock(new Scheduler(0))
   const spec = { genesisTimeMs: 0, slotDurationMs: 1_000, slotsPerEpoch: 8 }
