@@ -69,6 +69,8 @@ export type BoardOptions = {
 export class Board<Kinds extends object> {
   readonly #options: BoardOptions
   readonly #held = new Map<string, Held<unknown>[]>()
+  /** The bytes of all statements that are held, by their length. */
+  readonly #heldBytes = new Map<number, Uint8Array[]>()
   readonly #repeated = new Set<Uint8Array>()
   readonly #expected = new Map<string, (body: unknown) => boolean>()
   readonly #waiters = new Set<() => void>()
@@ -110,6 +112,11 @@ export class Board<Kinds extends object> {
    */
   expect<K extends keyof Kinds & string>(kind: K, author: MemberIndex, isIt: (body: Kinds[K]) => boolean): void {
     this.#expected.set(`${kind}/${author}`, isIt as (body: unknown) => boolean)
+  }
+
+  /** Returns whether these very bytes are held. Most messages are, so they need no decoding. */
+  holds(bytes: Uint8Array): boolean {
+    return this.#heldBytes.get(bytes.length)?.some((one) => Buffer.compare(one, bytes) === 0) ?? false
   }
 
   /** Returns whether the board would ignore this statement. */
@@ -269,6 +276,7 @@ export class Board<Kinds extends object> {
     this.#waiters.clear()
     this.#repeated.clear()
     this.#held.clear()
+    this.#heldBytes.clear()
   }
 
   #peek(kind: string, author: MemberIndex): readonly Held<unknown>[] {
@@ -283,7 +291,9 @@ export class Board<Kinds extends object> {
   }
 
   #keep(held: Held<unknown>[], statement: Held<unknown>): void {
+    const { bytes } = statement
     held.push(statement)
+    this.#heldBytes.set(bytes.length, [...(this.#heldBytes.get(bytes.length) ?? []), bytes])
     this.stir()
     this.wake()
   }

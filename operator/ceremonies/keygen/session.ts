@@ -196,6 +196,7 @@ export class KeygenSession {
     const index = (this.#ceremony.members.findIndex(({ id }) => id === from) + 1) as MemberIndex
     if (index === 0) return
     this.#lateMembers.hear(from)
+    if (this.board.holds(bytes)) return
     let message: CeremonyMessage
     try {
       message = decodeCeremony(bytes, this.#ceremony.context)

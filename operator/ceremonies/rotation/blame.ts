@@ -24,6 +24,8 @@ export class Blame {
   readonly #setup: RotationSetup
   readonly #board: Board<Kinds>
   readonly #judged = new Set<ComplaintBody>()
+  /** Each step asks about all dealings, so each is checked once. */
+  readonly #flaws = new WeakMap<Dealing, OpenPoolsError<string> | undefined>()
   #context: RotationContext | undefined
 
   constructor(ports: Pick<CeremonyPorts, 'log' | 'disputes'>, setup: RotationSetup, board: Board<Kinds>) {
@@ -115,14 +117,8 @@ export class Blame {
   }
 
   #flawOf(dealing: Dealing, context: RotationContext): OpenPoolsError<string> | undefined {
-    try {
-      checkRotationDealing(dealing, context)
-      joinKeyPoint(dealing.joinKeys[dealing.dealer - 1] ?? '0x', dealing.dealer)
-      return undefined
-    } catch (error) {
-      if (error instanceof OpenPoolsError) return error as OpenPoolsError<string>
-      throw error
-    }
+    if (!this.#flaws.has(dealing)) this.#flaws.set(dealing, flawOf(dealing, context))
+    return this.#flaws.get(dealing)
   }
 
   #joinSignatureOf(member: MemberIndex, dealing: Dealing): EcdsaSignature | undefined {
@@ -141,6 +137,17 @@ export class Blame {
     const ceremony = { poolId, attempt, round, members: ids.slice(0, size), presentMembers: ids.slice(size), guilty }
     const { disputes, log } = this.#ports
     disputes.raise({ ...ceremony, dealing, dealingSignature, dealerJoin, against }).catch(logged(log, 'keeping evidence'))
+  }
+}
+
+function flawOf(dealing: Dealing, context: RotationContext): OpenPoolsError<string> | undefined {
+  try {
+    checkRotationDealing(dealing, context)
+    joinKeyPoint(dealing.joinKeys[dealing.dealer - 1] ?? '0x', dealing.dealer)
+    return undefined
+  } catch (error) {
+    if (error instanceof OpenPoolsError) return error as OpenPoolsError<string>
+    throw error
   }
 }
 

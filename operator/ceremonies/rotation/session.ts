@@ -71,6 +71,7 @@ export class RotationSession {
    * Takes a message of this rotation from one of its producers. Drops anything that does not fit.
    */
   receive(from: ProducerId, bytes: Uint8Array): void {
+    if (this.board.holds(bytes)) return
     try {
       const message = decodeRotation(bytes, this.setup.view)
       if (message.kind === 'qbft') this.#receiveQbft(from, message.message)
@@ -209,18 +210,16 @@ export class RotationSession {
 
   /**
    * Sends joins to dealers that have not dealt, and to next members without a result. These also
-   * get the chosen dealings.
+   * get the chosen dealings. The next members take turns at that: all have the same to send.
    */
   #passOn(): void {
     const { size, presentSize, receiver } = this.setup.view
     this.#repeats += 1
+    if (receiver === undefined || this.#repeats % size !== receiver % size) return
     for (const to of this.board.missing('dealing', membersTo(presentSize, size + 1))) this.board.passOn(to, 'join', membersTo(size))
-    if (receiver === undefined) return
-    const isTurn = this.#repeats % size === receiver % size
     for (const to of this.board.missing('result', membersTo(size))) {
-      if (to === receiver) continue
       this.board.passOn(to, 'join')
-      if (isTurn) this.board.passOn(to, 'dealing', this.#chosen)
+      this.board.passOn(to, 'dealing', this.#chosen)
     }
   }
 }
