@@ -52,7 +52,12 @@ export class Endorsements {
     // No signature is checked before enough have come.
     if (this.#counted(heard) === undefined) return undefined
     const counted = this.#counted(this.#good(heard, ({ member, signature }) => [ceremony.members[member - 1]?.signingKey, signature]))
-    return counted && { members: counted.map(({ member }) => member), signature: ports.scheme.aggregate(counted.map(({ signature }) => signature)) }
+    return (
+      counted && {
+        members: counted.map(({ member }) => member),
+        signature: ports.scheme.aggregate(counted.map(({ signature }) => signature)),
+      }
+    )
   }
 
   /** Returns a signature for each seat that these producers fill. Undefined if they are too few. */
@@ -101,7 +106,10 @@ export class Endorsements {
   }
 
   /** Returns the messages whose signature holds. Checks new ones at once, and each if that fails. */
-  #good<Said extends Endorsement>(all: readonly Said[], claimOf: (said: Said) => readonly [PublicKey | undefined, BlsSignature]): readonly Said[] {
+  #good<Said extends Endorsement>(
+    all: readonly Said[],
+    claimOf: (said: Said) => readonly [PublicKey | undefined, BlsSignature],
+  ): readonly Said[] {
     const { ports, ceremony } = this.#run
     const digest = this.#named?.digest
     if (digest === undefined) return []

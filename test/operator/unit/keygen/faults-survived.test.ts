@@ -56,6 +56,8 @@ describe('a faulty member of a ceremony', () => {
     })
     world.chain.draw(0)
     await world.until('all to end', () => world.members.every(({ ended }) => ended.length > 0))
+    // The others need not wait for it, but they go on passing it what it lacks.
+    await world.pass(4 * SLOT_MS)
     assertCompleted(world)
   })
 
@@ -72,6 +74,7 @@ describe('a faulty member of a ceremony', () => {
       const world = await makeWorld(test, { size: SIZE, faulty: new Map([[BAD, silent]]) })
       world.chain.draw(0)
       await world.until('all to end', () => world.members.every(({ ended }) => ended.length > 0))
+      await world.pass(4 * SLOT_MS)
       assertCompleted(world)
     })
   }
