@@ -89,8 +89,8 @@ export function read<T>({ contracts }: Reader, contract: ContractName, method: s
 }
 
 /**
- * Returns the time of a slot, in seconds since 1970. By default that of the newest state that can be
- * proven: no later block is older.
+ * Returns the time of a slot, in seconds since 1970. By default that of the newest state that can
+ * be proven: no later block is older.
  */
 export const timeOf = (work: Pick<Work, 'beacon' | 'slot'>, slot: number = work.slot): number =>
   Math.floor(timeOfSlot(work.beacon.spec, slot) / 1_000)

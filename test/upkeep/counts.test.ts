@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
-import { GAS_A_PART } from '../../client/gas.ts'
+import { countGas, GAS_A_PART } from '../../client/gas.ts'
 import type { Epoch } from '../../client/ids.ts'
-import type { Call } from '../../upkeep/core/ports/chain.ts'
-import { type Answers, ETHER, networkOf, poolOf, producerOf, SLOTS_PER_EPOCH, UpkeepWorld } from './support.ts'
+import { type Call, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
+import { type Answers, ETHER, networkOf, poolOf, producerOf, SECONDS_PER_EPOCH, UpkeepWorld } from './support.ts'
 
-const SECONDS_PER_EPOCH = 12 * SLOTS_PER_EPOCH
 const GWEI = 10n ** 9n
+const REQUESTED = BigInt(1_001 * SECONDS_PER_EPOCH)
 
 /** Returns what was to be proven for a call: the world in memory sends it as the call's argument. */
 const aboutOf = (sent: Pick<UpkeepWorld['sent'][number], 'call'> | undefined): unknown => sent?.call.args[0] ?? assert.fail('nothing sent')
@@ -18,25 +18,26 @@ describe('Counts', () => {
   /** A contract with two pools to count. Its last count was of epoch 1,000, with number 5. */
   function begin(answers: Answers = {}): Map<bigint, Record<string, bigint>> {
     const snapshots = new Map<bigint, Record<string, bigint>>()
-    const none = { timestamp: 0n, lastRequestId: 0n, lastPoolId: 0n, nextPoolId: 0n }
+    const none = { timestamp: 0n, lastPoolId: 0n, nextPoolId: 0n }
     let serial = 7n
     world = new UpkeepWorld(networkOf([producerOf(1)], [poolOf(1), poolOf(2)]), {
       'counts.snapshot': () => serial + 1n,
       'counts.snapshotOf': (id: bigint) => snapshots.get(id) ?? none,
-      'counts.provable': { poolIds: [1n, 2n], validators: [1n, 2n] },
-      'pools.pools': [1n, (9n << 144n) | (96n << 32n) | 2n],
+      'counts.provable': { poolIds: [1n], validators: [8n], queued: [2n] },
+      'pools.publicKey': poolOf(2).publicKey,
+      'pools.pool': { sent: 96n },
       ...answers,
     }).start(1)
     world.due.set('counts.snapshot', () => {
       serial += 1n
       const timestamp = BigInt(world.epoch * SECONDS_PER_EPOCH + 12)
-      snapshots.set(serial, { timestamp, lastRequestId: 3n, lastPoolId: 2n, nextPoolId: 1n })
+      snapshots.set(serial, { timestamp, lastPoolId: 2n, nextPoolId: 1n })
     })
     world.due.set('counts.count', (call: Call) => {
       const { snapshotId } = call.args[0] as { readonly snapshotId: number }
       snapshots.set(BigInt(snapshotId), { ...(snapshots.get(BigInt(snapshotId)) ?? none), nextPoolId: 3n })
       world.answers['counts.lastCounted'] = BigInt(snapshotId)
-      world.answers['stakingPool.countedEpoch'] = BigInt(world.epoch)
+      world.answers['stakingPool.countedAt'] = snapshots.get(BigInt(snapshotId))?.timestamp
     })
     return snapshots
   }
@@ -46,58 +47,53 @@ describe('Counts', () => {
 
   it('are due when their pay is worth the gas, or the last count is very old', async () => {
     begin()
-    at(1_159)
+    at(1_449)
     await world.turns(2)
     assert.deepEqual(world.labels(), [])
-    at(1_160)
+    at(1_450)
     await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
     world.answers['payroll.priceAt'] = GAS_A_PART * GWEI
-    at(1_240)
+    at(1_675)
     await world.turns(2)
     assert.equal(world.labels().length, 2)
-    at(1_241)
+    at(1_676)
     await world.turns(2)
     assert.equal(world.labels().length, 4)
   })
 
   it('tell what the contract knows of each pool', async () => {
     begin()
-    at(1_160)
+    at(1_450)
     await world.turns(2)
-    const { pools, first, size } = aboutOf(world.sent.at(-1)) as Record<'pools' | 'first' | 'size', unknown>
-    assert.deepEqual([first, size], [1, 2])
-    assert.deepEqual(pools, [
-      { validator: 1, sent: 0n, arrived: 0 },
-      { validator: 2, sent: 96n, arrived: 9 },
-    ])
+    const { validators, queued, first, size } = aboutOf(world.sent.at(-1)) as Readonly<Record<string, unknown>>
+    assert.deepEqual([first, size, validators], [1, 2, [8]])
+    assert.deepEqual(queued, [{ id: 2, publicKey: poolOf(2).publicKey, amount: 96n }])
+    assert.deepEqual(world.sent[0]?.call.sequel, { gas: countGas(2), urgency: HAS_DEADLINE })
   })
 
   it('come early for people who wait for ETH that is there', async () => {
-    const waiting = { 'withdrawalQueue.nextRequestId': 3n, 'withdrawalQueue.request': { shares: 1n, value: 5n * ETHER } }
-    begin({ ...waiting, 'counts.lastPayableRequest': 2n })
-    at(1_010)
-    world.poolEther = 5n * ETHER - 1n
-    await world.turns(2)
-    assert.deepEqual(world.labels(), [])
+    begin({ 'withdrawalQueue.request': { shares: 1n, value: 5n * ETHER, requestedAt: REQUESTED } })
     world.poolEther = 5n * ETHER
-    at(1_009)
+    at(1_028)
     await world.turns(2)
-    assert.deepEqual(world.labels(), [])
-    // Payments are held after a mass slashing.
-    world.answers['counts.lastPayableRequest'] = 0n
-    at(1_010)
+    assert.deepEqual(world.labels(), [], 'the last count is too young')
+    at(1_029)
+    Object.assign(world.answers, { 'stakingPool.setAsideEther': 1n, 'stakingPool.freeEther': -1n })
     await world.turns(2)
-    assert.deepEqual(world.labels(), [])
-    world.answers['counts.lastPayableRequest'] = 2n
+    assert.deepEqual(world.labels(), [], 'a wei is set aside for a pool')
+    Object.assign(world.answers, { 'stakingPool.setAsideEther': 0n, 'stakingPool.freeEther': 0n, 'counts.payableUntil': REQUESTED })
+    await world.turns(2)
+    assert.deepEqual(world.labels(), [], 'the last count covers the request')
+    world.answers['counts.payableUntil'] = REQUESTED - 1n
     await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
   })
 
   it('A73 do not come early for requests that are worth less than a hundred times the gas', async () => {
-    const least = 100n * 42n * GAS_A_PART * GWEI
-    begin({ 'withdrawalQueue.nextRequestId': 3n, 'withdrawalQueue.request': { shares: 1n, value: 1n }, 'counts.lastPayableRequest': 2n })
-    at(1_010)
+    const least = 100n * countGas(2) * GWEI
+    begin({ 'withdrawalQueue.request': { shares: 1n, value: 1n, requestedAt: REQUESTED } })
+    at(1_029)
     world.poolEther = 5n * ETHER
     world.answers['stakingPool.freeEther'] = 5n * ETHER - least + 1n
     await world.turns(2)
@@ -109,8 +105,8 @@ describe('Counts', () => {
 
   it('of many pools take several calls', async () => {
     const snapshots = begin()
-    at(1_160)
-    const snapshot = { timestamp: BigInt(1_160 * SECONDS_PER_EPOCH), lastRequestId: 0n, lastPoolId: 500n, nextPoolId: 1n }
+    at(1_450)
+    const snapshot = { timestamp: BigInt(1_450 * SECONDS_PER_EPOCH), lastPoolId: 500n, nextPoolId: 1n }
     snapshots.set(6n, snapshot)
     world.bytesOf = (call) => 400 * (aboutOf({ call }) as { readonly size: number }).size
     world.due.set('counts.count', (call) => {
@@ -131,9 +127,9 @@ describe('Counts', () => {
 
   it('that another operator left are finished', async () => {
     const snapshots = begin()
-    at(1_160)
-    const timestamp = BigInt(1_159 * SECONDS_PER_EPOCH)
-    snapshots.set(6n, { timestamp, lastRequestId: 0n, lastPoolId: 2n, nextPoolId: 2n })
+    at(1_450)
+    const timestamp = BigInt(1_449 * SECONDS_PER_EPOCH)
+    snapshots.set(6n, { timestamp, lastPoolId: 2n, nextPoolId: 2n })
     await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.count'])
     assert.equal((aboutOf(world.sent[0]) as { readonly first: number }).first, 2)
@@ -141,16 +137,16 @@ describe('Counts', () => {
 
   it('of a snapshot from before the count was due are left alone', async () => {
     const snapshots = begin()
-    at(1_160)
-    const timestamp = BigInt(1_079 * SECONDS_PER_EPOCH)
-    snapshots.set(6n, { timestamp, lastRequestId: 0n, lastPoolId: 2n, nextPoolId: 1n })
+    at(1_450)
+    const timestamp = BigInt(1_224 * SECONDS_PER_EPOCH)
+    snapshots.set(6n, { timestamp, lastPoolId: 2n, nextPoolId: 1n })
     await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
   })
 
   it('begin again in the next epoch when the beacon node has dropped the state', async () => {
     begin()
-    at(1_160)
+    at(1_450)
     world.isStateGone = true
     await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot'])
@@ -158,7 +154,7 @@ describe('Counts', () => {
     await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot'])
     world.isStateGone = false
-    at(1_161)
+    at(1_451)
     await world.turns(2)
     assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.snapshot', 'counts.count'])
   })

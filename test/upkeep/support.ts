@@ -4,6 +4,7 @@ import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toValidatorInd
 import type { ValidatorInfo } from '../../ethereum/core/ports/beacon.ts'
 import type { NetworkState, Pool, Producer } from '../../upkeep/core/network.ts'
 import type { Call, ChainView, Contracts, TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
+import { ProofsError } from '../../upkeep/core/ports/proofs.ts'
 import { startUpkeep } from '../../upkeep/service.ts'
 import { recordingLog } from '../support/adapters/log.ts'
 import { poolWith, producerWith } from '../support/network-state.ts'
@@ -59,8 +60,11 @@ const QUIET: Answers = {
   'stakingPool.countedAt': BigInt(1_000 * SECONDS_PER_EPOCH),
   'stakingPool.withdrawalCredentials': `0x${'02'.repeat(32)}`,
   'stakingPool.freeEther': 0n,
+  'stakingPool.setAsideEther': 0n,
   'stakingPool.getPooledEthByShares': (shares: bigint) => shares,
   'clusters.oldestRequest': 2n ** 256n - 1n,
+  'counts.payableUntil': 0n,
+  'counts.doubtedAt': 0n,
   'counts.lastCounted': 5n,
   'poolWithdrawals.coming': 0n,
   'payroll.priceAt': 0n,
@@ -96,6 +100,8 @@ export class UpkeepWorld {
   network: NetworkState
   validators: readonly ValidatorInfo[] = []
   epoch = 1_001 as Epoch
+  isStateGone = false
+  poolEther = 0n
   /** What each operator has (wei). */
   wallet = 10n ** 18n
   /** The size of calls. */
@@ -155,7 +161,7 @@ export class UpkeepWorld {
       parameters: RULES,
       chain: { shardCommitteePeriod: 256, slotsPerEpoch: SLOTS_PER_EPOCH, secondsPerSlot: 12 },
       addresses: { stakingPool: STAKING_POOL },
-      balance: async (address: Hex) => (address === STAKING_POOL ? 0n : this.wallet),
+      balance: async (address: Hex) => (address === STAKING_POOL ? this.poolEther : this.wallet),
       bytesOf: (call: Call) => this.bytesOf(call),
       estimate: async (call: Call) => this.gasOf(call),
       read: async ({ contract, method, args }: Call) => {
@@ -194,6 +200,7 @@ export class UpkeepWorld {
       proofs: {
         prove: async (call) => {
           this.proven.push(call.kind)
+          if (this.isStateGone) throw new ProofsError('NO_STATE', 'the beacon node does not have the state of slot 5')
           return { ...CALLS[call.kind], args: [call] }
         },
         balanceProof: async () => undefined,

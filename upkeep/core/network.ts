@@ -6,7 +6,7 @@ import type { ClusterStage, PoolStage } from '../../client/stages.ts'
  * (contracts/pools/Clusters.sol).
  */
 export const TAKEOVER_DELAY = 4
-/** A validator with less (gwei) is empty: a sync committee may pay it for some time after its exit. */
+/** A validator with less (gwei) is empty: a sync committee may still pay it after its exit. */
 export const EMPTY_BALANCE = 1_000_000_000n as Gwei
 
 /** A block producer as the registry knows it. Times are seconds since 1970. */

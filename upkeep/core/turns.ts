@@ -19,7 +19,7 @@ export function rankOf(input: { readonly taskId: string; readonly self: Producer
   return producers.filter((id) => placeOf(id) < own).length
 }
 
-/** Returns ids in their order for a task. An id that is added moves no two others past each other. */
+/** Returns ids in their order for a task. A new id moves no two others past each other. */
 export function inOrder<Id extends number>(taskId: string, ids: readonly Id[]): readonly Id[] {
   const placeOf = placesFor(taskId)
   return ids.toSorted((a, b) => placeOf(a) - placeOf(b))

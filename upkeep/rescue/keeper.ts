@@ -92,7 +92,7 @@ export class Keeper {
   }
 }
 
-/** Returns whether no pool has ETH: neither set aside, nor in the entry queue, nor in a validator. */
+/** Returns whether no pool has ETH: set aside, in the entry queue, or in a validator. */
 function isAllEmpty(work: Work, staked: readonly Staked[]): boolean {
   if ([...work.network.pools.values()].some(({ stage }) => stage === 'requested')) return false
   return staked.length === livePools(work).length && staked.every(({ validator }) => validator.balance < EMPTY_BALANCE)

@@ -14,8 +14,8 @@ const NONE_OPEN = 2n ** 256n - 1n
 const DRAWN_PLACES = 128
 
 /**
- * Returns what may be due for clusters: requests of draws, the draws, and the exit of pools that get
- * no next cluster.
+ * Returns what may be due for clusters: requests of draws, the draws, and the exit of pools that
+ * get no next cluster.
  */
 export function clusterTasks(moment: Moment, rules: Rules): readonly Task[] {
   const { epoch } = moment
@@ -57,8 +57,8 @@ async function requestDraw(work: Work, over: readonly LivePool[]): Promise<void>
 }
 
 /**
- * Returns whether producers have had their time to check in. A draw that finds too few ends the pool.
- * A draw right after an outage would find only the first that are back.
+ * Returns whether producers have had their time to check in. A draw that finds too few ends the
+ * pool. A draw right after an outage would find only the first that are back.
  */
 function isTimeToDraw(work: Work, pool: Pool): boolean {
   const { parameters } = work.contracts

@@ -7,7 +7,7 @@ const MASS = 3
 /** They have to hold more than this part of all ETH. */
 const PART = 10n
 
-/** What changes in an epoch: the slashed pools that count, those whose penalty is due, their gwei. */
+/** What changes in an epoch: the slashed pools, their penalties that are due, and their gwei. */
 type Change = { readonly epoch: number; readonly pools: number; readonly due: number; readonly gwei: bigint }
 
 /**

@@ -49,7 +49,7 @@ export function poolTasks(moment: Moment, rules: Pick<Parameters, 'deadline'>): 
 /** Reports what the beacon chain shows of these pools, and the contracts do not know. */
 async function reportNews(work: Work, pools: readonly LivePool[]): Promise<void> {
   const staked = await withValidators(work, pools)
-  // Whoever asks for ETH now can be paid in `requestAge`. The contracts have to know by then.
+  // A request of now can be paid in `requestAge`. The contracts have to know by then.
   const slashed = staked.filter((one) => one.validator.slashed && !one.pool.isSlashed && !isResting(work, one))
   const atOnce = { ...work, hasSent: () => false }
   await Promise.all(slashed.slice(0, SLASHINGS_A_TURN).map((one) => report(atOnce, one)))

@@ -58,7 +58,10 @@ export async function startOperators(
   if (common === undefined) throw new Error('expected a store')
   const hub = createBeaconHub({ node: beacon, log }, signal)
   const onNews = (look: () => void): void => hub.follow({ onHead: look, onFinalized: look }, signal)
-  const chain = await startFollower({ rpc, store: common, deployment, finalPayload: createFinalPayload(hub), pollMs, onNews, log }, signal)
+  const chain = await startFollower(
+    { rpc, store: common, deployment, spec, finalPayload: createFinalPayload(hub), pollMs, onNews, log },
+    signal,
+  )
   const proofs = createProofs({ beacon, ask: proveInThread({ urls: [beaconUrl], spec }, signal) })
   const gasPrice = async () => toAmount('eth_gasPrice', await rpc.request('eth_gasPrice', [], signal))
   const done = new Map<string, number>()
