@@ -4,11 +4,11 @@ import { chainConfig } from '@lodestar/config/default'
 import { mainnetPreset } from '@lodestar/params/presets/mainnet'
 import type { NetworkName } from '../../deploy/networks.ts'
 import { type ProtocolParameters, readParameters, UNITS } from '../../deploy/parameters.ts'
-import { USUAL } from '../economics/assumptions.ts'
-import { costOf, OWN_GAS, yearlyGasOf } from '../economics/gas.ts'
+import { USUAL, USUAL_LEVERAGE } from '../economics/assumptions.ts'
+import { costOf } from '../economics/gas.ts'
 import { EPOCHS_A_DAY, networkOf } from '../economics/network.ts'
 import { figuresOf } from '../economics/page.ts'
-import { earningsOf } from '../economics/producer.ts'
+import { earningsOf, fullLeverage, producerGas } from '../economics/producer.ts'
 import { percent, plain, rounded } from '../economics/show.ts'
 
 /** A fact in a page: `<!--=NAME-->what readers see<!--/-->`. They do not see the marks. */
@@ -46,10 +46,9 @@ function calculated(): Readonly<Record<string, string>> {
   const countInterval = Number(mainnet.countInterval)
   return {
     ...figuresOf(network),
-    earnedAtTen: rounded(earningsOf(network, { bond: network.bond, leverage: 10 }, USUAL), 1),
-    ownGas: rounded(costOf((network.meanSeats / network.clusterSize) * yearlyGasOf(network) + OWN_GAS, USUAL.gasPrice), 1),
-    absentAfter: hours(Number(mainnet.ceremonyDeadline)),
-    smallCharge: quoted('Pools.sol', 'SEAT_CHARGE / 10', `${plain(network.seatCharge / 10)} ETH`),
+    earnedAtTen: rounded(earningsOf(network, { bond: network.bond, leverage: USUAL_LEVERAGE }, USUAL), 1),
+    ownGas: rounded(costOf(producerGas(network, fullLeverage(network)), USUAL.gasPrice), 1),
+    idleAtMost: days(Number(mainnet.term + mainnet.deadline)),
     growthADay: percent((Number(mainnet.maxGrowth) * EPOCHS_A_DAY) / 1e6, 2),
     latestCount: quoted('tasks/counts.ts', 'age >= 2 * countInterval', days(2 * countInterval)),
     hastyCount: hours(countInterval / Number(constant('tasks/counts', 'PATIENCE'))),
@@ -98,11 +97,11 @@ function parameter(network: NetworkName, name: string): string {
   if (unit === undefined) throw new Error(`There is no parameter ${name}`)
   const value = Number(PARAMETERS[network][name as keyof ProtocolParameters])
   if (name === 'cdtEmission') return `${plain(value / 1e18)} CDT`
-  if (name === 'meanSeats') return plain(value / 10_000)
   switch (unit) {
     case 'wei':
       return value < 1e12 ? `${plain(value / 1e9)} gwei` : `${plain(value / 1e18)} ETH`
     case 'epochs':
+    case 'genesisEpochs':
       return network === 'mainnet' && value % EPOCHS_A_DAY === 0 ? amount(value / EPOCHS_A_DAY, 'day') : amount(value, 'epoch')
     case 'basisPoints':
       return `${plain(value / 100)} %`

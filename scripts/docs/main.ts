@@ -1,4 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs'
+import { reasonOf } from '../../client/errors.ts'
 import { readParameters } from '../../deploy/parameters.ts'
 import { networkOf } from '../economics/network.ts'
 import { plotsOf } from '../economics/page.ts'
@@ -19,4 +20,12 @@ writeFileSync('docs/attacks.md', attacksPage(readFileSync('docs/attacks.md', 'ut
 writeFileSync('docs/decisions/README.md', decisionsPage())
 for (const [path, page] of Object.entries(await referencePages())) writeFileSync(path, page)
 for (const [path, plot] of Object.entries(plotsOf(networkOf(readParameters('mainnet'))))) writeFileSync(path, plot)
-for (const path of factPages()) writeFileSync(path, withFacts(readFileSync(path, 'utf8')))
+for (const path of factPages()) {
+  try {
+    writeFileSync(path, withFacts(readFileSync(path, 'utf8')))
+  } catch (error) {
+    // One page that is out of date holds up no other.
+    console.error(`${path}: ${reasonOf(error)}`)
+    process.exitCode = 1
+  }
+}

@@ -4,11 +4,11 @@
 export const STAKED = 39_100_000
 
 /** Yearly rewards of a validator, tips included, as a part of its balance. */
-export const REWARD_RATES = [0.025, 0.03, 0.035] as const
+export const REWARD_RATES = [0.022, 0.0264, 0.03] as const
 /** Gwei for each unit of gas, all year. */
 export const GAS_PRICES = [0.5, 2, 10] as const
 /** The conditions of the page's table, its plots and the bar that the parameters must pass. */
-export const USUAL: Conditions = { rewards: 0.03, gasPrice: 2 }
+export const USUAL: Conditions = { rewards: 0.0264, gasPrice: 2 }
 
 export interface Conditions {
   readonly rewards: number
@@ -20,20 +20,35 @@ export const BONDS = [4, 10, 40] as const
 /** Stakers' ETH for each bonded ETH, besides as many as fit. */
 export const LEVERAGES = [1, 5, 10, 15] as const
 
+/** Producers join until there are this many stakers' ETH for each bonded ETH. */
+export const USUAL_LEVERAGE = 10
+
 /** The part of a member's pay that it earns: nobody is there for every duty. */
 export const ATTENDANCE = 0.98
-/** Pools that share the gas of a count's fixed part. */
-export const POOLS = 100
-/** Days that a deposit waits until its validator is active. */
-export const ENTRY_QUEUE_DAYS = 45
-/** Years until a pool exits and another key takes its place. */
+/** An operator checks in this often in each `checkInLife`. */
+export const CHECK_INS_IN_A_LIFE = 4
+/** Producers of a large network. */
+export const LARGE = 1_000
+/** The part of a validator's rewards that is tips. The rest makes its balance grow. */
+export const TIPS = 0.1
+/** The part of their ETH that stakers withdraw in a year. */
+export const OUTFLOW = 0.3
+/** Days that a deposit waits until its validator is active: the median of 2026. */
+export const ENTRY_QUEUE_DAYS = 51
+/** Days from the request of an exit until the ETH is back, if the exit queue is short. */
+export const EXIT_DAYS = 8
+/** Years until a validator exits and another key takes its place. A producer stays as long. */
 export const KEY_YEARS = 5
 
-/**
- * The fee of the liquid staking token that a producer could hold instead, and the part of its ETH
- * that lies idle.
- */
-const TOKEN = { fee: 0.1, idle: 0.01 } as const
+/** The part of all ETH that is in the entry queue, in any network that no longer grows. */
+export const WAITING = ENTRY_QUEUE_DAYS / (KEY_YEARS * 365)
+/** The part of all ETH that lies idle in any large network. */
+export const IDLE = 0.01
+/** The fee of the liquid staking token that a producer could hold instead. */
+const TOKEN_FEE = 0.1
+
+/** Returns the yearly rewards of ETH that has to pass the entry queue now and then. */
+export const workingRewards = (rewards: number): number => rewards * (1 - WAITING)
 
 /** Returns what a liquid staking token earns in a year, as a part of the ETH. */
-export const tokenYield = (rewards: number): number => rewards * (1 - TOKEN.fee) * (1 - TOKEN.idle)
+export const tokenYield = (rewards: number): number => rewards * (1 - TOKEN_FEE) * (1 - IDLE)

@@ -1,48 +1,72 @@
-import { KEY_YEARS, POOLS } from './assumptions.ts'
+import measured from '../../test/contracts/gas-snapshot.json' with { type: 'json' }
+import { CHECK_INS_IN_A_LIFE, KEY_YEARS } from './assumptions.ts'
 import { DAYS_A_YEAR, type Network } from './network.ts'
+
+/** Gas of a storage slot before and after Glamsterdam (EIP-8037, EIP-8038). */
+const NEW_SLOT = { before: 22_100, after: 110_000 } as const
+const CHANGED_SLOT = { before: 5_000, after: 12_100 } as const
+
+/** Returns the gas of a call after Glamsterdam, from its gas before and the slots that it writes. */
+export const afterGlamsterdam = (gas: number, slots: { readonly added: number; readonly changed: number }): number =>
+  gas + slots.added * (NEW_SLOT.after - NEW_SLOT.before) + slots.changed * (CHANGED_SLOT.after - CHANGED_SLOT.before)
+
+const CREATION =
+  measured.requestPool + measured['draw, for a new pool'] + measured.completeDkg + measured['deposit of a pool'] + measured.report
+
+/**
+ * Gas after Glamsterdam. The slots are counted by hand in the contracts. Plain numbers were
+ * measured on geth (docs/gas.md), or are estimates.
+ */
+const GAS = {
+  creation: afterGlamsterdam(CREATION, { added: 12, changed: 22 }),
+  term: afterGlamsterdam(measured['a term’s draw and its end'], { added: 1, changed: 32 }),
+  count: afterGlamsterdam(measured.snapshot + measured['count, 2 pools'], { added: 4, changed: 10 }),
+  activePool: 20_400,
+  queuedPool: 77_000, // an estimate
+  withdrawal: afterGlamsterdam(measured['withdrawFromPools, 1 pool'], { added: 4, changed: 5 }),
+  checkIn: 55_000, // an estimate, for a call with one producer
+  claim: afterGlamsterdam(measured.claimPay, { added: 0, changed: 6 }),
+  registration: 2_000_000,
+} as const
+
+/** What a network has, on average over a year. */
+export interface Size {
+  readonly producers: number
+  readonly activePools: number
+  readonly queuedPools: number
+  /** Pools that are made in the year. */
+  readonly newPools: number
+}
 
 export interface GasRow {
   readonly what: string
   readonly gas: number
-  /** How often a pool needs it in a year. */
   readonly timesAYear: number
-  readonly source: string
 }
 
-/**
- * Gas that a pool needs, by action. Where a source says "measured", docs/gas.md has the figures.
- * Rotations and pay sheets are not built yet.
- */
-export function gasOfPool({ rotationDays, countDays, payDays }: Network): readonly GasRow[] {
+/** Lists the gas that the producers of a network pay, by action. */
+export function gasOf({ termDays, countDays, checkInLifeDays }: Network, size: Size): readonly GasRow[] {
+  const { producers, activePools, queuedPools, newPools } = size
   const every = (days: number): number => DAYS_A_YEAR / days
   return [
-    { what: 'rotation', gas: 2_000_000, timesAYear: every(rotationDays), source: 'estimate' },
-    {
-      what: 'balance in a count',
-      gas: 16_000,
-      timesAYear: every(countDays),
-      source: 'measured: 13,000 with 300 pools. 100 share less of the proof',
-    },
-    { what: 'snapshot', gas: 92_000 / POOLS, timesAYear: every(countDays), source: 'measured' },
-    { what: 'pay sheet', gas: 350_000, timesAYear: every(payDays), source: 'estimate' },
-    { what: 'partial withdrawal', gas: 350_000, timesAYear: 4, source: 'measured with 2 pools' },
-    {
-      what: 'creation: draw, key, first ETH, filling',
-      gas: 1_800_000,
-      timesAYear: 1 / KEY_YEARS,
-      source: 'measured: 1,640,000, with a key of 4 members; an estimate for 16',
-    },
+    { what: 'new pool: request, draw, key, deposit, index', gas: GAS.creation, timesAYear: newPools },
+    { what: 'term: its draw and its end', gas: GAS.term, timesAYear: (activePools + queuedPools) * every(termDays) },
+    { what: 'count: its snapshot and its last call', gas: GAS.count, timesAYear: every(countDays) },
+    { what: 'count: an active pool', gas: GAS.activePool, timesAYear: activePools * every(countDays) },
+    { what: 'count: a pool in the entry queue', gas: GAS.queuedPool, timesAYear: queuedPools * every(countDays) },
+    { what: 'withdrawal from a pool', gas: GAS.withdrawal, timesAYear: activePools },
+    { what: 'check-in', gas: GAS.checkIn, timesAYear: producers * every(checkInLifeDays / CHECK_INS_IN_A_LIFE) },
+    { what: 'claim of pay', gas: GAS.claim, timesAYear: producers * 4 },
+    { what: 'registration', gas: GAS.registration, timesAYear: producers / KEY_YEARS },
   ]
 }
 
-/**
- * Gas that a producer needs for itself in a year: it registers, claims its pay and one day leaves.
- * An estimate, for peers too.
- */
-export const OWN_GAS = 500_000
+/** Returns the gas that all producers of a network pay in a year. */
+export const yearlyGasOf = (network: Network, size: Size): number =>
+  gasOf(network, size).reduce((sum, { gas, timesAYear }) => sum + gas * timesAYear, 0)
+
+/** Gas that an operator of another network needs in a year. An estimate. */
+export const PEER_GAS = 500_000
 
 /** Returns the price of gas in ETH. `gasPrice` is in gwei. */
 export const costOf = (gas: number, gasPrice: number): number => (gas * gasPrice) / 1e9
-
-/** Gas that a pool needs in a year. */
-export const yearlyGasOf = (network: Network): number => gasOfPool(network).reduce((sum, { gas, timesAYear }) => sum + gas * timesAYear, 0)

@@ -4,26 +4,30 @@ import type { ProtocolParameters } from '../../deploy/parameters.ts'
 /** Epochs in a day of mainnet. */
 export const EPOCHS_A_DAY = 225
 export const DAYS_A_YEAR = 365
+/** What a validator pays for missed attestations, as a part of its rewards (Altair's weights). */
+export const MISSED_PENALTY = 40 / 64
 
 /** The protocol's parameters as the model calculates with them: ETH, days, and parts of one. */
 export interface Network {
   readonly poolMax: number
   readonly bond: number
-  readonly seatCharge: number
+  /** What each member pays for a slashing. */
+  readonly charge: number
   readonly clusterSize: number
   /** The members that sign together. */
   readonly threshold: number
-  /** Seats that a producer has on average when no more pools can be opened. */
-  readonly meanSeats: number
+  readonly minProducers: number
+  /** The largest pot for each bonded ETH. */
+  readonly maxLeverage: number
   readonly fee: number
   /** The part of `fee` for producers and upkeep. */
   readonly commission: number
-  /** The part of all ETH that lies idle. */
-  readonly idle: number
+  readonly exitFee: number
   readonly joinDays: number
   readonly countDays: number
-  readonly payDays: number
-  readonly rotationDays: number
+  readonly termDays: number
+  readonly deadlineDays: number
+  readonly checkInLifeDays: number
 }
 
 /** Converts parameters from the units of their file. */
@@ -35,16 +39,18 @@ export function networkOf(parameters: ProtocolParameters): Network {
   return {
     poolMax: ether(parameters.poolMax),
     bond: ether(parameters.bond),
-    seatCharge: ether(parameters.seatCharge),
+    charge: ether(parameters.charge),
     clusterSize,
     threshold: thresholdOf(clusterSize),
-    meanSeats: part(parameters.meanSeats),
+    minProducers: Number(parameters.minProducers),
+    maxLeverage: Number(parameters.maxLeverage),
     fee: part(parameters.fee),
     commission: part(parameters.commission),
-    idle: part(parameters.maxIdleShare),
+    exitFee: part(parameters.exitFee),
     joinDays: days(parameters.joinAge),
     countDays: days(parameters.countInterval),
-    payDays: days(parameters.payPeriod),
-    rotationDays: days(parameters.rotationPeriod),
+    termDays: days(parameters.term),
+    deadlineDays: days(parameters.deadline),
+    checkInLifeDays: days(parameters.checkInLife),
   }
 }

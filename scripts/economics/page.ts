@@ -1,15 +1,17 @@
-import { ENTRY_QUEUE_DAYS, KEY_YEARS, USUAL } from './assumptions.ts'
+import { KEY_YEARS, USUAL, USUAL_LEVERAGE } from './assumptions.ts'
+import { harmOf } from './blocking.ts'
 import { everCaptured, numberOf, oddsOf } from './capture.ts'
-import { costOf, yearlyGasOf } from './gas.ts'
+import { growthOf } from './growth.ts'
 import { DAYS_A_YEAR, type Network } from './network.ts'
 import { PEERS, type Peer, peerReturn, returnWithRpl } from './peers.ts'
 import { oddsChart } from './plots/odds.ts'
 import { returnsChart } from './plots/returns.ts'
 import { slashingsChart } from './plots/slashings.ts'
 import { svgOf } from './plots/svg.ts'
-import { earningsOf, firstYear, fullLeverage, leverageAbove, returnOf, slowLeverage, stakerYield, waitingPart } from './producer.ts'
+import { earningsOf, exitFeeDays, firstYear, fullLeverage, leverageAbove, producerGas, returnOf, stakerYield } from './producer.ts'
 import { chance, percent, plain, rounded } from './show.ts'
-import { coveredSlashing, missedIncome, slashingCharge, slashingLoss } from './slashing.ts'
+import { coveredByBonds, coveredSlashing, lossesOfAll, missedIncome, slashingCharge, slashingLoss } from './slashing.ts'
+import { capRows, growthRows, lossRows, type Rows } from './tables.ts'
 
 export const PAGE = 'docs/economics.md'
 
@@ -22,19 +24,23 @@ export const plotsOf = (network: Network): Readonly<Record<string, string>> => (
 
 /** Returns the figures of the page, by the names that it gives them (`scripts/docs/facts.ts`). */
 export function figuresOf(network: Network): Readonly<Record<string, string>> {
-  const { bond, poolMax, clusterSize, rotationDays } = network
+  const { bond, poolMax, clusterSize, termDays } = network
   const full = fullLeverage(network)
-  const slow = slowLeverage(network)
+  const earned = earningsOf(network, { bond, leverage: full }, USUAL)
+  const harm = harmOf(network, 0.2)
   const at = (leverage: number, own = bond, conditions = USUAL) => percent(returnOf(network, { bond: own, leverage }, conditions))
   const dear = { ...USUAL, gasPrice: 10 }
-  const draws = Math.round((KEY_YEARS * DAYS_A_YEAR) / rotationDays)
+  const draws = Math.round((KEY_YEARS * DAYS_A_YEAR) / termDays)
   const odds = (share: number, outcome: 'captured' | 'blocked') => chance(numberOf(oddsOf(clusterSize, share)[outcome]))
   return {
-    table: `\n\n${returnsTable(network)}\n\n`,
-    atTen: at(10),
+    table: markdown(returnRows(network)),
+    growthTable: markdown(growthRows(network)),
+    capTable: markdown(capRows(network)),
+    lossTable: markdown(lossRows(network)),
+    atTen: at(USUAL_LEVERAGE),
     atFull: at(full),
     full: plain(full),
-    earned: rounded(earningsOf(network, { bond, leverage: full }, USUAL)),
+    earned: rounded(earned),
     aboveCsm: leveragesAbove(network, 'Lido CSM'),
     aboveLarge: leveragesAbove(network, 'Lido CSM, large validators'),
     largeAtItsBond: percent(peerReturn(peerNamed('Lido CSM, large validators'), 32, USUAL) ?? 0),
@@ -43,20 +49,22 @@ export function figuresOf(network: Network): Readonly<Record<string, string>> {
     dearIdentified: percent(peerReturn(peerNamed('Lido CSM, identified'), 10, dear) ?? 0),
     dearCluster: percent(peerReturn(peerNamed('Lido CSM, identified cluster'), 10, dear) ?? 0),
     stakers: percent(stakerYield(network, USUAL.rewards), 2),
-    waiting: percent(waitingPart(0.1, ENTRY_QUEUE_DAYS), 0),
-    slow: plain(slow),
-    atSlow: at(slow),
-    gas: rounded(yearlyGasOf(network) / 1e6),
-    gasPart: percent(costOf(yearlyGasOf(network), USUAL.gasPrice) / (poolMax * USUAL.rewards)),
+    exitFeeDays: rounded(exitFeeDays(network, USUAL.rewards), 1),
+    gas: rounded(producerGas(network, USUAL_LEVERAGE) / 1e6),
+    smallGasPart: percent(growthOf(network, 1, USUAL).gasPart, 0),
     firstYear: percent(firstYear(network), 0),
     lostAlone: rounded(slashingLoss({ balance: poolMax, together: 0.0001 })),
-    charge: plain(slashingCharge(network)),
+    clusterCharge: plain(slashingCharge(network)),
+    coveredByBonds: percent(coveredByBonds(network, full)),
+    yearsOfPay: rounded((lossesOfAll(network, full, 0.01).bonds * bond) / earned),
     covered: rounded(coveredSlashing(network)),
     missed: rounded(missedIncome(network, USUAL.rewards)),
     capturedByFifth: odds(0.2, 'captured'),
     capturedByThird: odds(1 / 3, 'captured'),
     blockedByFifth: odds(0.2, 'blocked'),
     blockedByThird: odds(1 / 3, 'blocked'),
+    lostByVetoes: percent(harm.byVetoes, 0),
+    lostByIdling: percent(harm.byIdling, 0),
     draws: plain(draws),
     everByThird: percent(everCaptured(clusterSize, 1 / 3, draws), 0),
   }
@@ -75,10 +83,16 @@ function leveragesAbove(network: Network, name: string): string {
   return leverage === undefined ? 'never' : plain(leverage)
 }
 
-function returnsTable(network: Network): string {
+/** Returns a table that stands between the marks of a fact. */
+function markdown([head = [], ...rows]: Rows): string {
+  const rule = head.map((_, column) => (column === 0 ? '---' : '--:'))
+  return `\n\n${[head, rule, ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')}\n\n`
+}
+
+function returnRows(network: Network): Rows {
   const bonds = [4, 10, 40]
   const full = fullLeverage(network)
-  const own = [full, 10].map((leverage) => [
+  const own = [full, USUAL_LEVERAGE].map((leverage) => [
     `**Open Pools, ${leverage === full ? 'full' : `${plain(leverage)} stakers’ ETH for each bonded ETH`}**`,
     ...bonds.map((bond) => percent(returnOf(network, { bond, leverage }, USUAL))),
     percent(stakerYield(network, USUAL.rewards), 2),
@@ -94,5 +108,5 @@ function returnsTable(network: Network): string {
     peer.whoMayJoin,
   ])
   const head = ['', ...bonds.map((bond) => `bond of ${bond} ETH`), 'stakers get', 'open to']
-  return [head, ['---', '--:', '--:', '--:', '--:', '---'], ...own, ...peers].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
+  return [head, ...own, ...peers]
 }

@@ -1,5 +1,5 @@
-import { type Conditions, tokenYield } from './assumptions.ts'
-import { costOf, OWN_GAS } from './gas.ts'
+import { type Conditions, tokenYield, workingRewards } from './assumptions.ts'
+import { costOf, PEER_GAS } from './gas.ts'
 
 /** One step of a bond curve or a reward curve: `value` holds from the key numbered `from` on. */
 type Curve = readonly (readonly [from: number, value: number])[]
@@ -156,8 +156,8 @@ export const PEERS: readonly Peer[] = [
  * Returns what an operator earns in a year beyond a liquid staking token, as a part of its bond.
  */
 export function peerReturn({ earn }: Peer, bond: number, { rewards, gasPrice }: Conditions): number | undefined {
-  const earned = earn(bond, rewards)
-  return earned === undefined ? undefined : (earned - costOf(OWN_GAS, gasPrice)) / bond
+  const earned = earn(bond, workingRewards(rewards))
+  return earned === undefined ? undefined : (earned - costOf(PEER_GAS, gasPrice)) / bond
 }
 
 /**
@@ -165,6 +165,6 @@ export function peerReturn({ earn }: Peer, bond: number, { rewards, gasPrice }: 
  * part of the bond alone.
  */
 export function returnWithRpl(bond: number, { rewards, gasPrice }: Conditions): number {
-  const earned = earnAtRocketPool(bond, rewards, ROCKET_POOL.commission + ROCKET_POOL.voterShare) ?? 0
-  return (earned - costOf(OWN_GAS, gasPrice)) / bond
+  const earned = earnAtRocketPool(bond, workingRewards(rewards), ROCKET_POOL.commission + ROCKET_POOL.voterShare) ?? 0
+  return (earned - costOf(PEER_GAS, gasPrice)) / bond
 }

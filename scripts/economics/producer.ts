@@ -1,25 +1,21 @@
-import { ATTENDANCE, type Conditions, tokenYield } from './assumptions.ts'
-import { costOf, OWN_GAS, yearlyGasOf } from './gas.ts'
-import { DAYS_A_YEAR, type Network } from './network.ts'
+import { ATTENDANCE, type Conditions, IDLE, KEY_YEARS, LARGE, TIPS, tokenYield, WAITING, workingRewards } from './assumptions.ts'
+import { costOf, type Size, yearlyGasOf } from './gas.ts'
+import { DAYS_A_YEAR, MISSED_PENALTY, type Network } from './network.ts'
 
-/** The most stakers' ETH for each bonded ETH: every seat is taken, and every pool is full. */
-export const fullLeverage = ({ poolMax, meanSeats, clusterSize, bond }: Network): number => (poolMax * meanSeats) / clusterSize / bond - 1
+/** A term pays at most this part of its pool's growth: `GROWTH_DIVISOR` in TermPay.sol. */
+const MOST_OF_GROWTH = 1 / 8
 
-/**
- * The pools that a producer's part of the ETH is in, if ETH arrives slowly. A pool is filled once,
- * with at least the part of `poolMax` that the taken seats are of all seats. So early pools are
- * smaller, and there are more of them.
- */
-export function poolsOf({ poolMax, meanSeats, clusterSize }: Network, ether: number): number {
-  const most = meanSeats / clusterSize
-  return Math.min(most, Math.sqrt((2 * most * ether) / poolMax))
+/** Returns the most stakers' ETH for each bonded ETH. The pot has the bonds too. */
+export const fullLeverage = ({ maxLeverage }: Network): number => maxLeverage - 1
+
+/** Returns the size of a large network that no longer grows. Its pools are full. */
+export function largeSize({ bond, poolMax }: Network, leverage: number): Size {
+  const pools = (LARGE * bond * (1 + leverage) * (1 - IDLE)) / poolMax
+  return { producers: LARGE, activePools: pools * (1 - WAITING), queuedPools: pools * WAITING, newPools: pools / KEY_YEARS }
 }
 
-/**
- * Stakers' ETH for each bonded ETH at which every seat is taken, if ETH arrived slowly: pools are
- * then half full on average.
- */
-export const slowLeverage = (network: Network): number => (fullLeverage(network) + 1) / 2 - 1
+/** Returns the gas that one producer of a large network pays in a year. */
+export const producerGas = (network: Network, leverage: number): number => yearlyGasOf(network, largeSize(network, leverage)) / LARGE
 
 export interface Stake {
   /** ETH that one person bonds. */
@@ -28,28 +24,28 @@ export interface Stake {
   readonly leverage: number
 }
 
+/** Returns the ETH that producers get for `gains` (ETH), with the pay for upkeep. */
+export const payFor = ({ fee, commission }: Network, gains: number): number => gains * fee * commission * ATTENDANCE
+
 /**
- * Returns the ETH that a person's producers earn in a year beyond a liquid staking token. CDT
- * counts as nothing.
+ * Returns the ETH that a person's producers earn in a year beyond a liquid staking token, in a
+ * large network. CDT counts as nothing, and nothing is slashed.
  */
 export function earningsOf(network: Network, { bond, leverage }: Stake, { rewards, gasPrice }: Conditions): number {
   // One size of bond: what is left over stays a liquid staking token.
   const producers = Math.floor(bond / network.bond)
-  const ether = network.bond * (1 + leverage)
-  const gains = ether * (1 - network.idle) * rewards
-  const pay = gains * network.fee * network.commission * ATTENDANCE
-  const bondYield = rewards * (1 - network.idle) * (1 - network.fee)
-  const gas = poolsOf(network, ether) * yearlyGasOf(network) + OWN_GAS
-  return producers * (pay + network.bond * (bondYield - tokenYield(rewards)) - costOf(gas, gasPrice))
+  const pay = payFor(network, network.bond * (1 + leverage) * (1 - IDLE) * workingRewards(rewards))
+  const ownYield = network.bond * (stakerYield(network, rewards) - tokenYield(workingRewards(rewards)))
+  return producers * (pay + ownYield - costOf(producerGas(network, leverage), gasPrice))
 }
 
-/** The same as a part of the bond. */
+/** Returns the same as a part of the bond. */
 export const returnOf = (network: Network, stake: Stake, conditions: Conditions): number =>
   earningsOf(network, stake, conditions) / stake.bond
 
 /**
- * The least whole number of stakers' ETH for each bonded ETH from which a bond earns more than
- * `other` here, if any fits.
+ * Returns the least whole number of stakers' ETH for each bonded ETH from which a bond earns more
+ * than `other` here, if any fits.
  */
 export function leverageAbove(
   network: Network,
@@ -60,14 +56,20 @@ export function leverageAbove(
   return leverages.find((leverage) => returnOf(network, { bond, leverage }, conditions) > other)
 }
 
-/** The part of a year's pay that a newcomer gets in its first year. Seats come with new draws. */
-export const firstYear = ({ joinDays, rotationDays }: Network): number => 1 - (joinDays + rotationDays / 2) / DAYS_A_YEAR
+/** Returns the part of a year's pay that a newcomer earns in its first year. Seats come by draws. */
+export const firstYear = ({ joinDays, termDays }: Network): number => 1 - (joinDays + termDays / 2) / DAYS_A_YEAR
 
-/** Returns the yearly yield of a staker's ETH. */
-export const stakerYield = ({ idle, fee }: Network, rewards: number): number => rewards * (1 - idle) * (1 - fee)
+/** Returns the yearly yield of a staker's ETH in a large network. */
+export const stakerYield = ({ fee }: Network, rewards: number): number => workingRewards(rewards) * (1 - IDLE) * (1 - fee)
+
+/** Returns the days in which a staker earns the exit fee. */
+export const exitFeeDays = (network: Network, rewards: number): number => (network.exitFee / stakerYield(network, rewards)) * DAYS_A_YEAR
 
 /**
- * The part of all ETH that waits in the beacon chain's queue while the network grows by `growth` a
- * month.
+ * Returns the part of its pay that a cluster keeps if it misses a part of its duties. It has
+ * average luck with blocks, and all other clusters work.
  */
-export const waitingPart = (growth: number, queueDays: number): number => 1 - (1 + growth) ** ((-queueDays * 12) / DAYS_A_YEAR)
+export function keptPay({ fee, commission }: Network, missed: number): number {
+  const growth = (1 - TIPS) * (1 - missed * (1 + MISSED_PENALTY))
+  return Math.max(0, Math.min(1, (growth * MOST_OF_GROWTH) / (fee * commission)))
+}

@@ -46,10 +46,29 @@ export function slashingLoss({ balance, together }: Slashing, staked = STAKED): 
   return Number(initial + correlated + missed * EPOCHS_PER_SLASHINGS_VECTOR) / GWEI
 }
 
+/** Returns the ETH that a cluster pays when its pool is slashed. */
+export const slashingCharge = ({ clusterSize, charge }: Network): number => clusterSize * charge
+
+/** Parts of their ETH that producers and stakers lose. */
+export interface Losses {
+  readonly bonds: number
+  readonly stakers: number
+}
+
 /**
- * ETH that a cluster pays when its pool is slashed: a tenth of a seat's charge from each member.
+ * Returns the losses when all pools are slashed on one day, and the reserve is empty. `leverage` is
+ * the stakers' ETH for each bonded ETH. The members' charges are a part of what the bonds bear.
  */
-export const slashingCharge = ({ clusterSize, seatCharge }: Network): number => (clusterSize * seatCharge) / 10
+export function lossesOfAll({ poolMax }: Network, leverage: number, together: number): Losses {
+  const loss = ((1 + leverage) * Math.min(poolMax, slashingLoss({ balance: poolMax, together }))) / poolMax
+  return { bonds: Math.min(1, loss), stakers: Math.max(0, loss - 1) / leverage }
+}
+
+/** Returns the part of all staked ETH up to which bonds cover the slashing of all our pools. */
+export function coveredByBonds({ poolMax }: Network, leverage: number): number {
+  const alone = slashingLoss({ balance: poolMax, together: 0 }) / poolMax
+  return (1 / (1 + leverage) - alone) / Number(PROPORTIONAL_SLASHING_MULTIPLIER)
+}
 
 /** ETH slashed together up to which the charges cover a full pool's loss. */
 export function coveredSlashing(network: Network): number {

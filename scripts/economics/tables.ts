@@ -1,12 +1,13 @@
 import { thresholdOf } from '../../client/cluster.ts'
-import { BONDS, type Conditions, GAS_PRICES, LEVERAGES, REWARD_RATES } from './assumptions.ts'
+import { BONDS, type Conditions, GAS_PRICES, LEVERAGES, REWARD_RATES, USUAL, USUAL_LEVERAGE } from './assumptions.ts'
 import { CLUSTER_SIZES, numberOf, oddsOf } from './capture.ts'
-import { gasOfPool } from './gas.ts'
+import { gasOf } from './gas.ts'
+import { growthOf, INFLOWS, YEARS } from './growth.ts'
 import type { Network } from './network.ts'
 import { PEERS, peerReturn } from './peers.ts'
-import { fullLeverage, returnOf } from './producer.ts'
+import { fullLeverage, keptPay, largeSize, returnOf } from './producer.ts'
 import { chance, columns, percent, plain, rounded } from './show.ts'
-import { slashingLoss } from './slashing.ts'
+import { lossesOfAll, slashingLoss } from './slashing.ts'
 
 const orDash = (part: number | undefined): string => (part === undefined ? '–' : percent(part))
 
@@ -29,7 +30,60 @@ export function payers(network: Network): readonly { readonly name: string; read
 
 /** Returns all results of the model as tables for a terminal. */
 export function terminalTables(network: Network): string {
-  return [...GAS_PRICES.map((gasPrice) => returnsTable(network, gasPrice)), gasTable(network), slashingTable(), oddsTable()].join('\n\n')
+  return [
+    ...GAS_PRICES.map((gasPrice) => returnsTable(network, gasPrice)),
+    `A network in its first ${YEARS} years\n${columns(growthRows(network))}`,
+    gasTable(network),
+    `Pay that a cluster keeps\n${columns(capRows(network))}`,
+    slashingTable(),
+    `Losses of bonds and of stakers when all pools are slashed\n${columns(lossRows(network))}`,
+    oddsTable(),
+  ].join('\n\n')
+}
+
+/** A head, and the rows below it. */
+export type Rows = readonly (readonly string[])[]
+
+/** Lists how young networks fare, by the ETH that stakers bring. */
+export function growthRows(network: Network): Rows {
+  const [cheap] = GAS_PRICES
+  const head = [
+    'deposits a day',
+    'pot at the end',
+    'pools',
+    'idle',
+    'in the queue',
+    'stakers get',
+    'gas takes of the pay',
+    'a bond gets more',
+  ]
+  const rows = INFLOWS.map((inflow) => {
+    const { pot, pools, idle, queued, stakerYield, gasPart, bondReturn } = growthOf(network, inflow, USUAL)
+    const parts = [percent(idle), percent(queued), percent(stakerYield, 2), percent(gasPart, 0), percent(bondReturn)]
+    const withCheapGas = growthOf(network, inflow, { ...USUAL, gasPrice: cheap }).bondReturn
+    return [`${plain(inflow)} ETH`, `${rounded(pot)} ETH`, plain(pools), ...parts, percent(withCheapGas)]
+  })
+  return [[...head, `the same at ${cheap} gwei`], ...rows]
+}
+
+/** Lists the pay that a cluster keeps, by the duties that it misses. */
+export function capRows(network: Network): Rows {
+  const missed = [0, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6]
+  return [
+    ['missed duties', ...missed.map((part) => percent(part, 0))],
+    ['pay', ...missed.map((part) => percent(keptPay(network, part), 0))],
+  ]
+}
+
+/** Lists what bonds and stakers lose when all pools are slashed. */
+export function lossRows(network: Network): Rows {
+  const leverages = [USUAL_LEVERAGE, fullLeverage(network)]
+  const head = leverages.flatMap((leverage) => ['bonds', 'stakers'].map((who) => `${who}, at ${plain(leverage)}`))
+  const rows = [0.001, 0.01, 0.05, 0.2].map((together) => {
+    const losses = leverages.map((leverage) => lossesOfAll(network, leverage, together))
+    return [percent(together), ...losses.flatMap(({ bonds, stakers }) => [percent(bonds, 0), percent(stakers)])]
+  })
+  return [['slashed of all Ethereum', ...head], ...rows]
 }
 
 function returnsTable(network: Network, gasPrice: number): string {
@@ -38,7 +92,7 @@ function returnsTable(network: Network, gasPrice: number): string {
     `Yearly return on a bond beyond a liquid staking token, at ${gasPrice} gwei`,
     columns([
       ['bond, ETH', ...cases.map(({ bond }) => String(bond))],
-      ['validators’ rewards', ...cases.map(({ rewards }) => percent(rewards))],
+      ['validators’ rewards', ...cases.map(({ rewards }) => percent(rewards, 2))],
       ...payers(network).map(({ name, pays }) => [name, ...cases.map(({ bond, rewards }) => pays(bond, { rewards, gasPrice }))]),
     ]),
     'Behind Open Pools: stakers’ ETH for each bonded ETH.',
@@ -46,10 +100,12 @@ function returnsTable(network: Network, gasPrice: number): string {
 }
 
 function gasTable(network: Network): string {
-  const rows = gasOfPool(network).map(({ what, gas, timesAYear, source }) => {
-    return [what, plain(gas), rounded(timesAYear, 3), plain(Math.round(gas * timesAYear)), source]
+  const size = largeSize(network, USUAL_LEVERAGE)
+  const rows = gasOf(network, size).map(({ what, gas, timesAYear }) => {
+    return [what, rounded(gas, 3), rounded(timesAYear, 3), rounded((gas * timesAYear) / 1e6, 3)]
   })
-  return ['Gas of a pool', columns([['', 'gas', 'times a year', 'gas a year', 'source'], ...rows])].join('\n')
+  const title = `Gas after Glamsterdam, of ${plain(size.producers)} producers with ${USUAL_LEVERAGE} stakers’ ETH for each bonded ETH`
+  return [title, columns([['', 'gas', 'times a year', 'million a year'], ...rows])].join('\n')
 }
 
 function slashingTable(): string {

@@ -16,11 +16,11 @@ export function returnsChart(network: Network): Chart {
     const points = leverages.map(
       (leverage) => [leverage, returnOf(network, { bond: network.bond, leverage }, { ...USUAL, rewards })] as const,
     )
-    return { name: `${percent(rewards)} rewards`, points, named: 'behind', colour: COLOURS[index] ?? 1 }
+    return { name: `${plain(rewards * 100)} % rewards`, points, named: 'behind', colour: COLOURS[index] ?? 1 }
   })
   return {
     title: 'What a producer earns beyond a liquid staking token',
-    note: `Gas at ${USUAL.gasPrice} gwei. Dashed: other networks at ${percent(USUAL.rewards, 0)} rewards, each with the best bond of ${EITHER.format(BONDS.map(String))} ETH.`,
+    note: `Gas at ${USUAL.gasPrice} gwei. Dashed: other networks at ${percent(USUAL.rewards, 2)} rewards, each with the best bond of ${EITHER.format(BONDS.map(String))} ETH.`,
     description:
       'The yearly return on a bond rises in proportion to the stakers’ ETH for each bonded ETH. Dashed lines show other networks.',
     panels: [
@@ -36,8 +36,8 @@ export function returnsChart(network: Network): Chart {
         y: {
           label: 'return on the bond, a year',
           from: 0,
-          to: 0.07,
-          ticks: [0, 0.01, 0.02, 0.03, 0.04, 0.05, 0.06, 0.07],
+          to: 0.06,
+          ticks: [0, 0.01, 0.02, 0.03, 0.04, 0.05, 0.06],
           scale: 'linear',
           show: (value) => percent(value, 0),
         },
@@ -51,7 +51,7 @@ function peerLines(full: number): readonly Line[] {
   return PEERS.map((peer) => {
     const best = Math.max(...BONDS.map((bond) => peerReturn(peer, bond, USUAL) ?? 0))
     // Names stand where no curve passes: high ones to the left, low ones to the right.
-    const named = best > 0.026 ? 'first' : 'last'
+    const named = best > 0.022 ? 'first' : 'last'
     return {
       name: peer.name,
       points: [
