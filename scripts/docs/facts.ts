@@ -50,7 +50,7 @@ function calculated(): Readonly<Record<string, string>> {
     ownGas: rounded(costOf(producerGas(network, fullLeverage(network)), USUAL.gasPrice), 1),
     idleAtMost: days(Number(mainnet.term + mainnet.deadline)),
     growthADay: percent((Number(mainnet.maxGrowth) * EPOCHS_A_DAY) / 1e6, 2),
-    latestCount: quoted('tasks/counts.ts', 'age >= 2 * countInterval', days(2 * countInterval)),
+    latestCount: quoted('tasks/counts.ts', '2 * interval', days(2 * countInterval)),
     hastyCount: hours(countInterval / Number(constant('tasks/counts', 'PATIENCE'))),
     // Ethereum's own times.
     partialDelay: hours(chainConfig.MIN_VALIDATOR_WITHDRAWABILITY_DELAY),
@@ -100,8 +100,11 @@ function parameter(network: NetworkName, name: string): string {
   switch (unit) {
     case 'wei':
       return value < 1e12 ? `${plain(value / 1e9)} gwei` : `${plain(value / 1e18)} ETH`
-    case 'epochs':
     case 'genesisEpochs':
+    case 'epochs':
+      // Less than a day, and kept in seconds: people know minutes better.
+      if (network === 'mainnet' && unit === 'genesisEpochs' && value < EPOCHS_A_DAY)
+        return amount((value * 24 * 60) / EPOCHS_A_DAY, 'minute')
       return network === 'mainnet' && value % EPOCHS_A_DAY === 0 ? amount(value / EPOCHS_A_DAY, 'day') : amount(value, 'epoch')
     case 'basisPoints':
       return `${plain(value / 100)} %`

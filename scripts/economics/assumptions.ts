@@ -1,7 +1,7 @@
 /** What the model assumes about Ethereum and its users. docs/economics.md names the sources. */
 
 /** All staked ETH. */
-export const STAKED = 39_100_000
+export const STAKED = 42_200_000
 
 /** Yearly rewards of a validator, tips included, as a part of its balance. */
 export const REWARD_RATES = [0.022, 0.0264, 0.03] as const

@@ -4,6 +4,7 @@ import { basename } from 'node:path'
 import { test } from 'node:test'
 import { attacksPage, openAttacks } from '../../scripts/docs/attacks.ts'
 import { contractsPage, deployedContracts } from '../../scripts/docs/contracts.ts'
+import { testNames } from './support/test-names.ts'
 
 test('the page of contracts is what their sources say', () => {
   assert.equal(readFileSync('docs/contracts.md', 'utf8'), contractsPage(), 'npm run docs')
@@ -14,13 +15,11 @@ test('the page of attacks names the tests that mount them', () => {
   assert.equal(page, attacksPage(page), 'npm run docs')
 })
 
-test('every attack is mounted by a test, or has the reason why it cannot be', () => {
+test('every attack is mounted by a test, and every number in a test is an attack', () => {
   const page = readFileSync('docs/attacks.md', 'utf8')
   const numbers = [...page.matchAll(/^\*\*(A\d\d)\*\*/gm)].map(([, number]) => number)
-  assert.deepEqual(
-    numbers,
-    Array.from({ length: 81 }, (_, i) => `A${String(i + 1).padStart(2, '0')}`),
-  )
+  const mounted = testNames().flatMap(({ name }) => /^(?:A\d\d )+/.exec(name)?.[0].trim().split(' ') ?? [])
+  assert.deepEqual(numbers, [...new Set(mounted)].sort())
   assert.deepEqual(openAttacks(page), [])
 })
 

@@ -6,11 +6,14 @@ import { assertShown } from './support/shown-tests.ts'
 /** Whom the table looks at, in its order. */
 const CAPTURED = [
   'up to f of a cluster',
+  'more than f of a cluster',
   't of a cluster, present or former',
   'a third of all producers',
   'any majority of producers',
   'a rich stranger, while there are few producers',
+  'somebody that keeps members offline',
   'all producers, when they vanish',
+  'a staker or a stranger',
   'the last k proposers of a seed’s epoch',
   'one beacon or execution node',
   'one relay',
@@ -26,3 +29,14 @@ for (const who of CAPTURED) {
     assertShown(row)
   })
 }
+
+test('each promise says how sure it is, and one that is tested names tests that exist', () => {
+  const [, section = ''] = /^## How sure each promise is$(.*?)^## /ms.exec(page) ?? []
+  const promises = section.split('\n').filter((line) => line.startsWith('| ') && !line.startsWith('| promise'))
+  assert.ok(promises.length > 10)
+  for (const row of promises) {
+    const [, , sure = ''] = row.split('|')
+    assert.match(sure, /proven|tested|argued/, row)
+    if (sure.includes('tested')) assertShown(row)
+  }
+})

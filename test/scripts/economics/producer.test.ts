@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import { readParameters } from '../../../deploy/parameters.ts'
-import { USUAL } from '../../../scripts/economics/assumptions.ts'
+import { USUAL, WAITING } from '../../../scripts/economics/assumptions.ts'
 import { networkOf } from '../../../scripts/economics/network.ts'
 import { PEERS, peerReturn } from '../../../scripts/economics/peers.ts'
-import { fullLeverage, poolsOf, returnOf, slowLeverage } from '../../../scripts/economics/producer.ts'
+import { exitFeeDays, fullLeverage, keptPay, returnOf } from '../../../scripts/economics/producer.ts'
 
 const mainnet = networkOf(readParameters('mainnet'))
 const full = fullLeverage(mainnet)
@@ -15,8 +15,8 @@ const anyRewards = fc.double({ min: 0.02, max: 0.05, noNaN: true })
 const anyGasPrice = fc.double({ min: 0.1, max: 20, noNaN: true })
 
 describe('a producer’s return', () => {
-  it('passes the bar: at least 2 % with 10 stakers’ ETH for each bonded ETH', () => {
-    assert.ok(returnOf(mainnet, { bond: mainnet.bond, leverage: 10 }, USUAL) >= 0.02)
+  it('passes the bar: two thirds of the validators’ rewards more, with 10 stakers’ ETH for each bonded ETH', () => {
+    assert.ok(returnOf(mainnet, { bond: mainnet.bond, leverage: 10 }, USUAL) >= (2 / 3) * USUAL.rewards)
   })
 
   it('passes the bar: more than at every peer that is open to all, when the network is full', () => {
@@ -29,7 +29,7 @@ describe('a producer’s return', () => {
   })
 
   it('is a part of the fee on all ETH behind the bond, when gas is free', () => {
-    const pay = 96 * 0.99 * 0.03 * 0.1 * 0.8 * 0.98
+    const pay = 96 * 0.99 * (1 - WAITING) * 0.03 * 0.1 * 0.8 * 0.98
     const paid = returnOf(mainnet, { bond: 4, leverage: 23 }, { rewards: 0.03, gasPrice: 0 }) * 4
     assert.ok(Math.abs(paid - pay) < 1e-12)
   })
@@ -40,8 +40,7 @@ describe('a producer’s return', () => {
         const at = (more: object) => returnOf(mainnet, { bond: 4, leverage, ...more }, { rewards, gasPrice, ...more })
         assert.ok(at({ rewards: rewards * 1.01 }) > at({}))
         assert.ok(at({ gasPrice: gasPrice * 1.01 }) < at({}))
-        // With dear gas, the first pools cost more than they bring.
-        if (gasPrice <= 2) assert.ok(at({ leverage: leverage * 1.01 }) > at({}))
+        assert.ok(at({ leverage: leverage * 1.01 }) > at({}))
       }),
     )
   })
@@ -52,18 +51,17 @@ describe('a producer’s return', () => {
   })
 })
 
-describe('pools that are filled slowly', () => {
-  it('are as many as the protocol’s rule gives, one by one', () => {
-    const producers = 10_000
-    const most = (producers * mainnet.meanSeats) / mainnet.clusterSize
-    let ether = 0
-    for (let pools = 0; pools < most; pools++) {
-      // Each takes at least the part of a full pool that the taken seats are of all seats.
-      ether += Math.max(31, (mainnet.poolMax * pools) / most)
-      const modelled = poolsOf(mainnet, ether / producers) * producers
-      if (pools > most / 4) assert.ok(Math.abs(modelled / (pools + 1) - 1) < 0.04, `${pools + 1} pools, modelled ${modelled}`)
-    }
-    const leverage = ether / producers / mainnet.bond - 1
-    assert.ok(Math.abs(leverage - slowLeverage(mainnet)) < 0.1)
+describe('the cap on pay', () => {
+  it('spares a cluster that misses a tenth, and leaves nothing to one that misses two thirds', () => {
+    assert.deepEqual([keptPay(mainnet, 0), keptPay(mainnet, 0.1), keptPay(mainnet, 2 / 3)], [1, 1, 0])
   })
+
+  it('is an eighth of what is left of the growth', () => {
+    // Of 100 ETH of rewards 90 are growth. Missing 40 % earns 54, and costs 22.5. The pay is 8.
+    assert.ok(Math.abs(keptPay(mainnet, 0.4) - (54 - 22.5) / 8 / 8) < 1e-12)
+  })
+})
+
+it('the exit fee is about a week’s rewards', () => {
+  assert.equal(Math.round(exitFeeDays(mainnet, 0.03)), 7)
 })

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { slashingLoss } from '../../../scripts/economics/slashing.ts'
+import { readParameters } from '../../../deploy/parameters.ts'
+import { networkOf } from '../../../scripts/economics/network.ts'
+import { coveredByBonds, lossesOfAll, slashingLoss } from '../../../scripts/economics/slashing.ts'
 
 /** 32 million staked ETH: the reward for each ETH and epoch is 64 × 10^9 / √(32 × 10^15) = 357 gwei. */
 const STAKED = 32_000_000
@@ -21,5 +23,23 @@ describe('the loss of a slashed validator', () => {
     const third = slashingLoss({ balance: 32, together: 0.34 }, STAKED)
     assert.ok(third > 32)
     assert.equal(slashingLoss({ balance: 32, together: 1 }, STAKED), third)
+  })
+})
+
+describe('a slashing of all pools', () => {
+  const mainnet = networkOf(readParameters('mainnet'))
+
+  it('reaches the stakers of a full network when some 1.3 % of all Ethereum is slashed', () => {
+    const covered = coveredByBonds(mainnet, 23)
+    assert.equal(covered.toFixed(3), '0.013')
+    assert.equal(lossesOfAll(mainnet, 23, covered * 0.99).stakers, 0)
+    assert.ok(lossesOfAll(mainnet, 23, covered * 1.01).stakers > 0)
+  })
+
+  it('costs bonds and stakers together what Ethereum takes', () => {
+    for (const together of [0.001, 0.05, 0.3]) {
+      const { bonds, stakers } = lossesOfAll(mainnet, 23, together)
+      assert.ok(Math.abs(20 * bonds + 460 * stakers - slashingLoss({ balance: 480, together })) < 1e-9)
+    }
   })
 })
