@@ -53,7 +53,7 @@ describe('openpools init', () => {
     for (const file of ['settings.env', 'password']) assert.equal(statSync(join(dataDir, file)).mode & 0o777, 0o600)
     assert.match(readFileSync(join(dataDir, 'settings.env'), 'utf8'), new RegExp(`^OPENPOOLS_LISTEN=/ip4/0.0.0.0/tcp/${port}$`, 'm'))
     const unasked = await atHome(['register'])
-    assert.match(unasked.stderr, /^Register 2 producers at .*\n {2}bond +8 ETH.*\n {2}operator 0\.1 ETH[\s\S]*add --yes/)
+    assert.match(unasked.stderr, /^Register 2 producers at .*\n {2}bond +8 ETH.*\n.*bears a loss.*\n {2}operator 0\.1 ETH[\s\S]*add --yes/)
     const { producers } = await done('register', '--yes')
     assert.equal(producers.length, 2)
     const leave = ['leave', '--producer', String(producers[0].producerId)]
