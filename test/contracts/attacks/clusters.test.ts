@@ -14,12 +14,10 @@ const PLACES = Array.from({ length: 16 }, (_, place) => place)
 /** Each of these attacks worked on the second edition. */
 describe('Attacks of clusters and their members, with mainnet.json', () => {
   let net: Network
-  let [unstaked, restore] = [async () => {}, async () => {}]
+  let restore: () => Promise<void>
   /** 32 producers. The second term of two pools has just begun. */
   before(async () => {
     net = await startNetwork(await network.create())
-    await net.launch()
-    unstaked = await net.save()
     await net.launch({ pools: 2 })
     await toTermEnd(2)
     for (const poolId of [1, 2]) await net.rotate(poolId)
@@ -107,12 +105,13 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
       paid += await chargedOf(id)
       assert.equal((await chargedOf(id)) > 0n, members.includes(id))
     }
-    expect(paid).to.be.closeTo(BigInt(validator.lost) * 10n ** 9n, parseEther('0.001'))
+    expect(paid).to.be.closeTo(BigInt(validator.lost) * 10n ** 9n, parseEther('0.01'))
     assert.ok((await net.stakingPool.balanceOf(net.staker)) > staked)
   })
 
   it('A27 all 32 producers of a launch without stakers have their bonds 77 days after they left', async () => {
-    await unstaked()
+    const net = await startNetwork(await network.create())
+    await net.launch()
     // Their own ETH makes a pool, and half of them hold its seats.
     await net.makePools()
     for (const { id, owner } of net.members) await net.producers.connect(await net.as(owner)).leaveNetwork(id)

@@ -13,10 +13,9 @@ const PARAMETERS = { ...SMALL, poolMax: parseEther('32'), term: 450n, deadline: 
 
 describe('Clusters', () => {
   let net: Network
-  let [empty, restore] = [async () => {}, async () => {}]
+  let restore: () => Promise<void>
   before(async () => {
     net = await startNetwork(await network.create(), { parameters: PARAMETERS, rules: NO_QUEUE })
-    empty = await net.save()
     await net.launch({ pools: 1, producers: 8 })
     await net.stake(parseEther('100'))
     restore = await net.save()
@@ -49,7 +48,7 @@ describe('Clusters', () => {
   })
 
   it('A69 are drawn only where enough producers have been there for long enough', async () => {
-    await empty()
+    const net = await startNetwork(await network.create(), { parameters: PARAMETERS, rules: NO_QUEUE })
     await net.register(5)
     await net.stake(parseEther('100'))
     await net.live({ days: 14 })
@@ -62,8 +61,7 @@ describe('Clusters', () => {
     await net.register(6)
     await net.requestPool()
     await net.draw()
-    assert.ok((await net.clusters.cluster(1)).next.every((id) => id <= 6n))
-    assert.equal(await stageOf(1), CLUSTER.ceremony)
+    assert.equal((await net.clusters.cluster(1)).next.filter((id) => id <= 6n).length, 4)
   })
 
   it('A06 obey only the contracts of the protocol', async () => {

@@ -73,13 +73,13 @@ class Life {
     await net.toEpoch(seedEpoch + 3)
     const sent = await net.clusters.draw(await net.seedProof(), at([2, 5, 30], randomInt(3)))
     model.now = net.ethereum.now - net.ethereum.genesisTime
-    const filled = new Map((await eventsOf(sent, net.clusters, 'DrawFilled')).map((event) => [Number(event[0]), event[2].map(Number)]))
+    const filled = new Map((await eventsOf(sent, net.clusters, 'DrawFilled')).map((event) => [Number(event[0]), [...event[2]].map(Number)]))
     const next = await net.clusters.nextDraw()
     if (next === BigInt(oldest.number)) this.seen.add('draw: paused')
     while ((model.open[0]?.number ?? Infinity) < next) {
       const { number, places } = at(model.open, 0)
       const cluster = model.draw(orderOf(seedOf(hashOf(`mix ${seedEpoch}`), number), places.length))
-      assert.deepEqual(filled.get(number)?.toArray(), cluster, `draw ${number}`)
+      assert.deepEqual(filled.get(number), cluster, `draw ${number}`)
       this.seen.add(cluster === undefined ? 'draw: cancelled' : 'draw: filled')
     }
   }

@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict'
+import { before, describe, it } from 'node:test'
+import { type ContractTransactionResponse, parseEther } from 'ethers'
+import { network } from 'hardhat'
+import { addPools, ROOMY } from '../support/clusters/crowds.ts'
+import { type Network, NO_QUEUE, REQUEST_FEE, receiptOf, startNetwork } from '../support/network/network.ts'
+
+const [ACTIVE, QUEUED] = [18_800, 200]
+/** What a transaction may have: gas (EIP-7825), and bytes in public pools. */
+const [MOST_GAS, MOST_BYTES] = [16_777_216, 128 * 1024]
+
+/** Measures transactions. Each must leave a third of its gas to spare, for the prices after Glamsterdam. */
+function meter() {
+  const sums = { calls: 0, gas: 0, mostGas: 0, mostBytes: 0 }
+  async function add(sending: Promise<ContractTransactionResponse>): Promise<void> {
+    const [gas, bytes] = [Number((await receiptOf(sending)).gasUsed), (await sending).data.length / 2]
+    assert.ok(gas < (MOST_GAS * 2) / 3 && bytes < MOST_BYTES, `call ${sums.calls}: ${gas} gas, ${bytes} bytes`)
+    const most = { mostGas: Math.max(sums.mostGas, gas), mostBytes: Math.max(sums.mostBytes, bytes) }
+    Object.assign(sums, { calls: sums.calls + 1, gas: sums.gas + gas, ...most })
+  }
+  return { sums, add }
+}
+
+describe('a network of 19,000 pools, 200 of them in the entry queue', { timeout: 1_800_000 }, () => {
+  let net: Network
+  before(async () => {
+    net = await startNetwork(await network.create(), { parameters: ROOMY, rules: NO_QUEUE })
+    await net.launch()
+    await addPools(net, { active: ACTIVE, queued: QUEUED })
+  })
+
+  it('A36 is counted in calls that fit their transactions', async (test) => {
+    const [snapshotId, { sums, add }] = [await net.snapshot(), meter()]
+    for (let first = 1; first <= ACTIVE; first += 470) await add(net.counts.count(...(await net.countOf(snapshotId, first, 470))))
+    const last = await net.countOf(snapshotId, ACTIVE + 1)
+    assert.equal(last[3].queued.length, QUEUED)
+    await add(net.counts.count(...last))
+    assert.equal(await net.counts.lastCounted(), snapshotId)
+    assert.ok((await net.stakingPool.balanceOf(net.staker)) >= net.parameters.poolMax * BigInt(ACTIVE + QUEUED))
+    test.diagnostic(JSON.stringify(sums))
+  })
+
+  it('A36 asks its pools for a run of 200,000 ETH in calls that fit their transactions', async (test) => {
+    await net.request(parseEther('200000'))
+    const [{ timestamp, state }, { sums, add }] = [await net.ethereum.stateAt(), meter()]
+    while ((await net.stakingPool.freeEther()) + (await net.poolWithdrawals.coming()) < 0n) {
+      const indices: number[] = []
+      for (const poolId of await net.poolWithdrawals.candidates(20)) indices.push(Number((await net.pools.pool(poolId)).validator))
+      const [records, fees] = [indices.map((index) => state.validator(index)), { value: REQUEST_FEE * 20n }]
+      await add(net.poolWithdrawals.withdrawFromPools(timestamp, state.state, records, state.balances(indices), fees))
+    }
+    await net.ethereum.mine()
+    assert.equal([...net.beacon.validators.values()].filter(({ exit }) => exit !== Infinity).length, 416)
+    test.diagnostic(JSON.stringify(sums))
+  })
+})
