@@ -60,7 +60,7 @@ export class Endorsements {
     )
   }
 
-  /** Returns a signature for each seat that these producers fill. Undefined if they are too few. */
+  /** Returns the signatures for t seats of each cluster. Undefined if these producers fill fewer. */
   #counted(signed: readonly SignatureMessage[]): readonly Omit<SignatureMessage, 'kind'>[] | undefined {
     const { context, members, rotation } = this.#run.ceremony
     const byProducer = new Map(signed.map(({ member, signature }) => [members[member - 1]?.id, signature]))
@@ -69,8 +69,11 @@ export class Endorsements {
       const [member, signature] = [(at + 1) as MemberIndex, byProducer.get(id)]
       return signature !== undefined && (member > context.size || holders.includes(member)) ? [{ member, signature }] : []
     })
-    const drawn = counted.filter(({ member }) => member <= context.size).length
-    return drawn < context.threshold || counted.length - drawn < (rotation?.view.presentThreshold ?? 0) ? undefined : counted
+    // Each signer beyond t would cost 8,000 gas.
+    const dealers = rotation?.view.presentThreshold ?? 0
+    const drawn = counted.filter(({ member }) => member <= context.size).slice(0, context.threshold)
+    const chosen = [...drawn, ...counted.filter(({ member }) => member > context.size).slice(0, dealers)]
+    return chosen.length < context.threshold + dealers ? undefined : chosen
   }
 
   #results(): readonly ResultMessage[] {

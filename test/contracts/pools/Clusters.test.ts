@@ -113,6 +113,7 @@ describe('Clusters', () => {
     const epoch = await net.clusters.seedEpochOf(2)
     await nextIn(epoch + 65_536n)
     assert.equal(await net.clusters.seedEpochOf(2), epoch)
+    await net.ethereum.mine()
     await net.draw()
     assert.deepEqual([await net.clusters.seedEpochOf(2), await stageOf(2)], [epoch + 65_536n, CLUSTER.ceremony])
   })

@@ -8,8 +8,8 @@ import { eventsOf, type Network, NO_QUEUE, SMALL, STAGE, startNetwork } from '..
 import { signCheckIn } from '../../support/network/signing.ts'
 import { randomInt, useSeed } from '../../support/randomness.ts'
 
-/** `LIVES=30` plays more. */
-const LIVES = Number(process.env.LIVES ?? 2)
+/** `DRAW_LIVES=30` plays more. */
+const LIVES = Number(process.env.DRAW_LIVES ?? 2)
 const ACTS = 220
 /** Periods of a few epochs, so that their ends fall between a request and its draw. A price is never out of date. */
 const PERIODS = { term: 12n, deadline: 16n, ceremonyDeadline: 2n, joinAge: 3n, checkInLife: 20n, bondWait: 9n, staleAfter: 100_000n }
