@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type FunctionFragment, type Signer, ZeroHash } from 'ethers'
+import { type FunctionFragment, Interface, type Signer, ZeroHash } from 'ethers'
 import { assertAtMost, assertNear, ETH, GWEI, refused } from '../../support/network/checks.ts'
 import { eventsOf, type Network } from '../../support/network/network.ts'
 import { move, priceOf, ripen, running, slash, tenPools, young } from '../../support/network/worlds.ts'
@@ -40,7 +40,7 @@ describe('Attacks on the price', () => {
       const args = fragment.inputs.map(({ type, components }) =>
         type.endsWith(']') ? [] : (components?.map(() => 1n) ?? plain[type] ?? 1n),
       )
-      const data = stakingPool.interface.encodeFunctionData(fragment, args)
+      const data = new Interface([fragment]).encodeFunctionData(fragment, args)
       await thief.sendTransaction({ to: stakingPool, data }).catch(() => undefined)
     }
     assert.ok(changing.length > 15, `only ${changing.length} functions`)

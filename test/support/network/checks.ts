@@ -7,9 +7,9 @@ export const GWEI = 10n ** 9n
 
 /** The errors of all contracts: one contract passes on those of another. */
 const ERRORS = new Interface(
-  Object.values(bindings).flatMap(
-    ({ abi }: { readonly abi?: readonly JsonFragment[] }) => abi?.filter(({ type }) => type === 'error') ?? [],
-  ),
+  Object.values(bindings)
+    .flatMap((binding): readonly JsonFragment[] => ('abi' in binding ? binding.abi : []))
+    .filter(({ type }) => type === 'error'),
 )
 
 /** Returns the contract's error behind an exception. Throws the exception if it is none. */
