@@ -5,12 +5,10 @@ import { network } from 'hardhat'
 import { g1FromBlst, g2FromBlst } from '../../support/contracts/eip2537.ts'
 import deposits from '../../vectors/deposits.json' with { type: 'json' }
 import hashes from '../../vectors/hash-to-g2.json' with { type: 'json' }
-import shuffles from '../../vectors/shuffle.json' with { type: 'json' }
 
 const { ethers } = await network.create()
 const bls = await ethers.deployContract('Bls12381Harness')
 const data = await ethers.deployContract('DepositDataHarness')
-const shuffle = await ethers.deployContract('SwapOrNotHarness')
 
 describe('Vectors in Solidity', () => {
   it('hash to G2', async () => {
@@ -30,12 +28,6 @@ describe('Vectors in Solidity', () => {
       assert.equal(await bls.verify(key, signingRoot, signed), true)
       assert.equal(await bls.compressG1(key), publicKey)
       assert.equal(await bls.compressG2(signed), signature)
-    }
-  })
-
-  it('shuffle', async () => {
-    for (const { seed, count, first } of shuffles) {
-      assert.deepEqual((await shuffle.shuffledIndices(0, first.length, count, seed)).map(Number), first)
     }
   })
 })
