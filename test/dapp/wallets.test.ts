@@ -66,18 +66,18 @@ describe('the page with real wallets', {
     await chain.earn(amount)
   }
 
-  it('stakes though a count comes between the estimate and the block', async (t) => {
+  it('stakes though it needs more gas in its block than at its estimate', async (t) => {
     const tab = await newTab()
     await enter(tab)
     const { broadcast } = tab.wallet
-    // A count with a gain lets the reserve flow again, and that makes a deposit cost more gas.
-    await pool().deposit({ value: ETH })
-    await chain.earn(-(await pool().reserve()) - ETH / 100n)
+    // A deposit costs more gas if the account has no shares. Another account takes them meanwhile.
+    await pool(tab.person).deposit({ value: ETH })
+    await pool(tab.person).approve(stranger, 2n * ETH)
     const estimates: bigint[] = []
     const estimate = async () => estimates.push(await pool(tab.person).deposit.estimateGas({ value: ETH }))
     tab.wallet.broadcast = async (signed, transaction) => {
       await estimate()
-      await gain(ETH)
+      await pool().transferSharesFrom(tab.person, stranger, await pool().sharesOf(tab.person))
       await estimate()
       t.diagnostic(`gas before and after: ${estimates.join(', ')}; limit: ${transaction.gasLimit}`)
       return broadcast(signed, transaction)
