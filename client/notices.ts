@@ -23,7 +23,10 @@ export function depositNotices(network: Network, { room }: Overview, { ether }: 
   return [
     ['Fees', `${network.fee / 100} % of rewards, and ${network.exitFee / 100} % of what you withdraw.`],
     ['Rewards', 'ETH earns nothing in Ethereum’s entry queue, which can take months. All stakers share that as a lower rate.'],
-    ['Getting it back', 'That takes hours if ETH is free. Otherwise it takes days, or months when Ethereum’s queues are long.'],
+    [
+      'Getting it back',
+      `That normally takes up to ${span(2 * network.countInterval)} if ETH is free. Otherwise it takes longer: months, when Ethereum’s queues are long.`,
+    ],
     ['Room', `${ether(room)} fit in now. ${roomReason(network)}`],
   ]
 }

@@ -168,6 +168,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     assert.equal(day, new Date(due * 1_000).toISOString().slice(0, 10).replaceAll('-', ''), 'two count intervals after requestAge')
     assert.match(file, /SUMMARY:Claim 0\.4997 ETH from Open Pools\r\n/)
     await visit.page.getByText('I do not want to wait for the count').click()
+    await visit.says('No count pays your last request before')
     await visit.says(`./openpools count --rpc-url … --beacon-url … --directory ${chain.addresses.directory}`)
   })
 

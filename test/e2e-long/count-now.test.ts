@@ -45,7 +45,7 @@ describe('the page with a beacon node', { skip, timeout: 600_000 }, () => {
     await visit.says('You have')
     await visit.to('withdraw')
     await visit.page.getByText('I do not want to wait for the count').click()
-    await visit.says(/Price: .* ETH of gas, in 2 transactions\./)
+    await visit.says(/Price: .* ETH of gas, in two transactions or more\./)
     await visit.button('Count now').click()
     await visit.button('Claim 1 ETH').waitFor({ timeout: 120_000 })
     assert.ok((await counts.lastCounted()) > before)

@@ -1,8 +1,8 @@
 import type { Call } from '../../../client/actions.ts'
 import { countGas } from '../../../client/gas.ts'
 import type { WithdrawalRequest } from '../../../client/queries.ts'
-import { eth } from '../format.ts'
-import { network, settings, useReading } from '../state.ts'
+import { eth, moment } from '../format.ts'
+import { network, now, settings, useReading } from '../state.ts'
 import { Action } from './action.tsx'
 
 type Answer = { readonly call?: Omit<Call, 'value'> | null; readonly error?: string }
@@ -39,16 +39,19 @@ function Price() {
 
 /** Anybody may count at any time. A browser cannot prove it: that needs a beacon node. */
 export function CountNow({ requests }: { readonly requests: readonly WithdrawalRequest[] }) {
-  const known = network.value
+  const [known, seen] = [network.value, now.value]
   const waiting = requests.findLast(({ stage }) => stage === 'asked')
-  if (known === undefined || waiting === undefined) return null
+  if (known === undefined || seen === undefined || waiting === undefined || seen.isInDoubt) return null
+  const ripe = waiting.requestedAt + known.requestAge
+  const tooEarly = ripe > seen.time && <p class="note">No count pays your last request before {moment(ripe)}, so wait until then.</p>
   if (settings.value?.canCount === true) {
     return (
       <details class="card">
         <summary>I do not want to wait for the count</summary>
         <p class="note">Anybody can have all balances counted at any time. It pays all requests whose ETH is there.</p>
+        {tooEarly}
         <Price />
-        <Action calls={() => countCalls(waiting.id)} onDone={() => 'Done. All balances are counted.'}>
+        <Action isWaiting={ripe > seen.time} calls={() => countCalls(waiting.id)} onDone={() => 'Done. All balances are counted.'}>
           Count now
         </Action>
       </details>
@@ -61,6 +64,7 @@ export function CountNow({ requests }: { readonly requests: readonly WithdrawalR
         Anybody can prove all balances at any time, for the gas that it takes. This command does it with a beacon node. It pays all requests
         whose ETH is there.
       </p>
+      {tooEarly}
       <pre>
         <code>./openpools count --rpc-url … --beacon-url … --directory {known.addresses.directory} --key-file … --key-password-file …</code>
       </pre>

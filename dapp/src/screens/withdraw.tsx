@@ -3,7 +3,7 @@ import { claims, withdraw } from '../../../client/actions.ts'
 import { requestNotices } from '../../../client/notices.ts'
 import { requests, type WithdrawalRequest } from '../../../client/queries.ts'
 import { requestRefusal } from '../../../client/refusals.ts'
-import { countPeriod, readyPeriod, type Waits, waits } from '../../../client/wait-times.ts'
+import { countPeriod, type Period, readyPeriod, type Waits, waits } from '../../../client/wait-times.ts'
 import { day, eth, period } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { Amount } from '../parts/amount.tsx'
@@ -19,6 +19,8 @@ const MOST = 100
 
 const REACHED = { asked: 1, counted: 2, ready: 4 } as const
 
+const readyText = (ready: Period): string => (ready.to === undefined ? `${day(ready.from)} at the earliest` : `expected ${period(ready)}`)
+
 function Request({ request, expected }: { readonly request: WithdrawalRequest; readonly expected: Waits | undefined }) {
   const reached = REACHED[request.stage]
   const [known, seen] = [network.value, now.value]
@@ -33,7 +35,7 @@ function Request({ request, expected }: { readonly request: WithdrawalRequest; r
     ['Asked', day(request.requestedAt)],
     ['Counted', reached > 1 ? counted && day(counted.time) : count],
     ['ETH on its way', seen.freeEther < 0n ? source : 'it is there'],
-    ['Ready', seen.isInDoubt ? 'that can take months' : ready && `expected ${period(ready)}`],
+    ['Ready', seen.isInDoubt ? 'that can take months' : ready && readyText(ready)],
     ['Claimed', 'by you'],
   ] as const
   return (
@@ -124,7 +126,7 @@ export function Withdraw() {
     <>
       <section class="hero">
         <h1>Take your ETH back</h1>
-        <p>Ask for any amount{known && `, for an exit fee of ${known.exitFee / 100} %`}. You can claim it as soon as it is here.</p>
+        <p>Ask for any amount{known && `, for an exit fee of ${known.exitFee / 100}\u00a0%`}. You can claim it as soon as it is here.</p>
       </section>
       <Claim requests={asked ?? []} />
       {hasNothing && asked?.length === 0 && (

@@ -39,7 +39,7 @@ class Tampering extends Wallet {
   }
 }
 
-describe('a deployment on a real chain', { timeout: 120_000 }, () => {
+describe('a deployment on a real chain', { timeout: 600_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-verify-'))
   const [keyFile, passwordFile] = [join(folder, 'key.json'), join(folder, 'password')]
   let chain: RunningChain

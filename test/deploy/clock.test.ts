@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { JsonRpcProvider } from 'ethers'
+import { network } from 'hardhat'
+import { clockSourceOf, probeOf } from '../../deploy/clock.ts'
+import { fixedRows } from '../../deploy/verify/parameters.ts'
+import { verifyDeployment } from '../../deploy/verify/verify.ts'
+import { serveRpc } from '../support/chain/rpc-server.ts'
+import { deploy } from '../support/network/deployment.ts'
+
+it('tells where a clock has its slot from, and whether its probe is this source’s', async (t) => {
+  const connection = await network.create()
+  const { addresses, clock, ethereum, networkHelpers, facts, parameters } = await deploy(connection, {})
+  const { url, close } = await serveRpc(connection)
+  const provider = new JsonRpcProvider(url, undefined, { staticNetwork: true, cacheTimeout: -1 })
+  t.after(() => {
+    provider.destroy()
+    close()
+  })
+  const faults = async () => (await verifyDeployment(provider, addresses.directory)).contracts.flatMap((each) => each.faults)
+  assert.deepEqual(await faults(), [])
+  const [, bondWait] = fixedRows({ ...facts, ...parameters }, {}).find(([name]) => name === 'bondWait') ?? []
+  assert.equal(bondWait, '6652800 s (77 days; 17325 epochs at genesis)')
+
+  // An opcode that the chain does not know.
+  await networkHelpers.setCode(probeOf(addresses.clock), '0xfe')
+  assert.deepEqual(await faults(), ['its probe is not this source’s'])
+  assert.equal(await clockSourceOf(provider, addresses.clock), 'time')
+  await ethereum.tellSlotAt(probeOf(addresses.clock))
+  assert.equal(await clockSourceOf(provider, addresses.clock), 'adoptable')
+  await clock.adoptSlotNumber()
+  assert.equal(await clockSourceOf(provider, addresses.clock), 'slotNumber')
+})
