@@ -50,7 +50,7 @@ describe('Clock', () => {
     await assert.rejects(before.provider.call({ to: await unforked.probe() }), /invalid opcode/)
   })
 
-  it('takes one deployment through slots of 12, 10 and 8 s: no count, request, pool or term is lost', async () => {
+  it('A82 takes one deployment through slots of 12, 10 and 8 s: no count, request, pool or term is lost', async () => {
     const net = await tenPools()
     const { clock, beacon, ethereum, stakingPool, withdrawalQueue, windDown, parameters } = net
     await ethereum.tellSlotAt(await clock.probe())

@@ -52,7 +52,7 @@ describe('The money in random lives', () => {
   }
 
   for (let seed = FIRST; seed < FIRST + Math.ceil(LIVES / 3); seed++) {
-    it(`A67 A73 a thief that sends working ETH to the back of the queue costs others at most ten times what it pays: life ${seed}`, async () => {
+    it(`A67 A73 A84 a thief that sends working ETH to the back of the queue costs others at most ten times what it pays: life ${seed}`, async () => {
       const net = await afterGloas()
       const { stakingPool, withdrawalQueue, stranger, ethereum } = net
       net.beacon.change({ entryQueueDays: 51 })

@@ -122,7 +122,7 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
     }
   })
 
-  it('A78 a cluster that serves two fifths of the time earns next to nothing, whatever it signs', async () => {
+  it('A85 a cluster that serves two fifths of the time earns next to nothing, whatever it signs', async () => {
     const validator = await net.validatorOf(1)
     validator.isOffline = true
     await net.live({ epochs: (net.parameters.term * 3n) / 5n })

@@ -118,7 +118,7 @@ describe('Clusters', () => {
     assert.deepEqual([await net.clusters.seedEpochOf(2), await stageOf(2)], [epoch + 65_536n, CLUSTER.ceremony])
   })
 
-  it('are not drawn while the chain does not finalize, so no deadline begins', async () => {
+  it('A86 are not drawn while the chain does not finalize, so no deadline begins', async () => {
     await nextIn(await termEnd())
     await net.clusters.requestDraw(1)
     const epoch = await net.clusters.seedEpochOf(2)

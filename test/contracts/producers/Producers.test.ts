@@ -134,7 +134,7 @@ describe('Producers', () => {
   describe('check in', () => {
     const LIFE = 28 * 86_400
 
-    it('for 28 days from the time that they signed, whoever sends it, and an older check-in changes nothing', async () => {
+    it('A87 for 28 days from the time that they signed, whoever sends it, and an older check-in changes nothing', async () => {
       const before = await net.producers.producer(1)
       await net.wait({ days: 7 })
       const time = net.ethereum.now - 60
@@ -176,7 +176,7 @@ describe('Producers', () => {
       assert.deepEqual([...found].toSorted(), [2n, 3n, 4n, 5n, 6n, 7n])
     })
 
-    it('or anybody can make them leave after 77 days', async () => {
+    it('A87 or anybody can make them leave after 77 days', async () => {
       const from = (await net.producers.producer(1)).checkedIn + 77n * 86_400n
       await nextAt(from - 12n)
       await refuses(net.producers.expel(1), 'StillPresent').withArgs(1n, from)

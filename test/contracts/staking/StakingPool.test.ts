@@ -56,7 +56,7 @@ describe('StakingPool', () => {
     await pool.deposit({ value })
   })
 
-  it('takes deposits until the pot is 24 times the bonds of producers that have not left', async () => {
+  it('A88 takes deposits until the pot is 24 times the bonds of producers that have not left', async () => {
     const { net, pool, producers } = await load()
     const room = 24n * 24n * ETH - (await pool.totalSupply())
     await refused(pool.deposit({ value: room + 1n }), 'NoRoom', room, room + 1n)

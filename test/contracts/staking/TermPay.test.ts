@@ -101,7 +101,7 @@ describe('The pay of a term', () => {
     await net.ceremonies.endTerm(1, result, signed, balance)
   })
 
-  it('is at most an eighth of the growth, and its CDT is cut in the same part', async () => {
+  it('A85 is at most an eighth of the growth, and its CDT is cut in the same part', async () => {
     await grow(parseEther('0.08'))
     const sent = await net.endTerm(1)
     const { shares, cdt } = await eventOf(sent, 'TermMeasured')
@@ -152,7 +152,7 @@ describe('The pay of a term', () => {
     assert.equal((await eventOf(net.endTerm(1), 'TermMeasured')).shares, 0n)
   })
 
-  it('is nothing after a missed deadline, but nobody is charged for the deadline', async () => {
+  it('A89 is nothing after a missed deadline, but nobody is charged for the deadline', async () => {
     await overdue()
     const [earned] = await net.payroll.earned(1)
     await expect(net.exitPool(1)).to.emit(net.payroll, 'PayReturned').withArgs(1n, earned)

@@ -88,7 +88,7 @@ describe('The end of the network', () => {
     assert.equal(await net.windDown.declarableFrom(), BigInt(net.ethereum.now) + days(28))
   })
 
-  it('A47 can be declared when a request is unpaid for 200 days, because balances can be proven and records cannot', async () => {
+  it('A47 A83 can be declared when a request is unpaid for 200 days, because balances can be proven and records cannot', async () => {
     const net = await tenPools()
     const { windDown, stakingPool, withdrawalQueue, thief } = net
     const shares = await stakingPool.sharesOf(thief)
