@@ -35,7 +35,7 @@ export type Overview = {
   readonly lastRequestId: bigint
   /** The last count covers the requests that were made until then. 0 in doubt. */
   readonly payableUntil: number
-  /** A mass slashing waits for its penalties. No request is paid, and no ETH or bond comes or goes. */
+  /** A mass slashing waits for its penalties. No request is paid, and no ETH or bond moves. */
   readonly isInDoubt: boolean
 }
 

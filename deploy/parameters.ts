@@ -30,7 +30,7 @@ const groups = {
     bond: wei(ETHER, 1_024n * ETHER),
     /** The price of a bad dealing or a false complaint. */
     seatCharge: wei(GWEI, 1_024n * ETHER),
-    /** What each member pays for a slashing or an unasked exit, and at most for a fallen balance. */
+    /** What each member pays for a slashing or an unasked exit, and at most for a fall. */
     charge: wei(GWEI, 1_024n * ETHER),
     minDeposit: wei(GWEI, ETHER),
     /** The smallest withdrawal request. */

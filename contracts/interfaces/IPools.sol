@@ -57,8 +57,8 @@ interface IPools {
     ///         all ETH of the pool. A signature is good for one block.
     /// @param poolId The pool.
     /// @param groupKey P, as the cluster has registered it.
-    /// @param parentNumber The block whose hash the signers used. It serves only to fail early.
-    /// @param depositCount The deposit contract's count at that block. It serves only to fail early.
+    /// @param parentNumber The block whose hash the signers used. Only to fail early.
+    /// @param depositCount The deposit contract's count at that block. Only to fail early.
     /// @param signature The signature of the deposit by P + k·G (`BoundKey`).
     function deposit(PoolId poolId, G1Point calldata groupKey, uint256 parentNumber, uint64 depositCount, G2Point calldata signature)
         external;

@@ -54,7 +54,7 @@ interface IProducers {
     /// @notice `shares` of bETH were taken from the bond. A reporter got `reward` of them, the
     ///         reserve the others.
     event BondCharged(ProducerId indexed producerId, Fault fault, uint256 shares, uint256 reward);
-    /// @notice All bonds alike gave `shares` of bETH for a loss. If `isVoid`, nothing is left of them.
+    /// @notice All bonds alike gave `shares` of bETH for a loss. If `isVoid`, nothing is left.
     event LossBorne(uint256 shares, bool isVoid);
     event CheckedIn(ProducerId indexed producerId, uint256 timestamp);
     /// @notice The producer gets no new seats. This is final.
@@ -139,8 +139,8 @@ interface IProducers {
 
     /// @notice Gives the bond of a producer that has left to its owner, as bETH with all that it
     ///         earned. Anybody may call.
-    /// @dev Possible `bondWait` after it left, whatever any pool does, unless the price is in doubt.
-    ///      After the end of the network it is possible at once, for every producer.
+    /// @dev Possible `bondWait` after it left, whatever any pool does, unless the price is in
+    ///      doubt. After the end of the network it is possible at once, for every producer.
     /// @param producerId The producer.
     /// @return shares bETH shares that the owner got.
     function takeBond(ProducerId producerId) external returns (uint256 shares);
@@ -208,7 +208,7 @@ interface IProducers {
     function stayingBonds() external view returns (uint256 shares);
     /// @notice Returns the number of places in the list that draws walk.
     function listed() external view returns (uint256);
-    /// @notice Returns false if too few producers stay, or too few were ever old enough to be drawn.
+    /// @notice Returns false if too few producers stay, or too few were ever old enough.
     /// @param count The producers that a draw needs.
     function mayHaveEligible(uint256 count) external view returns (bool);
     /// @notice Returns the eligible producers of a stretch of the list, in the order of a draw.

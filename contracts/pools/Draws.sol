@@ -96,7 +96,7 @@ abstract contract Draws is IDraws, BeaconReader {
     /// @dev Returns whether the pool still waits for its draw.
     function _isDrawing(PoolId poolId) internal view virtual returns (bool);
 
-    /// @dev Takes the producers that a draw has found. Returns the first ones, which are the cluster.
+    /// @dev Takes the producers that a draw has found. Returns the first ones: the cluster.
     function _fill(PoolId poolId, uint256 number, ProducerId[] memory found) internal virtual returns (ProducerId[] memory);
 
     /// @dev Gives up a pool whose draw found too few producers.

@@ -130,7 +130,7 @@ abstract contract Bonds is IProducers {
         _remove(producerId, bond, bond.units, shares);
     }
 
-    /// @dev Returns a bond's bETH shares, and the charges (wei) that its producer has not made good.
+    /// @dev Returns a bond's bETH shares, and the charges (wei) that are not made good yet.
     function _standing(ProducerId producerId) internal view returns (uint256 shares, uint256 charged) {
         Bond memory bond = _bondOf(producerId);
         return (_sharesIn(bond.units), bond.charged);

@@ -80,7 +80,7 @@ abstract contract ProducerList is IProducers {
     }
 
     /// @dev Returns the time from which no draw that is requested can take the producer. A producer
-    ///      that left in the block of a request can be drawn: leaving after a request changes nothing.
+    ///      that left in the block of a request can be drawn: leaving after it changes nothing.
     function _eligibleUntil(Record storage record) internal view returns (uint256 until) {
         (uint256 checkedIn, uint256 leftAt) = (record.checkedIn, record.leftAt);
         until = checkedIn == 0 ? 0 : checkedIn + CHECK_IN_LIFE;

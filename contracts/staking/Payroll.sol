@@ -245,8 +245,8 @@ contract Payroll is IPayroll, TermPay {
 
     // Internals
 
-    /// @dev Returns the price of one part. It is 0 until `COUNT_INTERVAL` after the last count, paid
-    ///      or not. Then it rises for another `COUNT_INTERVAL`.
+    /// @dev Returns the price of one part. It is 0 until `COUNT_INTERVAL` after the last count,
+    ///      paid or not. Then it rises for another `COUNT_INTERVAL`.
     function _price(Funds memory funds, Accrual memory accrual, uint256 timestamp, uint256 parts) private view returns (uint256) {
         uint256 late = Math.saturatingSub(timestamp, accrual.countedAt + COUNT_INTERVAL);
         return funds.upkeep * Math.min(late, COUNT_INTERVAL) / COUNT_INTERVAL / parts;

@@ -26,7 +26,7 @@ export type PendingDepositsProofArgs = {
   readonly siblings: readonly Hex[]
 }
 
-/** The balance of one validator: `Balance` in contracts/interfaces/IPaySheets.sol. */
+/** The balance of one validator: `Balance` in contracts/interfaces/ITermPay.sol. */
 export type BalanceProof = {
   /** The timestamp of the block after the proven state, in seconds since 1970. */
   readonly timestamp: number

@@ -25,7 +25,7 @@ export const stateArgs = ({ header, state }: AnchoredState): StateArgs => ({ hea
 /** Returns the state's epoch, in which records count theirs. */
 export const epochOf = ({ state }: AnchoredState): bigint => BigInt(Math.floor(state.slot / state.slotsPerEpoch))
 
-/** Proves the balance of one validator, as pay sheets take it. */
+/** Proves the balance of one validator, as the end of a term takes it. */
 export const balanceProof = (from: AnchoredState, validator: ValidatorIndex): BalanceProof => ({
   timestamp: from.timestamp,
   state: stateArgs(from),

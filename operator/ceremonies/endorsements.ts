@@ -60,7 +60,7 @@ export class Endorsements {
     )
   }
 
-  /** Returns the signatures for t seats of each cluster. Undefined if these producers fill fewer. */
+  /** Returns the signatures for t seats of each cluster. Undefined if these fill fewer. */
   #counted(signed: readonly SignatureMessage[]): readonly Omit<SignatureMessage, 'kind'>[] | undefined {
     const { context, members, rotation } = this.#run.ceremony
     const byProducer = new Map(signed.map(({ member, signature }) => [members[member - 1]?.id, signature]))
@@ -108,7 +108,7 @@ export class Endorsements {
     }
   }
 
-  /** Returns the messages whose signature holds. Checks new ones at once, and each if that fails. */
+  /** Returns the messages whose signature holds. Checks new ones together first. */
   #good<Said extends Endorsement>(
     all: readonly Said[],
     claimOf: (said: Said) => readonly [PublicKey | undefined, BlsSignature],

@@ -22,9 +22,9 @@ export type Rotation = {
   readonly publicSharesHash: Root
 }
 
-/** One attempt at a ceremony, as one producer sees it. It runs from epoch `from`, before `until`. */
+/** One attempt at a ceremony, as one producer sees it. It runs in epochs [`from`, `until`). */
 export type Ceremony = Span & {
-  /** In a rotation `self` is this producer's number in the drawn cluster, if it has a seat there. */
+  /** In a rotation `self` is this producer's number in the drawn cluster, if it sits there. */
   readonly context: CeremonyContext
   /** The drawn cluster in the order of places. In a rotation the present cluster follows. */
   readonly members: readonly Producer[]

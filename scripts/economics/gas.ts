@@ -6,7 +6,7 @@ import { DAYS_A_YEAR, type Network } from './network.ts'
 const NEW_SLOT = { before: 22_100, after: 110_000 } as const
 const CHANGED_SLOT = { before: 5_000, after: 12_100 } as const
 
-/** Returns the gas of a call after Glamsterdam, from its gas before and the slots that it writes. */
+/** Returns the gas of a call after Glamsterdam, from its gas before and its written slots. */
 export const afterGlamsterdam = (gas: number, slots: { readonly added: number; readonly changed: number }): number =>
   gas + slots.added * (NEW_SLOT.after - NEW_SLOT.before) + slots.changed * (CHANGED_SLOT.after - CHANGED_SLOT.before)
 

@@ -56,7 +56,7 @@ export function leverageAbove(
   return leverages.find((leverage) => returnOf(network, { bond, leverage }, conditions) > other)
 }
 
-/** Returns the part of a year's pay that a newcomer earns in its first year. Seats come by draws. */
+/** Returns the part of a year's pay that a newcomer earns in its first year. */
 export const firstYear = ({ joinDays, termDays }: Network): number => 1 - (joinDays + termDays / 2) / DAYS_A_YEAR
 
 /** Returns the yearly yield of a staker's ETH in a large network. */

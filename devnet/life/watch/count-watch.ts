@@ -70,7 +70,7 @@ export class CountWatch {
       this.#references.set(id, {
         validators: balances * WEI_PER_GWEI,
         queued: queued * WEI_PER_GWEI,
-        // These deposits have left the contracts, and the state before the block does not know them.
+        // These deposits have left the contracts, and the state does not know them yet.
         justSent: deposits.filter(isJustBefore).reduce((sum, event) => sum + event.args.amount, 0n),
       })
     }

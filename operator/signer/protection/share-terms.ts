@@ -15,7 +15,7 @@ export type ShareTerms = ReturnType<typeof createShareTerms>
 const otherTerm = (reason: string): Refusal => ({ rule: 'OTHER_TERM', reason })
 
 /**
- * Decides which share may sign for which epoch (protocol, section 13). `pledges` returns those that
+ * Decides which share may sign for which epoch (protocol, section 11). `pledges` returns those that
  * this node has not forgotten.
  */
 export function createShareTerms(sources: {

@@ -11,7 +11,7 @@ const DAY = 86_400
 const [BOND, CHARGE] = [parseEther('4'), parseEther('0.1')]
 const PLACES = Array.from({ length: 16 }, (_, place) => place)
 
-/** Each of these attacks worked on the second edition. */
+/** A review found each of these attacks. */
 describe('Attacks of clusters and their members, with mainnet.json', () => {
   let net: Network
   let restore: () => Promise<void>
@@ -149,7 +149,7 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
     }
     assert.equal(await earned(), 0n)
 
-    // Whoever waits longer than this loses the count to somebody else.
+    // A bot that waits longer than this loses the count to somebody else.
     let time = net.ethereum.now
     while ((await net.payroll.priceAt(time, 300)) * 328n < cost) time += 384
     await net.wait({ seconds: time - net.ethereum.now })

@@ -25,14 +25,6 @@ async function failing(name: string, precompile: string, places?: readonly numbe
 }
 
 describe('A precompile that fails', () => {
-  it('A52 gives no permutation', async () => {
-    const { harness } = await failing('SwapOrNotHarness', SHA256)
-    for (const count of [7, 1_000]) {
-      const call = harness.getFunction('shuffledIndices')(0, 4, count, ZeroHash)
-      await expect(call).to.be.revertedWithCustomError(harness, 'HashFailed')
-    }
-  })
-
   it('A52 gives no point to sign', async () => {
     for (const precompile of [SHA256, MODEXP]) {
       const { harness } = await failing('Bls12381Harness', precompile)

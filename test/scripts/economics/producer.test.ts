@@ -57,7 +57,7 @@ describe('the cap on pay', () => {
   })
 
   it('is an eighth of what is left of the growth', () => {
-    // Of 100 ETH of rewards 90 are growth. Missing 40 % earns 54, and costs 22.5. The pay is 8.
+    // Rewards of 100 ETH have a growth of 90. Missing 40 % earns 54, and costs 22.5. The pay is 8.
     assert.ok(Math.abs(keptPay(mainnet, 0.4) - (54 - 22.5) / 8 / 8) < 1e-12)
   })
 })

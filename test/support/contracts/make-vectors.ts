@@ -5,7 +5,6 @@
 import { createHash } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { SecretKey } from '@chainsafe/blst'
-import { ComputeShuffledIndex, SHUFFLE_ROUNDS_MAINNET } from '@chainsafe/swap-or-not-shuffle'
 import { DOMAIN_DEPOSIT } from '@lodestar/params'
 import { computeDomain, computeSigningRoot, ZERO_HASH } from '@lodestar/state-transition'
 import { ssz } from '@lodestar/types'
@@ -43,13 +42,6 @@ function deposit(i: number) {
   }
 }
 
-function shuffle(i: number) {
-  const seed = bytesOf('seed', i)
-  const count = [1, 2, 7, 31, 240, 256, 257, 5_000][i] ?? 1
-  const shuffled = new ComputeShuffledIndex(seed, count, SHUFFLE_ROUNDS_MAINNET)
-  return { seed: hex(seed), count, first: Array.from({ length: Math.min(count, 24) }, (_, index) => shuffled.get(index)) }
-}
-
-for (const [name, vectors] of Object.entries({ 'hash-to-g2': many(hashToG2), deposits: many(deposit), shuffle: many(shuffle) })) {
+for (const [name, vectors] of Object.entries({ 'hash-to-g2': many(hashToG2), deposits: many(deposit) })) {
   writeFileSync(new URL(`../../vectors/${name}.json`, import.meta.url), `${JSON.stringify(vectors, null, 2)}\n`)
 }

@@ -46,7 +46,7 @@ describe('messages of a rotation', () => {
       assert.deepEqual(decodeRotation(bytes, rotation), message)
       for (const cut of [0, 5, 12, 13, bytes.length - 1]) assert.throws(() => decodeRotation(bytes.subarray(0, cut), rotation))
       assert.throws(() => decodeRotation(Buffer.concat([bytes, Buffer.alloc(1)]), rotation))
-      // Of a member that no cluster has.
+      // No cluster has this member.
       const nobody = Buffer.from(bytes)
       nobody.writeUInt32BE(99, 13)
       assert.throws(() => decodeRotation(nobody, rotation))
