@@ -125,7 +125,7 @@ export class TransactionSender {
    */
   sendAfter(parent: Root, request: TransactionRequest, gasLimit: bigint): Promise<TransactionOutcome | undefined> {
     // Several producers of this node can be senders of one deposit.
-    const call = `${parent}${request.to}${request.data}`
+    const call = `${parent}${request.to}${request.data}${request.value}`
     if (this.#prompt?.call !== call) this.#prompt = { call, sending: this.#sendAtOnce(parent, request, gasLimit) }
     return this.#prompt.sending
   }

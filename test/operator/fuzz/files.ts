@@ -9,6 +9,7 @@ import { deriveKey, readKeystore, writeKeystore } from '../../../operator/signer
 import { createDatabase, openDatabase } from '../../../operator/signer/protection/database.ts'
 import { createInterchange } from '../../../operator/signer/protection/interchange.ts'
 import { createSlashingProtection } from '../../../operator/signer/protection/slashing-protection.ts'
+import { createValidatorKeys } from '../../../operator/signer/protection/validator-keys.ts'
 import { password, rootOf, unannounced } from '../unit/signer/support.ts'
 import { newFolder } from './resources.ts'
 import { refusedBy, type Target } from './target.ts'
@@ -24,7 +25,8 @@ const interchange: Target = {
     createDatabase(path, 'test')
     const database = openDatabase(path, 'test')
     after(() => database.close())
-    const records = createInterchange(database, createSlashingProtection(database, unannounced))
+    const protection = createSlashingProtection(database, unannounced)
+    const records = createInterchange(database, protection, createValidatorKeys(database, protection))
     const chain = { genesisValidatorsRoot: rootOf(1), slot: toSlot(3_200), slotsPerEpoch: 32 }
     const [block, attestation] = [{ slot: '320' }, { source_epoch: '9', target_epoch: '10', signing_root: rootOf(2) }]
     const file = {

@@ -20,16 +20,15 @@ describe('a cluster of 16, with payloads as late as in Gloas', () => {
   })
 
   for (const lie of ['silent', 'forges', 'shirks'] as const) {
-    it(`loses one try at most to five liars: each ${lie}`, async () => {
-      const runs = []
-      for (const seed of seeds(5)) runs.push(await runDeposits({ seed, conditions: QUIET, liars: Array(5).fill(lie) }))
-      assert.deepEqual(new Set(runs.map(({ made }) => made[0]?.tries)), new Set([1, 2]))
-      assert.ok(
-        runs.every(({ reverted }) => reverted.late === 0),
-        'a second sender fails early',
-      )
-      const isNamed = runs.some(({ warnings }) => warnings.has('a cluster member sent a bad partial signature'))
-      assert.equal(isNamed, lie === 'forges')
+    it(`loses one try at most to five liars whose turn it is: ${lie}`, async () => {
+      const { made, reverted, warnings } = await runDeposits({
+        seed: 1,
+        conditions: QUIET,
+        liars: Array(5).fill(lie),
+        areLiarsInTurn: true,
+      })
+      assert.deepEqual([made, reverted.late], [[{ tries: 2, slots: 2 }], 0])
+      assert.equal(warnings.has('a cluster member sent a bad partial signature'), lie === 'forges')
     })
   }
 

@@ -6,6 +6,7 @@ import type { ParentBlock } from '../../../../operator/core/ports/deposit.ts'
 import type { MessageHandler } from '../../../../operator/core/ports/network.ts'
 import type { DepositPorts, Outcome } from '../../../../operator/deposit/pipeline.ts'
 import { DepositService } from '../../../../operator/deposit/service.ts'
+import { sendersOf } from '../../../../operator/deposit/turns.ts'
 import { blst } from '../../../../operator/protocol/bls/backend.ts'
 import { evaluate, scalarFromBigInt } from '../../../../operator/protocol/bls/scalars.ts'
 import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
@@ -31,6 +32,8 @@ export type Plan = {
   /** Further pools that wait, and whose members are all gone. */
   readonly dead?: number
   readonly liars?: readonly (typeof LIES)[number][]
+  /** The liars are the members that send first at the first two tries. Otherwise they are any. */
+  readonly areLiarsInTurn?: boolean
   readonly conditions?: Conditions
   readonly slots?: number
   /** What `StakingPool` answers, and the pools' deadline in epochs. */
@@ -75,7 +78,9 @@ export async function runDeposits(plan: Plan) {
   const warnings = new Set<string>()
   const end = new AbortController()
 
-  for (const [at, self] of random.shuffle(producers).entries()) {
+  const inTurn = [1, 2].flatMap((tries) => sendersOf({ poolId: 1 as PoolId, members: producers, slot: FIRST_SLOT + tries - 1, tries }))
+  const liarsFirst = new Set([...(plan.areLiarsInTurn ? inTurn : []), ...random.shuffle(producers)])
+  for (const [at, self] of [...liarsFirst].entries()) {
     const lie = liars[at]
     if (lie === 'silent') continue
     const client = world.client(random.fork())

@@ -7,11 +7,11 @@ import { openStore } from '../../../../operator/adapters/store/sqlite.ts'
 import { STATE_FILE } from '../../../../operator/app/config.ts'
 import type { AttestationToSign, BlockToSign } from '../../../../operator/core/ports/signer.ts'
 import { Attendance } from '../../../../operator/pay/attendance.ts'
-import { createSigner, openSigner } from '../../../../operator/signer/open.ts'
+import { createSigner, type openSigner } from '../../../../operator/signer/open.ts'
 import { type NetworkState, NO_NETWORK } from '../../../../upkeep/core/network.ts'
 import { type PendingTransaction, PendingTransactions } from '../../../../upkeep/transactions/pending.ts'
 import { producerWith } from '../../../support/network-state.ts'
-import { password, rootOf, scryptCost, withCode, withShare } from '../signer/support.ts'
+import { openDeposited, password, rootOf, scryptCost, withCode, withShare } from '../signer/support.ts'
 
 const POOL = toPoolId(1)
 const address = toAddress(`0x${'5a'.repeat(20)}`)
@@ -44,7 +44,7 @@ const attendanceIn = (store: ReturnType<typeof openStore>) =>
 export async function makeFolder(dataDir: string): Promise<void> {
   await createSigner({ dataDir, password, scryptCost })
   await withShare(dataDir)
-  const signer = await openSigner({ dataDir, password })
+  const signer = await openDeposited({ dataDir, password })
   signer.shares.signAttestation(attestation(10, 20))
   signer.shares.signBlock(proposal(700))
   signer.operatorKey.signOnce(said, rootOf(1), Uint8Array.of(7))
@@ -68,7 +68,7 @@ export async function makeFolder(dataDir: string): Promise<void> {
 
 /** Checks that this release knows everything that `makeFolder` of an earlier one has recorded. */
 export async function assertKnown(dataDir: string): Promise<void> {
-  const signer = await openSigner({ dataDir, password })
+  const signer = await openDeposited({ dataDir, password })
   const { shares, operatorKey } = signer
   const refusals = [attestation(10, 20, 2), attestation(9, 21), attestation(11, 19)].map(
     (one) => shares.checkAttestation(one)?.split(':', 1)[0],
@@ -81,7 +81,7 @@ export async function assertKnown(dataDir: string): Promise<void> {
     [[rootOf(1) satisfies Root, [7]]],
   )
   assert.deepEqual(
-    signer.rotation.begun().map(({ poolId, round, attempt }) => [poolId, round, attempt]),
+    signer.ceremony.begun().map(({ poolId, round, attempt }) => [poolId, round, attempt]),
     [[1, 3, 1]],
   )
   shares.signAttestation(attestation(20, 21))

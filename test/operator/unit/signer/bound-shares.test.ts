@@ -24,8 +24,9 @@ async function member(test: TestContext) {
   empty.close()
   const groupKey = await withShare(dataDir)
   const signer = await openSigner({ dataDir, password })
-  test.after(() => signer.close())
-  return { ...signer, dataDir, groupKey }
+  const close = test.mock.fn(signer.close)
+  test.after(() => close.mock.callCount() > 0 || close())
+  return { ...signer, close, dataDir, groupKey }
 }
 
 describe('a share and its tweak', () => {

@@ -50,7 +50,7 @@ test('a producer sees its pools, its dates, its bond and what it has earned', as
   const read = (shares: readonly object[] = []): OperatorStatus => {
     const producer = {
       ...{ self, shares: { pools: () => shares }, earnings: () => earnings, bond: () => undefined, dutyRecords: () => records },
-      ...{ ceremonies: createCeremonyStatistics(recordingLog()), checkInObstacle: () => undefined },
+      ...{ ceremonies: createCeremonyStatistics(recordingLog()), checkInObstacle: () => undefined, deposits: { progressOf: () => undefined } },
     }
     const sources = {
       ...{ dataDir, statistics: createDutyStatistics(), producers: [producer], chain: { view }, parameters: deployment.parameters },
@@ -74,7 +74,7 @@ test('a producer sees its pools, its dates, its bond and what it has earned', as
     const termEndsAt = net.ethereum.timeOf((held.termStart ?? 0) * 32) * 1_000 + 56 * DAY_MS
     const { members, publicKey, validatorIndex } = held
     const seat = { poolId: POOL, producerId: self, phase: 'active', members, publicKey, validatorIndex, share: false }
-    assert.deepEqual(read().pools, [{ ...seat, termEndsAt, rotationDeadlineAt: null }])
+    assert.deepEqual(read().pools, [{ ...seat, termEndsAt, rotationDeadlineAt: null, deposit: null }])
     assert.equal(await gauge('term_end'), termEndsAt)
     assert.deepEqual(
       [1, 2].map((round) => read([{ poolId: POOL, round }]).pools[0]?.share),

@@ -64,7 +64,7 @@ describe('status table', () => {
   it('shows a healthy operator in a few lines', () => {
     const consensusMs = Array.from({ length: 100 }, (_, at) => at + 1)
     const pool = {
-      ...{ poolId: 1, producerId: 3, phase: 'active', members: [3, 1, 7, 5] },
+      ...{ poolId: 1, producerId: 3, phase: 'active', members: [3, 1, 7, 5], deposit: null },
       ...{ publicKey: KEY, validatorIndex: 17, share: true, termEndsAt: Date.UTC(2026, 1, 3, 4, 5), rotationDeadlineAt: null },
     }
     const attestations = { due: 40, done: 39, missed: 1, included: 38, notIncluded: 0 }
@@ -79,14 +79,16 @@ describe('status table', () => {
       included: true,
     }
     const duties = { ...statusWith({}).duties, attestations, lastMissed: [missed] }
-    const lines = statusTable(statusWith({ consensusMs, pools: [pool], duties }), NOW)
+    const waiting = { ...pool, poolId: 2, phase: 'deposit', deposit: { tries: 3, last: 'missed' } }
+    const lines = statusTable(statusWith({ consensusMs, pools: [pool, waiting], duties }), NOW)
     const text = lines.join('\n')
+    assert.match(text, /^ +2 +3 +deposit: missed, 3 signed +3 1 7 5 /m)
     assert.match(text, /^state +running, ready$/m)
     assert.match(text, /^for gas +0\.5 ETH$/m)
     assert.match(text, /^peers +5 of 6 connected$/m)
     assert.match(text, /^port +reached by 3 of 3 other operators$/m)
     assert.match(text, /^head +slot 120, block 118$/m)
-    assert.match(text, /^ +3 +0x(cd){20} +1 +1\.5 ETH as bETH, 20 CDT +2026-01-01 00:00 UTC +can be drawn until 2026-01-29 00:00 UTC$/m)
+    assert.match(text, /^ +3 +0x(cd){20} +2 +1\.5 ETH as bETH, 20 CDT +2026-01-01 00:00 UTC +can be drawn until 2026-01-29 00:00 UTC$/m)
     assert.match(text, /^last count +1 min 20 s ago$/m)
     assert.match(text, /^consensus +51 ms, 95 % within 96 ms \(100\)$/m)
     assert.match(text, /^signature +–$/m)
