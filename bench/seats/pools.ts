@@ -18,7 +18,7 @@ export const OWN = Array.from({ length: 25 }, (_, at) => toProducerId(at + 1))
 export const OTHERS = Array.from({ length: 30 }, (_, at) => toProducerId(OWN.length + at + 1))
 const CLUSTER_SIZE = 16
 
-/** A pool whose key the bench has made. So it can sign for all members. Keys have the tweak in them. */
+/** A pool whose key the bench has made. So it can sign for all members. Its keys are bound. */
 export type BenchPool = {
   readonly id: PoolId
   readonly members: readonly ProducerId[]

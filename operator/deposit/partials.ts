@@ -27,7 +27,7 @@ export class DepositPartials {
   /** Resolves with the verified signature of a root. Rejects when the signal aborts first. */
   async combine(key: SharedKey, root: Root, signal: AbortSignal): Promise<BlsSignature> {
     const { promise, resolve } = Promise.withResolvers<BlsSignature>()
-    /** The first partial signature of each member for this root. Undefined once it has proved bad. */
+    /** Each member's first partial signature for this root. Undefined if it has proved bad. */
     const taken = new Map<MemberIndex, DepositMessage['signature'] | undefined>()
     const look = (): void => {
       const fresh = [...this.#latest].filter(([member, message]) => message.root === root && !taken.has(member))

@@ -66,7 +66,7 @@ export class DepositService {
     }
   }
 
-  /** Runs at the start of each slot. A try ends with its slot: then the next block is being made. */
+  /** Runs at the start of each slot. A try ends with its slot, when the next block is made. */
   #tick(signal: AbortSignal): void {
     if (signal.aborted) return
     const { clock, beacon, log } = this.#ports

@@ -7,7 +7,7 @@ import { inOrder } from '../../upkeep/core/turns.ts'
 /** Slots of the longest rest of a member whose transactions miss: 3.4 hours on mainnet. */
 export const LONGEST_REST = 1_024
 
-/** Returns the pools that wait for their deposit: their key is final, and their time is not over. */
+/** Returns the pools that can deposit: their key is final, and their time is not over. */
 export function waitingPools({ head, finalized }: ChainView, epoch: Epoch, deadline: number): readonly Pool[] {
   return [...finalized.pools.values()].filter(
     ({ id, stage, groupKey, requested }) =>

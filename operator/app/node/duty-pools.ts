@@ -63,8 +63,8 @@ function dutyPoolOf(share: PoolShareInfo, { view, indices, bind, feeRecipient }:
   const { poolId, round, members, memberIndex, groupKey, publicShares } = share
   const [head, finalized] = [view.head.pools.get(poolId), view.finalized.pools.get(poolId)]
   if (head?.publicKey === undefined || head.tweak === undefined || isClosed(head)) return undefined
-  // Beacon nodes refuse a whole list if one validator is younger than the epoch. So the index has to
-  // be final. Then the deposit is too, and no reorganization changes the tweak.
+  // Beacon nodes refuse a whole list if one validator is younger than the epoch. So the index has
+  // to be final. Then the deposit is too, and no reorganization changes the tweak.
   const validatorIndex = finalized?.validatorIndex ?? indices.get(head.publicKey)
   if (validatorIndex === undefined) return undefined
   if (signingTerm({ head, finalized }, epoch)?.round !== round || head.groupKey !== groupKey) return undefined

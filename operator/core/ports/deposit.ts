@@ -24,7 +24,7 @@ export type DepositToSign = {
 
 /** Signs the deposits of pools. It computes the key and the signing root itself. */
 export type DepositSigner = {
-  /** Names the deployment, once for all. Throws `DepositError` OTHER_DEPLOYMENT for a second one. */
+  /** Names the one deployment. Throws `DepositError` OTHER_DEPLOYMENT for a second one. */
   serveDeposits(domain: DepositDomain): void
   /** Signs with this member's share of the bound key. Throws `DepositError`. */
   signDeposit(request: DepositToSign): PartialSignature

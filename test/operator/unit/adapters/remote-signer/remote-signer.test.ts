@@ -122,7 +122,8 @@ describe('a signer process', { timeout: 300_000 }, () => {
     }
     const key = await ceremony.begin(context as never)
     assert.equal(await ceremony.begin(context as never), key)
-    assert.deepEqual(ceremony.begun(), [context])
+    const { chainId, contract, poolId, round, attempt } = context
+    assert.deepEqual(ceremony.begun(), [{ chainId, contract, poolId, round, attempt }])
     assert.match(signingKey.sign(rootOf(3)), /^0x[0-9a-f]{192}$/)
     await assert.rejects(ceremony.reveal(context as never, []), { name: 'RemoteSignerError' })
     // A value of a wrong type is no failure of the disk.
