@@ -50,7 +50,8 @@ test('a producer sees its pools, its dates, its bond and what it has earned', as
   const read = (shares: readonly object[] = []): OperatorStatus => {
     const producer = {
       ...{ self, shares: { pools: () => shares }, earnings: () => earnings, bond: () => undefined, dutyRecords: () => records },
-      ...{ ceremonies: createCeremonyStatistics(recordingLog()), checkInObstacle: () => undefined, deposits: { progressOf: () => undefined } },
+      ...{ ceremonies: createCeremonyStatistics(recordingLog()), checkInObstacle: () => undefined },
+      deposits: { progressOf: () => undefined },
     }
     const sources = {
       ...{ dataDir, statistics: createDutyStatistics(), producers: [producer], chain: { view }, parameters: deployment.parameters },
