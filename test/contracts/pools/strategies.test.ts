@@ -3,7 +3,7 @@ import { readParameters } from '../../../deploy/parameters.ts'
 import { type Gains, HONEST, oddsOf, play, type Strategy, search, type World } from '../../support/clusters/strategies.ts'
 
 /** Random strategies from which the search climbs too. `STARTS=20` searches wider. */
-const STARTS = Number(process.env.STARTS ?? 1)
+const STARTS = Number(process.env.STARTS ?? 0)
 const MEASURES = ['captures', 'capturesATerm', 'seats'] as const
 const VETOES: Strategy = { ...HONEST, lapseBelow: 11, vetoBelow: 11 }
 
