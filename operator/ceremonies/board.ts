@@ -32,8 +32,11 @@ export type Received = 'new' | 'known' | 'conflict' | 'forged'
 
 /** Repetitions without news, after which each pause is twice as long as the last one. */
 const QUICK_REPEATS = 8
-/** The longest pause, as a multiple of `repeatMs`. A cluster may wait days for a member. */
-const LONGEST_PAUSE = 32
+/**
+ * The longest pause, as a multiple of `repeatMs`. A cluster may wait days for a member. A member
+ * that restarts meanwhile waits so long for what it has missed.
+ */
+const LONGEST_PAUSE = 8
 
 type Held<Body> = { readonly body: Body; readonly bytes: Uint8Array; readonly digest: Root | undefined }
 

@@ -88,7 +88,7 @@ export type Trial = (typeof TRIALS)[number]
 /**
  * Returns one term's end of mainnet's clusters, with crashes, a lossy network, and as many liars as
  * each cluster can bear.
- * - `liars`: nothing more. The periods are shorter than mainnet's, which keeps the schedule short
+ * - `liars`: nothing more. The deadline is shorter than mainnet's, which keeps the schedule short
  * - `outage`: all operators stop for a week, in the middle of an attempt
  * - `no finality`: finality stops for three weeks, in the middle of an attempt
  */
@@ -107,5 +107,5 @@ export function mainnetPlan(seed: number, trial: Trial): Partial<RotationPlan> {
   const toEnd = 3 * 2 * mainnet.epochs.ceremonyDeadline
   if (trial === 'outage') return { ...plan, outage: { from, to: from + week }, epochs: from + week + toEnd }
   if (trial === 'no finality') return { ...plan, late: { from, to: from + 3 * week, by: Infinity }, epochs: from + 3 * week + toEnd }
-  return { ...plan, periods: { deadline: 16, ceremonyDeadline: 10 }, epochs: 100 }
+  return { ...plan, periods: { ...mainnet.epochs, deadline: 16 }, epochs: toEnd }
 }

@@ -77,7 +77,7 @@ describe('a board', () => {
     board.say(note(2, 'here'))
     assert.equal(await repeatsUntil(8 * REPEAT_MS), 8)
     await repeatsUntil(100 * REPEAT_MS)
-    assert.equal(await repeatsUntil(420 * REPEAT_MS), 10)
+    assert.equal(await repeatsUntil(420 * REPEAT_MS), 40)
     from(11, vote(1, 'yes'))
     assert.equal(await repeatsUntil(424 * REPEAT_MS), 4)
   })
