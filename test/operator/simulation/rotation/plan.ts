@@ -2,8 +2,13 @@ import { faultsOf } from '../../../../client/cluster.ts'
 import type { ProducerId } from '../../../../client/ids.ts'
 import mainnet from '../../../../deploy/parameters/mainnet.json' with { type: 'json' }
 import type { CeremonyChain, Periods } from '../../unit/keygen/support/chain.ts'
+import type { Weather } from '../network.ts'
 import { Random } from '../random.ts'
 import { FAULTS, type Fault } from './faults.ts'
+
+export const CALM: Weather = { drop: 0, duplicate: 0.1, maxDelayMs: 50, partitions: 0 }
+const LOSSY: Weather = { drop: 0.05, duplicate: 0.05, maxDelayMs: 500, partitions: 0 }
+const STORM: Weather = { drop: 0.2, duplicate: 0.2, maxDelayMs: 2_000, partitions: 2 }
 
 type Span = { readonly from: number; readonly to: number }
 const NEVER = { from: 0, to: 0 }
@@ -17,8 +22,11 @@ export type RotationPlan = {
   /** Clusters in the order of their terms. */
   readonly clusters: readonly (readonly ProducerId[])[]
   readonly faults: ReadonlyMap<ProducerId, Fault>
-  readonly isStormy: boolean
+  readonly weather: Weather
+  /** Chance that a write is the last act of a process. Above 0, processes are killed too. */
   readonly crashes: number
+  /** The longest time for which a killed process stays away. */
+  readonly longestAbsence: number
   readonly reorgs: number
   /** Finality is late. */
   readonly late: Span & { readonly by: number }
@@ -63,7 +71,8 @@ export function drawRotationPlan(random: Random, change: Partial<RotationPlan> =
   return {
     ...{ size, producers, epochs: 44, clusters, faults },
     periods: { deadline: 40, ceremonyDeadline: random.pick([3, 4, 8]) },
-    isStormy: random.chance(0.3),
+    weather: random.chance(0.3) ? STORM : CALM,
+    longestAbsence: 6,
     crashes: random.chance(0.6) ? random.pick([0.01, 0.03, 0.08]) : 0,
     reorgs: random.chance(0.5) ? 0.5 : 0,
     late: random.chance(0.4) ? { from, to: from + random.int(2, 12), by: random.int(2, 9) } : { ...NEVER, by: 0 },
@@ -77,7 +86,7 @@ export function drawRotationPlan(random: Random, change: Partial<RotationPlan> =
 
 /** Nothing goes wrong, and attempts are long. */
 export const QUIET = {
-  ...{ faults: new Map(), isStormy: false, crashes: 0, reorgs: 0, stuck: 0, unsignedFor: 0, script: () => {} },
+  ...{ faults: new Map(), weather: CALM, crashes: 0, reorgs: 0, stuck: 0, unsignedFor: 0, script: () => {} },
   periods: { deadline: 40, ceremonyDeadline: 8 },
   late: { ...NEVER, by: 0 },
 } as const satisfies Partial<RotationPlan>
@@ -101,7 +110,7 @@ export function mainnetPlan(seed: number, trial: Trial): Partial<RotationPlan> {
   const liars = random.shuffle(ids.slice(3, size)).slice(0, faultsOf(size))
   const faults = new Map(liars.map((id) => [id, random.pick(FAULTS)] as const))
   const clusters = [ids.slice(0, size), random.shuffle(ids.slice(3))]
-  const plan = { ...QUIET, size, producers: ids.length, clusters, faults, isStormy: true, crashes: 0.01, periods: mainnet.epochs }
+  const plan = { ...QUIET, size, producers: ids.length, clusters, faults, weather: LOSSY, longestAbsence: 1, crashes: 0.01, periods: mainnet.epochs }
   // The draw is in epoch 3, and final two epochs later.
   const from = random.int(6, 8)
   const toEnd = 3 * 2 * mainnet.epochs.ceremonyDeadline

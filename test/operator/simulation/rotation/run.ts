@@ -14,7 +14,7 @@ import { tamperOf } from './faults.ts'
 import { RotationInvariants } from './invariants.ts'
 import { judgeDisks, judgeShares, judgeTerms } from './judges.ts'
 import { Node, operatorKeyOf, signingSecretOf } from './node.ts'
-import { drawRotationPlan, type RotationPlan } from './plan.ts'
+import { CALM, drawRotationPlan, type RotationPlan } from './plan.ts'
 
 /** In the middle of a long outage, or of a long time without finality, nothing changes. */
 const isDull = ({ late, outage }: RotationPlan, epoch: number): boolean =>
@@ -52,16 +52,14 @@ export async function runRotations({
   const plan = drawRotationPlan(random.fork(), change)
   const scheduler = new Scheduler(GENESIS_MS)
   const ids = Array.from({ length: plan.producers }, (_, at) => (at + 1) as ProducerId)
-  const weather = plan.isStormy
-    ? { drop: 0.2, duplicate: 0.2, maxDelayMs: 2_000, partitions: 2 }
-    : { drop: 0, duplicate: 0.1, maxDelayMs: 50, partitions: 0 }
+  const { weather } = plan
   const end = GENESIS_MS + plan.epochs * EPOCH_MS
   const network = new SimNetwork({ scheduler, random: random.fork(), weather, start: GENESIS_MS, healAt: end, size: plan.producers })
   const producers = ids.map((id) =>
     producerOf(id, addressOf(operatorKeyOf(seed, id)), toPublicKey(bytesToHex(signingSecretOf(seed, id).toPublicKey().toBytes()))),
   )
   const luck = random.fork()
-  const sendFailure: SendFailure = () => (chain.epoch < plan.sendsFrom || (plan.isStormy && luck.chance(0.1)) ? 'unreachable' : undefined)
+  const sendFailure: SendFailure = () => (chain.epoch < plan.sendsFrom || (weather !== CALM && luck.chance(0.1)) ? 'unreachable' : undefined)
   const chain: CeremonyChain = new CeremonyChain({ scheduler, random: random.fork(), producers, periods: plan.periods, sendFailure })
   chain.unsignedFor = plan.unsignedFor
   const [size, threshold] = [plan.size, thresholdOf(plan.size)]
@@ -125,7 +123,7 @@ export async function runRotations({
     if (plan.crashes > 0 && !isEnding && !isDull(plan, epoch) && random.chance(0.2)) {
       const victim = random.pick(nodes.filter(({ id }) => !plan.faults.has(id)))
       victim.kill()
-      const away = random.chance(0.3) ? 6 : 1
+      const away = random.chance(0.3) ? plan.longestAbsence : 1
       calmSince = Math.max(calmSince, epoch + away)
       scheduler.at(scheduler.now + random.int(SLOT_MS, away * EPOCH_MS), () => victim.start())
     }
@@ -175,7 +173,7 @@ export async function runRotations({
     invariants.violated('crash', failure instanceof Error ? (failure.stack ?? failure.message) : String(failure))
   }
   invariants.conclude()
-  const isCalm = !plan.isStormy && plan.crashes === 0 && plan.stuck === 0
+  const isCalm = weather === CALM && plan.crashes === 0 && plan.stuck === 0
   if (isCalm) judgeShares(invariants, { nodes, chain, plan, groupKey })
   judgeDisks(invariants, { nodes, chain, plan, groupKey })
   judgeTerms(invariants, { nodes, chain, plan, groupKey })
