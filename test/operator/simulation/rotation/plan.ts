@@ -110,7 +110,17 @@ export function mainnetPlan(seed: number, trial: Trial): Partial<RotationPlan> {
   const liars = random.shuffle(ids.slice(3, size)).slice(0, faultsOf(size))
   const faults = new Map(liars.map((id) => [id, random.pick(FAULTS)] as const))
   const clusters = [ids.slice(0, size), random.shuffle(ids.slice(3))]
-  const plan = { ...QUIET, size, producers: ids.length, clusters, faults, weather: LOSSY, longestAbsence: 1, crashes: 0.01, periods: mainnet.epochs }
+  const plan = {
+    ...QUIET,
+    size,
+    producers: ids.length,
+    clusters,
+    faults,
+    weather: LOSSY,
+    longestAbsence: 1,
+    crashes: 0.01,
+    periods: mainnet.epochs,
+  }
   // The draw is in epoch 3, and final two epochs later.
   const from = random.int(6, 8)
   const toEnd = 3 * 2 * mainnet.epochs.ceremonyDeadline

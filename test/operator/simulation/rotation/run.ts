@@ -59,7 +59,8 @@ export async function runRotations({
     producerOf(id, addressOf(operatorKeyOf(seed, id)), toPublicKey(bytesToHex(signingSecretOf(seed, id).toPublicKey().toBytes()))),
   )
   const luck = random.fork()
-  const sendFailure: SendFailure = () => (chain.epoch < plan.sendsFrom || (weather !== CALM && luck.chance(0.1)) ? 'unreachable' : undefined)
+  const sendFailure: SendFailure = () =>
+    chain.epoch < plan.sendsFrom || (weather !== CALM && luck.chance(0.1)) ? 'unreachable' : undefined
   const chain: CeremonyChain = new CeremonyChain({ scheduler, random: random.fork(), producers, periods: plan.periods, sendFailure })
   chain.unsignedFor = plan.unsignedFor
   const [size, threshold] = [plan.size, thresholdOf(plan.size)]
