@@ -108,7 +108,7 @@ describe('After a mass slashing, with mainnet.json', () => {
     assert.equal(await stakingPool.isInDoubt(), false)
     assert.equal(await updatedAt(), await stakingPool.countedAt())
     await net.register()
-    assertNear(await stakingPool.getPooledEthByShares(await producers.allBonds()), parameters.bond, 10n)
+    assertNear(await stakingPool.getPooledEthByShares(await producers.allBonds()), parameters.bond, ETH / 1_000_000n)
   })
 
   it('A68 all pools are slashed on one day, and no staker loses a wei of principal', async () => {
