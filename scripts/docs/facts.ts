@@ -14,7 +14,7 @@ import { percent, plain, rounded } from '../economics/show.ts'
 /** A fact in a page: `<!--=NAME-->what readers see<!--/-->`. They do not see the marks. */
 export const FACT = /<!--=(.+?)-->(.*?)<!--\/-->/gs
 /** A row about a parameter: its name, mainnet's value, and the devnet's. */
-export const PARAMETER_ROW = /^\| `(\w+)` \|[^|]*\|[^|]*\|/gm
+export const PARAMETER_ROW = /^\| `(\w+)` \|[^|\n]*\|[^|\n]*\|/gm
 
 const PARAMETERS = { mainnet: readParameters('mainnet'), devnet: readParameters('devnet') }
 

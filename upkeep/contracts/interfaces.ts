@@ -6,6 +6,7 @@ import { ICeremonies__factory } from '../../typechain-types/factories/contracts/
 import { IClock__factory } from '../../typechain-types/factories/contracts/interfaces/IClock__factory.ts'
 import { IClusters__factory } from '../../typechain-types/factories/contracts/interfaces/IClusters__factory.ts'
 import { ICounts__factory } from '../../typechain-types/factories/contracts/interfaces/ICounts__factory.ts'
+import { IDepositContract__factory } from '../../typechain-types/factories/contracts/interfaces/IDepositContract__factory.ts'
 import { IDirectory__factory } from '../../typechain-types/factories/contracts/interfaces/IDirectory__factory.ts'
 import { IDkgDisputes__factory } from '../../typechain-types/factories/contracts/interfaces/IDkgDisputes__factory.ts'
 import { INetworkViews__factory } from '../../typechain-types/factories/contracts/interfaces/INetworkViews__factory.ts'
@@ -41,3 +42,6 @@ export const INTERFACES: Readonly<Record<ContractName, Interface>> = {
   rateAdapter: IRateAdapter__factory.createInterface(),
   views: INetworkViews__factory.createInterface(),
 }
+
+/** The ABI of Ethereum's deposit contract. */
+export const DEPOSIT_CONTRACT: Interface = IDepositContract__factory.createInterface()

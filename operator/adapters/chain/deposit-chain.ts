@@ -1,16 +1,13 @@
-import type { Interface } from 'ethers'
 import { ChainError } from '../../../client/rpc/errors.ts'
 import { toBytes } from '../../../client/rpc/quantity.ts'
 import { hexToBytes, toRoot } from '../../../ethereum/core/parse.ts'
 import { atBlock } from '../../../ethereum/execution/at-block.ts'
 import type { Rpc } from '../../../ethereum/execution/rpc.ts'
-import { IDepositContract__factory } from '../../../typechain-types/factories/contracts/interfaces/IDepositContract__factory.ts'
 import { requestOf } from '../../../upkeep/contracts/contracts.ts'
 import type { Deployment } from '../../../upkeep/contracts/deployment.ts'
+import { DEPOSIT_CONTRACT as ABI } from '../../../upkeep/contracts/interfaces.ts'
 import type { TransactionSender } from '../../../upkeep/transactions/sender.ts'
 import type { DepositChain, ParentBlock } from '../../core/ports/deposit.ts'
-
-const ABI: Interface = IDepositContract__factory.createInterface()
 
 type Parts = {
   readonly rpc: Rpc
