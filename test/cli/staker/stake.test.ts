@@ -88,7 +88,8 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     chain = await startChain()
     provider = await connectProvider(chain.executionUrl)
     const wallet = (place: number) => HDNodeWallet.fromPhrase(chain.mnemonic, undefined, `m/44'/60'/0'/0/${place}`)
-    const { addresses, register } = await deployLive({ provider, beaconUrl: chain.beaconUrl })
+    // No operator counts here, and the price has to stay current on a slow machine too.
+    const { addresses, register } = await deployLive({ provider, beaconUrl: chain.beaconUrl, choices: { staleAfter: 1_000n } })
     // Its bond makes room for stakes.
     await register()
     const [keyFile, passwordFile] = [join(folder, 'key.json'), join(folder, 'password')]
