@@ -63,6 +63,7 @@ export function benchExecution(
     'views.producers': byIds(producers),
     'views.pools': byIds(views),
     'stakingPool.countedAt': () => [now()],
+    'payroll.auctionFrom': () => [2n ** 39n],
     'clusters.oldestRequest': () => [2n ** 256n - 1n],
     'withdrawalQueue.finalize': () => [0],
   }

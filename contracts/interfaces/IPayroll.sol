@@ -10,7 +10,7 @@ import {ITermPay} from "./ITermPay.sol";
 ///         among the pools that earn, by their ETH at the start of their terms.
 /// @dev Upkeep is paid by parts: one for each pool whose balance was proven, and a fixed number for
 ///      other work. The price of a part is found like in an auction. It rises from 0, from
-///      `countInterval` after the last count on, until somebody finds it worth counting. So
+///      `countInterval` after the last auction on, until somebody finds it worth counting. So
 ///      upkeep costs about its gas, and nothing here measures gas.
 interface IPayroll is ITermPay {
     /// @notice What anybody may do for the network, beside counting.
@@ -63,6 +63,9 @@ interface IPayroll is ITermPay {
     function upkeepOf(address helper, uint256 atMost) external view returns (uint256 shares, uint256[] memory snapshotIds);
     /// @notice Returns the ETH (wei) of all pools that earn, as it was at the start of their terms.
     function earningEther() external view returns (uint256);
+    /// @notice Returns the time from which the price of a count rises. The first count with a later
+    ///         snapshot is paid, and the next auction begins `countInterval` after that snapshot.
+    function auctionFrom() external view returns (uint256 timestamp);
     /// @notice Returns the bETH shares (wei) that a count earns for each part, if its snapshot is
     ///         taken at `timestamp`. The count's own fee does not change that.
     /// @param timestamp The time of the snapshot.

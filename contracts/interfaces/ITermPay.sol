@@ -36,7 +36,7 @@ interface ITermPay {
     /// @notice What the growth of a term is measured from.
     struct Baseline {
         uint64 balance; // gwei
-        uint32 epoch; // of its state. 0 for what was sent
+        uint32 epoch; // of its state. For what was sent, that in which the pool got its index
         uint32 stopped; // the epoch in which the pool's pay ended. 0 while it earns
         uint128 charged; // wei that each present member has paid for falls. A seat costs at most `charge`
     }

@@ -29,7 +29,7 @@ contract Payroll is IPayroll, TermPay {
         uint104 rest; // shares that could not be shared out: no pool earned, or a few wei were left
         uint40 weight; // of all pools that earn
         uint40 since; // timestamp up to which `Earnings.cdt` is right
-        uint40 countedAt; // timestamp of the last count's snapshot
+        uint40 auctionFrom; // timestamp from which the price of a count rises
         uint32 lastPaid; // the last count that was paid
     }
 
@@ -95,7 +95,7 @@ contract Payroll is IPayroll, TermPay {
         COUNT_INTERVAL = toSeconds(chain, parameters.countInterval);
         CDT_EMISSION = parameters.cdtEmission;
         NOMINAL_WEIGHT = uint256(parameters.nominalPools) * parameters.poolMax / UNIT;
-        (_accrual.since, _accrual.countedAt) = (uint40(block.timestamp), uint40(block.timestamp));
+        (_accrual.since, _accrual.auctionFrom) = (uint40(block.timestamp), uint40(block.timestamp + COUNT_INTERVAL));
     }
 
     // Upkeep
@@ -208,6 +208,11 @@ contract Payroll is IPayroll, TermPay {
     }
 
     /// @inheritdoc IPayroll
+    function auctionFrom() external view returns (uint256 timestamp) {
+        return _accrual.auctionFrom;
+    }
+
+    /// @inheritdoc IPayroll
     function priceAt(uint256 timestamp, uint256 provenPools) external view returns (uint256) {
         return _price(_funds, _accrual, timestamp, provenPools + SNAPSHOT_AND_LAST_CALL);
     }
@@ -245,16 +250,18 @@ contract Payroll is IPayroll, TermPay {
 
     // Internals
 
-    /// @dev Returns the price of one part. It is 0 until `COUNT_INTERVAL` after the last count,
-    ///      paid or not. Then it rises for another `COUNT_INTERVAL`.
+    /// @dev Returns the price of one part. It rises from 0 for one `COUNT_INTERVAL`.
     function _price(Funds memory funds, Accrual memory accrual, uint256 timestamp, uint256 parts) private view returns (uint256) {
-        uint256 late = Math.saturatingSub(timestamp, accrual.countedAt + COUNT_INTERVAL);
+        uint256 late = Math.saturatingSub(timestamp, accrual.auctionFrom);
         return funds.upkeep * Math.min(late, COUNT_INTERVAL) / COUNT_INTERVAL / parts;
     }
 
-    /// @dev Returns the shares that upkeep does not need. They go to the pools by a quarter in each
-    ///      `COUNT_INTERVAL`: some counts bring no fee, and have to be paid too.
+    /// @dev Ends the auction if it has begun. Earlier counts change nothing. Otherwise counts
+    ///      for withdrawals would put it off for ever, and a bot could freeze a high price.
+    /// @return spare Shares that upkeep does not need. They go to the pools little by little: some
+    ///         counts bring no fee, and have to be paid too.
     function _payCount(Funds memory funds, Accrual memory accrual, Count calldata count) private returns (uint256 spare) {
+        if (count.timestamp <= accrual.auctionFrom) return 0;
         uint256 parts = count.proven + count.provenBefore + SNAPSHOT_AND_LAST_CALL;
         uint256 price = _price(funds, accrual, count.timestamp, parts);
         if (price > 0) {
@@ -264,9 +271,9 @@ contract Payroll is IPayroll, TermPay {
             funds.upkeep -= uint128(price * parts);
             emit CountPaid(count.snapshotId, price, parts);
         }
-        spare = funds.upkeep * Math.min(count.timestamp - accrual.countedAt, COUNT_INTERVAL) / COUNT_INTERVAL / 4;
+        spare = funds.upkeep / 4;
         funds.upkeep -= uint128(spare);
-        accrual.countedAt = uint40(count.timestamp);
+        accrual.auctionFrom = uint40(count.timestamp + COUNT_INTERVAL);
     }
 
     function _earningsNow() private view returns (Earnings memory now_) {

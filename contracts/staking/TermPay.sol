@@ -31,6 +31,9 @@ abstract contract TermPay is ITermPay, BeaconReader {
     uint256 private constant FULL = 10_000;
     /// @dev A term pays at most this part of the growth of its balance.
     uint256 private constant GROWTH_DIVISOR = 8;
+    /// @dev A term earns all its CDT if its balance grows by this part in each epoch. That is 1.4 %
+    ///      a year, about half of what a good validator earned in 2026.
+    uint256 private constant CDT_GROWTH_DIVISOR = 6_000_000;
 
     IStakingPool internal immutable STAKING_POOL;
     IPools internal immutable POOLS;
@@ -64,7 +67,7 @@ abstract contract TermPay is ITermPay, BeaconReader {
 
     /// @inheritdoc ITermPay
     function start(PoolId poolId, uint64 sent) external only(address(POOLS)) {
-        _baselines[poolId].balance = sent;
+        (_baselines[poolId].balance, _baselines[poolId].epoch) = (sent, uint32(_epoch()));
         _release(poolId, sent);
     }
 
@@ -163,9 +166,11 @@ abstract contract TermPay is ITermPay, BeaconReader {
             uint256 most = STAKING_POOL.getSharesByPooledEth(growth / GROWTH_DIVISOR);
             if (shares > most) {
                 _giveBack(shares - most);
-                (shares, cdt) = (most, cdt * most / shares);
+                shares = most;
             }
-            if (growth == 0) cdt = 0;
+            // Tips and gifts raise `shares`, so CDT has a measure of its own.
+            uint256 enough = Math.saturatingSub(reading.epoch, before.epoch) * before.balance * 1 gwei / CDT_GROWTH_DIVISOR + 1;
+            if (growth < enough) cdt = cdt * growth / enough;
             if (reading.balance < before.balance && !reading.isCharged) _chargeFall(poolId, before.balance - reading.balance);
         }
         emit TermMeasured(poolId, before.balance, reading.balance, shares, cdt);

@@ -38,6 +38,7 @@ describe('Counts', () => {
       snapshots.set(BigInt(snapshotId), { ...(snapshots.get(BigInt(snapshotId)) ?? none), nextPoolId: 3n })
       world.answers['counts.lastCounted'] = BigInt(snapshotId)
       world.answers['stakingPool.countedAt'] = snapshots.get(BigInt(snapshotId))?.timestamp
+      world.answers['payroll.auctionFrom'] = (snapshots.get(BigInt(snapshotId))?.timestamp ?? 0n) + BigInt(225 * SECONDS_PER_EPOCH)
     })
     return snapshots
   }
@@ -60,6 +61,13 @@ describe('Counts', () => {
     at(1_676)
     await world.turns(2)
     assert.equal(world.labels().length, 4)
+  })
+
+  it('are due for their pay even if a bot has just counted for nothing', async () => {
+    begin({ 'stakingPool.countedAt': BigInt(1_224 * SECONDS_PER_EPOCH), 'payroll.priceAt': GAS_A_PART * GWEI })
+    at(1_230)
+    await world.turns(2)
+    assert.deepEqual(world.labels(), ['counts.snapshot', 'counts.count'])
   })
 
   it('tell what the contract knows of each pool', async () => {

@@ -68,6 +68,7 @@ const QUIET: Answers = {
   'counts.lastCounted': 5n,
   'poolWithdrawals.coming': 0n,
   'payroll.priceAt': 0n,
+  'payroll.auctionFrom': BigInt(1_225 * SECONDS_PER_EPOCH),
   'payroll.upkeepOf': { shares: 0n, snapshotIds: [] },
   'withdrawalQueue.finalize': 0n,
   'withdrawalQueue.nextRequestId': 1n,

@@ -116,17 +116,19 @@ export async function nextCountCall(work: Prover, { since }: Need): Promise<Call
 async function needOf(work: Work, { counted, isDoubted }: { readonly counted: number; readonly isDoubted: boolean }) {
   const interval = secondsOf(work, 'countInterval')
   const age = timeOf(work) - counted
-  // The price of a part rises until the last count is twice as old as the interval. While the price
-  // is in doubt, nobody waits for a count.
+  // While the price is in doubt, nobody waits for a count.
   const latest = Math.min(secondsOf(work, 'staleAfter') / 2, isDoubted ? Number.POSITIVE_INFINITY : 2 * interval)
-  if (age >= latest || (age > interval && (await paysForGas(work)))) return { since: counted + Math.min(interval, latest) }
+  if (age >= latest) return { since: counted + Math.min(interval, latest) }
+  // The auction has a clock of its own, so an unpaid count does not keep operators from bidding.
+  const auctionFrom = Number(await read<bigint>(work, 'payroll', 'auctionFrom'))
+  if (timeOf(work) > auctionFrom && (await paysForGas(work))) return { since: auctionFrom + 1 }
   return isDoubted || age < interval / PATIENCE ? undefined : needOfRequests(work)
 }
 
 async function paysForGas(work: Work): Promise<boolean> {
   const shares = await read<bigint>(work, 'payroll', 'priceAt', timeOf(work), livePools(work).length)
   const pay = await read<bigint>(work, 'stakingPool', 'getPooledEthByShares', shares)
-  return pay >= GAS_A_PART * (await work.gasPrice())
+  return pay > 0n && pay >= GAS_A_PART * (await work.gasPrice())
 }
 
 /** Returns what the oldest open request needs, if all it waits for is a count that is worth it. */

@@ -141,20 +141,27 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
     const gasPrice = 2n * 10n ** 8n
     await net.launch()
     await addPools(net, { active: 300 })
-    const earned = async () => net.stakingPool.getPooledEthByShares((await net.payroll.upkeepOf(net.thief, 9)).shares)
-    let cost = 0n
-    for (let i = 0; i < 3; i++) {
-      await net.ethereum.mine(net.beacon.slot + (i === 0 ? 1 : 224) * 32 - 2)
-      cost = (await receiptOf(net.count(net.thief))).gasUsed * gasPrice
+    const earned = async (helper: typeof net.thief) => net.stakingPool.getPooledEthByShares((await net.payroll.upkeepOf(helper, 9)).shares)
+    const cost = (await receiptOf(net.count())).gasUsed * gasPrice
+    await net.wait({ days: 2 })
+    await net.count()
+    /** Returns the time from which a count pays its gas. Operators count then. */
+    async function bidTime(): Promise<number> {
+      let time = Number(await net.payroll.auctionFrom())
+      while ((await net.payroll.priceAt(time, 300)) * 328n < cost) time += 384
+      return time
     }
-    assert.equal(await earned(), 0n)
-
-    // A bot that waits longer than this loses the count to somebody else.
-    let time = net.ethereum.now
-    while ((await net.payroll.priceAt(time, 300)) * 328n < cost) time += 384
-    await net.wait({ seconds: time - net.ethereum.now })
-    await net.count(net.thief)
-    expect(await earned()).to.be.within(cost, 2n * cost)
+    const made = { bot: 0n, operators: 0n }
+    for (let next = net.ethereum.now + 224 * 384; made.bot < 3n; ) {
+      const bid = await bidTime()
+      await net.wait({ seconds: Math.max(0, Math.min(bid, next) - net.ethereum.now) })
+      await net.count(bid < next ? net.stranger : net.thief)
+      made[bid < next ? 'operators' : 'bot'] += 1n
+      if (bid >= next) next += 224 * 384
+    }
+    expect(await earned(net.thief)).to.be.at.most(made.bot * cost)
+    assert.ok(made.operators > 0n)
+    expect(await earned(net.stranger)).to.be.within(made.operators * cost, 2n * made.operators * cost)
   })
 
   it('A33 a bad dealer that completes the rotation itself is still convicted', async () => {

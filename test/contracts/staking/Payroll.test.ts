@@ -73,7 +73,8 @@ describe('The payroll', () => {
     expect((await net.payroll.earned(1)).cdt - before).to.be.closeTo(expected, 10n ** 6n)
   })
 
-  it('raises the price of a count from a day after the last one, for a day, to all that was set aside before it', async () => {
+  it('raises the price of a count from a day after the last auction, for a day, to all that was set aside before it', async () => {
+    await net.wait({ days: 2 })
     await gain(100n * ETH)
     const counted = await net.stakingPool.countedAt()
     const prices = await Promise.all([1, 1.5, 2, 9].map((days) => net.payroll.priceAt(counted + BigInt(days * DAY), 3)))
@@ -87,6 +88,17 @@ describe('The payroll', () => {
     assert.deepEqual([paid?.price, paid?.parts], [price, parts])
     for (let i = 0; i < 2; i++) await net.payroll.connect(net.stranger).claimUpkeep([])
     assert.equal(await net.stakingPool.sharesOf(net.stranger), price * parts)
+  })
+
+  it('A62 lets no early count put off the auction, so nobody can freeze the price of other upkeep', async () => {
+    await net.wait({ days: 2 })
+    await gain(100n * ETH)
+    const from = await net.payroll.auctionFrom()
+    await net.wait({ days: 0.9 })
+    assert.equal(await eventOf(net.count(net.thief), 'CountPaid'), undefined)
+    assert.equal(await net.payroll.auctionFrom(), from)
+    await net.wait({ days: 0.2 })
+    assert.ok((await eventOf(net.count(net.stranger), 'CountPaid'))?.price > 0n)
   })
 
   it('A62 pays each pool that was proven alike, whoever proves the last, and a claim that comes too early loses nothing', async () => {

@@ -101,15 +101,27 @@ describe('The pay of a term', () => {
     await net.ceremonies.endTerm(1, result, signed, balance)
   })
 
-  it('A85 is at most an eighth of the growth, and its CDT is cut in the same part', async () => {
+  it('A85 is at most an eighth of the growth, and little growth cuts its CDT too', async () => {
     await grow(parseEther('0.08'))
+    const since = (await net.payroll.baselineOf(1)).epoch
     const sent = await net.endTerm(1)
     const { shares, cdt } = await eventOf(sent, 'TermMeasured')
     expect(await net.stakingPool.getPooledEthByShares(shares)).to.be.closeTo(parseEther('0.01'), 2n)
     const whole = await net.payroll.earned(1, { blockTag: (sent.blockNumber ?? 0) - 1 })
     assert.ok(whole.shares > shares)
-    expect(cdt).to.be.closeTo((whole.cdt * shares) / whole.shares, cdt / 1_000n)
+    const enough = (parseEther('480') * (BigInt(net.beacon.epoch) - since)) / 6_000_000n
+    expect(cdt).to.be.closeTo((whole.cdt * parseEther('0.08')) / enough, cdt / 100n)
     assert.deepEqual(await chargedOf(), each(0n))
+  })
+
+  it('A85 keeps all its CDT when a lucky block raises its part above that limit', async () => {
+    await net.tip(parseEther('50'))
+    await net.count()
+    await grow(parseEther('2'))
+    const sent = await net.endTerm(1)
+    const { shares, cdt } = await eventOf(sent, 'TermMeasured')
+    const whole = await net.payroll.earned(1, { blockTag: (sent.blockNumber ?? 0) - 1 })
+    assert.ok(whole.shares > 4n * shares && cdt >= whole.cdt)
   })
 
   for (const [fall, charge] of [

@@ -56,11 +56,12 @@ export declare namespace IPayroll {
     }
 
   export interface IPayrollInterface extends Interface {
-    getFunction(nameOrSignature: "baselineOf" | "book" | "burnUnpaid" | "claimPay" | "claimUpkeep" | "did" | "earned" | "earningEther" | "endLastTerm" | "endTerm" | "forfeit" | "payOf" | "priceAt" | "proved" | "returnPay" | "start" | "stop" | "upkeepOf"): FunctionFragment;
+    getFunction(nameOrSignature: "auctionFrom" | "baselineOf" | "book" | "burnUnpaid" | "claimPay" | "claimUpkeep" | "did" | "earned" | "earningEther" | "endLastTerm" | "endTerm" | "forfeit" | "payOf" | "priceAt" | "proved" | "returnPay" | "start" | "stop" | "upkeepOf"): FunctionFragment;
 
     getEvent(nameOrSignatureOrTopic: "CountPaid" | "FeeShared" | "PayClaimed" | "PayReturned" | "TermMeasured" | "TermPaid" | "UpkeepClaimed"): EventFragment;
 
-    encodeFunctionData(functionFragment: 'baselineOf', values: [BigNumberish]): string;
+    encodeFunctionData(functionFragment: 'auctionFrom', values?: undefined): string;
+encodeFunctionData(functionFragment: 'baselineOf', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'book', values: [IPayroll.CountStruct]): string;
 encodeFunctionData(functionFragment: 'burnUnpaid', values: [BigNumberish[]]): string;
 encodeFunctionData(functionFragment: 'claimPay', values: [BigNumberish]): string;
@@ -79,7 +80,8 @@ encodeFunctionData(functionFragment: 'start', values: [BigNumberish, BigNumberis
 encodeFunctionData(functionFragment: 'stop', values: [BigNumberish, ITermPay.ReadingStruct]): string;
 encodeFunctionData(functionFragment: 'upkeepOf', values: [AddressLike, BigNumberish]): string;
 
-    decodeFunctionResult(functionFragment: 'baselineOf', data: BytesLike): Result;
+    decodeFunctionResult(functionFragment: 'auctionFrom', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'baselineOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'book', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'burnUnpaid', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'claimPay', data: BytesLike): Result;
@@ -217,6 +219,14 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
 
 
     
+    
+    auctionFrom: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
     
     baselineOf: TypedContractMethod<
       [poolId: BigNumberish, ],
@@ -364,7 +374,12 @@ decodeFunctionResult(functionFragment: 'upkeepOf', data: BytesLike): Result;
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
-    getFunction(nameOrSignature: 'baselineOf'): TypedContractMethod<
+    getFunction(nameOrSignature: 'auctionFrom'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >;
+getFunction(nameOrSignature: 'baselineOf'): TypedContractMethod<
       [poolId: BigNumberish, ],
       [ITermPay.BaselineStructOutput],
       'view'

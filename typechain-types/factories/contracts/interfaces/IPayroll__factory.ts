@@ -282,6 +282,19 @@
     "type": "event"
   },
   {
+    "inputs": [],
+    "name": "auctionFrom",
+    "outputs": [
+      {
+        "internalType": "uint256",
+        "name": "timestamp",
+        "type": "uint256"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
     "inputs": [
       {
         "internalType": "PoolId",
