@@ -24,7 +24,7 @@ const GAS = {
   activePool: 20_400,
   queuedPool: 77_000, // an estimate
   withdrawal: afterGlamsterdam(measured['withdrawFromPools, 1 pool'], { added: 4, changed: 5 }),
-  checkIn: 55_000, // an estimate, for a call with one producer
+  checkIn: 55_000, // for a call with one producer
   claim: afterGlamsterdam(measured.claimPay, { added: 0, changed: 6 }),
   registration: 2_000_000,
 } as const

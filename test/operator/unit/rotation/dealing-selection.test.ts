@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { MemberIndex, PoolId } from '../../../../client/ids.ts'
-import { choiceInstance } from '../../../../operator/ceremonies/rotation/agreement.ts'
+import { instanceOf } from '../../../../operator/ceremonies/agreement.ts'
 import { chooseDealings, servedBy } from '../../../../operator/ceremonies/rotation/dealing-selection.ts'
 import { dealingHash } from '../../../../operator/protocol/messages/ceremony.ts'
 import { rotationFrom } from '../protocol/resharing/support.ts'
@@ -44,6 +44,6 @@ describe('the choice of dealings', () => {
 
   it('is agreed on in an instance of its own for each attempt of each round', () => {
     const attempts = [1, 2, 255].flatMap((attempt) => [1, 2, 3].map((round) => ({ poolId: 5 as PoolId, round, attempt })))
-    assert.equal(new Set(attempts.map((one) => JSON.stringify(choiceInstance(one)))).size, attempts.length)
+    assert.equal(new Set(attempts.map((one) => JSON.stringify(instanceOf(one, 0)))).size, attempts.length)
   })
 })
