@@ -2,6 +2,7 @@ import { KeygenSession } from './keygen/session.ts'
 import { generateKey } from './keygen/stages.ts'
 import { Progress } from './progress.ts'
 import { publish } from './publish.ts'
+import { checkDraw } from './rotation/fair-draw.ts'
 import { RotationSession } from './rotation/session.ts'
 import { reshareKey } from './rotation/stages.ts'
 import type { Run, Session } from './run.ts'
@@ -20,7 +21,14 @@ export function beginAttempt(ports: CeremonyPorts, ceremony: Ceremony, signal: A
   function begin<Own extends Session>(session: Own, makeShares: (run: Run<Own>) => Promise<never>): Begun {
     const progress = new Progress(ports, ceremony, session.faults)
     const run = { ports, ceremony, session, progress, signal }
-    return { session, progress, running: Promise.race([makeShares(run), publish(run)]) }
+    const takePart = async (): Promise<never> => {
+      progress.enter('join')
+      // A present member says nothing before it knows that the next cluster was drawn fairly.
+      if (ceremony.rotation?.view.dealer !== undefined) await checkDraw(ports, ceremony.context.round)
+      signal.throwIfAborted()
+      return Promise.race([makeShares(run), publish(run)])
+    }
+    return { session, progress, running: takePart() }
   }
   const { rotation, members } = ceremony
   if (rotation === undefined) return begin(new KeygenSession(ports, ceremony), generateKey)

@@ -31,8 +31,7 @@ const COMPLAINT_WINDOW_SLOTS = 1
  * signal's reason.
  */
 export async function reshareKey(run: RotationRun): Promise<never> {
-  const { session, progress, signal } = run
-  progress.enter('join')
+  const { session, signal } = run
   const isDealer = await join(run)
   const context = await session.board.until(() => session.blame.context(), signal)
   // Nobody deals or agrees while too few members are there for a result.

@@ -42,6 +42,8 @@ export type RotationPlan = {
   readonly sendsFrom: number
   /** Members forget that they have signed a result, which the invariants must notice. */
   readonly forgets: boolean
+  /** Producers whose check-in had run out at each draw, and that have checked in since. */
+  readonly away?: readonly ProducerId[]
   /** Called at the beginning of each epoch. */
   readonly script?: (chain: CeremonyChain) => void
 }

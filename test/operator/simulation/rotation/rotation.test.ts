@@ -44,6 +44,14 @@ describe('rotations under simulation', () => {
     assert.deepEqual([never.violations, never.completed, never.pledgedIn], [[], 0, Infinity])
   })
 
+  it('present members deal nothing to a cluster that was drawn while most producers were away, and go on with their duties', async () => {
+    const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
+    const change = { ...QUIET, producers: 9, clusters, away: cluster(1, 2, 3, 4, 9), epochs: 24 }
+    const { violations, completed, pledgedIn, warnings } = await runRotations({ seed: 2, change })
+    assert.deepEqual([violations, completed, pledgedIn], [[], 0, Infinity])
+    assert.match(warnings.join(), /1: ceremony failed .*unfair draw: only 4 of 9 producers were checked in/)
+  })
+
   it('a result from the last epoch of its attempt keeps its shares and pledges until it is final, or finally taken back', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(3, 4, 5, 6)]
     // The first attempt ends with epoch 10. Two more begin by the clock while nothing becomes final.

@@ -55,9 +55,10 @@ export async function runRotations({
   const { weather } = plan
   const end = GENESIS_MS + plan.epochs * EPOCH_MS
   const network = new SimNetwork({ scheduler, random: random.fork(), weather, start: GENESIS_MS, healAt: end, size: plan.producers })
-  const producers = ids.map((id) =>
-    producerOf(id, addressOf(operatorKeyOf(seed, id)), toPublicKey(bytesToHex(signingSecretOf(seed, id).toPublicKey().toBytes()))),
-  )
+  const producers = ids.map((id) => ({
+    ...producerOf(id, addressOf(operatorKeyOf(seed, id)), toPublicKey(bytesToHex(signingSecretOf(seed, id).toPublicKey().toBytes()))),
+    ...(plan.away?.includes(id) && { eligible: { from: end / 1000, until: Infinity } }),
+  }))
   const luck = random.fork()
   const sendFailure: SendFailure = () =>
     chain.epoch < plan.sendsFrom || (weather !== CALM && luck.chance(0.1)) ? 'unreachable' : undefined

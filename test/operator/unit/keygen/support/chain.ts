@@ -105,6 +105,8 @@ export class CeremonyChain {
   readonly #options: Options
   readonly #producers: NetworkState['producers']
   readonly #views = new Map<ProducerId, ChainView>()
+  /** When each draw was requested (seconds), by its number. */
+  readonly #requests = new Map<unknown, number>()
   readonly #listeners = new ChainListeners()
   #history: readonly Placed[] = [{ time: -Infinity, pool: poolWith({ id: POOL }), terms: [] }]
   #finalizedEpoch = 0
@@ -166,6 +168,7 @@ export class CeremonyChain {
 
   /** These members are drawn for the next term. */
   drawNext(members: readonly ProducerId[], round: number): void {
+    this.#requests.set(round, Math.floor(this.#options.scheduler.now / 1000))
     this.#change({ clusterStage: 'ceremony', ceremony: { round, isRotation: true, members, since: this.epoch } })
   }
 
@@ -199,12 +202,15 @@ export class CeremonyChain {
 
   contracts(self: ProducerId): Contracts {
     const { scheduler, periods } = this.#options
+    const chain = { slotsPerEpoch: SLOTS_PER_EPOCH, secondsPerSlot: SLOT_MS / 1000 } as ChainFacts
+    const read = async ({ method, args }: Call) =>
+      method === 'drawOf' ? { timestamp: BigInt(this.#requests.get(args[0]) ?? 0) } : unused()
     const unused = (): never => {
-      throw new Error('ceremonies only send')
+      throw new Error('ceremonies do not ask this')
     }
     return {
-      ...{ chainId: 7n, addresses: ADDRESSES, chain: { slotsPerEpoch: SLOTS_PER_EPOCH } as ChainFacts, parameters: periods as Parameters },
-      ...{ read: unused, balance: unused, simulate: unused, bytesOf: unused, estimate: unused },
+      ...{ chainId: 7n, addresses: ADDRESSES, chain, parameters: { ...periods, joinAge: 1 } as Parameters },
+      ...{ read, balance: unused, simulate: unused, bytesOf: unused, estimate: unused },
       // As the shipped sender: the first thing it does is a request that ends with the signal.
       send: async (call, signal) => {
         await new Promise<void>((resolve) => scheduler.at(scheduler.now + 5, resolve))
@@ -307,7 +313,7 @@ export class CeremonyChain {
 }
 
 export const producerOf = (id: number, operator: Address, signingKey: PublicKey): Producer =>
-  producerWith({ id: id as ProducerId, operator, signingKey })
+  producerWith({ id: id as ProducerId, operator, signingKey, eligible: { from: 0, until: Infinity } })
 
 const chosen = (members: readonly ProducerId[], bits: bigint): readonly ProducerId[] =>
   placesIn(bits).flatMap((place) => members[place - 1] ?? [])
