@@ -1,5 +1,6 @@
 import type { Backoff } from './backoff.ts'
 import type { Call, ChainView, TransactionOutcome } from './core/ports/chain.ts'
+import type { SnapshotChoice } from './core/snapshots.ts'
 import type { Steadiness } from './core/steadiness.ts'
 import { rankOf, TURN_BLOCKS, takingTurns, untilTurn } from './core/turns.ts'
 import { affordable, type Moment, provableMoment, type Task, type UpkeepPorts, type Work } from './task.ts'
@@ -19,6 +20,7 @@ const SLOW_TURNS = 4
 export type UpkeepRun = {
   readonly view: ChainView
   readonly backoff: Backoff
+  readonly snapshots: SnapshotChoice
   readonly steadiness: Steadiness
   /** The last turn in which each task has sent a transaction, by its id. */
   readonly sentIn: Map<string, number>
@@ -32,7 +34,7 @@ export type UpkeepRun = {
  * transaction in a turn. Otherwise it would still be sending when the next operator begins.
  */
 export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signal: AbortSignal): Promise<void> {
-  const { view, backoff, steadiness, sentIn, run } = upkeep
+  const { view, backoff, snapshots, steadiness, sentIn, run } = upkeep
   const moment = await provableMoment(ports.beacon, view.head, signal)
   if (moment === undefined || signal.aborted) return
   const steadyEpochs = steadiness.note(moment)
@@ -45,7 +47,7 @@ export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signa
       if (outcome.hash !== undefined) sentIn.set(task.id, turn)
       return outcome
     }
-    if (!hasSent()) await run(task, { ...ports, ...moment, backoff, steadyEpochs, signal, hasSent, send: sendWhenDue })
+    if (!hasSent()) await run(task, { ...ports, ...moment, backoff, snapshots, steadyEpochs, signal, hasSent, send: sendWhenDue })
   }
   await Promise.all(due.map(runWhenDue))
 }

@@ -2,6 +2,7 @@ import { reasonOf } from '../client/errors.ts'
 import { BoundedMap } from '../ethereum/core/bounded-map.ts'
 import { Backoff } from './backoff.ts'
 import { type ChainView, isHeldBack } from './core/ports/chain.ts'
+import { SnapshotChoice } from './core/snapshots.ts'
 import { Steadiness } from './core/steadiness.ts'
 import { performUpkeep } from './pipeline.ts'
 import type { Task, UpkeepPorts, Work } from './task.ts'
@@ -16,6 +17,7 @@ const TASKS_KEPT = 1_000
  */
 export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
   const backoff = new Backoff()
+  const snapshots = new SnapshotChoice()
   const steadiness = new Steadiness()
   const sentIn = new BoundedMap<string, number>(TASKS_KEPT)
   const running = new Set<string>()
@@ -43,7 +45,7 @@ export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
   }
 
   const onHead = (view: ChainView): void => {
-    performUpkeep(ports, { view, backoff, steadiness, sentIn, run }, signal).then(
+    performUpkeep(ports, { view, backoff, snapshots, steadiness, sentIn, run }, signal).then(
       () => failures.delete('look'),
       (error: unknown) => fail('look', error),
     )

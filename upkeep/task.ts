@@ -15,6 +15,7 @@ import {
   type TransactionOutcome,
 } from './core/ports/chain.ts'
 import type { ProofCall, Proofs } from './core/ports/proofs.ts'
+import type { SnapshotChoice } from './core/snapshots.ts'
 
 /** Attempts at a ceremony that clusters get after an outage. */
 const ATTEMPTS = 3
@@ -52,6 +53,7 @@ export type Moment = {
 export type Work = Moment &
   Omit<UpkeepPorts, 'selves' | 'chain' | 'onSent'> & {
     readonly backoff: Backoff
+    readonly snapshots: SnapshotChoice
     /** Epochs for which this node has followed a chain that finalizes (`Steadiness`). */
     readonly steadyEpochs: number
     readonly signal: AbortSignal
@@ -95,7 +97,7 @@ export function read<T>({ contracts }: Reader, contract: ContractName, method: s
 export const timeOf = (work: Pick<Work, 'beacon' | 'slot'>, slot: number = work.slot): number =>
   Math.floor(timeOfSlot(work.beacon.spec, slot) / 1_000)
 
-type InSeconds = 'bondWait' | 'countInterval' | 'requestAge' | 'staleAfter' | 'windDownAfter' | 'unpaidAfter'
+type InSeconds = 'joinAge' | 'bondWait' | 'countInterval' | 'requestAge' | 'staleAfter' | 'windDownAfter' | 'unpaidAfter'
 
 /** Returns a parameter that the contracts keep as seconds (`toSeconds`). */
 export function secondsOf({ contracts }: { readonly contracts: Pick<Contracts, 'chain' | 'parameters'> }, name: InSeconds): number {

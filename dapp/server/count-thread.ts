@@ -2,10 +2,10 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { reasonOf } from '../../client/errors.ts'
 import { toAddress, toEpoch, toSlot } from '../../ethereum/core/parse.ts'
-import { Backoff } from '../../upkeep/backoff.ts'
 import { openClients } from '../../upkeep/clients.ts'
 import { createReader, requestOf } from '../../upkeep/contracts/contracts.ts'
 import { timeText } from '../../upkeep/contracts/refusals.ts'
+import { SnapshotChoice } from '../../upkeep/core/snapshots.ts'
 import { secondsOf, timeOf } from '../../upkeep/task.ts'
 import { nextCountCall } from '../../upkeep/tasks/counts.ts'
 import { requestAt } from '../../upkeep/tasks/withdrawals.ts'
@@ -15,7 +15,7 @@ if (parentPort === null) throw new Error('this module runs as a worker thread on
 const port = parentPort
 const { directory, ...urls }: CountSource = workerData
 const { signal } = new AbortController()
-const backoff = new Backoff()
+const snapshots = new SnapshotChoice()
 let opened: ReturnType<typeof openClients> | undefined
 
 /** Connects again after a failure. */
@@ -34,7 +34,7 @@ async function next(request: bigint): Promise<CountCall | undefined> {
   const contracts = createReader({ rpc, deployment })
   // A count takes the same gas, whoever sends it.
   const payer = toAddress(directory)
-  const work = { payer, contracts, beacon, proofs, backoff, signal, ...moment }
+  const work = { payer, contracts, beacon, proofs, snapshots, signal, ...moment }
   const { requestedAt } = await requestAt(work, request)
   if (requestedAt === 0n) return undefined
   const since = Number(requestedAt) + secondsOf({ contracts: deployment }, 'requestAge')

@@ -1,11 +1,14 @@
 import type { Epoch, Hex } from '../../client/ids.ts'
 import MAINNET from '../../deploy/parameters/mainnet.json' with { type: 'json' }
-import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toValidatorIndex } from '../../ethereum/core/parse.ts'
+import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toSlot, toValidatorIndex } from '../../ethereum/core/parse.ts'
 import type { ValidatorInfo } from '../../ethereum/core/ports/beacon.ts'
+import { Backoff } from '../../upkeep/backoff.ts'
 import type { NetworkState, Pool, Producer } from '../../upkeep/core/network.ts'
 import type { Call, ChainView, Contracts, TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
 import { ProofsError } from '../../upkeep/core/ports/proofs.ts'
+import { SnapshotChoice } from '../../upkeep/core/snapshots.ts'
 import { startUpkeep } from '../../upkeep/service.ts'
+import type { Work } from '../../upkeep/task.ts'
 import { recordingLog } from '../support/adapters/log.ts'
 import { poolWith, producerWith } from '../support/network-state.ts'
 
@@ -102,12 +105,15 @@ export class UpkeepWorld {
   validators: readonly ValidatorInfo[] = []
   epoch = 1_001 as Epoch
   isStateGone = false
+  /** Beacon nodes have dropped the states of snapshots before this time (seconds). */
+  statesFrom = 0
   poolEther = 0n
   /** What each operator has (wei). */
   wallet = 10n ** 18n
   /** The size of calls. */
   bytesOf = (_: Call): number => 1_000
   gasOf = (_: Call): bigint | undefined => 120_000n
+  isRefused = (_: Call): boolean => false
   #block = 0
   readonly #listeners = new Set<(view: ChainView) => void>()
   readonly #stop = new AbortController()
@@ -151,6 +157,14 @@ export class UpkeepWorld {
     }
   }
 
+  /** Returns what a person works with, who has no turns. */
+  person(): Work {
+    const ports = this.#portsOf([0xff])
+    const moment = { network: this.network, epoch: this.epoch, slot: toSlot(this.epoch * SLOTS_PER_EPOCH + 1), finalizedEpoch: 0 }
+    const memory = { backoff: new Backoff(), snapshots: new SnapshotChoice(), steadyEpochs: 0 }
+    return { ...ports, ...moment, ...memory, signal: this.#stop.signal, send: ports.contracts.send }
+  }
+
   labels(): readonly string[] {
     return this.sent.map(({ label }) => label)
   }
@@ -164,7 +178,7 @@ export class UpkeepWorld {
       addresses: { stakingPool: STAKING_POOL },
       balance: async (address: Hex) => (address === STAKING_POOL ? this.poolEther : this.wallet),
       bytesOf: (call: Call) => this.bytesOf(call),
-      estimate: async (call: Call) => this.gasOf(call),
+      estimate: async (call: Call) => (this.isRefused(call) ? undefined : this.gasOf(call)),
       read: async ({ contract, method, args }: Call) => {
         const answer = this.answers[`${contract}.${method}`]
         if (answer === undefined) throw new Error(`no answer for ${contract}.${method}`)
@@ -173,7 +187,7 @@ export class UpkeepWorld {
       send: async (call: Call) => {
         const label = `${call.contract}.${call.method}`
         const happen = this.due.get(label)
-        if (happen === undefined) return REFUSED
+        if (happen === undefined || this.isRefused(call)) return REFUSED
         this.sent.push({ by: id, label, call })
         happen(call)
         return INCLUDED
@@ -201,7 +215,8 @@ export class UpkeepWorld {
       proofs: {
         prove: async (call) => {
           this.proven.push(call.kind)
-          if (this.isStateGone) throw new ProofsError('NO_STATE', 'the beacon node does not have the state of slot 5')
+          if (this.isStateGone || (call.kind === 'count' && call.timestamp < this.statesFrom))
+            throw new ProofsError('NO_STATE', 'the beacon node does not have the state of slot 5')
           return { ...CALLS[call.kind], args: [call] }
         },
         balanceProof: async () => undefined,

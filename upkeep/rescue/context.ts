@@ -9,6 +9,7 @@ import { createContracts } from '../contracts/contracts.ts'
 import { decodeRevert } from '../contracts/revert.ts'
 import { readLastIds, readNetwork } from '../contracts/views.ts'
 import type { TransactionOutcome } from '../core/ports/chain.ts'
+import { SnapshotChoice } from '../core/snapshots.ts'
 import { provableMoment, type Work } from '../task.ts'
 import type { TransactionSender } from '../transactions/sender.ts'
 import type { Account, Progress } from './account.ts'
@@ -41,6 +42,7 @@ export async function openContext(account: Account, { nodes, progress, signal }:
     gasPrice: async () => toAmount('eth_gasPrice', await rpc.request('eth_gasPrice', [])),
     log: silentLog,
     backoff: new Backoff(),
+    snapshots: new SnapshotChoice(),
     // A person does nothing that has to wait for others.
     steadyEpochs: 0,
     signal,

@@ -1,7 +1,7 @@
 import type { Call } from '../../client/actions.ts'
 import { refusalSentence } from '../contracts/refusals.ts'
 import { timeOf, type Work } from '../task.ts'
-import { countedAt, type Need, nextCountCall } from '../tasks/counts.ts'
+import { countedAt, MOST_FAILURES, type Need, nextProvableCall } from '../tasks/counts.ts'
 import { type Account, dryRun, StakerError } from './account.ts'
 import { type ContextRequest, openContext } from './context.ts'
 
@@ -23,16 +23,18 @@ export const nextCall = (account: Account, request: ContextRequest): Promise<Cal
 
 /**
  * Counts all pools. Others may do a step first, so the chain tells what is next after each. Throws
- * `StakerError` REFUSED if the chain still needs a step that it refuses.
+ * `StakerError` REFUSED if the chain still needs a step that it refuses, or refuses snapshot after
+ * snapshot.
  */
 export async function completeCount(work: Work, need: Need): Promise<void> {
+  const before = work.snapshots.failures
   for (let last = ''; ; ) {
-    const call = await nextCountCall(work, need)
+    const call = await nextProvableCall(work, need)
     if (call === undefined) return
     // A proof is the last argument.
     const step = [call.method, ...call.args.slice(0, -1).slice(0, 2)].join('/')
     const outcome = await work.send(call)
-    if (outcome.status === 'refused' && step === last) {
+    if (outcome.status === 'refused' && (step === last || work.snapshots.failures - before >= MOST_FAILURES)) {
       throw new StakerError('REFUSED', refusalSentence({ name: outcome.error, args: outcome.args }))
     }
     last = outcome.status === 'refused' ? step : ''

@@ -1,8 +1,10 @@
 import { MOST_CALL_GAS } from '../../client/batch.ts'
+import { reasonOf } from '../../client/errors.ts'
 import { countGas, GAS_A_PART } from '../../client/gas.ts'
 import { toPoolId, toPublicKey, toRoot, toValidatorIndex } from '../../ethereum/core/parse.ts'
 import { type Call, HAS_DEADLINE, MOST_URGENT } from '../core/ports/chain.ts'
 import { ProofsError, type ProvenPool, type QueuedPool } from '../core/ports/proofs.ts'
+import { SNAPSHOT_BLOCKS, type Snapshot, type SnapshotSource } from '../core/snapshots.ts'
 import { cut, isEnded, type Measurer, type Reader, read, secondsOf, type Task, timeOf, type Work } from '../task.ts'
 import { doubtEnd, isInDoubt } from './doubt.ts'
 import { livePools } from './pools.ts'
@@ -20,23 +22,18 @@ const WORTH = 100n
  * beacon nodes of the next ones may no longer have the state of the snapshot.
  */
 const OVERDUE = 3
-/** EIP-4788 knows 8,191 slots. A count has to be complete within them. */
-const USABLE_SLOTS = 8_000
-/** Serial numbers to look at for a snapshot. Other things take numbers too. */
-const SERIALS = 64
+/** Snapshots that a prover gives up in one try at a count, before it ends the try. */
+export const MOST_FAILURES = 3
 /** Pool ids to read for one call of `count`. The call takes as many of them as fit. */
 const POOLS_READ = 512
 /** More validators than a pool's index can name. Only the prover knows how many a state has. */
 const ANY_REGISTRY = 2 ** 32
 
-/** `Counts.snapshotOf`. */
-type Snapshot = { readonly timestamp: bigint; readonly lastPoolId: bigint; readonly nextPoolId: bigint }
-
 /** A count is worth its gas if its snapshot is of this time (seconds since 1970) or later. */
 export type Need = { readonly since: number }
 
 /** What the proofs of a count need. No key is among it. */
-export type Prover = Pick<Work, 'beacon' | 'proofs' | 'backoff' | 'signal' | 'slot' | 'epoch'> & Reader & Measurer
+export type Prover = Pick<Work, 'beacon' | 'proofs' | 'snapshots' | 'signal' | 'slot' | 'epoch'> & Reader & Measurer
 
 /**
  * Counts the balances of all pools when a count is due. An operator that stops in the middle leaves
@@ -85,31 +82,71 @@ function withUrgency(work: Work, { age, least }: { readonly age: number; readonl
 export async function countAll(work: Work, need: Need): Promise<void> {
   if (work.backoff.isDelayed('count', work.epoch)) return
   work.backoff.begin('count', work.epoch)
-  for (let hasSnapshot = false; ; ) {
+  const { snapshots } = work
+  const before = snapshots.failures
+  for (let hasSnapshot = false; snapshots.failures - before < MOST_FAILURES; ) {
+    const { failures } = snapshots
+    // This operator goes on if the next one may not find the snapshot, or its state.
+    const isAlone = failures > before || snapshots.isOlder(sourceOf(work), SNAPSHOT_BLOCKS / 2)
     // A snapshot alone does not show that this operator can count.
-    if (work.hasSent?.()) return hasSnapshot ? work.backoff.undo('count') : work.backoff.end('count')
-    const call = await nextCountCall(work, need)
+    if (!isAlone && work.hasSent?.()) return hasSnapshot ? work.backoff.undo('count') : work.backoff.end('count')
+    const call = await nextProvableCall(work, need)
     const isSnapshot = call?.method === 'snapshot'
     if (call === undefined) return work.backoff.end('count')
     if (isSnapshot && hasSnapshot) return
     hasSnapshot ||= isSnapshot
-    if ((await work.send(call)).status === 'included') continue
-    if (call.method === 'count') rest(work, call.args[0])
-    return
+    if ((await work.send(call)).status === 'refused' && snapshots.failures === failures) return
+  }
+}
+
+/**
+ * Returns the next call like `nextCountCall`, but takes a newer snapshot at once if an old one
+ * cannot be proven. A node that fails with a state of the last epoch would only waste that gas.
+ */
+export async function nextProvableCall(work: Prover & Pick<Work, 'log'>, need: Need): Promise<Call | undefined> {
+  const { failures } = work.snapshots
+  try {
+    return await nextCountCall(work, need)
+  } catch (error) {
+    const isOld = work.snapshots.failures > failures && work.snapshots.isOlder(sourceOf(work), work.beacon.spec.slotsPerEpoch)
+    if (!isOld || work.signal.aborted) throw error
+    work.log.warn('snapshot cannot be proven, so the count takes a newer one', { reason: reasonOf(error) })
+    return nextCountCall(work, need)
   }
 }
 
 /**
  * Returns the next call of a count: its snapshot, the report of a pool's index, or the proof of its
  * next pools. Undefined when a complete count will do. Throws `ProofsError` if a snapshot cannot be
- * proven. The next call then takes another.
+ * proven. The next call then takes a newer one, and so it does after a call that will be refused.
  */
 export async function nextCountCall(work: Prover, { since }: Need): Promise<Call | undefined> {
+  const source = sourceOf(work)
   const counted = await read<bigint>(work, 'counts', 'lastCounted')
-  const last = await read<Snapshot>(work, 'counts', 'snapshotOf', counted)
-  if (last.timestamp >= since) return undefined
-  const id = await openSnapshot(work, { since, counted })
-  return id === undefined ? { contract: 'counts', method: 'snapshot', args: [] } : proveNext(work, id)
+  if ((await source.snapshotOf(counted)).timestamp >= since) return undefined
+  const snapshot = await work.snapshots.choose(source, { since, counted })
+  if (snapshot === undefined) return { contract: 'counts', method: 'snapshot', args: [] }
+  const call = await proveNext(work, snapshot).catch((error: unknown) => {
+    work.snapshots.giveUp(source, snapshot)
+    throw error
+  })
+  if (await isHopeless(work, snapshot, call)) work.snapshots.giveUp(source, snapshot)
+  return call
+}
+
+const sourceOf = (work: Prover): SnapshotSource => ({
+  async snapshotOf(id) {
+    const { timestamp, lastPoolId, nextPoolId } = await read<Omit<Snapshot, 'id'>>(work, 'counts', 'snapshotOf', id)
+    return { id, timestamp, lastPoolId, nextPoolId }
+  },
+  nextId: () => read(work, 'counts', 'snapshot'),
+  timeBefore: (slots) => timeOf(work, work.slot - slots),
+})
+
+/** Returns whether the chain refuses a call, and not because somebody else was faster. */
+async function isHopeless(work: Prover, { id, nextPoolId }: Snapshot, call: Call): Promise<boolean> {
+  if (call.method !== 'count' || (await work.contracts.estimate(call, work.payer)) !== undefined) return false
+  return (await sourceOf(work).snapshotOf(id)).nextPoolId === nextPoolId
 }
 
 /** Returns undefined while no count is due. */
@@ -143,27 +180,8 @@ async function needOfRequests(work: Work): Promise<Need | undefined> {
   return { since: Number(requestedAt) + secondsOf(work, 'requestAge') }
 }
 
-/** Returns the newest snapshot that somebody took and whose count is not complete. */
-async function openSnapshot(work: Prover, { since, counted }: Need & { readonly counted: bigint }): Promise<bigint | undefined> {
-  const oldest = Math.max(since, timeOf(work, work.slot - USABLE_SLOTS))
-  // The number that a snapshot would get now.
-  const end = await read<bigint>(work, 'counts', 'snapshot')
-  for (let id = end - 1n; id > counted && id >= end - BigInt(SERIALS); id--) {
-    const { timestamp } = await read<Snapshot>(work, 'counts', 'snapshotOf', id)
-    if (timestamp === 0n) continue
-    if (timestamp < oldest) return undefined
-    if (!work.backoff.isDelayed(`count/${id}`, work.epoch)) return id
-  }
-  return undefined
-}
-
-/** Leaves a snapshot alone that cannot be proven. */
-const rest = ({ backoff, epoch }: Prover, id: unknown): void => backoff.begin(`count/${id}`, epoch, USABLE_SLOTS)
-
 /** Proves the next pools of a snapshot, as many as fit into a transaction. */
-async function proveNext(work: Prover, id: bigint): Promise<Call> {
-  rest(work, id)
-  const { timestamp, nextPoolId, lastPoolId } = await read<Snapshot>(work, 'counts', 'snapshotOf', id)
+async function proveNext(work: Prover, { id, timestamp, nextPoolId, lastPoolId }: Snapshot): Promise<Call> {
   const first = Number(nextPoolId)
   const items = Math.min(POOLS_READ, Number(lastPoolId) + 1 - first)
   const { indexed, queued } = await countedPools(work, { id, first, items })
@@ -176,7 +194,6 @@ async function proveNext(work: Prover, id: bigint): Promise<Call> {
   }
   const fitting = await cut(work, { items, callOf })
   if (fitting === undefined) throw new ProofsError('NO_STATE', `the chain has dropped the block of snapshot ${id}`)
-  work.backoff.end(`count/${id}`)
   return fitting.call
 }
 

@@ -4,9 +4,9 @@ import { type JsonRpcProvider, makeError, Wallet } from 'ethers'
 import { transactAgain } from '../../../cli/staker/connection.ts'
 import { ReceiptError } from '../../../client/rpc/receipt.ts'
 import { toAddress } from '../../../ethereum/core/parse.ts'
-import { Backoff } from '../../../upkeep/backoff.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import type { Call, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
+import { SnapshotChoice } from '../../../upkeep/core/snapshots.ts'
 import { type Account, StakerError } from '../../../upkeep/rescue/account.ts'
 import { senderOf } from '../../../upkeep/rescue/context.ts'
 import { completeCount } from '../../../upkeep/rescue/count.ts'
@@ -87,7 +87,7 @@ describe('a count by a staker', () => {
       withdrawalCredentials: () => `0x${'02'.repeat(32)}`,
     }
     const work = {
-      ...{ epoch: 1_000, slot: 32_001, backoff: new Backoff(), signal: new AbortController().signal },
+      ...{ epoch: 1_000, slot: 32_001, snapshots: new SnapshotChoice(), signal: new AbortController().signal },
       beacon: { spec: { slotsPerEpoch: 32, genesisTimeMs: 0, slotDurationMs: 12_000 } },
       contracts: {
         read: async ({ method, args }: Call) => answers[method]?.(...(args as bigint[])),

@@ -16,6 +16,7 @@ import { decodeRevert } from '../../../upkeep/contracts/revert.ts'
 import { readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
 import type { ChainView, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
 import type { ProofCall } from '../../../upkeep/core/ports/proofs.ts'
+import { SnapshotChoice } from '../../../upkeep/core/snapshots.ts'
 import { Steadiness } from '../../../upkeep/core/steadiness.ts'
 import { performUpkeep } from '../../../upkeep/pipeline.ts'
 import { callWith } from '../../../upkeep/proofs/calls.ts'
@@ -47,7 +48,7 @@ export async function upkeepOn(net: Network) {
   const { ethereum, beacon } = net
   const { signal } = new AbortController()
   const sent: Sent[] = []
-  const [backoff, sentIn] = [new Backoff(), new Map<string, number>()]
+  const [backoff, snapshots, sentIn] = [new Backoff(), new SnapshotChoice(), new Map<string, number>()]
   let [steadiness, noted, headBlock] = [new Steadiness(), beacon.epoch, 0]
   /** The newest state that the operator can prove. */
   let newest = await ethereum.stateAt()
@@ -78,7 +79,7 @@ export async function upkeepOn(net: Network) {
   /** Returns what a person works with, as `openpools rescue` does. */
   async function work(): Promise<Work> {
     const moment = (await provableMoment(ports.beacon, await look(false), signal)) ?? assert.fail('expected a state')
-    return { ...ports, ...moment, backoff, signal, steadyEpochs: 0, send: ports.contracts.send }
+    return { ...ports, ...moment, backoff, snapshots, signal, steadyEpochs: 0, send: ports.contracts.send }
   }
 
   /** Gives each task one turn. The operator has followed the chain since the last turn. */
@@ -92,7 +93,7 @@ export async function upkeepOn(net: Network) {
       await line
     }
     const operator = { ...ports, selves: [...head.producers.keys()] } as unknown as UpkeepPorts
-    await performUpkeep(operator, { view: { head, headBlock } as ChainView, backoff, steadiness, sentIn, run }, signal)
+    await performUpkeep(operator, { view: { head, headBlock } as ChainView, backoff, snapshots, steadiness, sentIn, run }, signal)
   }
 
   /** Gives turns until nothing more is sent. Returns the methods that were called. */

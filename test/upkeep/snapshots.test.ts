@@ -1,0 +1,164 @@
+import assert from 'node:assert/strict'
+import { afterEach, describe, it } from 'node:test'
+import type { Epoch } from '../../client/ids.ts'
+import type { Call } from '../../upkeep/core/ports/chain.ts'
+import { SNAPSHOT_BLOCKS } from '../../upkeep/core/snapshots.ts'
+import { completeCount } from '../../upkeep/rescue/count.ts'
+import { networkOf, poolOf, producerOf, SECONDS_PER_EPOCH, UpkeepWorld } from './support.ts'
+
+/** Three calls of 325 pools. */
+const POOLS = 900
+const START = 1_450
+const OPERATORS = [1, 2, 3, 4, 5, 6]
+
+type Taken = { readonly timestamp: number; nextPoolId: number }
+const aboutOf = ({ args }: Call) => args[0] as Readonly<Record<'snapshotId' | 'timestamp' | 'first' | 'size', number>>
+
+let world: UpkeepWorld
+afterEach(() => world.stop())
+
+/** `Counts` with many pools, and a stranger that acts after each call of others. */
+class Counts {
+  stranger = (): void => {}
+  /** The time of the last block with a snapshot. A count is due. */
+  now = START * SECONDS_PER_EPOCH
+  reads = 0
+  isComplete = false
+  /** By serial number. Deposits and closings leave holes. */
+  readonly taken: (Taken | undefined)[] = Array.from({ length: 6 })
+
+  constructor() {
+    world = new UpkeepWorld(networkOf(OPERATORS.map(producerOf), [poolOf(1)]), {
+      'counts.snapshot': () => BigInt(this.taken.length),
+      'counts.provable': { poolIds: [], validators: [], queued: [] },
+      'counts.snapshotOf': (id: bigint) => {
+        this.reads += 1
+        const { timestamp = 0, nextPoolId = 0 } = this.taken[Number(id)] ?? {}
+        return { timestamp: BigInt(timestamp), lastPoolId: BigInt(POOLS), nextPoolId: BigInt(nextPoolId) }
+      },
+    })
+    world.epoch = START as Epoch
+    world.bytesOf = (call) => 400 * aboutOf(call).size
+    world.due.set('counts.snapshot', () => {
+      this.block(1)
+      this.stranger()
+    })
+    world.due.set('counts.count', (call) => {
+      const { snapshotId, timestamp, first, size } = aboutOf(call)
+      this.taken[snapshotId] = { timestamp, nextPoolId: first + size }
+      assert.ok(world.sent.length < 20, 'the count has no end')
+      if (first + size <= POOLS) return this.stranger()
+      this.isComplete = true
+      Object.assign(world.answers, { 'counts.lastCounted': BigInt(snapshotId), 'stakingPool.countedAt': BigInt(timestamp) })
+    })
+  }
+
+  /** Makes a block with snapshots, of which so many pools are proven. */
+  block(snapshots: number, proven = 0): void {
+    this.now += 12
+    for (let i = 0; i < snapshots; i++) this.taken.push({ timestamp: this.now, nextPoolId: 1 + proven })
+  }
+
+  /** Fills some blocks with a snapshot each. The last of them was so many blocks ago. */
+  past(blocks: number, proven: number, ago = 0): void {
+    this.now -= 12 * (blocks + ago)
+    for (let i = 0; i < blocks; i++) this.block(1, proven)
+    this.now += 12 * ago
+  }
+}
+
+/** What strangers do, and the most transactions that a count may then take. */
+const ATTACKS: Readonly<Record<string, readonly [number, (counts: Counts) => void]>> = {
+  'a snapshot after each call': [4, (counts) => Object.assign(counts, { stranger: () => counts.block(1) })],
+  'floods of snapshots between deposits': [
+    4,
+    (counts) => {
+      counts.stranger = () => {
+        counts.block(5_000)
+        counts.taken.length += 70
+      }
+    },
+  ],
+  'a little progress on many snapshots': [
+    3,
+    (counts) => {
+      counts.past(100, 1)
+      counts.stranger = () => {
+        for (let proven = 2; proven < 10; proven++) counts.block(3, proven)
+      }
+    },
+  ],
+  'far progress on many snapshots whose states are gone': [
+    4,
+    (counts) => {
+      counts.past(100, 800, 64)
+      world.statesFrom = counts.now - 12 * 63
+      counts.stranger = () => counts.block(1)
+    },
+  ],
+  'many snapshots whose proofs the chain refuses': [
+    4,
+    (counts) => {
+      counts.past(100, 0)
+      const { now } = counts
+      world.isRefused = (call) => call.method === 'count' && aboutOf(call).timestamp <= now
+    },
+  ],
+  'progress on the oldest snapshot that provers still see': [
+    3,
+    (counts) => {
+      counts.past(1_000, 0)
+      counts.stranger = () => {
+        counts.block(1)
+        const oldest = counts.taken.at(-SNAPSHOT_BLOCKS) ?? assert.fail()
+        oldest.nextPoolId = Math.max(2, oldest.nextPoolId)
+      }
+      counts.stranger()
+    },
+  ],
+}
+
+describe('a count of three calls', () => {
+  for (const [name, [most, attack]] of Object.entries(ATTACKS)) {
+    const judge = (counts: Counts): void => {
+      assert.ok(counts.isComplete)
+      assert.equal(world.sent.length, most, world.labels().join())
+      assert.ok(counts.reads < 2 * SNAPSHOT_BLOCKS + 300, `${counts.reads} reads`)
+    }
+
+    it(`is completed by operators in turn, in spite of ${name}`, async () => {
+      const counts = new Counts()
+      attack(counts)
+      await world.start(...OPERATORS).turns(5)
+      judge(counts)
+    })
+
+    it(`is completed by a lone rescuer, in spite of ${name}`, async () => {
+      const counts = new Counts()
+      attack(counts)
+      await completeCount(world.person(), { since: 1_000 * SECONDS_PER_EPOCH + 1 })
+      judge(counts)
+    })
+  }
+
+  it('is finished by one operator when a state is dropped in the middle', async () => {
+    const counts = new Counts()
+    counts.past(40, 1, 64)
+    counts.stranger = () => {
+      if (world.sent.length === 1) world.statesFrom = counts.now + 1
+    }
+    await world.start(...OPERATORS).turns(2)
+    assert.ok(counts.isComplete)
+    assert.equal(new Set(world.sent.slice(1).map(({ by }) => by)).size, 1)
+  })
+
+  it('costs a rescuer three snapshots at most if the chain refuses all proofs, and one without states', async () => {
+    const { now } = new Counts()
+    world.isRefused = ({ method }) => method === 'count'
+    await assert.rejects(completeCount(world.person(), { since: now }), { code: 'REFUSED' })
+    assert.equal(world.sent.length, 3)
+    world.isStateGone = true
+    await assert.rejects(completeCount(world.person(), { since: now + 48 }), { code: 'NO_STATE' })
+    assert.equal(world.sent.length, 4)
+  })
+})
