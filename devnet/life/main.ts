@@ -20,6 +20,7 @@ import { depositsStage } from './stages/deposits.ts'
 import { dutiesStage } from './stages/duties.ts'
 import { joinChainStage } from './stages/join-chain.ts'
 import { keysStage } from './stages/keys.ts'
+import { queueCountStage } from './stages/queue-count.ts'
 import { rescueStage } from './stages/rescue.ts'
 import { startChainStage } from './stages/start-chain.ts'
 import { termStage } from './stages/term.ts'
@@ -96,7 +97,7 @@ async function live({ setup, foreign, shutdown, onRunning }: Course): Promise<Af
   const funded = await then(depositsStage, deployed)
   const withKeys = await then(keysStage, funded)
   onRunning(withKeys)
-  const leaving = await then(departureStage, withKeys)
+  const leaving = await then(departureStage, await then(queueCountStage, withKeys))
   const active = await then(activationStage, leaving)
   const afterDuties = await then(dutiesStage, active)
   const afterRotation = await then(termStage, afterDuties)
