@@ -32,7 +32,7 @@ export function reasonOf(thrown: unknown): string {
 }
 
 /** What went wrong, for programs. `client/refusals.ts` has the words for people. */
-export type ClientErrorCode = 'NO_NETWORK' | 'NOT_PUBLISHED' | 'NO_ANSWER'
+export type ClientErrorCode = 'NO_NETWORK' | 'NOT_PUBLISHED' | 'NO_ANSWER' | 'FRESH_FORK'
 
 export class ClientError extends Error {
   readonly code: ClientErrorCode

@@ -3,9 +3,12 @@ import { type Ask, type AskWords, askAt, askWordsAt, type ContractName } from '.
 import { DIRECTORIES } from './directories.ts'
 import type { Genesis } from './epochs.ts'
 import { ClientError } from './errors.ts'
-import { isRevert } from './rpc/revert.ts'
+import { answerBehind, isRevert } from './rpc/revert.ts'
 
 type Facts = Readonly<Record<string, bigint>>
+
+/** Hardhat says this of a call at the block at which it has forked an unknown chain. */
+const FRESH_FORK = /No known hardfork for execution/
 
 /** A deployment: everything that never changes. */
 export type Network = Genesis & {
@@ -46,7 +49,7 @@ export type Moment = { readonly block: Block; readonly ask: Ask; readonly askWor
  * Finds a network by the address of its directory. Without an address, finds the published network
  * of the provider's chain.
  * @throws ClientError NO_NETWORK if no directory stands there, NOT_PUBLISHED if an address is
- * needed, NO_ANSWER if the client is down.
+ * needed, NO_ANSWER if the client is down, FRESH_FORK if Hardhat has to mine a block first.
  */
 export async function openNetwork(provider: AbstractProvider, address?: string): Promise<Network> {
   const { chainId } = await provider.getNetwork()
@@ -55,6 +58,7 @@ export async function openNetwork(provider: AbstractProvider, address?: string):
   const ask = askAt({ directory } as Record<ContractName, string>, provider, 'latest')
   const asked = Promise.all([ask<Result>('directory', 'deployment'), ask<bigint>('directory', 'deploymentBlock')])
   const [deployment, deploymentBlock] = await asked.catch((error: unknown) => {
+    if (FRESH_FORK.test(String(answerBehind(error)?.message))) throw new ClientError('FRESH_FORK', {})
     if (!isRevert(error) && !isError(error, 'BAD_DATA')) throw isError(error, 'CALL_EXCEPTION') ? new ClientError('NO_ANSWER', {}) : error
     throw new ClientError('NO_NETWORK', { directory, chainId })
   })

@@ -89,6 +89,9 @@ export function explain(thrown: unknown): string {
   if (thrown instanceof ClientError && thrown.code === 'NOT_PUBLISHED') {
     return `No Open Pools network is published for chain ${String(thrown.data.chainId)}. To use another, give the address of its directory.`
   }
+  if (thrown instanceof ClientError && thrown.code === 'FRESH_FORK') {
+    return 'Hardhat runs no call on this fork until it has a block of its own. Send evm_mine once, or use openTestNetwork.'
+  }
   if (isOutage(thrown)) return 'Ethereum does not answer. That does not touch your ETH; this page tries again.'
   return wordsOf(thrown)
 }

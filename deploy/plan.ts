@@ -23,7 +23,7 @@ import type { ProtocolParameters } from './parameters.ts'
  * The contracts in the order of their nonces. The directory is the first: its block is the one from
  * which clients read events.
  */
-const BINDINGS = {
+export const BINDINGS = {
   directory: Directory__factory,
   clock: Clock__factory,
   stakingPool: StakingPool__factory,

@@ -67,14 +67,14 @@ export function succeeded(receipt: TransactionReceipt): TransactionReceipt {
 export async function waitForReceipt(
   provider: Pick<Provider, 'getTransactionReceipt'>,
   hash: string,
-  { patienceMs = PATIENCE_MS }: { readonly patienceMs?: number } = {},
+  { patienceMs = PATIENCE_MS, pollMs = POLL_MS }: Pick<Watch<never>, 'patienceMs' | 'pollMs'> = {},
 ): Promise<TransactionReceipt> {
   let trouble = ''
   const look = async () => (await provider.getTransactionReceipt(hash)) ?? undefined
   const onError = (error: unknown): void => {
     trouble = ` (when last asked: ${reasonOf(error)})`
   }
-  const receipt = (await look().catch(onError)) ?? (await untilIncluded({ receipt: look, onError, patienceMs }))
+  const receipt = (await look().catch(onError)) ?? (await untilIncluded({ receipt: look, onError, patienceMs, pollMs }))
   if (receipt !== undefined) return succeeded(receipt)
   const message = `transaction ${hash} was sent, but not seen in a block within ${patienceMs / 1000} s${trouble}`
   throw new ReceiptError('NOT_INCLUDED', `${message}: it may still be included, so look for it before you try again`, { hash })

@@ -7,7 +7,7 @@ const FLOORS: readonly (readonly string[])[] = [
   ['ethereum'],
   ['upkeep'],
   ['operator', 'deploy', 'dapp'],
-  ['cli'],
+  ['cli', 'kit'],
   ['devnet', 'bench', 'scripts'],
 ]
 
@@ -18,6 +18,14 @@ export const SOURCE_FOLDERS: readonly string[] = FLOORS.slice(1).flat()
 const CORE = [/^client\/(?!rpc\/(?!(errors|revert)\.ts))/, 'ethereum/core/', 'upkeep/core/']
 const PROTOCOL = [...CORE, 'operator/core/', 'operator/protocol/']
 const LOWER = ['client/', 'ethereum/', 'upkeep/']
+
+/** What the helpers for tests share with the programs. */
+export const KIT_IMPORTS: readonly string[] = [
+  'deploy/plan.ts',
+  'deploy/parameters/mainnet.json',
+  'ethereum/execution/system-contracts.json',
+  'ethereum/proofs/multiproof.ts',
+]
 
 type Place = string | RegExp
 
@@ -38,9 +46,11 @@ const ROOMS: Readonly<Record<string, readonly Place[]>> = {
   'operator/duties/': PROTOCOL,
   'operator/pay/': PROTOCOL,
   'dapp/src/': ['client/'],
+  // The published package has these files too. They need no package but ethers.
+  'kit/': ['client/', 'typechain-types/', ...KIT_IMPORTS],
   // The local chain is a stand-in for other teams' clients, so it shares no code that talks to
   // them.
-  'devnet/chain/': ['ethereum/endpoints/free-ports.ts', 'cli/support/arguments.ts'],
+  'devnet/chain/': ['ethereum/endpoints/free-ports.ts', 'ethereum/execution/system-contracts.json', 'cli/support/arguments.ts'],
   // The life judges operators from outside.
   'devnet/life/': [...LOWER, 'typechain-types/', 'deploy/', 'dapp/server/', 'cli/', 'devnet/chain/'],
 }

@@ -8,5 +8,6 @@ export const TOOLS: Readonly<Record<string, readonly [file: string, about: strin
   slither: ['scripts/contracts/slither.ts', 'static analysis of the contracts'],
   gas: ['scripts/contracts/gas.ts', 'what each step costs'],
   economics: ['scripts/economics/main.ts', 'what producers earn, slashings cost and captures take'],
-  client: ['scripts/client.ts', 'makes a package of client/ for other projects'],
+  client: ['scripts/client.ts', 'makes the package for other projects'],
+  examples: ['scripts/examples.ts', 'tests examples/ on a fork, with that package'],
 }

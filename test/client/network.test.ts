@@ -44,6 +44,11 @@ test('a network is missing only if the client says that nothing is there', async
   assert.equal((await failureOf({ eth_chainId }, DIRECTORY)).code, 'NO_ANSWER')
 })
 
+test('a fresh fork of Hardhat is neither a missing network nor an outage', async () => {
+  const message = 'No known hardfork for execution on historical block 107 (relative to fork block number 107) in chain with id 32382.'
+  assert.equal((await failureOf({ eth_chainId, eth_call: { error: { code: -32_000, message } } }, DIRECTORY)).code, 'FRESH_FORK')
+})
+
 test('without an address, the published network of the chain is looked for', async () => {
   const { code, data } = await failureOf({ ...nothing, eth_chainId: { result: '0x7a69' } })
   assert.deepEqual([code, data], ['NOT_PUBLISHED', { chainId: 31_337n }])

@@ -1,38 +1,37 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, it } from 'node:test'
-import { fileURLToPath } from 'node:url'
+import { BINDINGS } from '../../deploy/plan.ts'
+import { installPackage, makePackage } from '../../scripts/support/package.ts'
 
-const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const folder = mkdtempSync(join(tmpdir(), 'open-pools-client-'))
 after(() => rmSync(folder, { recursive: true }))
 
 const PROGRAM = `
-import { deposit } from 'open-pools-client/actions'
+import { deposit, explain } from 'open-pools-client'
+import * as abis from 'open-pools-client/abis'
 import { openNetwork } from 'open-pools-client/network'
-import { explain } from 'open-pools-client/refusals'
-const { data, value } = deposit({ addresses: { stakingPool: '0x${'ab'.repeat(20)}' } }, 5n)
+import * as testing from 'open-pools-client/testing'
+const { data } = deposit({ addresses: { stakingPool: '0x${'ab'.repeat(20)}' } }, 5n)
 // A chain without any contract.
 const provider = { getNetwork: async () => ({ chainId: 1n }), call: async () => '0x' }
-console.log(data, value, explain(await openNetwork(provider, '0x${'cd'.repeat(20)}').catch((error) => error)))
+const said = explain(await openNetwork(provider, '0x${'cd'.repeat(20)}').catch((error) => error))
+console.log(JSON.stringify({ data, said, abis, testing: Object.keys(testing) }))
 `
 
-it('client/ is packed and installed in another project, which needs nothing else of this one', () => {
-  const [packed, other] = [join(folder, 'packed'), join(folder, 'other')]
-  const run = (program: string, args: readonly string[], cwd: string) =>
-    execFileSync(program, args, { cwd, encoding: 'utf8', stdio: 'pipe' })
-  run(process.execPath, ['--disable-warning=ExperimentalWarning', 'scripts/client.ts', '--out', packed], ROOT)
-  mkdirSync(join(other, 'node_modules'), { recursive: true })
-  writeFileSync(join(other, 'package.json'), '{ "type": "module" }')
-  // Nothing is fetched: the other project has ethers already.
-  const npm = (args: readonly string[], cwd: string) => run('npm', [...args, '--offline', '--silent'], cwd)
-  const archive = npm(['pack'], packed).trim()
-  npm(['install', '--legacy-peer-deps', '--no-audit', join(packed, archive)], other)
-  symlinkSync(join(ROOT, 'node_modules/ethers'), join(other, 'node_modules/ethers'))
+it('the package is packed and installed in another project, which needs nothing else of this one', () => {
+  const other = join(folder, 'other')
+  mkdirSync(other)
+  writeFileSync(join(other, 'package.json'), '{ "type": "module", "dependencies": { "ethers": "6" } }')
   writeFileSync(join(other, 'program.js'), PROGRAM)
-  const said = run(process.execPath, ['program.js'], other)
-  assert.equal(said, `0xd0e30db0 5n There is no Open Pools network at 0x${'cd'.repeat(20)} on chain 1.\n`)
+  installPackage(makePackage(join(folder, 'packed')), other)
+  assert.deepEqual(JSON.parse(execFileSync(process.execPath, ['program.js'], { cwd: other, encoding: 'utf8' })), {
+    data: '0xd0e30db0',
+    said: `There is no Open Pools network at 0x${'cd'.repeat(20)} on chain 1.`,
+    abis: Object.fromEntries(Object.entries(BINDINGS).map(([name, { abi }]) => [`${name}Abi`, abi])),
+    testing: ['TestingError', 'deployTestNetwork', 'openTestNetwork'],
+  })
 })

@@ -18,7 +18,7 @@ function anchorsOf(page: string): readonly string[] {
   )
 }
 
-const PAGES = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md', ...globSync('{docs,devnet}/**/*.md').sort()]
+const PAGES = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md', ...globSync('{docs/**,devnet/**,kit,examples}/*.md').sort()]
 
 for (const page of PAGES) {
   describe(page, () => {
@@ -54,7 +54,7 @@ it('links to other sites and cites standards that somebody has looked up', () =>
     // A file on a branch can change or go. A file of a commit stays.
     if (/\/(?:blob|tree)\//.test(link)) assert.match(link, /\/[0-9a-f]{40}\//)
   }
-  const code = globSync('{bench,client,contracts,dapp,deploy,devnet,operator,scripts,cli,ethereum,upkeep}/**/*.{ts,tsx,sol}').map(read)
+  const code = globSync('{bench,client,contracts,dapp,deploy,devnet,operator,scripts,cli,kit,ethereum,upkeep}/**/*.{ts,tsx,sol}').map(read)
   const cited = [...pages, ...code].flatMap((text) => [...text.matchAll(/\b(?:EIP|ERC)-(\d+)/g)].map(([, number = '']) => number))
   assert.deepEqual(
     [...new Set(cited)].filter((number) => !(number in sources.eips)),

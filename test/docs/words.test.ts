@@ -19,7 +19,7 @@ const HABITS: readonly (readonly [habit: RegExp, advice: string])[] = [
 
 const faultsOf = (text: string): readonly string[] => HABITS.flatMap(([habit, advice]) => (habit.test(text) ? [advice] : []))
 
-const SOURCES = ['bench', 'client', 'contracts', 'dapp', 'deploy', 'devnet', 'operator', 'scripts', 'cli', 'ethereum', 'upkeep']
+const SOURCES = ['bench', 'client', 'contracts', 'dapp', 'deploy', 'devnet', 'operator', 'scripts', 'cli', 'kit', 'ethereum', 'upkeep']
 
 for (const folder of SOURCES) {
   test(`sentences in ${folder}/ follow the rules`, () => {
@@ -50,7 +50,7 @@ test('comments and names of tests follow the rules', () => {
 })
 
 test('sentences of the documents follow the rules', () => {
-  const pages = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md', ...globSync('docs/**/*.md')]
+  const pages = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md', ...globSync('{docs/**,kit,examples}/*.md')]
   const faults = pages.flatMap((path) =>
     proseOf(readFileSync(path, 'utf8')).flatMap(({ at, text }) => faultsOf(text).map((advice) => `${path}:${at}: ${advice}: ${text}`)),
   )

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { HDNodeWallet, Mnemonic } from 'ethers'
+import systemContracts from '../../../ethereum/execution/system-contracts.json' with { type: 'json' }
 import { ACCOUNT_BALANCE_WEI, ACCOUNTS, CHAIN_ID, GAS_LIMIT, MNEMONIC } from './constants.ts'
-import systemContracts from './system-contracts.json' with { type: 'json' }
 
 type Account = {
   readonly balance: string

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import systemContracts from '../../../devnet/chain/execution/system-contracts.json' with { type: 'json' }
+import systemContracts from '../../../ethereum/execution/system-contracts.json' with { type: 'json' }
 import { NEVER } from '../../support/ethereum/beacon-rules.ts'
 import { assertNear, ETH, GWEI, refused } from '../../support/network/checks.ts'
 import { eventsOf, type Network, REQUEST_FEE } from '../../support/network/network.ts'

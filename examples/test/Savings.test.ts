@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict'
+import { after, afterEach, beforeEach, it } from 'node:test'
+import { BrowserProvider, Contract, ContractFactory, parseEther, Wallet } from 'ethers'
+import { artifacts, network as hardhat } from 'hardhat'
+import { stakingPoolAbi, withdrawalQueueAbi } from 'open-pools-client/abis'
+import { openTestNetwork } from 'open-pools-client/testing'
+
+const ETH = parseEther('1')
+const DAY = 86_400
+
+const fork = await hardhat.create('fork')
+after(() => fork.close())
+const openPools = await openTestNetwork(fork.provider, process.env.DIRECTORY)
+const { stakingPool, wrappedBondEther, withdrawalQueue, rateAdapter } = openPools.addresses
+// Only active pools raise the price. A young network may have all its pools in the entry queue.
+await openPools.activatePools()
+
+const provider = new BrowserProvider(fork.provider, undefined, { cacheTimeout: -1 })
+const saver = Wallet.createRandom(provider)
+await provider.send('hardhat_setBalance', [saver.address, `0x${(100n * ETH).toString(16)}`])
+const { abi, bytecode } = await artifacts.readArtifact('Savings')
+const deployed = await new ContractFactory(abi, bytecode, saver).deploy(wrappedBondEther, withdrawalQueue, rateAdapter)
+const savings = new Contract(deployed.target, abi, saver)
+const pool = new Contract(stakingPool, stakingPoolAbi, saver)
+const queue = new Contract(withdrawalQueue, withdrawalQueueAbi, saver)
+await savings.save({ value: ETH })
+
+let snapshot: string
+beforeEach(async () => {
+  snapshot = await provider.send('evm_snapshot', [])
+})
+afterEach(() => provider.send('evm_revert', [snapshot]))
+
+const worth = (): Promise<bigint> => savings.worthOf(saver)
+
+it('savings grow with a gain', async () => {
+  // Earlier gains of the forked network may still flow into the price.
+  await openPools.lose(await pool.reserve())
+  const before = await worth()
+  await openPools.gain(ETH / 100n)
+  await openPools.passTime(DAY)
+  assert.ok((await worth()) > before)
+})
+
+it('savings do not feel a loss that the bonds cover', async () => {
+  const before = await worth()
+  await openPools.lose((await openPools.cover()) / 2n)
+  assert.ok((await worth()) >= before)
+})
+
+it('savings fall with a greater loss', async () => {
+  const before = await worth()
+  await openPools.lose((await openPools.cover()) + 5n * ETH)
+  assert.ok((await worth()) < before)
+})
+
+it('an old price is refused', async () => {
+  await openPools.passTime(5 * DAY, { count: false })
+  await assert.rejects(worth(), /PriceTooOld/)
+})
+
+it('a saver who leaves gets ETH, less the exit fee', async () => {
+  const due = ((await worth()) * BigInt(10_000 - openPools.exitFee)) / 10_000n
+  const requestId = await savings.leave.staticCall()
+  await savings.leave()
+  await openPools.payRequests()
+  const before = await provider.getBalance(saver)
+  const { fee } = await (await queue.claimWithdrawal(requestId)).wait()
+  const paid = (await provider.getBalance(saver)) - before + fee
+  // The price has grown for a block, and amounts are rounded.
+  assert.ok(paid >= due - 2n && paid < due + ETH / 10_000n, `expected ${due} wei, got ${paid}`)
+})

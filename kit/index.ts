@@ -1,0 +1,12 @@
+// The main entry of the package: what most programs need. Each file of client/ is an entry too.
+export * from '../client/actions.ts'
+export * from '../client/amounts.ts'
+export { ClientError } from '../client/errors.ts'
+export * from '../client/history.ts'
+export { latest, type Moment, type Network, openNetwork } from '../client/network.ts'
+export * from '../client/notices.ts'
+export * from '../client/pool-lifecycle.ts'
+export * from '../client/producers.ts'
+export * from '../client/queries.ts'
+export * from '../client/refusals.ts'
+export * from '../client/wait-times.ts'

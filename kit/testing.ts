@@ -1,0 +1,107 @@
+import { type Eip1193Provider, formatEther } from 'ethers'
+import { latest, type Network } from '../client/network.ts'
+import { coverOf, overview } from '../client/queries.ts'
+import { activatePools, count, credit, heldByValidators } from './testing/counts.ts'
+import { TestingError } from './testing/errors.ts'
+import { type Fork, openFork } from './testing/fork.ts'
+import { launch } from './testing/launch.ts'
+import { TestNode } from './testing/node.ts'
+
+export { TestingError }
+
+/**
+ * A network on Hardhat or anvil. Each step sends real transactions to the real contracts: only the
+ * beacon state is made up. The steps keep no state, so they work after `evm_revert` too.
+ */
+export type TestNetwork = Network & {
+  /** Returns the wei of a loss that the reserve and the bonds would take before the price falls. */
+  cover(): Promise<bigint>
+  /**
+   * Counts a gain (wei). The fee is taken, and the rest goes into the reserve. From there it raises
+   * the price as time passes, but only while a pool is active.
+   */
+  gain(amount: bigint): Promise<void>
+  /**
+   * Counts a loss (wei) of the validators. The price falls by what exceeds `cover()`.
+   * @throws TestingError BAD_ARGUMENT if validators have less
+   */
+  lose(amount: bigint): Promise<void>
+  /** Lets seconds pass, and then counts. Without the count a long time stops deposits. */
+  passTime(seconds: number, options?: { readonly count?: boolean }): Promise<void>
+  /**
+   * Makes all withdrawal requests claimable. Validators give back the ETH that is missing. Only
+   * `requestAge` passes, whereas Ethereum can take months.
+   * @throws TestingError NOT_PAID if the price is in doubt, or the ETH is set aside for a new pool
+   */
+  payRequests(): Promise<void>
+  /** Gives each pool in the entry queue an active validator, and counts. */
+  activatePools(): Promise<void>
+}
+
+/**
+ * Opens a network on a fork. Without an address, opens the published network of the fork's chain.
+ * @param node Hardhat's provider, any other of EIP-1193, or the URL of the fork
+ * @throws TestingError NOT_A_TEST_NODE, and what `openNetwork` throws
+ */
+export async function openTestNetwork(node: Eip1193Provider | string, directory?: string): Promise<TestNetwork> {
+  return stepsOf(await openFork(await TestNode.connect(node), directory))
+}
+
+/**
+ * Deploys a network with mainnet's parameters. It has the least number of producers, and one full
+ * pool that is active. The node's time moves on by the `joinAge` of those producers.
+ * @param node Hardhat's provider, any other of EIP-1193, or a URL. It needs Prague or a later fork
+ * @throws TestingError NOT_A_TEST_NODE
+ */
+export async function deployTestNetwork(node: Eip1193Provider | string): Promise<TestNetwork> {
+  return stepsOf(await launch(await TestNode.connect(node)))
+}
+
+function stepsOf(fork: Fork): TestNetwork {
+  const { node, network } = fork
+  return {
+    ...network,
+    cover: async () => coverOf(await overview(network, await latest(network))),
+    gain: async (amount) => count(fork, wei(amount)),
+    lose: async (amount) => count(fork, -wei(amount)),
+    async passTime(seconds, { count: isCounted = true } = {}) {
+      if (!Number.isSafeInteger(seconds) || seconds < 1) {
+        throw new TestingError('BAD_ARGUMENT', `expected a whole number of seconds from 1, got ${seconds}`)
+      }
+      await node.pass(seconds)
+      if (isCounted) await count(fork, 0n)
+    },
+    payRequests: () => payRequests(fork),
+    async activatePools() {
+      await activatePools(fork)
+      await count(fork, 0n)
+    },
+  }
+}
+
+function wei(amount: bigint): bigint {
+  if (typeof amount === 'bigint' && amount >= 0n) return amount
+  throw new TestingError('BAD_ARGUMENT', `expected wei as a bigint from 0, got ${amount}`)
+}
+
+async function payRequests(fork: Fork): Promise<void> {
+  const { node, network, stakingPool, withdrawalQueue } = fork
+  await node.pass(network.requestAge)
+  // Each count pays a batch of requests.
+  for (let stalls = 0; (await withdrawalQueue.nextRequestId()) <= (await stakingPool.lastRequestId()); ) {
+    const [next, missing] = [await withdrawalQueue.nextRequestId(), -(await stakingPool.freeEther())]
+    if (stalls > 1) {
+      const reason = (await stakingPool.isInDoubt())
+        ? 'the price is in doubt: pass time until the penalties are over'
+        : `${formatEther(missing)} ETH are missing, which are set aside for a new pool: deposit that much`
+      throw new TestingError('NOT_PAID', `request ${next} cannot be paid, because ${reason}`, { requestId: next, missing })
+    }
+    if (missing > (await heldByValidators(fork))) await activatePools(fork)
+    const held = await heldByValidators(fork)
+    // After a loss the price may rise until the payment. So validators give a little more.
+    const asked = missing + missing / 1_000n
+    if (missing > 0n && held > 0n) await credit(fork, asked < held ? asked : held)
+    await count(fork, 0n)
+    stalls = (await withdrawalQueue.nextRequestId()) === next ? stalls + 1 : 0
+  }
+}

@@ -1,0 +1,121 @@
+import { formatEther, ZeroHash } from 'ethers'
+import { latest } from '../../client/network.ts'
+import { poolStates, sentTo } from '../../client/pool-lifecycle.ts'
+import type { PoolStage } from '../../client/stages.ts'
+import { balanceLeaves, chunkOf, depositAt, keyRootOf, REGISTRY_LENGTH, rootOf, validatorAt } from './beacon-state.ts'
+import { TestingError } from './errors.ts'
+import type { Fork } from './fork.ts'
+
+const GWEI = 10n ** 9n
+const FAR_FUTURE_EPOCH = 2n ** 64n - 1n
+/** Pools in these stages count as their validators' balances. */
+const WITH_VALIDATOR: readonly PoolStage[] = ['indexed', 'exiting', 'stopped']
+/** So many pools fit into one transaction, even if all are in the entry queue. */
+const POOLS_A_CALL = 200
+
+const poolsOf = async ({ network }: Fork) => poolStates(await latest(network))
+const atLeast0 = (amount: bigint): bigint => (amount > 0n ? amount : 0n)
+
+/**
+ * Returns the wei that validators have by the books: what is neither in the staking pool nor in the
+ * entry queue. It follows from the contracts alone, so a test may revert to any snapshot.
+ */
+export async function heldByValidators(fork: Fork): Promise<bigint> {
+  const { stakingPool } = fork
+  const [pot, reserve, { balance }] = await Promise.all([stakingPool.totalSupply(), stakingPool.reserve(), stakingPool.moment()])
+  return pot + reserve - balance - sentTo(await poolsOf(fork), 'deposited')
+}
+
+/** Gives the staking pool wei without a call, as withdrawals of validators and tips come. */
+export async function credit({ node, addresses }: Fork, wei: bigint): Promise<void> {
+  await node.setBalance(addresses.stakingPool, (await node.provider.getBalance(addresses.stakingPool)) + wei)
+}
+
+/**
+ * Completes a count that books a profit (wei), or a loss if it is negative.
+ * @throws TestingError BAD_ARGUMENT if validators have less than the loss
+ */
+export async function count(fork: Fork, profit: bigint): Promise<void> {
+  const pools = await poolsOf(fork)
+  const active = pools.filter(({ stage }) => WITH_VALIDATOR.includes(stage))
+  const held = await heldByValidators(fork)
+  const most = active.length === 0 ? 0n : atLeast0(held)
+  if (-profit > most) {
+    const message = `expected a loss of at most ${formatEther(most)} ETH, which validators have, got ${formatEther(-profit)} ETH`
+    throw new TestingError('BAD_ARGUMENT', `${message}: lose less, or call activatePools if pools are in the entry queue`, { most })
+  }
+  const wanted = atLeast0(held + profit)
+  const gwei = active.length === 0 ? 0n : wanted / GWEI
+  // Validators have whole gwei. The rest comes as a tip.
+  await credit(fork, wanted - gwei * GWEI)
+  await prove(fork, gwei, new Map(pools.map(({ id, sent }) => [BigInt(id), sent / GWEI])))
+}
+
+/**
+ * Takes a snapshot, and proves each pool by the rule that `Counts.provable` names.
+ * @param gwei What all validators have. They share it by the sizes of their pools.
+ * @param sent The gwei of each pool's deposit, by pool id
+ */
+async function prove(fork: Fork, gwei: bigint, sent: ReadonlyMap<bigint, bigint>): Promise<void> {
+  const { node, counts, pools, stakingPool } = fork
+  const snapshotId = await counts.snapshot.staticCall()
+  await node.send(counts.snapshot.populateTransaction())
+  // Without any pool there is still a price to count.
+  const firsts = Array.from({ length: Math.max(1, Math.ceil(sent.size / POOLS_A_CALL)) }, (_, call) => 1 + call * POOLS_A_CALL)
+  const calls = await Promise.all(firsts.map((first) => counts.provable(snapshotId, first, POOLS_A_CALL, REGISTRY_LENGTH)))
+
+  const sizes = calls.flatMap(({ poolIds }) => [...poolIds].map((poolId) => sent.get(poolId) ?? 0n))
+  const balances = shareOut(gwei, sizes)
+  const indices = calls.flatMap(({ validators }) => [...validators])
+  const leaves = new Map(balanceLeaves(new Map(indices.map((index, place) => [index, balances[place] ?? 0n]))))
+  // A pool's id is its position in the entry queue.
+  const credentials = await stakingPool.withdrawalCredentials()
+  for (const poolId of calls.flatMap(({ queued }) => [...queued])) {
+    const keyRoot = keyRootOf(await pools.publicKey(poolId))
+    leaves.set(depositAt(poolId), rootOf([keyRoot, credentials, chunkOf(sent.get(poolId) ?? 0n), ZeroHash, chunkOf(0n)]))
+  }
+
+  const made = await fork.publish(leaves)
+  for (const [call, { validators, queued }] of calls.entries()) {
+    const entries = [...queued].map((position) => ({ position, slot: 0n, signatureRoot: ZeroHash }))
+    const deposits = { deposits: entries, ...made.prove([...queued].map(depositAt)) }
+    const proof = { state: made.state, balances: made.balancesOf([...validators]), queued: [...queued], deposits, payload: [] }
+    await node.send(counts.count.populateTransaction(snapshotId, 1 + call * POOLS_A_CALL, POOLS_A_CALL, proof))
+  }
+}
+
+/** Shares an amount by weights. The parts add up to it exactly. */
+function shareOut(amount: bigint, weights: readonly bigint[]): readonly bigint[] {
+  let [left, weightLeft] = [amount, weights.reduce((sum, weight) => sum + weight, 0n)]
+  return weights.map((weight) => {
+    const part = (left * weight) / weightLeft
+    left -= part
+    weightLeft -= weight
+    return part
+  })
+}
+
+/** Reports an active validator for each pool in the entry queue. */
+export async function activatePools(fork: Fork): Promise<void> {
+  const { node, pools, stakingPool, clock } = fork
+  for (const { id, stage, sent } of await poolsOf(fork)) {
+    if (stage !== 'deposited') continue
+    // No real validator has an index near the registry's end.
+    const [index, epoch] = [REGISTRY_LENGTH - BigInt(id), await clock.epoch()]
+    const validator = {
+      pubkeyRoot: keyRootOf(await pools.publicKey(id)),
+      withdrawalCredentials: await stakingPool.withdrawalCredentials(),
+      effectiveBalance: sent / GWEI,
+      slashed: false,
+      activationEligibilityEpoch: epoch,
+      activationEpoch: epoch,
+      exitEpoch: FAR_FUTURE_EPOCH,
+      withdrawableEpoch: FAR_FUTURE_EPOCH,
+    }
+    const root = rootOf(Object.values(validator).map((field) => (typeof field === 'string' ? field : chunkOf(BigInt(field)))))
+    const made = await fork.publish(new Map([...balanceLeaves(new Map([[index, sent / GWEI]])), [validatorAt(index), root]]))
+    const record = { index, validator, branch: made.branchOf(validatorAt(index)) }
+    const proof = { timestamp: made.timestamp, state: made.state, record, balance: made.balancesOf([index]) }
+    await node.send(pools.report.populateTransaction(id, proof))
+  }
+}

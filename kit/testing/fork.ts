@@ -1,0 +1,47 @@
+import { type Network, openNetwork } from '../../client/network.ts'
+import { BINDINGS } from '../../deploy/plan.ts'
+import systemContracts from '../../ethereum/execution/system-contracts.json' with { type: 'json' }
+import { type Leaves, makeUpState } from './beacon-state.ts'
+import type { TestNode } from './node.ts'
+
+/** EIP-4788 has the times of this many blocks in its first slots, and their roots after them. */
+const RING = 8_191
+/** The storage slot of `Clock.usesSlotNumber`. */
+const USES_SLOT_NUMBER = 0
+
+export type Fork = Awaited<ReturnType<typeof openFork>>
+
+/** Connects to the contracts of a network on a test node. */
+export async function openFork(node: TestNode, directory: string | undefined) {
+  const { provider } = node
+  const network: Network = await openNetwork(provider, directory)
+  const [addresses, chain, parameters] = await BINDINGS.directory.connect(network.addresses.directory, provider).deployment()
+  // A test node has no slots, so SLOTNUM (EIP-7843) fails there. The clock follows the time again.
+  await node.setStorage(addresses.clock, USES_SLOT_NUMBER, 0)
+  const clock = BINDINGS.clock.connect(addresses.clock, provider)
+
+  /** Makes up the state before the last block, and writes its root into the storage of EIP-4788. */
+  async function publish(leaves: Leaves) {
+    const [{ timestamp }, slot] = await Promise.all([node.head(), clock.slot()])
+    const made = makeUpState(slot, chain.genesisValidatorsRoot, leaves)
+    const { beaconRoots } = systemContracts
+    await node.setCode(beaconRoots)
+    await node.setStorage(beaconRoots.address, timestamp % RING, timestamp)
+    await node.setStorage(beaconRoots.address, (timestamp % RING) + RING, made.blockRoot)
+    return { ...made, timestamp }
+  }
+
+  return {
+    node,
+    network,
+    addresses,
+    chain,
+    parameters,
+    clock,
+    publish,
+    stakingPool: BINDINGS.stakingPool.connect(addresses.stakingPool, provider),
+    withdrawalQueue: BINDINGS.withdrawalQueue.connect(addresses.withdrawalQueue, provider),
+    pools: BINDINGS.pools.connect(addresses.pools, provider),
+    counts: BINDINGS.counts.connect(addresses.counts, provider),
+  }
+}

@@ -1,0 +1,160 @@
+import { bls12_381 } from '@noble/curves/bls12-381.js'
+import {
+  AbiCoder,
+  computeAddress,
+  concat,
+  dataSlice,
+  getBytes,
+  hexlify,
+  id,
+  keccak256,
+  SigningKey,
+  TypedDataEncoder,
+  toBeHex,
+  ZeroHash,
+  zeroPadBytes,
+} from 'ethers'
+import mainnet from '../../deploy/parameters/mainnet.json' with { type: 'json' }
+import { BINDINGS, type NetworkPlan, planCreations, predictAddresses } from '../../deploy/plan.ts'
+import systemContracts from '../../ethereum/execution/system-contracts.json' with { type: 'json' }
+import { IDepositContract__factory } from '../../typechain-types/factories/contracts/interfaces/IDepositContract__factory.ts'
+import { chunkOf, FINALIZED_EPOCH_AT, keyRootOf, mixAt, rootOf } from './beacon-state.ts'
+import { activatePools, count } from './counts.ts'
+import { type Fork, openFork } from './fork.ts'
+import { HELPER, type TestNode } from './node.ts'
+
+// Takes a new network through all steps up to its first active pool. The contracts check every
+// signature. The BLS secret of a producer is its id, and so a cluster's is the sum of its ids.
+
+const POOL_ID = 1
+const GROUP_SECRET = 1n
+const DOMAIN_DEPOSIT = '0x03000000'
+const { G1, longSignatures, fields } = bls12_381
+
+/** Deploys all contracts. Registers producers, and activates one full pool. */
+export async function launch(node: TestNode): Promise<Fork> {
+  const fork = await openFork(node, await deploy(node))
+  const { network, parameters, stakingPool, pools } = fork
+  await registerProducers(fork)
+  await node.pass(Number(parameters.joinAge) * network.secondsPerEpoch)
+  await count(fork, 0n)
+  await node.send(stakingPool.deposit.populateTransaction({ value: parameters.poolMax - (await stakingPool.freeEther()) }))
+  await node.send(pools.requestPool.populateTransaction())
+  await drawCluster(fork)
+  await generateKey(fork)
+  await depositPool(fork)
+  await activatePools(fork)
+  await count(fork, 0n)
+  return fork
+}
+
+/** Returns the directory's address. */
+async function deploy(node: TestNode): Promise<string> {
+  const { depositContract, withdrawalRequests } = systemContracts
+  for (const contract of [depositContract, withdrawalRequests]) {
+    if ((await node.provider.getCode(contract.address)) === '0x') await node.setCode(contract)
+  }
+  const addresses = predictAddresses(HELPER, await node.provider.getTransactionCount(HELPER))
+  const chain = {
+    genesisTime: BigInt((await node.head()).timestamp),
+    secondsPerSlot: 12n,
+    slotsPerEpoch: 32n,
+    epochsPerHistoricalVector: 65_536n,
+    epochsPerSlashingsVector: 8_192n,
+    shardCommitteePeriod: 256n,
+    pendingPartialWithdrawalsLimit: 2n ** 27n,
+    genesisForkVersion: '0x00000000',
+    genesisValidatorsRoot: id('a made-up beacon chain'),
+    depositContract: depositContract.address,
+  }
+  const entries = Object.values(mainnet).flatMap((group) => Object.entries(group).map(([name, value]) => [name, BigInt(value)]))
+  const parameters = Object.fromEntries(entries) as NetworkPlan['parameters']
+  for (const creation of Object.values(planCreations({ addresses, chain, parameters }))) await node.send(creation)
+  return addresses.directory
+}
+
+async function registerProducers(fork: Fork): Promise<void> {
+  const { node, addresses, parameters } = fork
+  const producers = BINDINGS.producers.connect(addresses.producers, node.provider)
+  const operatorKeys: SigningKey[] = []
+  for (let secret = 1n; secret <= parameters.minProducers; secret++) {
+    const operatorKey = new SigningKey(id(`operator ${secret}`))
+    const [operator, key] = [computeAddress(operatorKey), keyOf(secret).point]
+    const claim = { owner: HELPER, operator, signingKey: concat(Object.values(key)) }
+    const digest = digestOf(fork, addresses.producers, 'ProofOfPossession(address owner,address operator,bytes signingKey)', claim)
+    const registration = [HELPER, operator, operatorKey.sign(digest).serialized, key, sign(secret, digest), ''] as const
+    await node.send(producers.register.populateTransaction(...registration, { value: parameters.bond }))
+    operatorKeys.push(operatorKey)
+  }
+  const { timestamp } = await node.head()
+  const digest = digestOf(fork, addresses.producers, 'CheckIn(uint256 timestamp)', { timestamp })
+  const signatures = operatorKeys.map((key) => key.sign(digest)).map(({ r, yParityAndS }) => ({ r, vs: yParityAndS }))
+  await node.send(producers.checkIn.populateTransaction(timestamp, signatures))
+}
+
+async function drawCluster({ node, network, addresses, chain, parameters, clock, publish }: Fork): Promise<void> {
+  const clusters = BINDINGS.clusters.connect(addresses.clusters, node.provider)
+  const epoch = await clusters.seedEpochOf(await clusters.nextDraw())
+  await node.pass(Number(epoch + 1n - (await clock.epoch())) * network.secondsPerEpoch)
+  const [mix, place] = [id('a made-up mix'), mixAt(epoch, chain.epochsPerHistoricalVector)]
+  const { timestamp, state, branchOf } = await publish(new Map([[place, mix]]).set(FINALIZED_EPOCH_AT, chunkOf(epoch + 1n)))
+  const [randao, finality] = [
+    { mix, branch: branchOf(place) },
+    { epoch: epoch + 1n, branch: branchOf(FINALIZED_EPOCH_AT) },
+  ]
+  await node.send(clusters.draw.populateTransaction({ timestamp, state, randao, finality }, parameters.minProducers))
+}
+
+async function generateKey(fork: Fork): Promise<void> {
+  const { node, addresses } = fork
+  const { round, attempt, members } = await BINDINGS.clusters.connect(addresses.clusters, node.provider).ceremonyOf(POOL_ID)
+  const { point, compressed } = keyOf(GROUP_SECRET)
+  // Each member has the whole secret as its share.
+  const [publicShares, transcriptRoot] = [concat([...members].map(() => compressed)), ZeroHash]
+  const type = 'CeremonyResult(uint32 poolId,uint32 round,uint32 attempt,bytes groupKey,bytes32 publicSharesHash,bytes32 transcriptRoot)'
+  const outcome = { poolId: POOL_ID, round, attempt, groupKey: compressed, publicSharesHash: keccak256(publicShares), transcriptRoot }
+  const secret = members.reduce((sum, member) => sum + member, 0n)
+  const signature = sign(secret, digestOf(fork, addresses.ceremonies, type, outcome))
+  const result = { attempt, publicShares, transcriptRoot, members: 2n ** BigInt(members.length) - 1n, dealers: 0n, signature }
+  await node.send(BINDINGS.ceremonies.connect(addresses.ceremonies, node.provider).completeDkg.populateTransaction(POOL_ID, point, result))
+}
+
+/** Deposits for the key that is bound to the last block (docs/bound-key.md). */
+async function depositPool({ node, network, addresses, chain, pools, stakingPool }: Fork): Promise<void> {
+  const depositContract = IDepositContract__factory.connect(chain.depositContract, node.provider)
+  const [parent, { point }, depositRoot] = [await node.head(), keyOf(GROUP_SECRET), await depositContract.get_deposit_root()]
+  const types = ['bytes32', 'uint256', 'address', 'uint32', 'bytes32[4]', 'bytes32', 'bytes32']
+  const history = [id('Open Pools bound key'), network.chainId, addresses.pools, POOL_ID, Object.values(point), parent.hash, depositRoot]
+  const secret = (GROUP_SECRET + BigInt(keccak256(AbiCoder.defaultAbiCoder().encode(types, history)))) % fields.Fr.ORDER
+
+  const [credentials, { sent }] = [await stakingPool.withdrawalCredentials(), await pools.pool(POOL_ID)]
+  const message = rootOf([keyRootOf(keyOf(secret).compressed), credentials, chunkOf(sent)])
+  const domain = concat([DOMAIN_DEPOSIT, dataSlice(rootOf([zeroPadBytes(chain.genesisForkVersion, 32), ZeroHash]), 0, 28)])
+  const deposits = BigInt(hexlify(getBytes(await depositContract.get_deposit_count()).reverse()))
+  await node.send(pools.deposit.populateTransaction(POOL_ID, point, parent.number, deposits, sign(secret, rootOf([message, domain]))))
+}
+
+/** Returns the EIP-712 digest of a message for one of the contracts. */
+function digestOf({ network: { chainId } }: Fork, verifyingContract: string, type: string, message: object): string {
+  const [name = '', ...members] = type.slice(0, -1).split(/[(,]/)
+  const struct = members.map((member) => member.split(' ')).map(([type = '', name = '']) => ({ type, name }))
+  return TypedDataEncoder.hash({ name: 'Open Pools', version: '1', chainId, verifyingContract }, { [name]: struct }, message)
+}
+
+/** Returns the two words in which EIP-2537 takes a coordinate. */
+const wordsOf = (element: bigint) => [toBeHex(element >> 256n, 32), toBeHex(BigInt.asUintN(256, element), 32)] as const
+
+// All these secrets are public, so the multiplication need not take constant time.
+
+function keyOf(secret: bigint) {
+  const key = G1.Point.BASE.multiplyUnsafe(secret)
+  const [[xHi, xLo], [yHi, yLo]] = [wordsOf(key.x), wordsOf(key.y)]
+  return { point: { xHi, xLo, yHi, yLo }, compressed: hexlify(key.toBytes()) }
+}
+
+function sign(secret: bigint, message: string) {
+  const hashed = longSignatures.hash(getBytes(message), 'BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_')
+  const { x, y } = hashed.multiplyUnsafe(secret).toAffine()
+  const [[xc0Hi, xc0Lo], [xc1Hi, xc1Lo], [yc0Hi, yc0Lo], [yc1Hi, yc1Lo]] = [wordsOf(x.c0), wordsOf(x.c1), wordsOf(y.c0), wordsOf(y.c1)]
+  return { xc0Hi, xc0Lo, xc1Hi, xc1Lo, yc0Hi, yc0Lo, yc1Hi, yc1Lo }
+}

@@ -1,0 +1,38 @@
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { network } from 'hardhat'
+import { deployTestNetwork } from '../kit/testing.ts'
+import { readFlags, refuse } from './support/flags.ts'
+import { installPackage, makePackage } from './support/package.ts'
+import { runAll } from './support/steps.ts'
+
+const { values } = readFlags({
+  name: 'examples',
+  help: `npm run tool -- examples [--rpc-url URL --directory ADDRESS]: runs the tests of examples/ with the packed package.
+
+They run on a fork of that chain, such as the one of npm start. Nothing is sent to it.
+Without flags they run on a fork of a new Hardhat network, into which a network is deployed first.`,
+  options: { 'rpc-url': { type: 'string' }, directory: { type: 'string' } },
+})
+if ((values['rpc-url'] === undefined) !== (values.directory === undefined))
+  refuse('examples', 'expected --rpc-url and --directory together')
+
+/** Serves a chain with a new network, for as long as this process runs. */
+async function startChain() {
+  const server = await network.createServer({ override: { initialDate: new Date(), loggingEnabled: false } }, '127.0.0.1', 0)
+  const url = `http://127.0.0.1:${(await server.listen()).port}`
+  return { FORK_URL: url, DIRECTORY: (await deployTestNetwork(url)).addresses.directory }
+}
+
+const folder = mkdtempSync(join(tmpdir(), 'open-pools-examples-'))
+process.on('exit', () => rmSync(folder, { recursive: true }))
+const project = join(folder, 'examples')
+cpSync(new URL('../examples', import.meta.url), project, {
+  recursive: true,
+  filter: (path) => !['node_modules', 'artifacts', 'cache'].includes(basename(path)),
+})
+installPackage(makePackage(join(folder, 'package')), project)
+Object.assign(process.env, values.directory ? { FORK_URL: values['rpc-url'], DIRECTORY: values.directory } : await startChain())
+await runAll([{ name: 'examples', command: ['npm', 'test', '--prefix', project] }])
+process.exit()

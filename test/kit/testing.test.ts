@@ -1,0 +1,153 @@
+import assert from 'node:assert/strict'
+import { before, beforeEach, describe, it } from 'node:test'
+import { type BaseContract, parseEther } from 'ethers'
+import { network as hardhat } from 'hardhat'
+import type { NetworkConnection } from 'hardhat/types/network'
+import { latest } from '../../client/network.ts'
+import { poolStates } from '../../client/pool-lifecycle.ts'
+import { deployTestNetwork, openTestNetwork, type TestNetwork } from '../../kit/testing.ts'
+import { StakingPool__factory, WithdrawalQueue__factory } from '../../typechain-types/index.ts'
+import { at } from '../support/at.ts'
+import { type Network, NO_QUEUE, SMALL, startNetwork } from '../support/network/network.ts'
+
+const ETH = parseEther('1')
+const DAY = 86_400
+
+/** Returns the wei that the last count has booked. */
+async function lastProfit(stakingPool: BaseContract): Promise<bigint> {
+  const { data, topics } = at((await stakingPool.queryFilter('ProfitBooked')).slice(-1), 0)
+  return stakingPool.interface.decodeEventLog('ProfitBooked', data, topics).profit
+}
+const stagesOf = async (network: TestNetwork) => (await poolStates(await latest(network))).map(({ stage }) => stage)
+
+describe('a network that the kit deploys into an empty Hardhat network', () => {
+  let connection: NetworkConnection
+  let network: TestNetwork
+  let pool: ReturnType<typeof StakingPool__factory.connect>
+  let queue: ReturnType<typeof WithdrawalQueue__factory.connect>
+  let restore: () => Promise<void>
+  const price = () => pool.getPooledEthByShares(ETH)
+
+  before(async () => {
+    connection = await hardhat.create()
+    network = await deployTestNetwork(connection.provider)
+    const staker = at(await connection.ethers.getSigners(), 0)
+    pool = StakingPool__factory.connect(network.addresses.stakingPool, staker)
+    queue = WithdrawalQueue__factory.connect(network.addresses.withdrawalQueue, staker)
+    await pool.deposit({ value: 10n * ETH })
+    ;({ restore } = await connection.networkHelpers.takeSnapshot())
+  })
+  beforeEach(() => restore())
+
+  it('has an active pool, and bonds that cover a loss', async () => {
+    assert.deepEqual([await stagesOf(network), await network.cover(), await price()], [['indexed'], 128n * ETH, ETH])
+  })
+
+  it('books a gain to the wei, and the price follows as time passes', async () => {
+    await network.gain(ETH / 10n + 7n)
+    assert.equal(await lastProfit(pool), ETH / 10n + 7n)
+    const [pot, reserve] = [await pool.totalSupply(), await pool.reserve()]
+    await network.passTime(2 * DAY)
+    assert.deepEqual([await lastProfit(pool), await pool.totalSupply(), await pool.reserve()], [0n, pot + reserve, 0n])
+    assert.ok((await price()) > ETH)
+  })
+
+  it('lowers the price only by a loss beyond the cover', async () => {
+    await network.lose(ETH + 1n)
+    assert.deepEqual([await lastProfit(pool), await price()], [-ETH - 1n, ETH])
+    const cover = await network.cover()
+    await network.lose(cover + ((await pool.totalSupply()) - cover) / 2n)
+    assert.equal(await price(), ETH / 2n)
+  })
+
+  it('stops deposits when time passes without a count', async () => {
+    await network.passTime(8 * DAY, { count: false })
+    assert.equal(await pool.room(), 0n)
+    await network.passTime(1)
+    assert.ok((await pool.room()) > 0n)
+  })
+
+  it('pays more requests than one count does, also while the node mines only when told', async () => {
+    await queue.requestWithdrawals(Array(40).fill(ETH / 10n), at(await connection.ethers.getSigners(), 1))
+    await connection.provider.request({ method: 'evm_setAutomine', params: [false] })
+    await network.payRequests().finally(() => connection.provider.request({ method: 'evm_setAutomine', params: [true] }))
+    assert.equal((await queue.request(40)).claimable, parseEther('0.09995'))
+  })
+
+  it('refuses what no chain could do, and says why', async () => {
+    await assert.rejects(network.lose(481n * ETH), { code: 'BAD_ARGUMENT', message: /at most 480\.0 ETH/ })
+    await assert.rejects(network.gain(-1n), { code: 'BAD_ARGUMENT' })
+    await assert.rejects(network.passTime(0.5), { code: 'BAD_ARGUMENT' })
+  })
+})
+
+describe('the kit on a network that has lived', () => {
+  let net: Network
+  let restore: () => Promise<void>
+  const open = () => openTestNetwork(net.connection.provider, net.addresses.directory)
+
+  before(async () => {
+    net = await startNetwork(await hardhat.create(), { parameters: { ...SMALL, poolMax: 96n * ETH }, rules: NO_QUEUE })
+    await net.launch({ pools: 2 })
+    await net.stake(192n * ETH)
+    await net.makePools()
+    await net.requestPool()
+    // As on a chain after Glamsterdam. The probe's own code has an opcode that this node lacks.
+    const probe = await net.clock.probe()
+    const code = await net.ethers.provider.getCode(probe)
+    await net.ethereum.tellSlotAt(probe)
+    await net.clock.adoptSlotNumber()
+    await net.networkHelpers.setCode(probe, code)
+    ;({ restore } = await net.networkHelpers.takeSnapshot())
+  })
+  beforeEach(() => restore())
+
+  /** Requests wei for the staker, past the simulated beacon chain. */
+  const request = (amount: bigint) =>
+    net.connection.provider.request({
+      method: 'eth_sendTransaction',
+      params: [
+        {
+          from: net.staker.address,
+          to: net.addresses.withdrawalQueue,
+          data: net.withdrawalQueue.interface.encodeFunctionData('requestWithdrawal', [amount]),
+        },
+      ],
+    })
+
+  it('counts pools that are active, queued and requested', async () => {
+    const network = await open()
+    assert.deepEqual(await stagesOf(network), ['indexed', 'indexed', 'deposited', 'requested'])
+    for (const profit of [ETH + 1n, -3n * ETH]) {
+      await (profit > 0n ? network.gain(profit) : network.lose(-profit))
+      assert.equal(await lastProfit(net.stakingPool), profit)
+    }
+    await network.activatePools()
+    assert.deepEqual([await stagesOf(network), await lastProfit(net.stakingPool)], [['indexed', 'indexed', 'indexed', 'requested'], 0n])
+  })
+
+  it('takes ETH for requests out of validators, and out of the entry queue, without a gain', async () => {
+    const network = await open()
+    await request(250n * ETH)
+    await network.payRequests()
+    const { isPaid, claimable } = await net.withdrawalQueue.request(1)
+    assert.deepEqual([isPaid, claimable / 10n ** 9n, await lastProfit(net.stakingPool)], [true, 249_875_000_000n, 0n])
+  })
+
+  it('says so if the ETH of a request is set aside for a new pool', async () => {
+    const network = await open()
+    await request(1_000n * ETH)
+    await assert.rejects(network.payRequests(), { code: 'NOT_PAID', message: /set aside for a new pool/ })
+  })
+})
+
+it('the kit sends nothing to a node that is no test node', async () => {
+  const asked: string[] = []
+  const request = async ({ method }: { readonly method: string }) => {
+    asked.push(method)
+    if (method === 'eth_chainId') return '0x1'
+    throw Object.assign(new Error(`the method ${method} does not exist/is not available`), { code: -32_601 })
+  }
+  await assert.rejects(deployTestNetwork({ request }), { code: 'NOT_A_TEST_NODE' })
+  assert.deepEqual(asked, ['eth_chainId', 'hardhat_impersonateAccount'])
+})
