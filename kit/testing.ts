@@ -1,11 +1,12 @@
-import { type Eip1193Provider, formatEther } from 'ethers'
+import type { Eip1193Provider } from 'ethers'
 import { latest, type Network } from '../client/network.ts'
 import { coverOf, overview } from '../client/queries.ts'
-import { activatePools, count, credit, heldByValidators } from './testing/counts.ts'
+import { count, credit, heldByValidators } from './testing/counts.ts'
 import { TestingError } from './testing/errors.ts'
 import { type Fork, openFork } from './testing/fork.ts'
 import { launch } from './testing/launch.ts'
 import { TestNode } from './testing/node.ts'
+import { activatePools } from './testing/pools.ts'
 
 export { TestingError }
 
@@ -31,10 +32,13 @@ export type TestNetwork = Network & {
   /**
    * Makes all withdrawal requests claimable. Validators give back the ETH that is missing. Only
    * `requestAge` passes, whereas Ethereum can take months.
-   * @throws TestingError NOT_PAID if the price is in doubt, or the ETH is set aside for a new pool
+   * @throws TestingError NOT_PAID if the price is in doubt
    */
   payRequests(): Promise<void>
-  /** Gives each pool in the entry queue an active validator, and counts. */
+  /**
+   * Gives each pool that is requested or in the entry queue an active validator, and counts. A
+   * network without any pool gets one, if it has the ETH.
+   */
   activatePools(): Promise<void>
 }
 
@@ -72,10 +76,7 @@ function stepsOf(fork: Fork): TestNetwork {
       if (isCounted) await count(fork, 0n)
     },
     payRequests: () => payRequests(fork),
-    async activatePools() {
-      await activatePools(fork)
-      await count(fork, 0n)
-    },
+    activatePools: () => activatePools(fork),
   }
 }
 
@@ -86,22 +87,20 @@ function wei(amount: bigint): bigint {
 
 async function payRequests(fork: Fork): Promise<void> {
   const { node, network, stakingPool, withdrawalQueue } = fork
+  const missing = async () => -(await stakingPool.freeEther())
   await node.pass(network.requestAge)
   // Each count pays a batch of requests.
-  for (let stalls = 0; (await withdrawalQueue.nextRequestId()) <= (await stakingPool.lastRequestId()); ) {
-    const [next, missing] = [await withdrawalQueue.nextRequestId(), -(await stakingPool.freeEther())]
-    if (stalls > 1) {
-      const reason = (await stakingPool.isInDoubt())
-        ? 'the price is in doubt: pass time until the penalties are over'
-        : `${formatEther(missing)} ETH are missing, which are set aside for a new pool: deposit that much`
-      throw new TestingError('NOT_PAID', `request ${next} cannot be paid, because ${reason}`, { requestId: next, missing })
-    }
-    if (missing > (await heldByValidators(fork))) await activatePools(fork)
-    const held = await heldByValidators(fork)
+  for (let next = await withdrawalQueue.nextRequestId(); next <= (await stakingPool.lastRequestId()); ) {
+    if ((await missing()) > (await heldByValidators(fork))) await activatePools(fork)
+    const [lack, held] = [await missing(), await heldByValidators(fork)]
     // After a loss the price may rise until the payment. So validators give a little more.
-    const asked = missing + missing / 1_000n
-    if (missing > 0n && held > 0n) await credit(fork, asked < held ? asked : held)
+    const asked = lack + lack / 1_000n + 1n
+    if (lack > 0n && held > 0n) await credit(fork, asked < held ? asked : held)
     await count(fork, 0n)
-    stalls = (await withdrawalQueue.nextRequestId()) === next ? stalls + 1 : 0
+    const before = next
+    next = await withdrawalQueue.nextRequestId()
+    if (next > before) continue
+    const reason = (await stakingPool.isInDoubt()) ? 'the price is in doubt: pass time until the penalties are over' : 'ETH is missing'
+    throw new TestingError('NOT_PAID', `request ${next} cannot be paid, because ${reason}`, { requestId: next })
   }
 }

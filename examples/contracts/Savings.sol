@@ -30,7 +30,7 @@ contract Savings {
     }
 
     /// @notice Requests ETH for all that the caller has saved. The caller claims it at the queue.
-    function leave() external returns (uint256 requestId) {
+    function withdraw() external returns (uint256 requestId) {
         uint256 shares = sharesOf[msg.sender];
         delete sharesOf[msg.sender];
         uint256[] memory amounts = new uint256[](1);

@@ -12,7 +12,7 @@ const fork = await hardhat.create('fork')
 after(() => fork.close())
 const openPools = await openTestNetwork(fork.provider, process.env.DIRECTORY)
 const { stakingPool, wrappedBondEther, withdrawalQueue, rateAdapter } = openPools.addresses
-// Only active pools raise the price. A young network may have all its pools in the entry queue.
+// Only active pools raise the price. A young network may have none yet.
 await openPools.activatePools()
 
 const provider = new BrowserProvider(fork.provider, undefined, { cacheTimeout: -1 })
@@ -59,10 +59,10 @@ it('an old price is refused', async () => {
   await assert.rejects(worth(), /PriceTooOld/)
 })
 
-it('a saver who leaves gets ETH, less the exit fee', async () => {
+it('a saver who withdraws gets ETH, less the exit fee', async () => {
   const due = ((await worth()) * BigInt(10_000 - openPools.exitFee)) / 10_000n
-  const requestId = await savings.leave.staticCall()
-  await savings.leave()
+  const requestId = await savings.withdraw.staticCall()
+  await savings.withdraw()
   await openPools.payRequests()
   const before = await provider.getBalance(saver)
   const { fee } = await (await queue.claimWithdrawal(requestId)).wait()

@@ -2,18 +2,17 @@ import { formatEther, ZeroHash } from 'ethers'
 import { latest } from '../../client/network.ts'
 import { poolStates, sentTo } from '../../client/pool-lifecycle.ts'
 import type { PoolStage } from '../../client/stages.ts'
-import { balanceLeaves, chunkOf, depositAt, keyRootOf, REGISTRY_LENGTH, rootOf, validatorAt } from './beacon-state.ts'
+import { balanceLeaves, chunkOf, depositAt, keyRootOf, REGISTRY_LENGTH, rootOf } from './beacon-state.ts'
 import { TestingError } from './errors.ts'
 import type { Fork } from './fork.ts'
 
-const GWEI = 10n ** 9n
-const FAR_FUTURE_EPOCH = 2n ** 64n - 1n
+export const GWEI = 10n ** 9n
 /** Pools in these stages count as their validators' balances. */
-const WITH_VALIDATOR: readonly PoolStage[] = ['indexed', 'exiting', 'stopped']
+export const WITH_VALIDATOR: readonly PoolStage[] = ['indexed', 'exiting', 'stopped']
 /** So many pools fit into one transaction, even if all are in the entry queue. */
 const POOLS_A_CALL = 200
 
-const poolsOf = async ({ network }: Fork) => poolStates(await latest(network))
+export const poolsOf = async ({ network }: Fork) => poolStates(await latest(network))
 const atLeast0 = (amount: bigint): bigint => (amount > 0n ? amount : 0n)
 
 /**
@@ -42,7 +41,7 @@ export async function count(fork: Fork, profit: bigint): Promise<void> {
   const most = active.length === 0 ? 0n : atLeast0(held)
   if (-profit > most) {
     const message = `expected a loss of at most ${formatEther(most)} ETH, which validators have, got ${formatEther(-profit)} ETH`
-    throw new TestingError('BAD_ARGUMENT', `${message}: lose less, or call activatePools if pools are in the entry queue`, { most })
+    throw new TestingError('BAD_ARGUMENT', `${message}: lose less, or call activatePools first`, { most })
   }
   const wanted = atLeast0(held + profit)
   const gwei = active.length === 0 ? 0n : wanted / GWEI
@@ -93,29 +92,4 @@ function shareOut(amount: bigint, weights: readonly bigint[]): readonly bigint[]
     weightLeft -= weight
     return part
   })
-}
-
-/** Reports an active validator for each pool in the entry queue. */
-export async function activatePools(fork: Fork): Promise<void> {
-  const { node, pools, stakingPool, clock } = fork
-  for (const { id, stage, sent } of await poolsOf(fork)) {
-    if (stage !== 'deposited') continue
-    // No real validator has an index near the registry's end.
-    const [index, epoch] = [REGISTRY_LENGTH - BigInt(id), await clock.epoch()]
-    const validator = {
-      pubkeyRoot: keyRootOf(await pools.publicKey(id)),
-      withdrawalCredentials: await stakingPool.withdrawalCredentials(),
-      effectiveBalance: sent / GWEI,
-      slashed: false,
-      activationEligibilityEpoch: epoch,
-      activationEpoch: epoch,
-      exitEpoch: FAR_FUTURE_EPOCH,
-      withdrawableEpoch: FAR_FUTURE_EPOCH,
-    }
-    const root = rootOf(Object.values(validator).map((field) => (typeof field === 'string' ? field : chunkOf(BigInt(field)))))
-    const made = await fork.publish(new Map([...balanceLeaves(new Map([[index, sent / GWEI]])), [validatorAt(index), root]]))
-    const record = { index, validator, branch: made.branchOf(validatorAt(index)) }
-    const proof = { timestamp: made.timestamp, state: made.state, record, balance: made.balancesOf([index]) }
-    await node.send(pools.report.populateTransaction(id, proof))
-  }
 }

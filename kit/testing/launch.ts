@@ -1,35 +1,18 @@
-import { bls12_381 } from '@noble/curves/bls12-381.js'
-import {
-  AbiCoder,
-  computeAddress,
-  concat,
-  dataSlice,
-  getBytes,
-  hexlify,
-  id,
-  keccak256,
-  SigningKey,
-  TypedDataEncoder,
-  toBeHex,
-  ZeroHash,
-  zeroPadBytes,
-} from 'ethers'
+import { computeAddress, concat, id, keccak256, SigningKey, TypedDataEncoder, ZeroHash } from 'ethers'
 import mainnet from '../../deploy/parameters/mainnet.json' with { type: 'json' }
 import { BINDINGS, type NetworkPlan, planCreations, predictAddresses } from '../../deploy/plan.ts'
 import systemContracts from '../../ethereum/execution/system-contracts.json' with { type: 'json' }
-import { IDepositContract__factory } from '../../typechain-types/factories/contracts/interfaces/IDepositContract__factory.ts'
-import { chunkOf, FINALIZED_EPOCH_AT, keyRootOf, mixAt, rootOf } from './beacon-state.ts'
-import { activatePools, count } from './counts.ts'
+import { chunkOf, FINALIZED_EPOCH_AT, mixAt } from './beacon-state.ts'
+import { count } from './counts.ts'
 import { type Fork, openFork } from './fork.ts'
+import { keyOf, sign } from './keys.ts'
 import { HELPER, type TestNode } from './node.ts'
+import { depositPool, GROUP_SECRET, reportPools } from './pools.ts'
 
 // Takes a new network through all steps up to its first active pool. The contracts check every
 // signature. The BLS secret of a producer is its id, and so a cluster's is the sum of its ids.
 
 const POOL_ID = 1
-const GROUP_SECRET = 1n
-const DOMAIN_DEPOSIT = '0x03000000'
-const { G1, longSignatures, fields } = bls12_381
 
 /** Deploys all contracts. Registers producers, and activates one full pool. */
 export async function launch(node: TestNode): Promise<Fork> {
@@ -42,8 +25,8 @@ export async function launch(node: TestNode): Promise<Fork> {
   await node.send(pools.requestPool.populateTransaction())
   await drawCluster(fork)
   await generateKey(fork)
-  await depositPool(fork)
-  await activatePools(fork)
+  await depositPool(fork, POOL_ID)
+  await reportPools(fork)
   await count(fork, 0n)
   return fork
 }
@@ -119,42 +102,9 @@ async function generateKey(fork: Fork): Promise<void> {
   await node.send(BINDINGS.ceremonies.connect(addresses.ceremonies, node.provider).completeDkg.populateTransaction(POOL_ID, point, result))
 }
 
-/** Deposits for the key that is bound to the last block (docs/bound-key.md). */
-async function depositPool({ node, network, addresses, chain, pools, stakingPool }: Fork): Promise<void> {
-  const depositContract = IDepositContract__factory.connect(chain.depositContract, node.provider)
-  const [parent, { point }, depositRoot] = [await node.head(), keyOf(GROUP_SECRET), await depositContract.get_deposit_root()]
-  const types = ['bytes32', 'uint256', 'address', 'uint32', 'bytes32[4]', 'bytes32', 'bytes32']
-  const history = [id('Open Pools bound key'), network.chainId, addresses.pools, POOL_ID, Object.values(point), parent.hash, depositRoot]
-  const secret = (GROUP_SECRET + BigInt(keccak256(AbiCoder.defaultAbiCoder().encode(types, history)))) % fields.Fr.ORDER
-
-  const [credentials, { sent }] = [await stakingPool.withdrawalCredentials(), await pools.pool(POOL_ID)]
-  const message = rootOf([keyRootOf(keyOf(secret).compressed), credentials, chunkOf(sent)])
-  const domain = concat([DOMAIN_DEPOSIT, dataSlice(rootOf([zeroPadBytes(chain.genesisForkVersion, 32), ZeroHash]), 0, 28)])
-  const deposits = BigInt(hexlify(getBytes(await depositContract.get_deposit_count()).reverse()))
-  await node.send(pools.deposit.populateTransaction(POOL_ID, point, parent.number, deposits, sign(secret, rootOf([message, domain]))))
-}
-
 /** Returns the EIP-712 digest of a message for one of the contracts. */
 function digestOf({ network: { chainId } }: Fork, verifyingContract: string, type: string, message: object): string {
   const [name = '', ...members] = type.slice(0, -1).split(/[(,]/)
   const struct = members.map((member) => member.split(' ')).map(([type = '', name = '']) => ({ type, name }))
   return TypedDataEncoder.hash({ name: 'Open Pools', version: '1', chainId, verifyingContract }, { [name]: struct }, message)
-}
-
-/** Returns the two words in which EIP-2537 takes a coordinate. */
-const wordsOf = (element: bigint) => [toBeHex(element >> 256n, 32), toBeHex(BigInt.asUintN(256, element), 32)] as const
-
-// All these secrets are public, so the multiplication need not take constant time.
-
-function keyOf(secret: bigint) {
-  const key = G1.Point.BASE.multiplyUnsafe(secret)
-  const [[xHi, xLo], [yHi, yLo]] = [wordsOf(key.x), wordsOf(key.y)]
-  return { point: { xHi, xLo, yHi, yLo }, compressed: hexlify(key.toBytes()) }
-}
-
-function sign(secret: bigint, message: string) {
-  const hashed = longSignatures.hash(getBytes(message), 'BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_')
-  const { x, y } = hashed.multiplyUnsafe(secret).toAffine()
-  const [[xc0Hi, xc0Lo], [xc1Hi, xc1Lo], [yc0Hi, yc0Lo], [yc1Hi, yc1Lo]] = [wordsOf(x.c0), wordsOf(x.c1), wordsOf(y.c0), wordsOf(y.c1)]
-  return { xc0Hi, xc0Lo, xc1Hi, xc1Lo, yc0Hi, yc0Lo, yc1Hi, yc1Lo }
 }

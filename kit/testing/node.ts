@@ -5,10 +5,10 @@ import { NodeProvider, walletTransport } from '../../client/rpc/provider.ts'
 import { waitForReceipt } from '../../client/rpc/receipt.ts'
 import { TestingError } from './errors.ts'
 
-/** This account sends all transactions of the helpers. So a test's accounts keep their nonces. */
+/** This account sends the transactions of the helpers. So a test's accounts keep their nonces. */
 export const HELPER = '0x00000000000000000000000000000000000f04c5'
 /** Wei. */
-const HELPERS_BALANCE = 10n ** 27n
+const SENDERS_BALANCE = 10n ** 27n
 /** The most gas that a transaction may have (EIP-7825). With it no estimate is needed. */
 const MOST_GAS = 2n ** 24n
 /** anvil mines a moment after it has taken a transaction. */
@@ -30,12 +30,11 @@ export class TestNode {
   static async connect(target: Eip1193Provider | string): Promise<TestNode> {
     const transport = typeof target === 'string' ? new JsonRpc(target) : walletTransport(target)
     const chainId = BigInt(String(await transport.request('eth_chainId', [])))
-    await transport.request('hardhat_impersonateAccount', [HELPER]).catch((cause: unknown) => {
+    const node = new TestNode(new NodeProvider(transport, chainId))
+    await node.impersonate(HELPER).catch((cause: unknown) => {
       const message = `expected Hardhat's network or anvil, got a node that says "${reasonOf(cause)}": fork it, and give the fork`
       throw new TestingError('NOT_A_TEST_NODE', message, { chainId }, { cause })
     })
-    const node = new TestNode(new NodeProvider(transport, chainId))
-    await node.setBalance(HELPER, HELPERS_BALANCE)
     await node.pass(1)
     return node
   }
@@ -56,14 +55,20 @@ export class TestNode {
    * Sends a transaction in a block of its own, a second after the last one.
    * @throws ReceiptError, or the node's own error
    */
-  async send(transaction: TransactionRequest | Promise<TransactionRequest>): Promise<void> {
+  async send(transaction: TransactionRequest | Promise<TransactionRequest>, from = HELPER): Promise<void> {
     const [request, head] = await Promise.all([transaction, this.head()])
     const gasLimit = head.gasLimit < MOST_GAS ? head.gasLimit : MOST_GAS
-    const sent = this.provider.getRpcTransaction({ ...request, from: HELPER, gasLimit })
+    const sent = this.provider.getRpcTransaction({ ...request, from, gasLimit })
     await this.#setNextTime(head, 1)
     const hash = String(await this.provider.send('eth_sendTransaction', [sent]))
     if ((await this.provider.send('hardhat_getAutomine', [])) !== true) await this.provider.send('evm_mine', [])
     await waitForReceipt(this.provider, hash, { pollMs: POLL_MS })
+  }
+
+  /** Lets `send` speak for an account, and gives that account ETH. */
+  async impersonate(address: string): Promise<void> {
+    await this.provider.send('hardhat_impersonateAccount', [address])
+    await this.setBalance(address, SENDERS_BALANCE)
   }
 
   async setBalance(address: string, wei: bigint): Promise<void> {

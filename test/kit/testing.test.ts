@@ -123,7 +123,7 @@ describe('the kit on a network that has lived', () => {
       assert.equal(await lastProfit(net.stakingPool), profit)
     }
     await network.activatePools()
-    assert.deepEqual([await stagesOf(network), await lastProfit(net.stakingPool)], [['indexed', 'indexed', 'indexed', 'requested'], 0n])
+    assert.deepEqual([await stagesOf(network), await lastProfit(net.stakingPool)], [Array(4).fill('indexed'), 0n])
   })
 
   it('takes ETH for requests out of validators, and out of the entry queue, without a gain', async () => {
@@ -134,10 +134,12 @@ describe('the kit on a network that has lived', () => {
     assert.deepEqual([isPaid, claimable / 10n ** 9n, await lastProfit(net.stakingPool)], [true, 249_875_000_000n, 0n])
   })
 
-  it('says so if the ETH of a request is set aside for a new pool', async () => {
+  it('pays a request whose ETH is set aside for a pool that is too late', async () => {
     const network = await open()
+    await network.passTime(8 * DAY)
     await request(1_000n * ETH)
-    await assert.rejects(network.payRequests(), { code: 'NOT_PAID', message: /set aside for a new pool/ })
+    await network.payRequests()
+    assert.deepEqual([(await net.withdrawalQueue.request(1)).isPaid, at(await stagesOf(network), 3)], [true, 'lapsed'])
   })
 })
 

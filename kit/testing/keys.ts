@@ -1,0 +1,26 @@
+import { bls12_381 } from '@noble/curves/bls12-381.js'
+import { getBytes, hexlify, toBeHex } from 'ethers'
+
+// BLS for tests alone: all secrets here are public, so no multiplication takes constant time.
+
+const { G1, longSignatures, fields } = bls12_381
+/** The order of the groups. */
+export const { ORDER } = fields.Fr
+
+/** Returns the two words in which EIP-2537 takes a coordinate. */
+const wordsOf = (element: bigint) => [toBeHex(element >> 256n, 32), toBeHex(BigInt.asUintN(256, element), 32)] as const
+
+/** Returns the public key of a secret, as the contracts take it and compressed. */
+export function keyOf(secret: bigint) {
+  const key = G1.Point.BASE.multiplyUnsafe(secret)
+  const [[xHi, xLo], [yHi, yLo]] = [wordsOf(key.x), wordsOf(key.y)]
+  return { point: { xHi, xLo, yHi, yLo }, compressed: hexlify(key.toBytes()) }
+}
+
+/** Returns the signature of 32 bytes, as the contracts take it. */
+export function sign(secret: bigint, message: string) {
+  const hashed = longSignatures.hash(getBytes(message), 'BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_')
+  const { x, y } = hashed.multiplyUnsafe(secret).toAffine()
+  const [[xc0Hi, xc0Lo], [xc1Hi, xc1Lo], [yc0Hi, yc0Lo], [yc1Hi, yc1Lo]] = [wordsOf(x.c0), wordsOf(x.c1), wordsOf(y.c0), wordsOf(y.c1)]
+  return { xc0Hi, xc0Lo, xc1Hi, xc1Lo, yc0Hi, yc0Lo, yc1Hi, yc1Lo }
+}

@@ -1,0 +1,86 @@
+import { AbiCoder, concat, dataSlice, getBytes, hexlify, id, keccak256, ZeroHash, zeroPadBytes } from 'ethers'
+import { IDepositContract__factory } from '../../typechain-types/factories/contracts/interfaces/IDepositContract__factory.ts'
+import { balanceLeaves, chunkOf, keyRootOf, REGISTRY_LENGTH, rootOf, validatorAt } from './beacon-state.ts'
+import { count, GWEI, poolsOf, WITH_VALIDATOR } from './counts.ts'
+import type { Fork } from './fork.ts'
+import { keyOf, ORDER, sign } from './keys.ts'
+
+/** The secret of each key that the helpers give to a cluster. */
+export const GROUP_SECRET = 1n
+const DOMAIN_DEPOSIT = '0x03000000'
+const FAR_FUTURE_EPOCH = 2n ** 64n - 1n
+
+/** Gives each waiting pool an active validator. A network without any pool requests its first. */
+export async function activatePools(fork: Fork): Promise<void> {
+  const { node, parameters, clock, pools, stakingPool } = fork
+  // Pools deposit only while the price is current.
+  await count(fork, 0n)
+  if (!(await stakingPool.isInDoubt())) {
+    for (const { id, stage } of await poolsOf(fork)) {
+      if (stage !== 'requested') continue
+      const isLate = (await clock.epoch()) >= (await pools.pool(id)).requested + parameters.deadline
+      await (isLate ? lapse(fork, id) : skipCeremony(fork, id))
+    }
+    const hasPool = (await poolsOf(fork)).some(({ stage }) => stage === 'deposited' || WITH_VALIDATOR.includes(stage))
+    if (!hasPool && (await stakingPool.freeEther()) >= (await stakingPool.leastPool())) {
+      await node.send(pools.requestPool.populateTransaction())
+      await skipCeremony(fork, Number(await pools.lastPoolId()))
+    }
+  }
+  await reportPools(fork)
+  await count(fork, 0n)
+}
+
+/** Frees the ETH of a pool whose deadline is over, or ends with this epoch. */
+async function lapse({ node, network, pools }: Fork, poolId: number): Promise<void> {
+  await node.pass(network.secondsPerEpoch)
+  await node.send(pools.lapse.populateTransaction(poolId))
+}
+
+/** Deposits a pool without its cluster: nobody here has the keys of the fork's producers. */
+async function skipCeremony(fork: Fork, poolId: number): Promise<void> {
+  const { node, addresses, pools } = fork
+  await node.impersonate(addresses.ceremonies)
+  await node.send(pools.setGroupKey.populateTransaction(poolId, keyOf(GROUP_SECRET).compressed), addresses.ceremonies)
+  await depositPool(fork, poolId)
+}
+
+/** Deposits for the key that is bound to the last block (docs/bound-key.md). */
+export async function depositPool({ node, network, addresses, chain, pools, stakingPool }: Fork, poolId: number): Promise<void> {
+  const depositContract = IDepositContract__factory.connect(chain.depositContract, node.provider)
+  const [parent, { point }, depositRoot] = [await node.head(), keyOf(GROUP_SECRET), await depositContract.get_deposit_root()]
+  const types = ['bytes32', 'uint256', 'address', 'uint32', 'bytes32[4]', 'bytes32', 'bytes32']
+  const history = [id('Open Pools bound key'), network.chainId, addresses.pools, poolId, Object.values(point), parent.hash, depositRoot]
+  const secret = (GROUP_SECRET + BigInt(keccak256(AbiCoder.defaultAbiCoder().encode(types, history)))) % ORDER
+
+  const [credentials, { sent }] = [await stakingPool.withdrawalCredentials(), await pools.pool(poolId)]
+  const message = rootOf([keyRootOf(keyOf(secret).compressed), credentials, chunkOf(sent)])
+  const domain = concat([DOMAIN_DEPOSIT, dataSlice(rootOf([zeroPadBytes(chain.genesisForkVersion, 32), ZeroHash]), 0, 28)])
+  const deposits = BigInt(hexlify(getBytes(await depositContract.get_deposit_count()).reverse()))
+  await node.send(pools.deposit.populateTransaction(poolId, point, parent.number, deposits, sign(secret, rootOf([message, domain]))))
+}
+
+/** Reports an active validator for each pool in the entry queue. */
+export async function reportPools(fork: Fork): Promise<void> {
+  const { node, pools, stakingPool, clock } = fork
+  for (const { id, stage, sent } of await poolsOf(fork)) {
+    if (stage !== 'deposited') continue
+    // No real validator has an index near the registry's end.
+    const [index, epoch] = [REGISTRY_LENGTH - BigInt(id), await clock.epoch()]
+    const validator = {
+      pubkeyRoot: keyRootOf(await pools.publicKey(id)),
+      withdrawalCredentials: await stakingPool.withdrawalCredentials(),
+      effectiveBalance: sent / GWEI,
+      slashed: false,
+      activationEligibilityEpoch: epoch,
+      activationEpoch: epoch,
+      exitEpoch: FAR_FUTURE_EPOCH,
+      withdrawableEpoch: FAR_FUTURE_EPOCH,
+    }
+    const root = rootOf(Object.values(validator).map((field) => (typeof field === 'string' ? field : chunkOf(BigInt(field)))))
+    const made = await fork.publish(new Map([...balanceLeaves(new Map([[index, sent / GWEI]])), [validatorAt(index), root]]))
+    const record = { index, validator, branch: made.branchOf(validatorAt(index)) }
+    const proof = { timestamp: made.timestamp, state: made.state, record, balance: made.balancesOf([index]) }
+    await node.send(pools.report.populateTransaction(id, proof))
+  }
+}
