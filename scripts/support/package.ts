@@ -3,11 +3,15 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'nod
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { BINDINGS } from '../../deploy/plan.ts'
-import own from '../../package.json' with { type: 'json' }
 import { KIT_IMPORTS } from '../lint/floors.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const NAME = 'open-pools-client'
+
+type Versions = Readonly<Record<string, string>>
+type Manifest = { readonly version: string; readonly license: string; readonly dependencies?: Versions; readonly devDependencies?: Versions }
+const manifestOf = (project: string): Manifest => JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'))
+const own = manifestOf(ROOT)
 
 const entry = (path: string) => ({ types: `./${path}.d.ts`, default: `./${path}.js` })
 
@@ -28,9 +32,9 @@ const MANIFEST = {
   // The compiler also writes files of which only types were imported.
   files: ['client', 'contracts', 'kit', 'typechain-types/factories/**/*.js', ...KIT_IMPORTS.map((path) => path.replace(/\.ts$/, '.js'))],
   // Only `testing` loads it.
-  dependencies: { '@noble/curves': `^${own.devDependencies['@noble/curves']}` },
+  dependencies: { '@noble/curves': `^${own.devDependencies?.['@noble/curves']}` },
   // One copy of ethers for both: its values are passed around.
-  peerDependencies: { ethers: `^${own.dependencies.ethers}` },
+  peerDependencies: { ethers: `^${own.dependencies?.ethers}` },
 }
 
 const run = (program: string, args: readonly string[], cwd: string): string =>
@@ -59,7 +63,7 @@ export function installPackage(archive: string, project: string): void {
   const modules = join(project, 'node_modules')
   mkdirSync(join(modules, NAME), { recursive: true })
   run('tar', ['-xzf', archive, '--strip-components=1'], join(modules, NAME))
-  const { dependencies, devDependencies } = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'))
+  const { dependencies, devDependencies } = manifestOf(project)
   for (const name of Object.keys({ ...MANIFEST.dependencies, ...dependencies, ...devDependencies })) {
     if (name === NAME) continue
     mkdirSync(dirname(join(modules, name)), { recursive: true })
