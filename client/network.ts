@@ -6,6 +6,8 @@ import { ClientError } from './errors.ts'
 import { answerBehind, isRevert } from './rpc/revert.ts'
 
 type Facts = Readonly<Record<string, bigint>>
+/** The client never asks the rate adapter, but integrators do. */
+type Addresses = Readonly<Record<ContractName | 'rateAdapter', string>>
 
 /** Hardhat says this of a call at the block at which it has forked an unknown chain. */
 const FRESH_FORK = /No known hardfork for execution/
@@ -14,7 +16,7 @@ const FRESH_FORK = /No known hardfork for execution/
 export type Network = Genesis & {
   readonly provider: AbstractProvider
   readonly chainId: bigint
-  readonly addresses: Readonly<Record<ContractName, string>>
+  readonly addresses: Addresses
   /** From this block on there are events. */
   readonly deploymentBlock: number
   /** Wei. */
@@ -62,7 +64,7 @@ export async function openNetwork(provider: AbstractProvider, address?: string):
     if (!isRevert(error) && !isError(error, 'BAD_DATA')) throw isError(error, 'CALL_EXCEPTION') ? new ClientError('NO_ANSWER', {}) : error
     throw new ClientError('NO_NETWORK', { directory, chainId })
   })
-  const [addresses, chain, parameters] = deployment.map((part: Result) => part.toObject()) as [Record<ContractName, string>, Facts, Facts]
+  const [addresses, chain, parameters] = deployment.map((part: Result) => part.toObject()) as [Addresses, Facts, Facts]
   // A stranger's contract could name a genuine directory, and its own contracts beside it. A check
   // of that directory would say that all is well.
   if (addresses.directory.toLowerCase() !== directory.toLowerCase()) throw new ClientError('NO_NETWORK', { directory, chainId })

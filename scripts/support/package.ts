@@ -9,7 +9,12 @@ const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const NAME = 'open-pools-client'
 
 type Versions = Readonly<Record<string, string>>
-type Manifest = { readonly version: string; readonly license: string; readonly dependencies?: Versions; readonly devDependencies?: Versions }
+type Manifest = {
+  readonly version: string
+  readonly license: string
+  readonly dependencies?: Versions
+  readonly devDependencies?: Versions
+}
 const manifestOf = (project: string): Manifest => JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'))
 const own = manifestOf(ROOT)
 
