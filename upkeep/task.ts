@@ -97,13 +97,6 @@ export function read<T>({ contracts }: Reader, contract: ContractName, method: s
 export const timeOf = (work: Pick<Work, 'beacon' | 'slot'>, slot: number = work.slot): number =>
   Math.floor(timeOfSlot(work.beacon.spec, slot) / 1_000)
 
-type InSeconds = 'joinAge' | 'bondWait' | 'countInterval' | 'requestAge' | 'staleAfter' | 'windDownAfter' | 'unpaidAfter'
-
-/** Returns a parameter that the contracts keep as seconds (`toSeconds`). */
-export function secondsOf({ contracts }: { readonly contracts: Pick<Contracts, 'chain' | 'parameters'> }, name: InSeconds): number {
-  return contracts.parameters[name] * contracts.chain.slotsPerEpoch * contracts.chain.secondsPerSlot
-}
-
 /**
  * Returns whether others have had their time since the last outage or stall. Only then does this
  * node take a step that cannot be undone.

@@ -1,12 +1,14 @@
 // This thread proves the calls of counts for people at the page.
+
 import { parentPort, workerData } from 'node:worker_threads'
 import { reasonOf } from '../../client/errors.ts'
 import { toAddress, toEpoch, toSlot } from '../../ethereum/core/parse.ts'
 import { openClients } from '../../upkeep/clients.ts'
 import { createReader, requestOf } from '../../upkeep/contracts/contracts.ts'
 import { timeText } from '../../upkeep/contracts/refusals.ts'
+import { secondsOf } from '../../upkeep/core/periods.ts'
 import { SnapshotChoice } from '../../upkeep/core/snapshots.ts'
-import { secondsOf, timeOf } from '../../upkeep/task.ts'
+import { timeOf } from '../../upkeep/task.ts'
 import { nextCountCall } from '../../upkeep/tasks/counts.ts'
 import { requestAt } from '../../upkeep/tasks/withdrawals.ts'
 import type { CountAnswer, CountCall, CountSource } from './count-calls.ts'

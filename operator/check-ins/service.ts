@@ -3,6 +3,7 @@ import type { CheckInObstacle } from '../../client/operator/check-ins.ts'
 import { logged } from '../../ethereum/core/background.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { Producer } from '../../upkeep/core/network.ts'
+import { secondsOf } from '../../upkeep/core/periods.ts'
 import { type ChainFollower, type ChainView, type Contracts, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import type { OperatorKey } from '../core/ports/signer.ts'
 import { checkInDigest } from '../protocol/messages/check-in.ts'
@@ -70,8 +71,8 @@ class CheckIns {
     const { chain, parameters } = ports.contracts
     this.#ports = ports
     this.#signal = signal
-    this.#life = parameters.checkInLife * chain.slotsPerEpoch * chain.secondsPerSlot
-    this.#joinAge = parameters.joinAge * chain.slotsPerEpoch * chain.secondsPerSlot
+    this.#life = secondsOf({ contracts: { chain, parameters } }, 'checkInLife')
+    this.#joinAge = secondsOf({ contracts: { chain, parameters } }, 'joinAge')
   }
 
   /** Sends a check-in if one is due. Throws `ChainError`, or the signer's or store's error. */

@@ -1,5 +1,6 @@
 // The stages of one try: wait for the slot's block → read → sign → share → combine → send.
 // docs/bound-key.md says why a signature is good for one block only.
+
 import { thresholdOf } from '../../client/cluster.ts'
 import type { BlsSignature, Gwei, PoolId, ProducerId, Root } from '../../client/ids.ts'
 import { POOL_STAGES } from '../../client/stages.ts'
@@ -7,6 +8,7 @@ import type { Clock } from '../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import { type SlotSchedule, slotAt, slotsInMs, timeOfSlot } from '../../ethereum/core/slots.ts'
 import { sleep } from '../../ethereum/core/time.ts'
+import { secondsOf } from '../../upkeep/core/periods.ts'
 import { type ChainFollower, type Contracts, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import type { DepositChain, DepositDomain, DepositSigner, ParentBlock } from '../core/ports/deposit.ts'
 import type { Network } from '../core/ports/network.ts'
@@ -92,7 +94,7 @@ export async function readHistory(
     ask('countedAt'),
   ])
   if (POOL_STAGES[Number(pool.stage)] !== 'requested') return 'not waiting'
-  const staleAfter = contracts.parameters.staleAfter * contracts.chain.slotsPerEpoch * contracts.chain.secondsPerSlot
+  const staleAfter = secondsOf({ contracts }, 'staleAfter')
   const isStale = timeOfSlot(beacon.spec, slot + 1) / 1_000 > Number(countedAt) + staleAfter
   return isEnded || isInDoubt || isStale ? 'price not current' : { parent, root, count }
 }

@@ -1,5 +1,7 @@
 import type { MemberIndex, Milliseconds, Root, Slot } from '../../client/ids.ts'
+import { logged } from '../../ethereum/core/background.ts'
 import type { BeaconNode, Bid, ProducedBlock } from '../../ethereum/core/ports/beacon.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
 import { orAbort } from '../../ethereum/core/time.ts'
 import type { Network } from '../core/ports/network.ts'
 import { decodeBlockValue, encodeBlock } from '../protocol/messages/block.ts'
@@ -25,6 +27,7 @@ const CLOSE = 5 / 12
 const LEAST_PART = 2n
 
 type Ports = {
+  readonly log: Log
   readonly beacon: Pick<BeaconNode, 'spec' | 'hasSeparatePayloads' | 'readBlock' | 'isBidValid'>
   readonly builders: Builders
   readonly network: Network
@@ -84,7 +87,10 @@ export class Auction {
       time.clock.at(this.#timeOf(LAST_CALL), () => this.#answer(undefined)),
       time.clock.at(this.#timeOf(CLOSE), this.#closing.resolve),
     ]
-    void building.catch(() => undefined).then((block) => this.#answer(block))
+    building
+      .catch(() => undefined)
+      .then((block) => this.#answer(block))
+      .catch(logged(this.#ports.log, 'passing on a bid', signal))
     await orAbort(this.#closing.promise, signal, () => new DutyError('LATE')).finally(() => {
       for (const cancel of cancels) cancel()
     })
@@ -114,7 +120,7 @@ export class Auction {
     const entry = counts ? this.#entryOf(value) : undefined
     if (entry !== undefined) entry.from ??= from
     const judging = entry === undefined ? Promise.resolve() : this.#check(entry)
-    if (kind === 'bid') void judging.then(() => this.#answered())
+    if (kind === 'bid') judging.then(() => this.#answered()).catch(logged(this.#ports.log, 'judging a bid'))
   }
 
   /** Whether this member refuses all blocks that pay less than the best bid at the close. */
@@ -139,7 +145,7 @@ export class Auction {
    */
   accepted(value: Uint8Array, vouched: boolean): ProducedBlock | undefined {
     const entry = this.#entryOf(value)
-    void this.#check(entry)
+    this.#check(entry).catch(logged(this.#ports.log, 'judging a bid'))
     const { block } = entry
     if (block === undefined || !this.fits(block)) return undefined
     const isSuspect = block.bid !== undefined && entry.from === undefined && this.#suspect.has(value)

@@ -114,7 +114,7 @@ export class DutyService {
     const pauses = { resendMs: settings.firstRoundMs, longestPauseMs: this.#time.slotMs, graceMs: this.#time.slotMs }
     this.#partials = new Partials({ clock, network, scheme: ports.scheme, witness: ports.witness, log, ...pauses })
     this.#builders = new Builders({ beacon, time: this.#time, relays: settings.relays ?? new Set(), log })
-    this.#auctions = new Auctions({ beacon, network, builders: this.#builders, view: this.#view, time: this.#time })
+    this.#auctions = new Auctions({ beacon, network, log: ports.log, builders: this.#builders, view: this.#view, time: this.#time })
     const { signer } = ports
     this.#heads = new HeadChoice({ beacon, signer, partials: this.#partials, view: this.#view, time: this.#time })
     this.#tracker = new DutyTracker(ports)

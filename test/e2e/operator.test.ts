@@ -3,14 +3,17 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { encryptKeystoreJson, HDNodeWallet, id } from 'ethers'
+import { encryptKeystoreJson, HDNodeWallet, parseEther } from 'ethers'
 import { openNetwork } from '../../client/network.ts'
 import { readPrinted } from '../../client/producers.ts'
 import { operatorFacts } from '../../dapp/src/operator-facts.ts'
 import { readChainFacts } from '../../deploy/chain.ts'
 import { deployNetwork } from '../../deploy/deploy.ts'
 import { readParameters } from '../../deploy/parameters.ts'
+import type { NetworkAddresses } from '../../deploy/plan.ts'
 import { type RunningChain, startChain } from '../../devnet/chain/start-chain.ts'
+import { contractsAt } from '../../devnet/life/contracts.ts'
+import { until } from '../../devnet/life/wait.ts'
 import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
 import { connectProvider } from '../../ethereum/execution/provider.ts'
 import type { LeaveOutcome } from '../../operator/app/account/leave.ts'
@@ -33,6 +36,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   let chain: RunningChain
   let beacon: TcpProxy
   let execution: TcpProxy
+  let addresses: NetworkAddresses
   let directory: string
   let ports: readonly number[]
 
@@ -68,7 +72,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     await Promise.all([beacon.plugIn(), execution.plugIn()])
     const provider = await connectProvider(chain.executionUrl)
     const facts = await readChainFacts(chain.beaconUrl)
-    const { addresses } = await deployNetwork({ signer: wallet(0).connect(provider), chain: facts, parameters: readParameters('devnet') })
+    ;({ addresses } = await deployNetwork({ signer: wallet(0).connect(provider), chain: facts, parameters: readParameters('devnet') }))
     provider.destroy()
     directory = addresses.directory
     for (const { status, stderr } of await made) assert.equal(status, 0, stderr)
@@ -150,11 +154,24 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   })
 
   it('proves counts for people at its page', async () => {
-    const headers = { 'content-type': 'application/json' }
-    // The operators may have counted already. No snapshot covers a request that nobody has made yet.
-    const response = await fetch(`${second.url}/count`, { method: 'POST', headers, body: '{"request":"1"}' })
-    const { call } = (await response.json()) as { readonly call?: { readonly data: string } }
-    assert.equal(call?.data, id('snapshot()').slice(0, 10))
+    const provider = await connectProvider(chain.executionUrl)
+    const { stakingPool, withdrawalQueue } = contractsAt(addresses, provider)
+    const staker = wallet(9).connect(provider)
+    await (await stakingPool.connect(staker).deposit({ value: parseEther('0.01') })).wait()
+    let call: { readonly to: string } | undefined
+    // The operators count now and then. If that pays a request first, the next one is tried.
+    for (let request = 1; call === undefined; request++) {
+      await (await withdrawalQueue.connect(staker).requestWithdrawal(parseEther('0.00000001'))).wait()
+      const asking = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ request: String(request) }) }
+      // The answer is an error until the request is `requestAge` old.
+      const answered = async () => {
+        const response = await fetch(`${second.url}/count`, asking)
+        return response.ok ? ((await response.json()) as { readonly call?: typeof call }) : undefined
+      }
+      ;({ call } = await until(answered, AbortSignal.timeout(120_000), 1_000))
+    }
+    provider.destroy()
+    assert.equal(call.to.toLowerCase(), addresses.counts.toLowerCase())
   })
 
   it('does not run twice from one folder, nor unregistered', async () => {
@@ -165,13 +182,18 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     assert.match(stranger.said, /^openpools: operator 0x[0-9a-f]{40} is not registered with this deployment: register it/m)
   })
 
+  it('checks in by itself, so that it can be drawn', async () => {
+    const { producers } = await first.until('a check-in', (status) => (status.producers[0]?.drawable ?? null) !== null)
+    assert.deepEqual([producers[0]?.checkInObstacle, producers[0]?.bondFreeAt], [null, null])
+  })
+
   it('finds nothing wrong with its nodes, port and gas', async () => {
     await first.until('an answer about its port', ({ reached }) => reached !== null)
     const flags = ['--data-dir', dataDir('first'), ...network(), '--beacon-url', beacon.url, '--url', first.url]
     const { stdout } = await openpools(['doctor', '--json', ...flags])
     const findings = JSON.parse(stdout) as readonly Finding[]
     const wrong = findings.filter(({ what, advice }) => advice !== undefined && !['disk', 'memory'].includes(what))
-    assert.deepEqual([findings.length, wrong], [7, []])
+    assert.deepEqual([findings.length, wrong], [8, []])
     assert.equal(findings.find(({ what }) => what === 'port')?.found, 'reached by 1 of 1 other operators')
   })
 
@@ -193,11 +215,6 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
       doppelganger.said,
       /^openpools: another operator with the same keys answers at \/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\/\w+: stop it first/m,
     )
-  })
-
-  it('checks in by itself, so that it can be drawn', async () => {
-    const { producers } = await first.until('a check-in', (status) => (status.producers[0]?.drawable ?? null) !== null)
-    assert.deepEqual([producers[0]?.checkInObstacle, producers[0]?.bondFreeAt], [null, null])
   })
 
   it('ends cleanly on SIGTERM and starts again, at another address', async () => {

@@ -1,4 +1,5 @@
-import { callTask, hasWaited, read, secondsOf, type Task, timeOf, type Work } from '../task.ts'
+import { secondsOf } from '../core/periods.ts'
+import { callTask, hasWaited, read, type Task, timeOf, type Work } from '../task.ts'
 
 /** Pools that have stopped, to look at in an epoch. */
 const POOLS_AN_EPOCH = 16

@@ -1,5 +1,6 @@
+import { secondsOf } from '../core/periods.ts'
 import type { Call } from '../core/ports/chain.ts'
-import { cut, hasWaited, isEnded, read, secondsOf, type Task, timeOf, urgently, type Work } from '../task.ts'
+import { cut, hasWaited, isEnded, read, type Task, timeOf, urgently, type Work } from '../task.ts'
 import { livePools, withValidators } from './pools.ts'
 import { canGive } from './withdrawals.ts'
 

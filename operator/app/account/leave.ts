@@ -10,6 +10,7 @@ import { IProducers__factory } from '../../../typechain-types/factories/contract
 import { IStakingPool__factory } from '../../../typechain-types/factories/contracts/interfaces/IStakingPool__factory.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import { decodeRevert, explain } from '../../../upkeep/contracts/revert.ts'
+import { secondsOf } from '../../../upkeep/core/periods.ts'
 import { type Approve, type Chain, onChain, type ProducerChoice, producersCall, sendApproved, type UnsentTransaction } from './producer.ts'
 
 /** Milliseconds between two looks. */
@@ -119,9 +120,7 @@ async function readLeaving({ provider, deployment }: Chain, producerId: Producer
   ])
   const bond = await IStakingPool__factory.connect(addresses.stakingPool, provider).getPooledEthByShares(shares)
   const hasLeft = leftAt !== 0n
-  const freeAt = hasLeft
-    ? Number(bondFreeAt)
-    : (await headTime(provider)) + parameters.bondWait * chain.slotsPerEpoch * chain.secondsPerSlot
+  const freeAt = hasLeft ? Number(bondFreeAt) : (await headTime(provider)) + secondsOf({ contracts: { chain, parameters } }, 'bondWait')
   return {
     producerId,
     owner: toAddress(owner),

@@ -1,7 +1,7 @@
 import { OpenPoolsError } from '../../../client/errors.ts'
 import { ChainError } from '../../../client/rpc/errors.ts'
 import { isEligible, type Producer } from '../../../upkeep/core/network.ts'
-import { read, secondsOf } from '../../../upkeep/task.ts'
+import { secondsOf } from '../../../upkeep/core/periods.ts'
 import type { CeremonyPorts } from '../types.ts'
 
 /** Says why a present member keeps its share from the next cluster. */
@@ -30,7 +30,8 @@ export function turnoutOf(producers: Iterable<Producer>, draw: { readonly reques
  */
 export async function checkDraw(ports: Pick<CeremonyPorts, 'chain' | 'contracts'>, round: number): Promise<void> {
   const { finalized } = ports.chain.view()
-  const requestedAt = Number((await read<{ readonly timestamp: bigint }>(ports, 'clusters', 'drawOf', round)).timestamp)
+  const draw = (await ports.contracts.read({ contract: 'clusters', method: 'drawOf', args: [round] })) as { readonly timestamp: bigint }
+  const requestedAt = Number(draw.timestamp)
   // A client that is behind answers with zeros, and at that time no producer was missing.
   if (requestedAt === 0) throw new ChainError('MALFORMED', `clusters.drawOf: expected the time of draw ${round}, got 0`)
   const { expected, eligible } = turnoutOf(finalized.producers.values(), { requestedAt, joinAge: secondsOf(ports, 'joinAge') })

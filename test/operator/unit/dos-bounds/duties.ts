@@ -92,7 +92,7 @@ export function openDuties() {
     pools: { at: () => pools },
     consensus,
     partials,
-    auctions: new Auctions({ beacon, network, time, view, builders: new Builders({ beacon, log, time, relays: new Set() }) }),
+    auctions: new Auctions({ beacon, log, network, time, view, builders: new Builders({ beacon, log, time, relays: new Set() }) }),
     heads,
     unused: new DroppedMessages({ metrics, log }),
     epochOf: () => 3 as Epoch,

@@ -1,0 +1,8 @@
+import type { Contracts } from './ports/chain.ts'
+
+type InSeconds = 'joinAge' | 'checkInLife' | 'bondWait' | 'countInterval' | 'requestAge' | 'staleAfter' | 'windDownAfter' | 'unpaidAfter'
+
+/** Returns a parameter that the contracts keep as seconds (`toSeconds`). */
+export function secondsOf({ contracts }: { readonly contracts: Pick<Contracts, 'chain' | 'parameters'> }, name: InSeconds): number {
+  return contracts.parameters[name] * contracts.chain.slotsPerEpoch * contracts.chain.secondsPerSlot
+}
