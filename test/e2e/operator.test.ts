@@ -158,15 +158,15 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     const { stakingPool, withdrawalQueue } = contractsAt(addresses, provider)
     const staker = wallet(9).connect(provider)
     await (await stakingPool.connect(staker).deposit({ value: parseEther('0.01') })).wait()
-    let call: { readonly to: string } | undefined
+    let call: { readonly to: string } | null = null
     // The operators count now and then. If that pays a request first, the next one is tried.
-    for (let request = 1; call === undefined; request++) {
+    for (let request = 1; call === null; request++) {
       await (await withdrawalQueue.connect(staker).requestWithdrawal(parseEther('0.00000001'))).wait()
       const asking = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ request: String(request) }) }
       // The answer is an error until the request is `requestAge` old.
       const answered = async () => {
         const response = await fetch(`${second.url}/count`, asking)
-        return response.ok ? ((await response.json()) as { readonly call?: typeof call }) : undefined
+        return response.ok ? ((await response.json()) as { readonly call: { readonly to: string } | null }) : undefined
       }
       ;({ call } = await until(answered, AbortSignal.timeout(120_000), 1_000))
     }

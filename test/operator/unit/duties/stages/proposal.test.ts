@@ -87,7 +87,7 @@ async function proposing({ bids = [], bought, slashable = false, decided = block
   }
   const { network, sent } = recordingNetwork()
   const builders = new Builders({ beacon, log: recordingLog().log, time, relays: new Set([RELAY]) })
-  const auctions = new Auctions({ beacon, log, builders, network, time, view })
+  const auctions = new Auctions({ beacon, log: recordingLog().log, builders, network, time, view })
   const asked = Promise.withResolvers<AgreeQuestion>()
   const agree = async (question: AgreeQuestion) => {
     asked.resolve(question)
