@@ -4,7 +4,10 @@ import { isEligible, type Producer } from '../../../upkeep/core/network.ts'
 import { secondsOf } from '../../../upkeep/core/periods.ts'
 import type { CeremonyPorts } from '../types.ts'
 
-/** Says why a present member keeps its share from the next cluster. */
+/**
+ * Says why a present member keeps its share from the next cluster.
+ * - UNFAIR: fewer than half of the producers could be drawn, so a few may have got all seats
+ */
 export class DrawError extends OpenPoolsError<'UNFAIR'> {}
 
 /** The producers that a draw should have chosen from, and how many of them it could take. */

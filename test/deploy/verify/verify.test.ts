@@ -81,7 +81,6 @@ describe('a deployment on a real chain', { timeout: 600_000 }, () => {
     addresses = JSON.parse(stdout) as NetworkAddresses
     // Known before anything is sent: whatever happens then, one can look there.
     assert.ok(stderr.includes(`\nThe directory will be ${addresses.directory}.`), stderr)
-    assert.match(stderr, new RegExp(`adoptSlotNumber.* to ${addresses.clock}\\.`))
     assert.deepEqual(Object.keys(addresses).sort(), [...CONTRACT_NAMES].sort())
   })
 

@@ -79,7 +79,7 @@ describe('a beacon node that gives the least', () => {
     }
     for (const answer of bareAnswers(ssz.gloas.BeaconBlock, gloasContents().block)) {
       routes.set(`POST /eth/v4/validator/blocks/${GLOAS}`, answer)
-      await assert.rejects(node.produceBlock(GLOAS, SIGNATURE), /a block without it/)
+      await assert.rejects(node.produceBlock(GLOAS, SIGNATURE), /expected a builder's bid or a payload/)
     }
   })
 

@@ -57,7 +57,8 @@ export const BIDS: Target = {
       try {
         const bought = withBid(block, relay)
         if (bought === undefined) return 'refused'
-        assert.deepEqual(decodeBlock(bought, SPEC).bid, { relay: bytesToHex(message.pubkey), value: message.value })
+        const { relay: signer, value } = decodeBlock(bought, SPEC).bid ?? {}
+        assert.deepEqual([signer, value], [bytesToHex(message.pubkey), message.value])
         return 'read'
       } catch (error) {
         return refusedBy(error)

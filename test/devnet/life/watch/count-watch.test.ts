@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { POOL_STAGES } from '../../../../client/stages.ts'
 import type { Header } from '../../../../devnet/life/watch/beacon-api.ts'
 import { CountWatch } from '../../../../devnet/life/watch/count-watch.ts'
 
@@ -12,7 +13,7 @@ async function check(assets: bigint, more: Record<string, readonly object[]>): P
   const first = { blockNumber: 2, index: 9, args: { poolId: 1n, publicKey: '0x01' } }
   const events: Record<string, readonly object[]> = {
     ...more,
-    PoolCreated: [first, ...(more.PoolCreated ?? [])],
+    PoolDeposited: [first, ...(more.PoolDeposited ?? [])],
     SnapshotTaken: [SNAPSHOT],
     CountCompleted: [{ args: { snapshotId: 1n, assets } }],
   }
@@ -34,9 +35,8 @@ async function check(assets: bigint, more: Record<string, readonly object[]>): P
 
 it('counts what has happened to pools in a snapshot’s own block, up to the snapshot', async () => {
   for (const [name, args, change] of [
-    ['PoolFilled', { amount: 40n * ETH }, 40n * ETH],
-    ['PoolCreated', { poolId: 2n, publicKey: '0x02' }, ETH],
-    ['PoolClosed', { poolId: 1n }, -ETH],
+    ['PoolDeposited', { poolId: 2n, publicKey: '0x02', amount: 40n * ETH }, 40n * ETH],
+    ['PoolReported', { poolId: 1n, stage: BigInt(POOL_STAGES.indexOf('closed')) }, -ETH],
   ] as const) {
     const [before, after] = [4, 6].map((index) => ({ [name]: [{ blockNumber: SLOT, index, args }] }))
     assert.equal(await check(101n * ETH + change, before ?? {}), 1, name)

@@ -203,7 +203,7 @@ describe('a faulty member of a ceremony', () => {
       )
   })
 
-  it('whose join key is no point of the group is named by all, and takes part once it shows another', async (test) => {
+  it('whose join key is no point of the group is named by all, and the others make the key without it', async (test) => {
     const finished = await runKeygen(
       test,
       tampered(({ network }) => ({
@@ -217,7 +217,7 @@ describe('a faulty member of a ceremony', () => {
         },
       })),
     )
-    assertGoneOn(finished, { qualified: [1, 2, 3, 4], seen: /^BAD_JOIN_KEY: .*join key of member 3 to be a valid point/ })
+    assertGoneOn(finished, { qualified: [1, 2, 4], seen: /^BAD_JOIN_KEY: .*join key of member 3 to be a valid point/ })
   })
 
   it('that signs two join keys is named by all, and no honest member is', async (test) => {

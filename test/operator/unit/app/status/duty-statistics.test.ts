@@ -129,6 +129,6 @@ it('has every series of a counter or histogram before its first event, which Pro
   duties.messageDropped('not-now')
   duties.stage('payload', 'sign', 1)
   duties.latency('proposal', 1)
-  metrics.upkeepSent('payroll.payHalf')
+  metrics.upkeepSent('pools.report')
   assert.deepEqual(await series(), before)
 })

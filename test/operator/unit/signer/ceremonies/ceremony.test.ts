@@ -17,9 +17,11 @@ import { possessionStatement } from '../../../../../operator/protocol/dkg/join.t
 import { resultOf } from '../../../../../operator/protocol/dkg/result.ts'
 import { transcriptOf } from '../../../../../operator/protocol/dkg/transcript.ts'
 import type { CeremonyResult } from '../../../../../operator/protocol/messages/ceremony.ts'
+import { publicSharesHash } from '../../../../../operator/protocol/messages/public-shares.ts'
 import { openSigner, type Signer } from '../../../../../operator/signer/open.ts'
 import { NobleG1, order } from '../../protocol/bls/support.ts'
 import { folderOf, newSigner, password, rootOf, withCode } from '../support.ts'
+import { terms } from './rotation-support.ts'
 
 const contract: Address = toAddress(`0x${'5a'.repeat(20)}`)
 
@@ -117,6 +119,11 @@ describe('a ceremony, behind its port', () => {
           targetEpoch: 2 as Epoch,
           signingRoot: root,
         }
+        assert.throws(() => again.shares.signAttestation(request), withCode('NOT_DEPOSITED'))
+        const first = { round: 0, from: 0 as Epoch, publicSharesHash: publicSharesHash(result.publicShares) }
+        const known = terms({ head: [first], finalizedEpoch: 1 })
+        const pools = new Map([...known.head.values()].map((pool) => [request.poolId, pool]))
+        again.shares.learn({ ...known, head: pools, finalized: pools })
         const partial = again.shares.signAttestation(request)
         // The same, in the other encoding.
         assert.equal(aggregateSignatures([partial]), partials[member.context.self - 1]?.signature)
