@@ -1,36 +1,47 @@
 import { type AbstractProvider, type Block, isError, type Result } from 'ethers'
 import { type Ask, type AskWords, askAt, askWordsAt, type ContractName } from './contracts.ts'
 import { DIRECTORIES } from './directories.ts'
+import type { Genesis } from './epochs.ts'
 import { ClientError } from './errors.ts'
-import { isRevert } from './rpc/revert.ts'
+import { answerBehind, isRevert } from './rpc/revert.ts'
 
 type Facts = Readonly<Record<string, bigint>>
+/** The client never asks the rate adapter, but integrators do. */
+type Addresses = Readonly<Record<ContractName | 'rateAdapter', string>>
+
+/** Hardhat says this of a call at the block at which it has forked an unknown chain. */
+const FRESH_FORK = /No known hardfork for execution/
 
 /** A deployment: everything that never changes. */
-export type Network = {
+export type Network = Genesis & {
   readonly provider: AbstractProvider
   readonly chainId: bigint
-  readonly addresses: Readonly<Record<ContractName, string>>
+  readonly addresses: Addresses
   /** From this block on there are events. */
   readonly deploymentBlock: number
-  /** Seconds. */
-  readonly genesisTime: number
-  readonly secondsPerEpoch: number
   /** Wei. */
   readonly minDeposit: bigint
   readonly minRequest: bigint
   /** What each producer bonds. */
   readonly bond: bigint
-  /** Seconds. */
+  /** Seconds. They stay the same when slots get shorter. */
+  readonly requestAge: number
+  readonly bondWait: number
   readonly countInterval: number
   readonly staleAfter: number
+  /** Epochs for which a cluster holds a pool. */
+  readonly term: number
   /**
-   * What Ethereum takes at least to give back ETH of a validator: 256 epochs, the time before which
+   * Epochs that Ethereum takes at least to give back ETH of a validator: 256, the time before which
    * no validator may exit.
    */
   readonly exitDelay: number
   /** Basis points of the gains. */
   readonly fee: number
+  /** Basis points of a withdrawal. */
+  readonly exitFee: number
+  /** Deposits may make the pot this many times the bonds of producers that have not left. */
+  readonly maxLeverage: number
 }
 
 /** Answers of one block: they belong together. */
@@ -40,7 +51,7 @@ export type Moment = { readonly block: Block; readonly ask: Ask; readonly askWor
  * Finds a network by the address of its directory. Without an address, finds the published network
  * of the provider's chain.
  * @throws ClientError NO_NETWORK if no directory stands there, NOT_PUBLISHED if an address is
- * needed, NO_ANSWER if the client is down.
+ * needed, NO_ANSWER if the client is down, FRESH_FORK if Hardhat has to mine a block first.
  */
 export async function openNetwork(provider: AbstractProvider, address?: string): Promise<Network> {
   const { chainId } = await provider.getNetwork()
@@ -49,10 +60,11 @@ export async function openNetwork(provider: AbstractProvider, address?: string):
   const ask = askAt({ directory } as Record<ContractName, string>, provider, 'latest')
   const asked = Promise.all([ask<Result>('directory', 'deployment'), ask<bigint>('directory', 'deploymentBlock')])
   const [deployment, deploymentBlock] = await asked.catch((error: unknown) => {
+    if (FRESH_FORK.test(String(answerBehind(error)?.message))) throw new ClientError('FRESH_FORK', {})
     if (!isRevert(error) && !isError(error, 'BAD_DATA')) throw isError(error, 'CALL_EXCEPTION') ? new ClientError('NO_ANSWER', {}) : error
     throw new ClientError('NO_NETWORK', { directory, chainId })
   })
-  const [addresses, chain, parameters] = deployment.map((part: Result) => part.toObject()) as [Record<ContractName, string>, Facts, Facts]
+  const [addresses, chain, parameters] = deployment.map((part: Result) => part.toObject()) as [Addresses, Facts, Facts]
   // A stranger's contract could name a genuine directory, and its own contracts beside it. A check
   // of that directory would say that all is well.
   if (addresses.directory.toLowerCase() !== directory.toLowerCase()) throw new ClientError('NO_NETWORK', { directory, chainId })
@@ -64,13 +76,19 @@ export async function openNetwork(provider: AbstractProvider, address?: string):
     deploymentBlock: Number(deploymentBlock),
     genesisTime: Number(chain.genesisTime),
     secondsPerEpoch,
+    slotsPerEpoch: Number(chain.slotsPerEpoch),
     minDeposit: parameters.minDeposit ?? 0n,
     minRequest: parameters.minRequest ?? 0n,
     bond: parameters.bond ?? 0n,
+    requestAge: Number(parameters.requestAge) * secondsPerEpoch,
+    bondWait: Number(parameters.bondWait) * secondsPerEpoch,
     countInterval: Number(parameters.countInterval) * secondsPerEpoch,
     staleAfter: Number(parameters.staleAfter) * secondsPerEpoch,
-    exitDelay: Number(chain.shardCommitteePeriod) * secondsPerEpoch,
+    term: Number(parameters.term),
+    exitDelay: Number(chain.shardCommitteePeriod),
     fee: Number(parameters.fee),
+    exitFee: Number(parameters.exitFee),
+    maxLeverage: Number(parameters.maxLeverage),
   }
 }
 

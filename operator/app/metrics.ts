@@ -3,6 +3,7 @@ import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom
 import type { ProducerId } from '../../client/ids.ts'
 import { REASONS } from '../../client/operator/missed-duties.ts'
 import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
+import { OUTCOMES, type Outcome } from '../deposit/pipeline.ts'
 import { DROP_REASONS, type DutyMetrics } from '../duties/metrics.ts'
 import { STAGES } from '../duties/pipeline.ts'
 import { DUTY_CODES } from '../duties/types.ts'
@@ -16,6 +17,7 @@ export type NodeMetrics = {
   /** Returns what counts the duties of a producer. */
   dutiesOf(producer: ProducerId): DutyMetrics
   readonly upkeepSent: (task: string) => void
+  readonly depositTurn: (outcome: Outcome) => void
   /** Returns all metrics in the text format of Prometheus. Gauges show this status. */
   expose(status: OperatorStatus): Promise<string>
 }
@@ -31,6 +33,7 @@ export function createMetrics(registry: Registry = new Registry()): NodeMetrics 
   return {
     dutiesOf: dutyMetrics(registry),
     ...upkeepMetrics(registry),
+    ...depositMetrics(registry),
     expose(status) {
       gauges(status)
       return registry.metrics()
@@ -79,6 +82,12 @@ function upkeepMetrics(registry: Registry): Pick<NodeMetrics, 'upkeepSent'> {
   )
   const sent = countingIn(registry).counter('upkeep_sent_total', 'Upkeep transactions sent and included, by task', { task })
   return { upkeepSent: (label) => sent.inc({ task: label }) }
+}
+
+function depositMetrics(registry: Registry): Pick<NodeMetrics, 'depositTurn'> {
+  const help = 'Slots in which a pool of the producers could deposit, by how they ended for this node'
+  const turns = countingIn(registry).counter('deposit_turns_total', help, { outcome: Object.keys(OUTCOMES) })
+  return { depositTurn: (outcome) => turns.inc({ outcome }) }
 }
 
 function dutyMetrics(registry: Registry): NodeMetrics['dutiesOf'] {
@@ -153,13 +162,22 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
   const counted = gauge('last_count_timestamp_seconds', 'When the last completed count was taken')
   const held = gauge('bond_eth', 'What the bond is worth, with its rewards', ['producer'])
   const lacking = gauge('bond_missing_eth', 'What "openpools add-bond" can pay into the bond', ['producer'])
-  const charged = gauge('charged_eth', 'What charges have taken from the bond since this data folder first saw it', ['producer'])
+  const charged = gauge('charged_eth', 'The producer’s own charges, less what it has added since', ['producer'])
   const attended = gauge('attendance_ratio', 'Part of the last attestations on the chain that this member has completed too', ['producer'])
   const seats = gauge('active_seats', 'Seats in pools that attest, by whether the producer holds its share', ['producer', 'share'])
   const backedUp = gauge('last_backup_timestamp_seconds', 'When "openpools backup" last copied the keys of this folder; 0 if never')
+  const checkedIn = gauge('last_check_in_timestamp_seconds', 'When a producer that stays last checked in; 0 if never', ['producer'])
+  const drawable = gauge('drawable_until_timestamp_seconds', 'When draws leave the producer out, unless it checks in', ['producer'])
+  const bondFree = gauge('bond_free_timestamp_seconds', 'When the bond of a producer that has left can be taken', ['producer'])
+  const termEnd = gauge('term_end_timestamp_seconds', 'When the term of a seat is over, and its key rotates', ['producer', 'pool'])
+  const seconds = (ms: number | null | undefined): number => (ms ?? Number.NaN) / 1_000
   const eth = (wei: string | null | undefined): number => Number(wei ?? Number.NaN) / 1e18
   return (status) => {
-    for (const { producerId: producer, earned: pay, bond, attendance } of status.producers) {
+    for (const { producerId: producer, earned: pay, bond, attendance, ...dates } of status.producers) {
+      const stays = dates.bondFreeAt === null
+      checkedIn.set({ producer }, stays ? seconds(dates.checkedInAt ?? 0) : Number.NaN)
+      drawable.set({ producer }, stays ? seconds(dates.drawable?.until ?? 0) : Number.NaN)
+      bondFree.set({ producer }, seconds(dates.bondFreeAt))
       earned.set({ producer }, eth(pay?.pooledEth))
       held.set({ producer }, eth(bond?.held))
       lacking.set({ producer }, eth(bond?.missing))
@@ -167,13 +185,15 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
       attended.set({ producer }, attendance ?? Number.NaN)
       for (const share of ['yes', 'no']) seats.set({ producer, share }, 0)
     }
-    for (const { producerId: producer, phase, members, share } of status.pools) {
+    termEnd.reset()
+    for (const { producerId: producer, poolId: pool, phase, members, share, termEndsAt } of status.pools) {
+      if (termEndsAt !== null) termEnd.set({ producer, pool }, seconds(termEndsAt))
       // A member of the next cluster has no duties yet.
       if (phase === 'active' && members.includes(producer)) seats.inc({ producer, share: share ? 'yes' : 'no' })
     }
-    backedUp.set((status.backedUpAt ?? Number.NaN) / 1_000)
-    counted.set(status.countedAt === null ? Number.NaN : status.countedAt / 1_000)
-    fork.set(status.unknownFork === null ? Number.NaN : status.unknownFork.at / 1_000)
+    backedUp.set(seconds(status.backedUpAt))
+    counted.set(seconds(status.countedAt))
+    fork.set(seconds(status.unknownFork?.at))
     balance.set(eth(status.balance))
     spent.set(eth(status.gas?.spent))
     budget.set(eth(status.gas?.dailyGasBudget))

@@ -1,23 +1,22 @@
 import type { Address, Epoch, Milliseconds, PoolId, ProducerId, PublicKey, Slot, ValidatorIndex } from '../../client/ids.ts'
-import type { OperatorSummary } from '../../client/operator/status.ts'
+import type { OperatorSummary, ProducerSummary, SeatSummary } from '../../client/operator/status.ts'
 import type { UnknownFork } from '../../ethereum/core/forks.ts'
 import type { EndpointHealth } from '../../ethereum/core/ports/health.ts'
 import type { GasStatus } from '../../upkeep/core/ports/chain.ts'
-import type { CeremonyProgress, RollCallProgress } from '../ceremonies/types.ts'
+import type { CeremonyProgress } from '../ceremonies/types.ts'
 import type { Reached } from '../core/ports/network.ts'
+import type { DepositProgress } from '../deposit/service.ts'
 import type { DutyRecord } from '../duties/tracker.ts'
 import type { Bond } from './account/bond.ts'
 import type { DutySummary } from './status/duty-statistics.ts'
 import type { Obstacle } from './status/readiness.ts'
 
-export type PoolPhase = 'key generation' | 'spare' | 'filled' | 'active' | 'ending'
+export type PoolPhase = 'key generation' | 'deposit' | 'entry queue' | 'active' | 'ending'
 
 /** A producer that this process serves. */
-export type ProducerStatus = {
+export type ProducerStatus = ProducerSummary & {
   readonly producerId: ProducerId
   readonly operator: Address
-  /** The epoch since which the producer has left. */
-  readonly leaving: Epoch | null
   /** Wei of bETH and CDT that wait for the owner, as decimal numbers. */
   readonly earned: { readonly pooledEth: string; readonly cdt: string } | null
   /** Wei, as decimal numbers. */
@@ -30,31 +29,29 @@ export type ProducerStatus = {
 }
 
 /** A pool of which a producer of this process holds a share, or will hold one. */
-export type PoolStatus = {
+export type PoolStatus = SeatSummary & {
   /** The producer of this process. Several can sit in one cluster. */
   readonly producerId: ProducerId
   readonly poolId: PoolId
   readonly phase: PoolPhase
   /** The members that hold the key, or will hold it, in the order of their places. */
   readonly members: readonly ProducerId[]
-  /** Null before there is a key. */
+  /** The validator's key. Null before the deposit. */
   readonly publicKey: PublicKey | null
   /** Null until a proof has shown the validator. */
   readonly validatorIndex: ValidatorIndex | null
   /** Whether the producer holds its share of the key. */
   readonly share: boolean
-  /** Pay sheets have paid for all earlier epochs. Null while the pool does not earn. */
-  readonly paidUntil: Epoch | null
+  /** Null unless the pool's final key waits for its deposit, and the producer can sign it. */
+  readonly deposit: DepositProgress | null
 }
 
 /** A ceremony as this node sees it, with its end. */
 export type CeremonyRecord = CeremonyProgress & {
   readonly poolId: PoolId
   readonly round: number
-  /** 0: the cluster generates the key. From 1: tries to rotate it. */
+  /** From 1. */
   readonly attempt: number
-  /** The roll call after the deadline. */
-  readonly rollCall?: RollCallProgress
   /** "registered", or why there is no result. Undefined while the ceremony goes on. */
   readonly outcome?: string
 }
@@ -71,7 +68,7 @@ export type CeremonyStatus = CeremonyRecord & {
   readonly oldMembers: readonly ProducerId[]
   /** Whether the head shows the result. */
   readonly isRegistered: boolean
-  /** When the chain takes the result no more. Null after the end of the round. */
+  /** When the pool can lapse, or be made to exit. Null after the end of the round. */
   readonly deadlineAt: Milliseconds | null
 }
 

@@ -1,11 +1,10 @@
 import { Transaction } from 'ethers'
 import { reasonOf } from '../../client/errors.ts'
-import type { Hex } from '../../client/ids.ts'
+import type { Hex, Root } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
 import { gasLimitOf } from '../../client/rpc/gas-limit.ts'
 import { toAmount, toCount, toQuantity } from '../../client/rpc/quantity.ts'
 import { untilIncluded, type Watch } from '../../client/rpc/receipt.ts'
-import { isRevert } from '../../client/rpc/revert.ts'
 import { toAddress, toRoot } from '../../ethereum/core/parse.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { Store } from '../../ethereum/core/ports/store.ts'
@@ -13,11 +12,20 @@ import type { TransactionSigner } from '../../ethereum/core/ports/transaction-si
 import { orAbort } from '../../ethereum/core/time.ts'
 import type { BlockRef } from '../../ethereum/execution/blocks.ts'
 import type { Rpc } from '../../ethereum/execution/rpc.ts'
-import { bumpFees, capFees, type Fees, isOutbid, leastFee, outbiddingFees, suggestFees } from '../../ethereum/transactions/fees.ts'
-import { decodeRevert } from '../contracts/revert.ts'
-import { isHeldBack, type TransactionOutcome } from '../core/ports/chain.ts'
+import {
+  bumpFees,
+  capFees,
+  type Fees,
+  isOutbid,
+  leastFee,
+  outbiddingFees,
+  promptFees,
+  suggestFees,
+} from '../../ethereum/transactions/fees.ts'
+import { isHeldBack, type Sequel, type TransactionOutcome } from '../core/ports/chain.ts'
 import type { GasBudget } from './gas-budget.ts'
 import { type PendingTransaction, PendingTransactions, type TransactionRequest } from './pending.ts'
+import { isRefused, type Refusal, refusalOf } from './refusals.ts'
 
 /** How often a transaction gets another nonce, because another program uses the same key. */
 const ATTEMPTS = 5
@@ -27,10 +35,13 @@ const ATTEMPTS = 5
  */
 const RECEIPT_LOOKS = 10
 
-type Refusal = Extract<TransactionOutcome, { status: 'refused' }>
+/** A transaction, and the calls without which it is wasted. */
+type Order = TransactionRequest & { readonly sequel?: Sequel }
 
 /** What a new version of a transaction has to pay, and how urgent it is. */
 type Market = { readonly head: BlockRef; readonly suggested: Fees; readonly urgency: number }
+
+type Launch = { readonly head: BlockRef; readonly used: number; readonly gasLimit: bigint; readonly fees: Fees }
 
 export type SenderOptions = {
   readonly rpc: Rpc
@@ -61,6 +72,8 @@ export class TransactionSender {
   #line: Promise<unknown> = Promise.resolve()
   /** Calls that are being sent, by receiver, data and value. */
   readonly #underWay = new Map<string, Promise<TransactionOutcome>>()
+  /** The last call of `sendAfter`. */
+  #prompt: { readonly call: string; readonly sending: Promise<TransactionOutcome | undefined> } | undefined
   #look: { readonly at: number; readonly used: Promise<number> } = { at: Number.NEGATIVE_INFINITY, used: Promise.resolve(0) }
 
   /** Follows the transactions of an earlier run. Everything ends with the signal. */
@@ -93,7 +106,7 @@ export class TransactionSender {
    * signal aborts, the transaction stays on its way. Producers that send the same call at the same
    * time share one transaction.
    */
-  async send(request: TransactionRequest, signal?: AbortSignal): Promise<TransactionOutcome> {
+  async send(request: Order, signal?: AbortSignal): Promise<TransactionOutcome> {
     const call = `${request.to}${request.data}${request.value}`
     const same = this.#underWay.get(call)
     if (same !== undefined) return orAbort(same, signal)
@@ -106,7 +119,26 @@ export class TransactionSender {
     }
   }
 
-  async #sendNew(request: TransactionRequest, signal?: AbortSignal): Promise<TransactionOutcome> {
+  /**
+   * Sends a transaction that is good for the block after `parent` alone. No simulation can judge
+   * it, and it waits for no other. Undefined if it is too late. Otherwise as `send`.
+   */
+  sendAfter(parent: Root, request: TransactionRequest, gasLimit: bigint): Promise<TransactionOutcome | undefined> {
+    // Several producers of this node can be senders of one deposit.
+    const call = `${parent}${request.to}${request.data}${request.value}`
+    if (this.#prompt?.call !== call) this.#prompt = { call, sending: this.#sendAtOnce(parent, request, gasLimit) }
+    return this.#prompt.sending
+  }
+
+  async #sendAtOnce(parent: Root, request: TransactionRequest, gasLimit: bigint): Promise<TransactionOutcome | undefined> {
+    const [head, used] = await Promise.all([this.#head(), this.#usedNonces()])
+    if (head.hash !== parent) return undefined
+    const fees = promptFees(await suggestFees(this.#options.rpc, head))
+    const outcome = await this.#settle(await this.#launch(request, { head, used, gasLimit, fees }))
+    return outcome === 'replaced' ? undefined : outcome
+  }
+
+  async #sendNew(request: Order, signal?: AbortSignal): Promise<TransactionOutcome> {
     for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
       const refusal = await this.simulate(request, 'latest', signal)
       if (refusal !== undefined) return refusal
@@ -124,8 +156,8 @@ export class TransactionSender {
     return turn
   }
 
-  async #dispatch(request: TransactionRequest, signal?: AbortSignal): Promise<PendingTransaction> {
-    const { rpc, budget } = this.#options
+  async #dispatch(request: Order, signal?: AbortSignal): Promise<PendingTransaction> {
+    const { rpc } = this.#options
     const head = await this.#head(signal)
     const [estimated, used, fees] = await Promise.all([
       rpc.request('eth_estimateGas', [this.#callOf(request)], signal),
@@ -133,10 +165,17 @@ export class TransactionSender {
       suggestFees(rpc, head, signal),
     ])
     const estimate = toAmount('eth_estimateGas', estimated)
-    const gasLimit = gasLimitOf({ estimate, blockGasLimit: head.gasLimit })
+    return this.#launch(request, { head, used, gasLimit: gasLimitOf({ estimate, blockGasLimit: head.gasLimit }), fees }, signal)
+  }
+
+  /** Takes a nonce and records the transaction in one step. Then it broadcasts it. */
+  async #launch({ sequel, ...request }: Order, { head, used, gasLimit, fees }: Launch, signal?: AbortSignal): Promise<PendingTransaction> {
+    const { budget } = this.#options
     const nonce = this.#freeNonce(used)
     const expense = { ...request, id: this.#idOf(nonce), gasLimit }
-    const ceiling = budget.ceilingFor(expense, (most) => leastFee(head, capFees(fees, most)))
+    const needs = (most: bigint): bigint => leastFee(head, capFees(fees, most))
+    if (sequel !== undefined) budget.ceilingFor({ ...expense, gasLimit: gasLimit + sequel.gas, urgency: sequel.urgency }, needs)
+    const ceiling = budget.ceilingFor(expense, needs)
     const transaction = this.#sign({ ...request, nonce, gasLimit, hashes: [], sentAtBlock: head.number }, capFees(fees, ceiling))
     this.#record(transaction)
     try {
@@ -351,20 +390,4 @@ export class TransactionSender {
   #callOf({ to, data, value }: TransactionRequest) {
     return { from: toAddress(this.#options.signer.address), to, data, value: toQuantity(value) }
   }
-}
-
-/**
- * Returns whether a client has refused a transaction for good. If an older one of the nonce pays
- * more, such as one from before a restore, the fee rises until this one takes its place.
- */
-const isRefused = (error: unknown): boolean => error instanceof ChainError && error.code === 'REFUSED' && !isOutbid(error.message)
-
-/** Returns the refusal in a JSON-RPC error. Undefined if the call was not judged. */
-function refusalOf(error: unknown): Refusal | undefined {
-  if (!(error instanceof ChainError) || error.code !== 'REFUSED') return undefined
-  const { revert } = error.data
-  const custom = typeof revert === 'string' ? decodeRevert(revert) : undefined
-  if (custom !== undefined) return { status: 'refused', error: custom.name, args: custom.args }
-  if (isRevert(error)) return { status: 'refused', error: 'Reverted', args: { reason: error.message } }
-  return undefined
 }

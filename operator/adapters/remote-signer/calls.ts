@@ -13,16 +13,16 @@ export const CALLS = {
   transactionSigner: { now: ['signTransaction'], later: [] },
   signingKey: { now: ['sign'], later: [] },
   shares: {
-    now: ['learn', 'pools', 'checkAttestation', 'checkBlock', 'signAttestation', 'signBlock', 'signRoot'],
+    now: ['learn', 'pools', 'checkAttestation', 'checkBlock', 'signAttestation', 'signBlock', 'signRoot', 'serveDeposits', 'signDeposit'],
     later: [],
   },
   ceremony: {
     now: ['begun'],
-    later: ['begin', 'possession', 'deal', 'open', 'complain', 'check', 'reveal', 'sign', 'commit', 'isCommitted', 'erase'],
+    later: ['begin', 'possession', 'deal', 'open', 'complain', 'check', 'reveal', 'sign', 'commit', 'erase'],
   },
   rotation: {
-    now: ['begun', 'presentPublicShares'],
-    later: ['begin', 'possession', 'deal', 'open', 'complain', 'combine', 'sign', 'commit', 'pledge', 'erase'],
+    now: ['presentPublicShares'],
+    later: ['begin', 'possession', 'deal', 'open', 'complain', 'combine', 'sign', 'commit', 'pledge'],
   },
 } as const satisfies { readonly [P in Part]: Calls<keyof ProducerKeys[P]> }
 

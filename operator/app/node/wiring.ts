@@ -148,8 +148,8 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   let met: unknown
   const meet = (): void => {
     const { head } = chain.view()
-    if (head.producers !== met) network.setPeers(peersOf(head))
-    met = head.producers
+    if (head !== met) network.setPeers(peersOf(head))
+    met = head
   }
   meet()
   chain.onChange(meet)
@@ -161,8 +161,9 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
 
   // Starts the work.
   const payer = createPayer({ rpc, deployment, store, log, slotMs: slotsInMs({ clock, beacon }, 1), limits: config, keys: first }, signal)
-  const resources = { clock, beacon, chain, network, queue, log, config, payer, statistics, metrics, lifecycle }
-  board.add({ gas: () => payer.budget.status(), producers: startWork(resources, producers) })
+  const isReady = () => readiness.canWork()
+  const resources = { clock, beacon, chain, network, queue, log, config, payer, statistics, metrics, lifecycle, isReady }
+  board.add({ parameters: deployment.parameters, gas: () => payer.budget.status(), producers: startWork(resources, producers) })
   const time = new SlotClock(clock, spec)
   // What is stored may be old.
   const stop = chain.onChange(() => {

@@ -7,17 +7,18 @@ import type { Proofs } from '../../../upkeep/core/ports/proofs.ts'
 import { createProofs, proveInThread } from '../../../upkeep/proofs/prover.ts'
 import { startUpkeep } from '../../../upkeep/service.ts'
 import type { P2pNetwork } from '../../adapters/p2p/network.ts'
+import { startCeremonies } from '../../ceremonies/service.ts'
+import { startCheckIns } from '../../check-ins/service.ts'
 import type { JobQueue } from '../../core/ports/queue.ts'
+import { DepositService } from '../../deposit/service.ts'
 import { startDisputes } from '../../disputes/service.ts'
 import { DutyService } from '../../duties/service.ts'
-import { startKeygen } from '../../keygen/service.ts'
 import { Attendance } from '../../pay/attendance.ts'
 import { startPay } from '../../pay/service.ts'
 import { aggregateSignatures, verifyEach, verifySignature } from '../../protocol/bls/signatures.ts'
 import { combinePartials } from '../../protocol/bls/threshold.ts'
 import { verifyEcdsa } from '../../protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../protocol/messages/eip712.ts'
-import { startRotations } from '../../rotation/service.ts'
 import { readBond } from '../account/bond.ts'
 import { pollEachMinute, readEarnings } from '../account/earnings.ts'
 import type { OperatorConfig } from '../config.ts'
@@ -27,12 +28,12 @@ import type { ProducerSources } from '../status/board.ts'
 import { createCeremonyStatistics } from '../status/ceremony-statistics.ts'
 import type { DutyStatistics } from '../status/duty-statistics.ts'
 import type { BeaconHub } from './beacon-hub.ts'
-import { splitCeremonies } from './ceremony-channel.ts'
 import { createDutyPools } from './duty-pools.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { Payer } from './payer.ts'
 import type { OwnProducer } from './producers.ts'
 import { enforceShareTerms } from './share-terms.ts'
+import { watchValidatorIndices } from './validator-indices.ts'
 
 /** The BLS functions that workflows need. */
 const bls = {
@@ -58,25 +59,30 @@ export type NodeResources = {
   readonly statistics: DutyStatistics
   readonly metrics: NodeMetrics
   readonly lifecycle: Lifecycle
+  /** Returns whether the node could do the work of its producers now. */
+  readonly isReady: () => boolean
 }
 
 /** Starts all workflows of all producers. Returns what the status shows of each. */
 export function startWork(resources: NodeResources, producers: readonly OwnProducer[]): readonly ProducerSources[] {
-  const { log, config, beacon, chain, clock, payer, metrics, lifecycle } = resources
+  const { log, config, beacon, chain, clock, network, payer, metrics, lifecycle, isReady } = resources
   const { signal } = lifecycle
   const proofs = createProofs({ beacon, ask: proveInThread({ urls: config.beaconUrls, spec: beacon.spec }, signal) })
   const working = producers.map((producer) => startProducer({ ...resources, proofs }, producer))
   const { contracts, gasPrice } = payer
   const upkeep = { clock, beacon, chain, contracts, proofs, gasPrice, log, maxExitFee: config.maxExitFee, onSent: metrics.upkeepSent }
   startUpkeep({ ...upkeep, selves: producers.map(({ self }) => self), payer: payer.address }, signal)
-  return working
+  const checking = producers.map(({ self, store, signer: { operatorKey, shares } }) => ({ self, store, operatorKey, shares }))
+  const isReached = (): boolean => (network.reached()?.by ?? 0) > 0
+  const obstacleOf = startCheckIns({ producers: checking, chain, contracts, isReady, isReached, log }, signal)
+  return working.map((sources) => ({ ...sources, checkInObstacle: () => obstacleOf(sources.self) }))
 }
 
 /** Starts what a producer does with its own keys. */
 function startProducer(
   resources: NodeResources & { readonly proofs: Proofs },
   { self, operator, signer, store }: OwnProducer,
-): ProducerSources {
+): Omit<ProducerSources, 'checkInObstacle'> {
   const { clock, beacon, chain, payer, proofs, statistics, metrics, lifecycle } = resources
   const { contracts } = payer
   const { spec } = beacon
@@ -89,7 +95,7 @@ function startProducer(
   enforceShareTerms({ self, shares: signer.shares, chain, spec, log }, signal)
 
   const everyone = { self, clock, beacon, chain, contracts, network, queue, log }
-  const attendance = new Attendance({ store, slotsPerEpoch: spec.slotsPerEpoch, payPeriod: contracts.parameters.payPeriod })
+  const attendance = new Attendance({ store, slotsPerEpoch: spec.slotsPerEpoch, poolOf: (id) => chain.view().head.pools.get(id) })
   const { operatorKey, signingKey, shares } = signer
   const keys = { operatorKey, signingKey, verifyEcdsa, scheme: bls }
 
@@ -98,11 +104,11 @@ function startProducer(
     ...keys,
     stopwatch: () => performance.now(),
     signer: shares,
-    pools: createDutyPools({ chain, shares, addresses: contracts.addresses }),
+    pools: createDutyPools({ chain, shares, indices: watchValidatorIndices(everyone, signal), addresses: contracts.addresses }),
     witness: attendance,
     metrics: allOf([metrics.dutiesOf(self), statistics.observe]),
     settings: {
-      domainSeparator: domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.keyGeneration }),
+      domainSeparator: domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.ceremonies }),
       // Members must have rounds of one length, whenever each of them was started.
       get firstRoundMs() {
         return firstRoundMs(slotsInMs(resources, 1))
@@ -112,17 +118,18 @@ function startProducer(
   })
   duties.start(signal)
 
+  const deposits = new DepositService({ ...everyone, execution: payer.deposits, signer: shares, scheme: bls, onTurn: metrics.depositTurn })
+  deposits.start(signal)
+
+  const termEvidence = startPay({ ...everyone, ...keys, shares, proofs, attendance }, signal)
   const ceremonies = createCeremonyStatistics(log)
-  const channel = splitCeremonies(network)
   const disputes = startDisputes(everyone)
   const members = { ...everyone, ...keys, disputes, restoredIn: signer.restoredIn, observer: ceremonies.observer }
-  startKeygen({ ...members, network: channel.keys, secrets: signer.ceremony }, signal)
-  startRotations({ ...members, network: channel.rotations, secrets: signer.rotation }, signal)
-  startPay({ ...everyone, ...keys, proofs, attendance }, signal)
-  const read = () => readEarnings({ contracts, chain, self })
+  startCeremonies({ ...members, secrets: signer.ceremony, rotationSecrets: signer.rotation, termEvidence }, signal)
+  const read = () => readEarnings({ contracts, self })
   const earnings = pollEachMinute({ what: 'what this producer has earned', read, log }, signal)
-  const bond = pollEachMinute({ what: 'the bond', read: () => readBond({ contracts, store, self }), log }, signal)
-  return { self, operator, shares, ceremonies, earnings, bond, dutyRecords: () => duties.records() }
+  const bond = pollEachMinute({ what: 'the bond', read: () => readBond({ contracts, self }), log }, signal)
+  return { self, operator, shares, deposits, ceremonies, earnings, bond, dutyRecords: () => duties.records() }
 }
 
 /** Returns the queue of one producer. Several of them can take part in one ceremony. */

@@ -4,9 +4,9 @@ import { type JsonRpcProvider, makeError, Wallet } from 'ethers'
 import { transactAgain } from '../../../cli/staker/connection.ts'
 import { ReceiptError } from '../../../client/rpc/receipt.ts'
 import { toAddress } from '../../../ethereum/core/parse.ts'
-import { Backoff } from '../../../upkeep/backoff.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import type { Call, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
+import { SnapshotChoice } from '../../../upkeep/core/snapshots.ts'
 import { type Account, StakerError } from '../../../upkeep/rescue/account.ts'
 import { senderOf } from '../../../upkeep/rescue/context.ts'
 import { completeCount } from '../../../upkeep/rescue/count.ts'
@@ -82,12 +82,12 @@ describe('a count by a staker', () => {
     const answers: Readonly<Record<string, (...args: readonly bigint[]) => unknown>> = {
       lastCounted: () => (chain.nextPoolId > POOLS ? 6n : 5n),
       snapshot: () => 7n,
-      snapshotOf: (id) => ({ timestamp: id === 6n ? 384_012n : 12n, lastRequestId: 0n, lastPoolId: POOLS, nextPoolId: chain.nextPoolId }),
-      provable: () => ({ poolIds: [], validators: [] }),
-      pools: () => [],
+      snapshotOf: (id) => ({ timestamp: id === 6n ? 384_012n : 12n, lastPoolId: POOLS, nextPoolId: chain.nextPoolId }),
+      provable: () => ({ poolIds: [], validators: [], queued: [] }),
+      withdrawalCredentials: () => `0x${'02'.repeat(32)}`,
     }
     const work = {
-      ...{ epoch: 1_000, slot: 32_001, backoff: new Backoff(), signal: new AbortController().signal },
+      ...{ epoch: 1_000, slot: 32_001, snapshots: new SnapshotChoice(), signal: new AbortController().signal },
       beacon: { spec: { slotsPerEpoch: 32, genesisTimeMs: 0, slotDurationMs: 12_000 } },
       contracts: {
         read: async ({ method, args }: Call) => answers[method]?.(...(args as bigint[])),
@@ -106,7 +106,7 @@ describe('a count by a staker', () => {
     } as unknown as Work
     return { work, firstPools: () => sent.map(({ args }) => Number(args[1])) }
   }
-  const need = { since: 1_000, request: 0n }
+  const need = { since: 384_000 }
 
   it('goes on behind what an operator has proven first', async () => {
     const { work, firstPools } = workWith((chain) => {

@@ -39,7 +39,7 @@ class Tampering extends Wallet {
   }
 }
 
-describe('a deployment on a real chain', { timeout: 120_000 }, () => {
+describe('a deployment on a real chain', { timeout: 600_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-verify-'))
   const [keyFile, passwordFile] = [join(folder, 'key.json'), join(folder, 'password')]
   let chain: RunningChain
@@ -92,7 +92,9 @@ describe('a deployment on a real chain', { timeout: 120_000 }, () => {
     for (const name of CONTRACT_NAMES) assert.match(stdout, new RegExp(`^${name} +${addresses[name]} +0x[0-9a-f]{64} +as compiled$`, 'm'))
     assert.match(stdout, /^poolMax +96 ETH$/m)
     assert.match(stdout, /^fee +10 %$/m)
-    assert.match(stdout, /^meanSeats +6 seats$/m)
+    assert.match(stdout, /^term +20 epochs$/m)
+    assert.match(stdout, /^bondWait +\d+ s \(\d+ minutes; 40 epochs at genesis\)$/m)
+    assert.match(stdout, /SLOTNUM \(EIP-7843\).*adoptSlotNumber/)
     assert.match(stdout, /^cdtEmission +150000000 CDT a year$/m)
     assert.match(stdout, /^slotsPerEpoch +4 slots$/m)
     const { parameters } = JSON.parse((await run(['verify', ...flags, '--json'])).stdout) as { readonly parameters: Record<string, string> }

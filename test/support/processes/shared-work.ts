@@ -11,6 +11,7 @@ import { toAddress, toRoot } from '../../../ethereum/core/parse.ts'
 import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
 import { verifyEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
 import { publicKeysOf } from '../../../operator/signer/open.ts'
+import { bound } from '../../operator/unit/signer/support.ts'
 import { startRedis } from './redis.ts'
 import type { Said, Settings } from './shared-worker.ts'
 import { startSigner } from './signer-process.ts'
@@ -134,7 +135,7 @@ export function assertSound({ signatures, operator, groupKey }: Outcome): void {
     const isGood =
       said === 'message'
         ? verifyEcdsa({ digest, signature: signature as EcdsaSignature, address: toAddress(operator) })
-        : verifySignature(groupKey, digest, signature as BlsSignature)
+        : verifySignature(bound(groupKey), digest, signature as BlsSignature)
     assert.ok(isGood, place)
     assert.equal(roots.get(place) ?? root, root, `two signatures: ${place}`)
     roots.set(place, root)

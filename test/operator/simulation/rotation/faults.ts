@@ -1,23 +1,18 @@
 import type { Hex, MemberIndex, ProducerId, PublicKey } from '../../../../client/ids.ts'
 import { hexToBytes } from '../../../../ethereum/core/parse.ts'
-import type { Dealing, Dleq, OpenedDealing } from '../../../../operator/core/ports/ceremony.ts'
+import type { AttemptName, Dealing, Dleq, OpenedDealing } from '../../../../operator/core/ports/ceremony.ts'
 import type { RotationContext } from '../../../../operator/core/ports/rotation.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
 import { G } from '../../../../operator/protocol/bls/generators.ts'
 import { g1ToEip2537, multiply } from '../../../../operator/protocol/bls/points.ts'
 import { scalarFromBigInt, scalarFromBytes } from '../../../../operator/protocol/bls/scalars.ts'
 import { makeComplaint } from '../../../../operator/protocol/dkg/complaint.ts'
-import { ceremonyId, type PublicContext } from '../../../../operator/protocol/dkg/context.ts'
+import { ceremonyId } from '../../../../operator/protocol/dkg/context.ts'
 import { possessionStatement } from '../../../../operator/protocol/dkg/join.ts'
 import { type CeremonyStatement, ceremonyDigest } from '../../../../operator/protocol/messages/ceremony.ts'
+import { peekCeremony } from '../../../../operator/protocol/messages/ceremony-codec.ts'
 import { addressOf, signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
-import {
-  decodeRotation,
-  encodeRotation,
-  isRotation,
-  peekRotation,
-  type RotationShape,
-} from '../../../../operator/protocol/messages/rotation-codec.ts'
+import { decodeRotation, encodeRotation, type RotationShape } from '../../../../operator/protocol/messages/rotation-codec.ts'
 import { ADDRESSES, POOL } from '../../unit/keygen/support/chain.ts'
 import type { Disk } from './disk.ts'
 import type { Tamper } from './node.ts'
@@ -73,7 +68,7 @@ function badFor(victim: number, { ciphertexts }: Dealing): Partial<Dealing> {
 type Shown = { readonly publicShares: readonly PublicKey[] }
 
 /** Another join of a member, with a proof that holds. */
-function otherJoin(context: PublicContext, member: MemberIndex, secret: bigint) {
+function otherJoin(context: AttemptName, member: MemberIndex, secret: bigint) {
   const joinKey = g1ToEip2537(multiply(G, scalarFromBigInt(secret)))
   const proof = proveDleq(possessionStatement(context, member, joinKey), scalarFromBigInt(secret), scalarFromBigInt(secret + 1n))
   return { kind: 'join', member, joinKey, proof } as const
@@ -94,7 +89,7 @@ export function tamperOf(
     recall: () => [],
   }
   return (ports) => {
-    const { secrets, network, signingKey } = ports
+    const { rotationSecrets: secrets, network, signingKey } = ports
     const change = DEALINGS[fault]
     /** By round. */
     const victims = new Map<number, ProducerId | undefined>()
@@ -106,11 +101,11 @@ export function tamperOf(
       return change === undefined ? honest : { ...honest, ...change(honest) }
     }
     /** The dealings that this member opened: only as many as it needs. So what it proposes has no share for its victim. */
-    const opened = new Map<number, Set<number>>()
+    const opened = new Map<string, Set<number>>()
     const openFew = async (context: RotationContext, dealing: Dealing): Promise<OpenedDealing> => {
       const { dealer } = dealing
-      const few = opened.get(context.round) ?? new Set()
-      opened.set(context.round, few)
+      const few = opened.get(ceremonyId(context)) ?? new Set()
+      opened.set(ceremonyId(context), few)
       if (dealer === context.dealer || few.has(dealer) || few.size < context.presentThreshold - 1) {
         if (dealer !== context.dealer) few.add(dealer)
         return secrets.open(context, dealing)
@@ -125,18 +120,19 @@ export function tamperOf(
       return makeComplaint(context, { dealing, member: context.receiver as MemberIndex }, { ephemeral, nonce: scalarFromBigInt(5n) })
     }
     type Statement = Extract<CeremonyStatement, { kind: 'dealing' }> | (Extract<CeremonyStatement, { kind: 'join' }> & Shown)
-    const signed = (context: PublicContext, statement: Statement): Uint8Array =>
+    const signed = (context: AttemptName, statement: Statement): Uint8Array =>
       encodeRotation(context, { ...statement, signature: sign(ceremonyDigest(context, statement)) })
     /** The key of each of the dealer's cluster-mates, as it joined. */
     const heard = new Map<string, { readonly joinKey: Hex; readonly proof: Dleq }>()
-    const stolen = (context: PublicContext, member: number) =>
-      [...heard].find(([place]) => place.startsWith(`${context.round}/`) && place !== `${context.round}/${member}`)?.[1]
+    const stolen = (context: AttemptName, member: number) =>
+      [...heard].find(
+        ([place]) => place.startsWith(`${context.round}/${context.attempt}/`) && place !== `${context.round}/${context.attempt}/${member}`,
+      )?.[1]
     /** What leaves, for whom: nothing, one message or several. */
     const outgoing = (to: ProducerId, bytes: Uint8Array): readonly Uint8Array[] => {
-      if (!isRotation(bytes)) return [bytes]
       if (fault === 'silent') return []
       const message = decodeRotation(bytes, shape)
-      const context = { ...peekRotation(bytes), chainId: 7n, contract: ADDRESSES.keyGeneration } as const
+      const context = { ...peekCeremony(bytes), chainId: 7n, contract: ADDRESSES.ceremonies } as const
       if (message.kind === 'join') {
         const { member, publicShares } = message
         if (fault === 'three-joins')
@@ -163,17 +159,18 @@ export function tamperOf(
     }
     const note = (bytes: Uint8Array): void => {
       try {
-        const message = isRotation(bytes) ? decodeRotation(bytes, shape) : undefined
-        if (message?.kind !== 'join') return
+        const message = decodeRotation(bytes, shape)
+        if (message.kind !== 'join') return
         const { joinKey, proof, member } = message
-        heard.set(`${peekRotation(bytes).round}/${member}`, { joinKey, proof })
+        const { round, attempt } = peekCeremony(bytes)
+        heard.set(`${round}/${attempt}/${member}`, { joinKey, proof })
       } catch {
         // Another liar's.
       }
     }
     return {
       operatorKey,
-      secrets: {
+      rotationSecrets: {
         ...secrets,
         deal,
         ...(fault === 'shuts-out' && { open: openFew, complain: async () => null }),

@@ -26,7 +26,7 @@ import type { Tamper } from './support/member.ts'
 import { assertCompleted } from './support/oracle.ts'
 import { makeWorld, STORM, type WorldOptions } from './support/world.ts'
 
-const firstRound = { poolId: POOL, attempt: 0, round: 0, chainId: 7n, contract: ADDRESSES.keyGeneration } as const
+const firstRound = { poolId: POOL, attempt: 1, round: 0, chainId: 7n, contract: ADDRESSES.ceremonies } as const
 
 /** As it opens member 1's dealing, tells all its complaint about it, as it makes it from an honest one; signed for `signedFor`. */
 const complaining = (
@@ -203,7 +203,7 @@ describe('a faulty member of a ceremony', () => {
       )
   })
 
-  it('whose join key is no point of the group is named by all, and takes part once it shows another', async (test) => {
+  it('whose join key is no point of the group is named by all, and the others make the key without it', async (test) => {
     const finished = await runKeygen(
       test,
       tampered(({ network }) => ({
@@ -217,7 +217,7 @@ describe('a faulty member of a ceremony', () => {
         },
       })),
     )
-    assertGoneOn(finished, { qualified: [1, 2, 3, 4], seen: /^BAD_JOIN_KEY: .*join key of member 3 to be a valid point/ })
+    assertGoneOn(finished, { qualified: [1, 2, 4], seen: /^BAD_JOIN_KEY: .*join key of member 3 to be a valid point/ })
   })
 
   it('that signs two join keys is named by all, and no honest member is', async (test) => {

@@ -1,101 +1,89 @@
 import assert from 'node:assert/strict'
-import { type ContractTransactionReceipt, ZeroAddress } from 'ethers'
-import type { World } from './world.ts'
+import { type LogDescription, ZeroAddress } from 'ethers'
+import type { Network } from '../network.ts'
 
-type Request = { readonly owner: string; shares: bigint; claimable: bigint }
+export type Request = {
+  readonly owner: string
+  readonly shares: bigint
+  readonly at: number
+  claimable: bigint
+  paid: bigint
+  isPaid: boolean
+}
+
+const DEAD = '0x000000000000000000000000000000000000dEaD'
 
 /** Keeps books of all bETH and ETH by the contracts' events alone, and checks that the contracts agree. All sums are in wei. */
 export class Books {
-  readonly #world: World
+  readonly #net: Network
   readonly #shares = new Map<string, bigint>()
-  /** Open withdrawal requests, and paid ones that nobody has claimed, by id. */
-  readonly requests = new Map<number, Request>()
-  totalShares: bigint
-  paidIn: bigint
-  paidOut = 0n
-  booked = 0n
+  /** All withdrawal requests, by id. */
+  readonly requests = new Map<bigint, Request>()
+  #totalShares = 0n
+  /** What was paid in, less what was paid out, plus the booked profit. */
+  #worth: bigint
 
-  constructor(world: World) {
-    this.#world = world
-    // The deployer has paid for shares that nobody owns.
-    this.totalShares = world.money.parameters.deadShares
-    this.paidIn = this.totalShares
-    this.#shares.set('dead', this.totalShares)
+  constructor(net: Network) {
+    this.#net = net
+    this.#worth = net.parameters.deadShares
   }
 
-  sharesOf(account: string): bigint {
-    return this.#shares.get(account) ?? 0n
+  /** The accounts that ever had shares, without the one that nobody owns. */
+  get holders(): readonly string[] {
+    return [...this.#shares.keys()].filter((account) => account !== DEAD)
   }
 
-  /** Returns the shares in somebody's open requests. */
-  sharesAskedBy(owner: string): bigint {
-    return [...this.requests.values()].reduce((sum, request) => (request.owner === owner ? sum + request.shares : sum), 0n)
-  }
-
-  /** Writes down what a transaction did. */
-  note(receipt: ContractTransactionReceipt): void {
-    const { stakingPool, queue } = this.#world
-    for (const log of receipt.logs) {
-      if (log.address === stakingPool.target) this.#noteMoney(stakingPool.interface.parseLog(log))
-      if (log.address === queue.target) this.#noteRequest(queue.interface.parseLog(log))
+  /** Writes down an event of the staking pool or of the queue. */
+  note({ name, args }: LogDescription): void {
+    if (name === 'Deposited') this.#worth += args.amount
+    if (name === 'ProfitBooked') this.#worth += args.profit
+    if (name === 'SharesTransferred') this.#move(args.from, args.to, args.shares)
+    if (name === 'WithdrawalRequested') {
+      const request = { owner: args.owner, shares: args.shares, at: this.#net.ethereum.now, claimable: 0n, paid: 0n, isPaid: false }
+      this.requests.set(args.requestId, request)
     }
-  }
-
-  #noteMoney(event: ReturnType<World['stakingPool']['interface']['parseLog']>): void {
-    if (event?.name === 'Deposited') this.paidIn += event.args.amount
-    if (event?.name === 'ProfitBooked') this.booked += event.args.profit
-    if (event?.name !== 'SharesTransferred') return
-    const { from, to, shares } = event.args
-    if (from === ZeroAddress) this.totalShares += shares
-    else this.#shares.set(from, this.sharesOf(from) - shares)
-    if (to === ZeroAddress) this.totalShares -= shares
-    else this.#shares.set(to, this.sharesOf(to) + shares)
-  }
-
-  #noteRequest(event: ReturnType<World['queue']['interface']['parseLog']>): void {
-    if (event?.name === 'WithdrawalRequested')
-      this.requests.set(Number(event.args.requestId), { owner: event.args.owner, shares: event.args.shares, claimable: 0n })
-    const request = this.requests.get(Number(event?.args.requestId ?? 0))
-    if (event?.name === 'WithdrawalPaid') {
-      assert.ok(request !== undefined, 'a request is paid that nobody made')
-      request.claimable += event.args.payment
-      this.paidOut += event.args.payment
-      if (event.args.isWhole) request.shares = 0n
-    }
-    if (event?.name === 'WithdrawalClaimed') {
-      assert.ok(request !== undefined && request.claimable === event.args.amount, 'a claim is not what was paid')
+    if (name !== 'WithdrawalPaid' && name !== 'WithdrawalClaimed') return
+    const request = this.requests.get(args.requestId) ?? assert.fail('a request that nobody made')
+    if (name === 'WithdrawalPaid') {
+      Object.assign(request, { claimable: request.claimable + args.payment, paid: request.paid + args.payment, isPaid: args.isWhole })
+      this.#worth -= args.payment
+    } else {
+      assert.equal(args.amount, request.claimable, 'a claim is not what was paid')
       request.claimable = 0n
-      if (request.shares === 0n) this.requests.delete(Number(event.args.requestId))
     }
   }
 
-  /** Compares the contracts with what was written down. Returns the price's two parts. */
-  async check(): Promise<{ readonly pot: bigint; readonly reserve: bigint; readonly totalShares: bigint }> {
-    const { stakingPool, queue, money } = this.#world
-    const [pot, reserve, totalShares, ether] = await Promise.all([
+  /** Compares the contracts with what was written down. Returns what the price follows from. */
+  async check() {
+    const { stakingPool, withdrawalQueue, producers, ethers, addresses } = this.#net
+    const [pot, reserve, shares, bonds, ether] = await Promise.all([
       stakingPool.totalSupply(),
       stakingPool.reserve(),
       stakingPool.totalShares(),
-      money.connection.ethers.provider.getBalance(queue.target),
+      producers.allBonds(),
+      ethers.provider.getBalance(withdrawalQueue),
     ])
-    assert.equal(pot + reserve, this.paidIn - this.paidOut + this.booked, 'pot + reserve is not paid in - paid out + booked')
-    assert.equal(totalShares, this.totalShares, 'shares do not add up')
+    assert.equal(pot + reserve, this.#worth, 'pot + reserve is not paid in - paid out + booked')
+    assert.equal(shares, this.#totalShares, 'shares do not add up')
+    assert.equal(bonds, this.#shares.get(addresses.producers), 'the book of bonds has other shares than its contract')
     const claimable = [...this.requests.values()].reduce((sum, request) => sum + request.claimable, 0n)
     assert.equal(ether, claimable, 'the queue does not hold what is claimable')
-    return { pot, reserve, totalShares }
+    return { pot, reserve, shares, bonds }
   }
 
-  /** Compares each account, and sums up what all accounts have. */
+  /** Compares each account, and each bond. */
   async checkAccounts(): Promise<void> {
-    const { stakingPool } = this.#world
-    let sum = 0n
-    for (const [account, shares] of this.#shares) {
-      if (account === 'dead') continue
-      assert.equal(await stakingPool.sharesOf(account), shares, `shares of ${account}`)
-      sum += await stakingPool.balanceOf(account)
-    }
-    sum += await stakingPool.getPooledEthByShares(this.sharesOf('dead'))
-    const pot = await stakingPool.totalSupply()
-    assert.ok(sum <= pot && pot - sum <= BigInt(this.#shares.size), `balances sum up to ${sum}, the pot is ${pot}`)
+    const { stakingPool, producers, views, members } = this.#net
+    for (const [account, shares] of this.#shares) assert.equal(await stakingPool.sharesOf(account), shares, `shares of ${account}`)
+    const bonds = (await views.producers(members.map(({ id }) => id))).reduce((sum, { shares }) => sum + shares, 0n)
+    const rest = (await producers.allBonds()) - bonds
+    assert.ok(rest >= 0n && rest <= BigInt(members.length), `${rest} shares of the bonds are nobody's`)
+  }
+
+  #move(from: string, to: string, shares: bigint): void {
+    if (from === ZeroAddress) this.#totalShares += shares
+    else this.#shares.set(from, (this.#shares.get(from) ?? 0n) - shares)
+    if (to === ZeroAddress) this.#totalShares -= shares
+    else this.#shares.set(to, (this.#shares.get(to) ?? 0n) + shares)
   }
 }

@@ -1,0 +1,180 @@
+import type { MemberIndex } from '../../client/ids.ts'
+import { slotsInMs } from '../../ethereum/core/slots.ts'
+import type { AttemptName } from '../core/ports/ceremony.ts'
+import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
+import { leaderOf, type QbftIdentity, qbftIdentity } from '../protocol/qbft/identity.ts'
+import { justifyDecision } from '../protocol/qbft/justify.ts'
+import { QbftSession, valueRoot } from '../protocol/qbft/session.ts'
+import type { DecidedMessage, QbftInstance, QbftMessage } from '../protocol/qbft/types.ts'
+import { EarlyMessages } from './early-messages.ts'
+import { levelOf } from './faults.ts'
+import type { Run } from './run.ts'
+
+/** Messages that are kept of each member before this node takes part. */
+const EARLY_MESSAGES = 8
+
+/** The attempts of one round that have instances of their own: more than any clock reaches. */
+const ATTEMPTS = 2 ** 20
+
+/**
+ * Returns the QBFT instance of an attempt. Each attempt has its own, so that values of an earlier
+ * one bind nobody.
+ */
+export const instanceOf = ({ poolId, round, attempt }: Pick<AttemptName, 'poolId' | 'round' | 'attempt'>, duty: number): QbftInstance => ({
+  poolId,
+  height: round * ATTEMPTS + attempt,
+  duty,
+})
+
+export type AgreementOptions = {
+  readonly run: Pick<Run, 'ports' | 'ceremony'>
+  /** One of `INSTANCE_CODES`. */
+  readonly subject: number
+  readonly maxValueBytes: number
+  readonly firstRoundSlots: number
+  /** Sends a message to one member of the drawn cluster, or to all. */
+  readonly say: (message: QbftMessage, to?: MemberIndex) => void
+  /** Returns the value that this node would propose now. Undefined while there is none. */
+  readonly input: () => Uint8Array | undefined
+  /** See `QbftSettings.isValid`. */
+  readonly isValid: (value: Uint8Array, vouched: boolean) => boolean
+  /** Called when a round begins, before this node proposes. */
+  readonly onRound?: (round: number) => void
+}
+
+/**
+ * Agrees by QBFT with the members of the drawn cluster. It listens from the beginning, and takes
+ * part from `start` on. What a member would sign may change as it hears more. Then `reconsider`
+ * judges all proposals again.
+ */
+export class Agreement {
+  readonly #options: AgreementOptions
+  readonly #identity: QbftIdentity
+  readonly #session: QbftSession
+  readonly #early = new EarlyMessages<MemberIndex, QbftMessage>(EARLY_MESSAGES)
+  readonly #decided = Promise.withResolvers<Uint8Array>()
+  /** Members that reported a decision without a proof. No other report of theirs is checked. */
+  readonly #liars = new Set<MemberIndex>()
+  #decision: DecidedMessage | undefined
+  #started = false
+  /** A step of the session is running. What this node reads in it may change what it would sign. */
+  #stepping = false
+  #changed = false
+
+  constructor(options: AgreementOptions) {
+    this.#options = options
+    const { run, subject, maxValueBytes, say } = options
+    const { ports, ceremony } = run
+    const { members, context } = ceremony
+    const { size, threshold, self } = context
+    const { log } = ports
+    const instance = instanceOf(context, subject)
+    this.#identity = qbftIdentity({
+      instance,
+      domainSeparator: domainSeparatorOf(context),
+      key: ports.operatorKey,
+      members: members.slice(0, size).map(({ operator }) => operator),
+      verifyEcdsa: ports.verifyEcdsa,
+      limits: { size, maxValueBytes },
+      onRefused: (reason) => log.error('the gate refused a message of an agreement', { ...instance, reason: String(reason) }),
+    })
+    this.#session = new QbftSession({
+      size,
+      quorum: threshold,
+      self,
+      leaderOf: leaderOf(instance, size),
+      firstRoundMs: slotsInMs(ports, options.firstRoundSlots),
+      isValid: (value, vouched) => this.#within(() => options.isValid(value, vouched)),
+      identity: this.#identity,
+      clock: ports.clock,
+      broadcast: (message) => say(message),
+      send: (to, message) => say(message, to),
+      onDecided: ({ proof, value }) => this.#decide({ kind: 'decided', proof, value }),
+      onFault: ({ member, fault }) =>
+        log[levelOf(fault)]('fault in an agreement', { ...instance, producer: members[member - 1]?.id, fault }),
+      onRound: (round) => {
+        if (round > 1) log.info('round change in an agreement', { ...instance, round })
+        this.#within(() => options.onRound?.(round))
+        this.#propose()
+      },
+    })
+  }
+
+  /** The decision as a message, for members that have not heard it. */
+  get decision(): DecidedMessage | undefined {
+    return this.#decision
+  }
+
+  /** Resolves with the agreed value. */
+  get decided(): Promise<Uint8Array> {
+    return this.#decided.promise
+  }
+
+  /** Takes part from now on. After a restart it goes on where it was. */
+  start(): void {
+    if (this.#started || this.#decision !== undefined) return
+    this.#started = true
+    this.#step(() => this.#session.start())
+    this.#early.listen((from, message) => this.#step(() => this.#session.receive(from, message)))
+  }
+
+  receive(from: MemberIndex, message: QbftMessage): void {
+    if (this.#started) this.#step(() => this.#session.receive(from, message))
+    else if (message.kind === 'decided') this.#learn(from, message)
+    else this.#early.receive(from, message)
+  }
+
+  /** Judges all proposals again, because this node may now sign other values. */
+  reconsider(): void {
+    if (!this.#started || this.#decision !== undefined) return
+    if (this.#stepping) {
+      this.#changed = true
+      return
+    }
+    this.#step(() => {
+      this.#propose()
+      this.#session.reconsider()
+    })
+  }
+
+  close(): void {
+    this.#session.close()
+  }
+
+  #step(take: () => void): void {
+    this.#within(take)
+    if (!this.#changed) return
+    this.#changed = false
+    this.reconsider()
+  }
+
+  #within<T>(take: () => T): T {
+    const outer = this.#stepping
+    this.#stepping = true
+    try {
+      return take()
+    } finally {
+      this.#stepping = outer
+    }
+  }
+
+  #propose(): void {
+    const value = this.#options.input()
+    if (value !== undefined) this.#session.propose(value)
+  }
+
+  #learn(from: MemberIndex, message: DecidedMessage): void {
+    const { proof, value } = message
+    const [first] = proof
+    if (this.#decision !== undefined || this.#liars.has(from) || first === undefined || valueRoot(value) !== first.value) return
+    const question = { first, proof, quorum: this.#options.run.ceremony.context.threshold }
+    if (justifyDecision(question, this.#identity.verify)) this.#decide(message)
+    else this.#liars.add(from)
+  }
+
+  #decide(message: DecidedMessage): void {
+    if (this.#decision !== undefined) return
+    this.#decision = message
+    this.#decided.resolve(message.value)
+  }
+}

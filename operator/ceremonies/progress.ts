@@ -1,0 +1,97 @@
+import type { MemberIndex, Milliseconds } from '../../client/ids.ts'
+import { type CeremonyStage, STAGES } from '../../client/operator/ceremony-stages.ts'
+import type { FaultLog } from './faults.ts'
+import type { Ceremony, CeremonyPorts, CeremonyProgress } from './types.ts'
+
+type Changing = Pick<CeremonyProgress, 'stage' | 'since' | 'waitingFor' | 'patienceUntil' | 'roster' | 'qualified'>
+
+/** Keeps how a ceremony goes, and tells the observer about each change. */
+export class Progress {
+  /** Why the result is not on chain, if all members have done their part. */
+  hindrance: string | undefined
+  readonly began: Milliseconds
+  readonly #ports: Pick<CeremonyPorts, 'observer' | 'clock'>
+  readonly #ceremony: Ceremony
+  readonly #faults: FaultLog
+  #changing: Changing
+  #told = ''
+
+  constructor(ports: Pick<CeremonyPorts, 'observer' | 'clock'>, ceremony: Ceremony, faults: FaultLog) {
+    this.#ports = ports
+    this.#ceremony = ceremony
+    this.#faults = faults
+    faults.onChange = () => this.#tell()
+    this.began = ports.clock.now()
+    this.#changing = { stage: 'join', since: this.began, waitingFor: [], patienceUntil: null, roster: null, qualified: null }
+  }
+
+  get state(): CeremonyProgress {
+    const { deadline, rotation } = this.#ceremony
+    return {
+      ...this.#changing,
+      isRotation: rotation !== undefined,
+      deadline,
+      complaints: this.#faults.complaints(),
+      faults: this.#faults.all(),
+    }
+  }
+
+  /**
+   * Begins a stage that waits `patienceMs` for members. Null: as long as it takes. A producer with
+   * two seats is in two stages at once. The later one is shown.
+   */
+  enter(stage: CeremonyStage, patienceMs: number | null = null): void {
+    if (STAGES.indexOf(stage) < STAGES.indexOf(this.#changing.stage)) return
+    const since = this.#ports.clock.now()
+    const patienceUntil = patienceMs === null ? null : ((since + patienceMs) as Milliseconds)
+    this.#set({ stage, since, patienceUntil, waitingFor: [] })
+  }
+
+  /** Called for each message, so an unchanged list costs nothing. */
+  waitFor(waitingFor: readonly MemberIndex[]): void {
+    const { waitingFor: known } = this.#changing
+    const isKnown = known.length === waitingFor.length && known.every((member, at) => member === waitingFor[at])
+    if (!isKnown) this.#set({ waitingFor })
+  }
+
+  agreed(what: Partial<Pick<CeremonyProgress, 'roster' | 'qualified'>>): void {
+    this.#set(what)
+  }
+
+  #tell(): void {
+    const state = this.state
+    const text = JSON.stringify(state)
+    if (text === this.#told) return
+    this.#told = text
+    this.#ports.observer.onProgress(this.#ceremony.context, state)
+  }
+
+  /** Returns why there is no result, in a sentence or two. */
+  reason(): string {
+    const { stage, waitingFor } = this.#changing
+    const missing =
+      waitingFor.length === 0 ? [] : [`no ${WHAT[stage]} of member${waitingFor.length > 1 ? 's' : ''} ${waitingFor.join(', ')}`]
+    const broken = this.#faults.all().map(({ rule, reason }) => `${reason} (${rule})`)
+    const late =
+      stage === 'publish' || stage === 'confirm' ? 'its result was not on chain in time' : `not past the stage "${stage}" in time`
+    return [...broken, ...missing, ...(this.hindrance === undefined ? [] : [this.hindrance])].join('; ') || late
+  }
+
+  #set(change: Partial<Changing>): void {
+    this.#changing = { ...this.#changing, ...change }
+    this.#tell()
+  }
+}
+
+/** What is missing from the members for which a stage waits. */
+const WHAT: Readonly<Record<CeremonyStage, string>> = {
+  join: 'join key',
+  deal: 'dealing',
+  verify: 'word that the dealings are good',
+  agree: 'agreement on a transcript',
+  reveal: 'reveal',
+  result: 'result',
+  participate: 'proof of the share',
+  publish: 'signature on the result',
+  confirm: 'confirmation',
+}
