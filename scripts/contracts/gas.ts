@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { readFlags } from '../support/flags.ts'
 
-const HELP = `Gas of the contracts, to the unit, against the figures kept in gas-snapshot.json beside the tests.
+const HELP = `Gas of the contracts, to the unit, against the figures kept in client/economics/measured-gas.json.
 
   npm run tool -- gas [--update]
 
@@ -13,7 +13,7 @@ const { values } = readFlags({ name: 'gas', help: HELP, options: { update: { typ
 const env = values.update ? { ...process.env, UPDATE_GAS: '1' } : process.env
 const { status } = spawnSync('hardhat', ['test', 'mocha', 'test/contracts/gas.test.ts'], { stdio: 'inherit', env })
 if (status !== 0) process.exit(status ?? 1)
-if (values.update) writeTable('docs/gas.md', 'test/contracts/gas-snapshot.json')
+if (values.update) writeTable('docs/gas.md', 'client/economics/measured-gas.json')
 
 /** Writes the figures into the second column of a page's table. The first column names them. */
 function writeTable(path: string, snapshot: string): void {

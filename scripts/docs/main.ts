@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
+import { networkOf } from '../../client/economics/network.ts'
 import { reasonOf } from '../../client/errors.ts'
 import { readParameters } from '../../deploy/parameters.ts'
-import { networkOf } from '../economics/network.ts'
 import { plotsOf } from '../economics/page.ts'
 import { readFlags } from '../support/flags.ts'
 import { attacksPage } from './attacks.ts'

@@ -1,6 +1,6 @@
-import { ENTRY_QUEUE_DAYS, EXIT_DAYS } from './assumptions.ts'
+import { ENTRY_QUEUE_DAYS, EXIT_DAYS } from '../../client/economics/assumptions.ts'
+import { MISSED_PENALTY, type Network } from '../../client/economics/network.ts'
 import { numberOf, oddsOf } from './capture.ts'
-import { MISSED_PENALTY, type Network } from './network.ts'
 
 /** Parts of all rewards that pools lose, before any charge. */
 export interface Harm {

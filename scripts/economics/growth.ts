@@ -1,7 +1,7 @@
-import { type Conditions, ENTRY_QUEUE_DAYS, OUTFLOW, USUAL_LEVERAGE } from './assumptions.ts'
-import { costOf, yearlyGasOf } from './gas.ts'
-import { DAYS_A_YEAR, type Network } from './network.ts'
-import { payFor } from './producer.ts'
+import { type Conditions, ENTRY_QUEUE_DAYS, OUTFLOW, USUAL_LEVERAGE } from '../../client/economics/assumptions.ts'
+import { costOf, yearlyGasOf } from '../../client/economics/gas.ts'
+import { DAYS_A_YEAR, type Network } from '../../client/economics/network.ts'
+import { payFor } from '../../client/economics/producer.ts'
 
 export const YEARS = 3
 /** ETH that stakers deposit on a day. */

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
+import { networkOf } from '../../client/economics/network.ts'
 import { reasonOf } from '../../client/errors.ts'
 import { parseParameters, readParameters } from '../../deploy/parameters.ts'
 import { readFlags, refuse } from '../support/flags.ts'
-import { networkOf } from './network.ts'
 import { PAGE } from './page.ts'
 import { terminalTables } from './tables.ts'
 
@@ -12,7 +12,7 @@ const HELP = `What a producer earns, what a slashing costs, and how hard it is t
   npm run tool -- economics --parameters my.json        what other parameters would lead to
 
 To try other parameters, copy deploy/parameters/mainnet.json, change a number and name the copy.
-The assumptions stand in scripts/economics/assumptions.ts and gas.ts, the sources in ${PAGE}.
+The assumptions stand in client/economics/assumptions.ts and gas.ts, the sources in ${PAGE}.
 `
 const { values } = readFlags({
   name: 'economics',

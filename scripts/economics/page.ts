@@ -1,14 +1,23 @@
-import { KEY_YEARS, USUAL, USUAL_LEVERAGE } from './assumptions.ts'
+import { KEY_YEARS, USUAL, USUAL_LEVERAGE } from '../../client/economics/assumptions.ts'
+import { DAYS_A_YEAR, type Network } from '../../client/economics/network.ts'
+import {
+  earningsOf,
+  exitFeeDays,
+  firstYear,
+  fullLeverage,
+  leverageAbove,
+  producerGas,
+  returnOf,
+  stakerYield,
+} from '../../client/economics/producer.ts'
 import { harmOf } from './blocking.ts'
 import { everCaptured, numberOf, oddsOf } from './capture.ts'
 import { growthOf } from './growth.ts'
-import { DAYS_A_YEAR, type Network } from './network.ts'
 import { PEERS, type Peer, peerReturn, returnWithRpl } from './peers.ts'
 import { oddsChart } from './plots/odds.ts'
 import { returnsChart } from './plots/returns.ts'
 import { slashingsChart } from './plots/slashings.ts'
 import { svgOf } from './plots/svg.ts'
-import { earningsOf, exitFeeDays, firstYear, fullLeverage, leverageAbove, producerGas, returnOf, stakerYield } from './producer.ts'
 import { chance, percent, plain, rounded } from './show.ts'
 import { coveredByBonds, coveredSlashing, lossesOfAll, missedIncome, slashingCharge, slashingLoss } from './slashing.ts'
 import { capRows, growthRows, lossRows, type Rows } from './tables.ts'

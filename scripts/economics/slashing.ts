@@ -1,5 +1,5 @@
-import { ENTRY_QUEUE_DAYS, STAKED } from './assumptions.ts'
-import { DAYS_A_YEAR, EPOCHS_A_DAY, type Network } from './network.ts'
+import { ENTRY_QUEUE_DAYS, STAKED } from '../../client/economics/assumptions.ts'
+import { DAYS_A_YEAR, EPOCHS_A_DAY, type Network } from '../../client/economics/network.ts'
 
 /**
  * Constants of consensus-specs, specs/electra/beacon-chain.md and the files that it builds on.

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { networkOf } from '../../client/economics/network.ts'
 import { readParameters } from '../../deploy/parameters.ts'
-import { networkOf } from '../../scripts/economics/network.ts'
 import { PAGE, plotsOf } from '../../scripts/economics/page.ts'
 
 test('the plots on the page of economics are what the model computes', () => {

@@ -6,7 +6,7 @@ function numberOf(cell: string): number | undefined {
   return cell === '' ? undefined : Number(cell.replaceAll(',', ''))
 }
 
-const snapshot = JSON.parse(readFileSync('test/contracts/gas-snapshot.json', 'utf8')) as Readonly<Record<string, number>>
+const snapshot = JSON.parse(readFileSync('client/economics/measured-gas.json', 'utf8')) as Readonly<Record<string, number>>
 const rows = readFileSync('docs/gas.md', 'utf8')
   .split('\n\n')
   .filter((part) => part.startsWith('| what | gas |'))

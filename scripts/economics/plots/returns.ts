@@ -1,7 +1,7 @@
-import { BONDS, REWARD_RATES, USUAL } from '../assumptions.ts'
-import type { Network } from '../network.ts'
+import { BONDS, REWARD_RATES, USUAL } from '../../../client/economics/assumptions.ts'
+import type { Network } from '../../../client/economics/network.ts'
+import { fullLeverage, returnOf } from '../../../client/economics/producer.ts'
 import { PEERS, peerReturn } from '../peers.ts'
-import { fullLeverage, returnOf } from '../producer.ts'
 import { percent, plain } from '../show.ts'
 import type { Chart, Line } from './svg.ts'
 

@@ -1,4 +1,4 @@
-import type { Network } from '../network.ts'
+import type { Network } from '../../../client/economics/network.ts'
 import { plain } from '../show.ts'
 import { slashingCharge, slashingLoss } from '../slashing.ts'
 import type { Chart, Line } from './svg.ts'

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { afterGlamsterdam } from '../../../client/economics/gas.ts'
+import { networkOf } from '../../../client/economics/network.ts'
 import { readParameters } from '../../../deploy/parameters.ts'
 import { harmOf } from '../../../scripts/economics/blocking.ts'
-import { afterGlamsterdam } from '../../../scripts/economics/gas.ts'
 import { growthOf } from '../../../scripts/economics/growth.ts'
-import { networkOf } from '../../../scripts/economics/network.ts'
 
 const mainnet = networkOf(readParameters('mainnet'))
 

@@ -1,5 +1,5 @@
-import measured from '../../test/contracts/gas-snapshot.json' with { type: 'json' }
 import { CHECK_INS_IN_A_LIFE, KEY_YEARS } from './assumptions.ts'
+import measured from './measured-gas.json' with { type: 'json' }
 import { DAYS_A_YEAR, type Network } from './network.ts'
 
 /** Gas of a storage slot before and after Glamsterdam (EIP-8037, EIP-8038). */

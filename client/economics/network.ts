@@ -1,5 +1,4 @@
-import { thresholdOf } from '../../client/cluster.ts'
-import type { ProtocolParameters } from '../../deploy/parameters.ts'
+import { thresholdOf } from '../cluster.ts'
 
 /** Epochs in a day of mainnet. */
 export const EPOCHS_A_DAY = 225
@@ -30,8 +29,14 @@ export interface Network {
   readonly checkInLifeDays: number
 }
 
+type Amounts = 'poolMax' | 'bond' | 'charge' | 'seatCharge'
+type Times = 'joinAge' | 'countInterval' | 'term' | 'deadline' | 'checkInLife'
+type Numbers = 'clusterSize' | 'minProducers' | 'maxLeverage' | 'fee' | 'commission' | 'exitFee'
+/** What the model reads of a deployment's parameters: wei, epochs, basis points and numbers. */
+export type ModelParameters = Readonly<Record<Amounts | Times | Numbers, bigint>>
+
 /** Converts parameters from the units of their file. */
-export function networkOf(parameters: ProtocolParameters): Network {
+export function networkOf(parameters: ModelParameters): Network {
   const ether = (wei: bigint): number => Number(wei / 10n ** 9n) / 1e9
   const part = (basisPoints: bigint): number => Number(basisPoints) / 10_000
   const days = (epochs: bigint): number => Number(epochs) / EPOCHS_A_DAY

@@ -27,16 +27,36 @@ export interface Stake {
 /** Returns the ETH that producers get for `gains` (ETH), with the pay for upkeep. */
 export const payFor = ({ fee, commission }: Network, gains: number): number => gains * fee * commission * ATTENDANCE
 
+/** ETH in a year, for all producers of one person. */
+export interface Year {
+  readonly pay: number
+  /** What the bonds earn, as any stake does. */
+  readonly staking: number
+  readonly gas: number
+  /** What the bonded ETH would earn as a liquid staking token. */
+  readonly asToken: number
+}
+
 /**
- * Returns the ETH that a person's producers earn in a year beyond a liquid staking token, in a
- * large network. CDT counts as nothing, and nothing is slashed.
+ * Returns what a person's producers earn and pay in a large network. CDT counts as nothing, and
+ * nothing is slashed.
  */
-export function earningsOf(network: Network, { bond, leverage }: Stake, { rewards, gasPrice }: Conditions): number {
+export function yearOf(network: Network, { bond, leverage }: Stake, { rewards, gasPrice }: Conditions): Year {
   // One size of bond: what is left over stays a liquid staking token.
   const producers = Math.floor(bond / network.bond)
-  const pay = payFor(network, network.bond * (1 + leverage) * (1 - IDLE) * workingRewards(rewards))
-  const ownYield = network.bond * (stakerYield(network, rewards) - tokenYield(workingRewards(rewards)))
-  return producers * (pay + ownYield - costOf(producerGas(network, leverage), gasPrice))
+  const bonded = producers * network.bond
+  return {
+    pay: payFor(network, bonded * (1 + leverage) * (1 - IDLE) * workingRewards(rewards)),
+    staking: bonded * stakerYield(network, rewards),
+    gas: producers * costOf(producerGas(network, leverage), gasPrice),
+    asToken: bonded * tokenYield(workingRewards(rewards)),
+  }
+}
+
+/** Returns the ETH that a person's producers earn in a year beyond a liquid staking token. */
+export function earningsOf(network: Network, stake: Stake, conditions: Conditions): number {
+  const { pay, staking, gas, asToken } = yearOf(network, stake, conditions)
+  return pay + (staking - asToken) - gas
 }
 
 /** Returns the same as a part of the bond. */
