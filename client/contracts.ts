@@ -55,6 +55,10 @@ export const ABIS = {
     'function payableUntil() view returns (uint256 timestamp)',
     'function history(uint256 first, uint256 count_) view returns (tuple(uint40 timestamp, uint104 pooled, uint112 shares)[])',
     'function historyLength() view returns (uint256)',
+    'function snapshotOf(uint256 snapshotId) view returns (tuple(uint128 balance, int128 paidIn, uint40 timestamp, uint40 blockNumber, uint32 lastPoolId, uint32 nextPoolId))',
+    'function count(uint256 snapshotId, uint256 first, uint256 pools, (((uint64 slot, uint64 proposerIndex, bytes32 parentRoot, bytes32 stateRoot, bytes32 bodyRoot) header, bytes32[] genesisBranch) state, (bytes32[] leaves, bytes32[] siblings) balances, uint32[] queued, ((uint64 position, uint64 slot, bytes32 signatureRoot)[] deposits, bytes32[] leaves, bytes32[] siblings) deposits, (bytes32 blockHash, bytes32[] branch)[] payload) proof)',
+    'event PoolsProven(uint256 indexed snapshotId, address indexed prover, uint256 firstPoolId, uint256 lastPoolId)',
+    'event CountCompleted(uint256 indexed snapshotId, uint256 assets, uint256 pooled, uint256 totalShares, bool isInDoubt)',
   ],
   wrappedBondEther: [
     'function depositEth(address receiver) payable returns (uint256 shares)',

@@ -1,6 +1,7 @@
 import { type AbstractProvider, type Block, isError, type Result } from 'ethers'
 import { type Ask, type AskWords, askAt, askWordsAt, type ContractName } from './contracts.ts'
 import { DIRECTORIES } from './directories.ts'
+import type { ModelParameters } from './economics/network.ts'
 import type { Genesis } from './epochs.ts'
 import { ClientError } from './errors.ts'
 import { answerBehind, isRevert } from './rpc/revert.ts'
@@ -42,6 +43,8 @@ export type Network = Genesis & {
   readonly exitFee: number
   /** Deposits may make the pot this many times the bonds of producers that have not left. */
   readonly maxLeverage: number
+  /** As the directory has them, for the model of what a producer earns. */
+  readonly parameters: ModelParameters
 }
 
 /** Answers of one block: they belong together. */
@@ -89,6 +92,7 @@ export async function openNetwork(provider: AbstractProvider, address?: string):
     fee: Number(parameters.fee),
     exitFee: Number(parameters.exitFee),
     maxLeverage: Number(parameters.maxLeverage),
+    parameters: parameters as ModelParameters,
   }
 }
 

@@ -79,8 +79,17 @@ async function readAll({ ask }: Moment, method: 'pools' | 'producers', last: big
   return pages.flatMap((page) => page.toArray() as Result[])
 }
 
-/** Returns where the ETH of each pool is. That is much less to read than `life`. */
-export async function poolStates({ ask, askWords }: Moment): Promise<readonly PoolState[]> {
+/** A pool's word of storage. Snapshots, deposits and closings share one row of serial numbers. */
+export type PackedPool = PoolState & {
+  /** Index of the validator. It means nothing before the stage `indexed`. */
+  readonly index: number
+  /** Serial numbers. 0 means: not yet. */
+  readonly deposited: bigint
+  readonly closed: bigint
+}
+
+/** Returns the word of each pool, in the order of ids. */
+export async function packedPools({ ask, askWords }: Moment): Promise<readonly PackedPool[]> {
   const pages = pagesOf(await ask<bigint>('pools', 'lastPoolId'), STATES_A_CALL)
   const words = await Promise.all(pages.map((page) => askWords('pools', 'pools', page[0], page.length)))
   // The bits are those of `PackedPool` in contracts/types/Pool.sol.
@@ -88,7 +97,15 @@ export async function poolStates({ ask, askWords }: Moment): Promise<readonly Po
     id: place + 1,
     stage: stageOf(POOL_STAGES, BigInt.asUintN(8, word >> 240n)),
     sent: BigInt.asUintN(48, word >> 32n) * WEI_PER_GWEI,
+    index: Number(BigInt.asUintN(32, word)),
+    deposited: BigInt.asUintN(32, word >> 80n),
+    closed: BigInt.asUintN(32, word >> 112n),
   }))
+}
+
+/** Returns where the ETH of each pool is. That is much less to read than `life`. */
+export async function poolStates(at: Moment): Promise<readonly PoolState[]> {
+  return (await packedPools(at)).map(({ id, stage, sent }) => ({ id, stage, sent }))
 }
 
 /** Returns the wei that were sent to the pools in a stage. */
@@ -109,6 +126,12 @@ function poolOf({ term }: Network, { anchor }: Overview, { poolId, pool, cluster
     termEnd: hasTerm ? dateOfEpoch(anchor, Number(cluster.termStart) + term) : undefined,
     isSlashed: pool.penaltyEpoch !== 0n,
   }
+}
+
+/** Returns up to a hundred pools, in the order of `ids`. Each has to exist. */
+export async function poolsWith(network: Network, { ask }: Moment, seen: Overview, ids: readonly number[]): Promise<readonly Pool[]> {
+  const views = (await ask<Result>('views', 'pools', ids)).toArray() as PoolView[]
+  return views.map((view) => poolOf(network, seen, view))
 }
 
 /** Returns the pools of each producer that still need it. */

@@ -1,10 +1,10 @@
 import type { Result } from 'ethers'
 import type { Call } from './actions.ts'
-import { type ContractName, interfaceOf } from './contracts.ts'
+import { interfaceOf } from './contracts.ts'
+import { eventsOf } from './events.ts'
 import { type Moment, type Network, timeOfBlock } from './network.ts'
 import type { Producer } from './pool-lifecycle.ts'
 import { type Overview, valueOfShares } from './queries.ts'
-import { logsOf } from './rpc/logs.ts'
 
 /** What a producer has earned and not claimed: bETH (wei), and the smallest units of CDT. */
 export type Pay = { readonly ether: bigint; readonly cdt: bigint }
@@ -28,16 +28,6 @@ export type Charge = {
   readonly reason: string
   /** Wei, at the price of today. */
   readonly amount: bigint
-}
-
-type Events = readonly [contract: ContractName, event: string, indexed: readonly unknown[]]
-
-/** Returns the events of a contract since the deployment, the oldest first. */
-async function eventsOf({ provider, addresses, deploymentBlock }: Network, { block }: Moment, [name, event, indexed]: Events) {
-  const contract = interfaceOf(name)
-  const topics = contract.encodeFilterTopics(event, indexed)
-  const logs = await logsOf(provider, { address: addresses[name], topics }, { from: deploymentBlock, to: block.number })
-  return logs.map((log) => ({ log, values: contract.decodeEventLog(event, log.data, log.topics).toObject() }))
 }
 
 /** Returns what was taken from a producer's bond and why, the latest first. */
@@ -66,26 +56,54 @@ const FULL = 10_000
 /** Each term costs a question for the time of its block. */
 const MOST_TERMS = 12
 
+/** What a member got for a term. */
+export type MemberPay = Pick<PaidTerm, 'attendance' | 'ether'> & { readonly producerId: number }
+type Payment = { readonly block: number; readonly poolId: number; readonly members: readonly MemberPay[] }
+
 /**
- * Returns the last terms for which a producer was paid, the latest first. A payment has the
- * members' attendance in the order of their places, and belongs to the cluster of its moment.
+ * Returns the payments of one pool or of all, the oldest first. A payment has the members'
+ * attendance in the order of their places, and belongs to the cluster of its moment.
  */
-export async function paidTerms(network: Network, at: Moment, seen: Overview, producerId: number): Promise<readonly PaidTerm[]> {
+async function payments(network: Network, at: Moment, seen: Overview, poolIds: readonly [number] | readonly []): Promise<Payment[]> {
   const [paid, begun] = await Promise.all([
-    eventsOf(network, at, ['payroll', 'TermPaid', []]),
-    eventsOf(network, at, ['clusters', 'TermBegun', []]),
+    eventsOf(network, at, ['payroll', 'TermPaid', poolIds]),
+    eventsOf(network, at, ['clusters', 'TermBegun', poolIds]),
   ])
   const events = [...paid, ...begun].sort((a, b) => a.log.blockNumber - b.log.blockNumber || a.log.index - b.log.index)
   const clusters = new Map<bigint, readonly bigint[]>()
-  const own = events.flatMap(({ log, values: { poolId, members, attendance, shares } }) => {
-    if (members !== undefined) clusters.set(poolId, members.toArray())
-    const place = clusters.get(poolId)?.indexOf(BigInt(producerId)) ?? -1
-    if (attendance === undefined || place === -1) return []
-    const ether = valueOfShares(seen, (shares * BigInt(attendance[place])) / BigInt(FULL * attendance.length))
-    return [{ block: log.blockNumber, poolId: Number(poolId), attendance: Number(attendance[place]) / FULL, ether }]
+  return events.flatMap(({ log, values: { poolId, members: next, attendance, shares } }) => {
+    if (next !== undefined) clusters.set(poolId, next.toArray())
+    if (attendance === undefined) return []
+    const parts: readonly bigint[] = attendance.toArray()
+    const members = (clusters.get(poolId) ?? []).map((id, place) => {
+      const part = parts[place] ?? 0n
+      const ether = valueOfShares(seen, (shares * part) / BigInt(FULL * parts.length))
+      return { producerId: Number(id), attendance: Number(part) / FULL, ether }
+    })
+    return [{ block: log.blockNumber, poolId: Number(poolId), members }]
   })
-  const last = own.slice(-MOST_TERMS).reverse()
+}
+
+/** Returns the last of some terms with their times, the latest first. */
+function lastDated<T extends { readonly block: number }>(network: Network, terms: readonly T[]) {
+  const last = terms.slice(-MOST_TERMS).reverse()
   return Promise.all(last.map(async ({ block, ...term }) => ({ ...term, time: await timeOfBlock(network, block) })))
+}
+
+/** Returns the last terms for which a producer was paid, the latest first. */
+export async function paidTerms(network: Network, at: Moment, seen: Overview, producerId: number): Promise<readonly PaidTerm[]> {
+  const own = (await payments(network, at, seen, [])).flatMap(({ block, poolId, members }) =>
+    members.filter((member) => member.producerId === producerId).map(({ attendance, ether }) => ({ block, poolId, attendance, ether })),
+  )
+  return lastDated(network, own)
+}
+
+/** What a pool's cluster got for a term. `time` is when it was paid, in seconds since 1970. */
+export type PoolTerm = { readonly time: number; readonly members: readonly MemberPay[] }
+
+/** Returns the last paid terms of a pool, the latest first. */
+export async function poolTerms(network: Network, at: Moment, seen: Overview, poolId: number): Promise<readonly PoolTerm[]> {
+  return lastDated(network, await payments(network, at, seen, [poolId]))
 }
 
 /** Returns the wei that restore a producer's bond: up to `bond`, or by its own charges. */

@@ -1,5 +1,6 @@
 import type { CeremonyStage } from './ceremony-stages.ts'
 import type { CheckInObstacle } from './check-ins.ts'
+import type { DutyName } from './duty-names.ts'
 import type { ReasonCode } from './missed-duties.ts'
 
 // What the web page reads of an operator's answer to /status. The operator's own type extends it.
@@ -29,6 +30,13 @@ export type ProducerSummary = {
   readonly checkInObstacle: CheckInObstacle | null
   /** When the bond is free, unless the price is in doubt then. Null while the producer stays. */
   readonly bondFreeAt: number | null
+  /** Wei of bETH and CDT that wait for the owner, as decimal numbers. */
+  readonly earned: { readonly pooledEth: string; readonly cdt: string } | null
+  /**
+   * The part of the last attestations on the chain that this member has completed too, from 0 to 1.
+   * Pay goes by what the other members have seen.
+   */
+  readonly attendance: number | null
 }
 
 /** A seat of a producer. Times are milliseconds since 1970. */
@@ -44,7 +52,10 @@ export type SeatSummary = {
   readonly rotationDeadlineAt: number | null
 }
 
-type Counts = { readonly done: number; readonly missed: number; readonly included: number }
+/** An attestation or a block that is still to come. `at` is in milliseconds since 1970. */
+export type NextDuty = { readonly type: 'attestation' | 'proposal'; readonly poolId: number; readonly slot: number; readonly at: number }
+
+type Counts = Readonly<Record<'done' | 'missed' | 'included' | 'notIncluded', number>>
 type Missed = {
   readonly type: string
   readonly poolId: number
@@ -68,5 +79,7 @@ export type OperatorSummary = {
   readonly endpoints: Readonly<Record<'beacon' | 'execution', readonly ServerSummary[]>>
   readonly pools: readonly SeatSummary[]
   readonly ceremonies: readonly CeremonySummary[]
-  readonly duties: Readonly<Record<'attestations' | 'proposals' | 'randaoReveals', Counts>> & { readonly lastMissed: readonly Missed[] }
+  readonly duties: Readonly<Record<DutyName, Counts>> & { readonly lastMissed: readonly Missed[] }
+  /** Null if the beacon node has named none for this epoch and the next. */
+  readonly nextDuty: NextDuty | null
 }

@@ -9,6 +9,9 @@ import { untilIncluded } from './receipt.ts'
 /** What became of a call. It is `replaced` if another transaction has used its nonce. */
 export type Outcome = 'done' | 'failed' | 'replaced'
 
+/** The outcome, and the hash of the transaction in the block, if the node tells it. */
+export type Ending = { readonly outcome: Outcome; readonly hash?: string | undefined }
+
 type Call = { readonly to: string; readonly data: string; readonly value: bigint }
 
 /** What the chain said before the wallet was asked to send. */
@@ -56,7 +59,7 @@ function carries(transaction: TransactionResponse, log: Log, { account, call }: 
  * Waits until a block has made a call, under whatever hash, or until it cannot come any more. That
  * can take days, while a Safe collects signatures. Throws only the signal's reason.
  */
-export async function outcomeOf(provider: Provider, sent: Sent, signal?: AbortSignal): Promise<Outcome> {
+export async function outcomeOf(provider: Provider, sent: Sent, signal?: AbortSignal): Promise<Ending> {
   const { account, call, before, hash, askWallet } = sent
   const judged = new Set<string>()
   let [readUntil, looks] = [before.block, 0]
@@ -76,7 +79,8 @@ export async function outcomeOf(provider: Provider, sent: Sent, signal?: AbortSi
     return receipt.status !== 0 && isMade ? 'done' : 'failed'
   }
 
-  const isInLogs = async (head: number): Promise<boolean> => {
+  const hashInLogs = async (): Promise<string | undefined> => {
+    const head = (await provider.getBlock('latest'))?.number ?? readUntil
     const range = { from: Math.max(before.block + 1, readUntil - OVERLAP), to: head }
     for (const log of await logsOf(provider, { address: call.to }, range)) {
       const key = `${log.transactionHash}/${log.index}`
@@ -85,22 +89,27 @@ export async function outcomeOf(provider: Provider, sent: Sent, signal?: AbortSi
       if (transaction === null) throw new ChainError('BEHIND', `the node lacks transaction ${log.transactionHash}`)
       // An equal call with an older nonce was pending already.
       const isOlder = isSame(transaction.from, account) && transaction.nonce < (nonce ?? before.nonce)
-      if (!isOlder && carries(transaction, log, sent)) return true
+      if (!isOlder && carries(transaction, log, sent)) return log.transactionHash
       judged.add(key)
     }
     readUntil = head
-    return false
+    return undefined
   }
 
-  const look = async (): Promise<Outcome | undefined> => {
-    const told = (await byHash()) ?? (await askWallet?.().catch(() => undefined))
-    if (told === 'done' || told === 'failed') return told
-    const head = (await provider.getBlock('latest'))?.number ?? readUntil
-    if (await isInLogs(head)) return 'done'
+  const look = async (): Promise<Ending | undefined> => {
+    const found = await byHash()
+    if (found !== undefined) return { outcome: found, hash }
+    const told = await askWallet?.().catch(() => undefined)
+    if (told === 'failed') return { outcome: told }
+    if (told === 'done') return { outcome: told, hash: await hashInLogs().catch(() => undefined) }
+    const other = await hashInLogs()
+    if (other !== undefined) return { outcome: 'done', hash: other }
     // A batch has no nonce of its own: the upgrade of an account uses one too.
-    const isUsed = hash !== undefined && (await provider.getTransactionCount(account, head)) > (nonce ?? before.nonce)
+    const isUsed = hash !== undefined && (await provider.getTransactionCount(account, readUntil)) > (nonce ?? before.nonce)
     looks = isUsed || told === 'replaced' ? looks + 1 : 0
-    return looks < LOOKS ? undefined : 'replaced'
+    return looks < LOOKS ? undefined : { outcome: 'replaced' }
   }
-  return (await look().catch(() => undefined)) ?? (await untilIncluded({ receipt: look, pollMs: POLL_MS }, signal)) ?? 'replaced'
+  return (
+    (await look().catch(() => undefined)) ?? (await untilIncluded({ receipt: look, pollMs: POLL_MS }, signal)) ?? { outcome: 'replaced' }
+  )
 }

@@ -2,51 +2,61 @@ import { signal } from '@preact/signals'
 import { DOUBT } from '../../client/notices.ts'
 import { chainName, shortAddress } from './format.ts'
 import { ErrorBoundary } from './parts/error-boundary.tsx'
+import { onDemand, type Screen } from './parts/on-demand.tsx'
 import { WalletButton } from './parts/wallet-button.tsx'
-import { Cdt } from './screens/cdt.tsx'
 import { End } from './screens/end.tsx'
-import { NetworkScreen } from './screens/network.tsx'
-import { OperatorScreen } from './screens/operator.tsx'
-import { ProducerScreen } from './screens/producer.tsx'
 import { Rewards } from './screens/rewards.tsx'
 import { Stake } from './screens/stake.tsx'
 import { Withdraw } from './screens/withdraw.tsx'
 import { needsWallet, network, now, settings, trouble } from './state.ts'
 import { connection } from './wallet.ts'
 
+/** A form is narrow. Tables and charts use a wide window. */
+type Entry = readonly [title: string, content: Screen, width: 'narrow' | 'wide']
+
 const SCREENS = {
-  stake: ['Stake', Stake],
-  withdraw: ['Withdraw', Withdraw],
-  rewards: ['Rewards', Rewards],
-  network: ['Network', NetworkScreen],
-  producer: ['Run validators', ProducerScreen],
-  cdt: ['CDT', Cdt],
-  operator: ['This operator', OperatorScreen],
-} as const
-type Screen = keyof typeof SCREENS
+  stake: ['Stake', Stake, 'narrow'],
+  withdraw: ['Withdraw', Withdraw, 'narrow'],
+  rewards: ['Rewards', Rewards, 'wide'],
+  reserves: ['Reserves', onDemand(async () => (await import('./screens/reserves.tsx')).ReservesScreen), 'wide'],
+  network: ['Network', onDemand(async () => (await import('./screens/network.tsx')).NetworkScreen), 'wide'],
+  pools: ['Pool', onDemand(async () => (await import('./screens/pool.tsx')).PoolScreen), 'wide'],
+  producers: ['Producer', onDemand(async () => (await import('./screens/any-producer.tsx')).AnyProducerScreen), 'wide'],
+  producer: ['Run validators', onDemand(async () => (await import('./screens/producer.tsx')).ProducerScreen), 'wide'],
+  cdt: ['CDT', onDemand(async () => (await import('./screens/cdt.tsx')).Cdt), 'narrow'],
+  operator: ['This operator', onDemand(async () => (await import('./screens/operator.tsx')).OperatorScreen), 'wide'],
+} as const satisfies Record<string, Entry>
+type Name = keyof typeof SCREENS
+const END: Entry = ['The end', End, 'narrow']
 
 /** What stakers need. The others are linked below. */
-const MAIN = ['stake', 'withdraw', 'rewards'] as const satisfies readonly Screen[]
-const OTHERS = ['network', 'producer', 'cdt'] as const satisfies readonly Screen[]
+const MAIN = ['stake', 'withdraw', 'rewards', 'reserves'] as const satisfies readonly Name[]
+const OTHERS = ['network', 'producer', 'cdt'] as const satisfies readonly Name[]
 
-const screenOf = (hash: string): Screen => (Object.keys(SCREENS) as Screen[]).find((name) => hash === `#${name}`) ?? 'stake'
-const screen = signal(screenOf(location.hash))
+/** Reads an address such as `#stake` or `#pools/3`. */
+function placeOf(hash: string): { readonly name: Name; readonly subject: string } {
+  const [typed, subject = ''] = hash.slice(1).split('/')
+  return { name: (Object.keys(SCREENS) as Name[]).find((name) => name === typed) ?? 'stake', subject }
+}
+const place = signal(placeOf(location.hash))
 addEventListener('hashchange', () => {
-  screen.value = screenOf(location.hash)
+  place.value = placeOf(location.hash)
+  scrollTo(0, 0)
 })
 
-function Links({ names }: { readonly names: readonly Screen[] }) {
+function Links({ names }: { readonly names: readonly Name[] }) {
   return names.map((name) => (
-    <a key={name} href={`#${name}`} aria-current={name === screen.value ? 'page' : undefined}>
+    <a key={name} href={`#${name}`} aria-current={name === place.value.name ? 'page' : undefined}>
       {SCREENS[name][0]}
     </a>
   ))
 }
 
 export function App() {
+  const { name, subject } = place.value
   const isEnded = now.value?.isEnded === true
-  const isStakers = MAIN.some((name) => name === screen.value)
-  const [title, Content] = isEnded && isStakers ? ['The end', End] : SCREENS[needsWallet.value ? 'stake' : screen.value]
+  const isStakers = MAIN.some((each) => each === name)
+  const [title, Content, width]: Entry = isEnded && isStakers ? END : SCREENS[needsWallet.value ? 'stake' : name]
   document.title = `${title} · Open Pools`
   return (
     <>
@@ -61,7 +71,7 @@ export function App() {
         <nav aria-label="For stakers">{isEnded ? <a href="#stake">Take your ETH</a> : <Links names={MAIN} />}</nav>
         <WalletButton />
       </header>
-      <main>
+      <main class={width}>
         <p class="trouble" role="status">
           {trouble.value}
         </p>
@@ -70,8 +80,8 @@ export function App() {
             {DOUBT} Balances may still fall. Meanwhile nobody can stake, no request is paid, and no bond leaves.
           </p>
         )}
-        <ErrorBoundary key={`${title}${connection.value?.account}`}>
-          <Content />
+        <ErrorBoundary key={`${title}/${subject}/${connection.value?.account}`}>
+          <Content subject={subject} />
         </ErrorBoundary>
       </main>
       <footer>

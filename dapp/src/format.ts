@@ -1,5 +1,6 @@
 import { formatEther } from 'ethers'
 import type { Pool } from '../../client/pool-lifecycle.ts'
+import type { MemberPay } from '../../client/producers.ts'
 import type { Period } from '../../client/wait-times.ts'
 
 const GROUPS = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
@@ -21,7 +22,7 @@ export function ethColumn(wei: bigint, digits = 6): string {
   return `${wei < 0n ? '−' : ''}${GROUPS.format(BigInt(whole))}.${fraction.padEnd(digits, '0').slice(0, digits)}`
 }
 
-export const percent = (part: number): string => `${(part * 100).toFixed(2)} %`
+export const percent = (part: number): string => `${(part * 100).toFixed(2)} %`.replace('-', '−')
 
 const DAYS = new Intl.DateTimeFormat('en', { dateStyle: 'medium' })
 const TIMES = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })
@@ -49,10 +50,19 @@ export function termText({ termEnd }: Pick<Pool, 'termEnd'>, time: number): stri
 }
 
 /** Some nodes forget old events, or refuse to look for them. */
-export const NO_PAST = 'Your wallet’s node does not tell the events of the past. Choose another node in your wallet, and reload this page.'
+export const NO_PAST =
+  'The node does not tell the events of the past. If it is your wallet’s, choose another one there, and reload this page.'
 
 const CHAINS: Readonly<Record<string, string>> = { 1: 'Ethereum', 560048: 'Hoodi', 32382: 'the local Ethereum' }
 
 export const chainName = (id: bigint): string => CHAINS[String(id)] ?? `chain ${id}`
 
 export const shortAddress = (address: string): string => `${address.slice(0, 6)}…${address.slice(-4)}`
+
+/** Returns the number of a pool, a producer or a page in a text. Undefined for any other text. */
+export const idIn = (text: string): number | undefined => (/^[1-9]\d{0,8}$/.test(text) ? Number(text) : undefined)
+
+type Paid = readonly Pick<MemberPay, 'attendance' | 'ether'>[]
+
+export const meanAttendance = (paid: Paid): number => paid.reduce((sum, { attendance }) => sum + attendance, 0) / paid.length
+export const sumOfPay = (paid: Paid): bigint => paid.reduce((sum, { ether }) => sum + ether, 0n)

@@ -1,7 +1,8 @@
 import { STAGES } from '../../client/operator/ceremony-stages.ts'
 import { CHECK_IN_OBSTACLES } from '../../client/operator/check-ins.ts'
 import type { CeremonySummary, OperatorSummary, ProducerSummary, SeatSummary, ServerSummary } from '../../client/operator/status.ts'
-import { day, eth, moment } from './format.ts'
+import { spanText } from '../../client/text.ts'
+import { day, eth, moment, percent } from './format.ts'
 
 const GIB = 2 ** 30
 
@@ -43,9 +44,10 @@ function seatText({ termEndsAt, rotationDeadlineAt }: SeatSummary): string {
 
 /** Returns the facts of a producer: its check-in, its draws, its terms and its bond. */
 export function producerFacts(producer: ProducerSummary, seats: readonly SeatSummary[], nowMs: number): Readonly<Record<string, string>> {
-  const { producerId, checkedInAt, checkInObstacle, bondFreeAt } = producer
+  const { producerId, checkedInAt, checkInObstacle, bondFreeAt, attendance } = producer
   const own = seats.filter((seat) => seat.producerId === producerId)
   return {
+    ...(attendance === null ? {} : { Attendance: percent(attendance) }),
     'Last check-in': checkedInAt === null ? 'never' : dateText(checkedInAt),
     ...(checkInObstacle === null ? {} : { 'No check-in, because': CHECK_IN_OBSTACLES[checkInObstacle] }),
     'Can be drawn': drawText(producer, nowMs),
@@ -54,10 +56,41 @@ export function producerFacts(producer: ProducerSummary, seats: readonly SeatSum
   }
 }
 
+/** An attendance below this is worth a word: a home line misses a few duties. */
+const GOOD_ATTENDANCE = 0.9
+
 function titleOf({ ready, producers, duties }: OperatorSummary): string {
   const isShutOut = producers.some(({ checkInObstacle }) => checkInObstacle === 'CHARGED' || checkInObstacle === 'NOT_REACHED')
   if (!ready || isShutOut) return 'Something needs you'
-  return duties.proposals.missed > 0 ? 'Ready, but it has missed blocks' : 'All is well'
+  // A block that was signed and never reached the chain is missed too.
+  if ([duties.proposals, duties.payloads].some(({ missed, notIncluded }) => missed + notIncluded > 0))
+    return 'Ready, but it has missed blocks'
+  const { done, missed } = duties.attestations
+  // Without any attestation on the chain there is no attendance.
+  const isAbsent = producers.some(({ attendance }) => (attendance === null ? missed > done : attendance < GOOD_ATTENDANCE))
+  return isAbsent ? 'Ready, but it misses duties' : 'All is well'
+}
+
+type Tile = readonly [name: string, value: string, note: string]
+
+/** Returns what *This operator* leads with: attendance, pay and the next duty. */
+export function operatorTiles({ producers, nextDuty, pools }: OperatorSummary, nowMs: number): readonly Tile[] {
+  const known = producers.flatMap(({ attendance }) => attendance ?? [])
+  const earned = producers.flatMap((producer) => producer.earned ?? [])
+  const sumOf = (name: 'pooledEth' | 'cdt') => earned.reduce((sum, each) => sum + BigInt(each[name]), 0n)
+  const whose = known.length > 1 ? 'the lowest of its producers, ' : ''
+  const duty = nextDuty?.type === 'proposal' ? 'a block' : 'an attestation'
+  return [
+    known.length === 0
+      ? ['Attendance', '–', 'known after its first attestations']
+      : ['Attendance', percent(Math.min(...known)), `${whose}in the last attestations`],
+    earned.length === 0
+      ? ['Pay', '–', 'not known yet']
+      : ['Pay', `${eth(sumOf('pooledEth'), 6)} ETH`, `and ${eth(sumOf('cdt'), 2)} CDT, not sent to the owner yet`],
+    nextDuty === null
+      ? ['Next duty', '–', pools.length === 0 ? 'it has no seat now' : 'none is known yet']
+      : ['Next duty', `in ${spanText(nextDuty.at - nowMs)}`, `${duty} of pool ${nextDuty.poolId}, in slot ${nextDuty.slot}`],
+  ]
 }
 
 const producersText = (producers: OperatorSummary['producers']): string =>

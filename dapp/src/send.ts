@@ -59,6 +59,8 @@ export type Calls = readonly Call[] | AsyncIterable<Call>
 
 type Progress = {
   readonly onStep: (step: Step) => void
+  /** Gets the hash of each transaction that a block has taken. */
+  readonly onIncluded: (hash: string) => void
   /** Ends the wait for a block. */
   readonly signal: AbortSignal
 }
@@ -67,7 +69,7 @@ type Progress = {
  * Sends transactions, in one batch if the wallet can, and reads the chain again. What a contract
  * would refuse is refused here, before the wallet asks for a signature.
  */
-export async function send(calls: Calls, wallet: Connection, { onStep, signal }: Progress): Promise<void> {
+export async function send(calls: Calls, wallet: Connection, { onStep, onIncluded, signal }: Progress): Promise<void> {
   const known = network.value
   if (known === undefined) return
   const { provider } = known
@@ -86,7 +88,8 @@ export async function send(calls: Calls, wallet: Connection, { onStep, signal }:
   }
   const follow = async (sent: Omit<Sent, 'account'>): Promise<void> => {
     onStep('sent')
-    const outcome = await outcomeOf(provider, { ...sent, account }, signal)
+    const { outcome, hash } = await outcomeOf(provider, { ...sent, account }, signal)
+    if (hash !== undefined) onIncluded(hash)
     if (outcome !== 'done') throw new Error(NOT_DONE[outcome])
   }
 

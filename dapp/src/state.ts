@@ -109,13 +109,16 @@ type Read<T> = (known: Network, at: Moment, seen: Overview) => Promise<T>
 /**
  * Reads more of the chain as long as a part of the page is open, at each block that the page shows.
  * Undefined until it is known.
+ * @param pause Seconds of the chain's time before it is read again
  */
-export function useReading<T>(read: Read<T>): T | undefined {
+export function useReading<T>(read: Read<T>, pause = 0): T | undefined {
   const found = useSignal<T | undefined>(undefined)
-  const turns = useRef({ begun: 0, shown: 0 }).current
+  const turns = useRef({ begun: 0, shown: 0, restsUntil: 0 }).current
   useSignalEffect(() => {
     const [known, at, seen] = [network.value, moment.value, now.value]
     if (known === undefined || at === undefined || seen === undefined) return
+    if (pause > 0 && seen.time < turns.restsUntil) return
+    turns.restsUntil = seen.time + pause
     const turn = ++turns.begun
     read(known, at, seen).then(
       (answer) => {
@@ -125,6 +128,7 @@ export function useReading<T>(read: Read<T>): T | undefined {
         found.value = answer
       },
       (error: unknown) => {
+        turns.restsUntil = 0
         trouble.value = explain(error)
       },
     )

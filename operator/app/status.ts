@@ -17,15 +17,8 @@ export type PoolPhase = 'key generation' | 'deposit' | 'entry queue' | 'active' 
 export type ProducerStatus = ProducerSummary & {
   readonly producerId: ProducerId
   readonly operator: Address
-  /** Wei of bETH and CDT that wait for the owner, as decimal numbers. */
-  readonly earned: { readonly pooledEth: string; readonly cdt: string } | null
   /** Wei, as decimal numbers. */
   readonly bond: Bond | null
-  /**
-   * The part of the last attestations on the chain that this member has completed too, from 0 to 1.
-   * Pay goes by what the other members have seen.
-   */
-  readonly attendance: number | null
 }
 
 /** A pool of which a producer of this process holds a share, or will hold one. */

@@ -53,6 +53,13 @@ export class DutyTable {
     return this.#ofPools(epoch, this.#known.proposer).map(([pool, { slot }]) => ({ type: 'proposal', pool, slot }))
   }
 
+  /** Returns the first known block or attestation after a slot. A block comes first in its slot. */
+  firstAfter(slot: Slot): AttestationDuty | ProposalDuty | undefined {
+    const epoch = Math.floor(slot / this.#beacon.spec.slotsPerEpoch)
+    const known = ([epoch, epoch + 1] as Epoch[]).flatMap((one) => [...this.proposalsIn(one), ...this.attestationsIn(one)])
+    return known.filter((duty) => duty.slot > slot).sort((a, b) => a.slot - b.slot)[0]
+  }
+
   /** Returns whether blocks of an epoch come without their payloads (EIP-7732). */
   hasSeparatePayloads(epoch: Epoch): boolean {
     return this.#beacon.hasSeparatePayloads((epoch * this.#beacon.spec.slotsPerEpoch) as Slot)

@@ -1,5 +1,6 @@
 import { reasonOf } from '../../client/errors.ts'
 import type { Epoch, Milliseconds, PublicKey, Root, Slot } from '../../client/ids.ts'
+import type { NextDuty } from '../../client/operator/status.ts'
 import { logged } from '../../ethereum/core/background.ts'
 import type { BeaconNode, HeadEvent } from '../../ethereum/core/ports/beacon.ts'
 import type { Clock } from '../../ethereum/core/ports/clock.ts'
@@ -125,6 +126,12 @@ export class DutyService {
   /** Returns the latest duties and their outcomes, oldest first. */
   records(): readonly DutyRecord[] {
     return this.#tracker.records()
+  }
+
+  /** Returns the next attestation or block that is known. */
+  next(): NextDuty | undefined {
+    const duty = this.#table.firstAfter(Math.max(0, this.#time.now()) as Slot)
+    return duty && { type: duty.type, poolId: duty.pool.poolId, slot: duty.slot, at: this.#time.startOf(duty.slot) }
   }
 
   start(signal: AbortSignal): void {

@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { parseEther } from 'ethers'
+import { concat, parseEther, toBeHex } from 'ethers'
 import { dateOfEpoch } from '../../client/epochs.ts'
 import { gains, movements, prices } from '../../client/history.ts'
 import { latest, type Network, openNetwork } from '../../client/network.ts'
 import { life, poolStates } from '../../client/pool-lifecycle.ts'
-import { paidTerms, payOf } from '../../client/producers.ts'
+import { paidTerms, payOf, poolTerms } from '../../client/producers.ts'
 import { coverOf, exitFeeOf, overview, requests } from '../../client/queries.ts'
 import { depositRefusal, explain } from '../../client/refusals.ts'
+import { lastCountOf, reservesOf } from '../../client/reserves.ts'
 import { type ServedNetwork, serveNetwork } from '../dapp/support/network.ts'
+import { createSafe } from '../dapp/support/safe.ts'
 import { at } from '../support/at.ts'
 import { SMALL } from '../support/network/network.ts'
 
@@ -123,8 +125,63 @@ describe('the client and the real contracts', () => {
     assert.deepEqual([term?.poolId, term?.attendance, others], [1, 0.975, []])
     const missing = (term?.ether ?? 0n) - (await payOf(moment, seen, at(members, 1))).ether
     assert.ok((term?.ether ?? 0n) > 0n && missing >= 0n && missing <= 2n, `${missing} wei differ`)
+    const [paid] = await poolTerms(network, moment, seen, 1)
+    assert.deepEqual(paid?.members[1], { producerId: members[1], attendance: 0.975, ether: term?.ether })
     const stranger = [1, 2, 3, 4, 5, 6].find((id) => !members.includes(id)) ?? 0
     assert.deepEqual(await paidTerms(network, moment, seen, stranger), [])
+    // What was read of a chain that is gone is forgotten.
+    await restore()
+    await chain.networkHelpers.mine(moment.block.number - first.moment.block.number + 1)
+    const later = await look()
+    assert.deepEqual(await paidTerms(network, later.moment, later.seen, at(members, 1)), [])
+  })
+
+  async function reserves() {
+    const { moment, seen } = await look()
+    const count = (await lastCountOf(network, moment, seen)) ?? assert.fail('expected a count')
+    const { paidIn } = await chain.stakingPool.moment()
+    return { count, seen, paidIn, sums: reservesOf(count, seen, paidIn) }
+  }
+
+  it('agree on each balance of a count in overlapping pieces, and on the price after it', async () => {
+    await chain.live({ epochs: 3 })
+    await chain.stake(100n * ETH)
+    await chain.makePools()
+    await chain.tip(ETH)
+    await chain.wait({ epochs: 1 })
+    const id = await chain.snapshot()
+    const { state } = await chain.ethereum.stateAt((await chain.counts.snapshotOf(id)).timestamp)
+    await chain.counts.count(...(await chain.countOf(id, 1, 2)))
+    await chain.counts.count(...(await chain.countOf(id, 2)))
+    await chain.stake(5n * ETH)
+    const { count, seen, paidIn, sums } = await reserves()
+    const balanceOf = async (poolId: number) => {
+      const index = Number((await chain.pools.pool(poolId)).validator)
+      return Buffer.from(at(state.balances([index]).leaves, 0).slice(2), 'hex').readBigUInt64LE(8 * (index % 4)) * 10n ** 9n
+    }
+    assert.deepEqual(
+      count.pools.map(({ kind, amount }) => [kind, amount]),
+      [...(await Promise.all([1, 2, 3].map(balanceOf))).map((amount) => ['validator', amount]), ['deposit', 96n * ETH]],
+    )
+    assert.deepEqual([count.transactions.length, sums.counted, sums.since, sums.difference], [2, count.assets, 5n * ETH, 0n])
+    assert.ok(seen.reserve > 0n)
+    assert.equal(reservesOf({ ...count, pools: count.pools.slice(0, 3) }, seen, paidIn).difference, -96n * ETH)
+  })
+
+  it('take no balance from calldata that went to another contract', async () => {
+    const owner = await chain.personWith(ETH)
+    const { address } = await createSafe(owner)
+    await chain.ethereum.mine()
+    const id = await chain.snapshot()
+    await chain.counts.count(...(await chain.countOf(id, 1, 1)))
+    const { to, data } = await chain.counts.count.populateTransaction(...(await chain.countOf(id, 2)))
+    await owner.sendTransaction({ to: address, data: concat([toBeHex(to, 32), toBeHex(0, 32), data]), gasLimit: 2_000_000 })
+    const { count, sums } = await reserves()
+    assert.deepEqual(
+      count.pools.map(({ kind }) => kind),
+      ['validator', 'unread', 'unread'],
+    )
+    assert.deepEqual([sums.unread / ETH, sums.difference], [192n, 0n])
   })
 
   it('date an epoch by the clock', async () => {

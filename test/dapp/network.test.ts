@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { type BaseWallet, formatEther } from 'ethers'
-import { day, eth } from '../../dapp/src/format.ts'
+import { USUAL } from '../../client/economics/assumptions.ts'
+import { networkOf } from '../../client/economics/network.ts'
+import { earningsOf } from '../../client/economics/producer.ts'
+import { day, eth, ethColumn, shortAddress } from '../../dapp/src/format.ts'
 import { Cdt__factory } from '../../typechain-types/factories/contracts/tokens/Cdt__factory.ts'
 import { WrappedBondEther__factory } from '../../typechain-types/factories/contracts/tokens/WrappedBondEther__factory.ts'
 import { g1, newKey, operatorSignature, proofOfPossession } from '../support/contracts/signatures.ts'
@@ -36,7 +39,7 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
     await visit.says('is being drawn')
     await visit.button('Pool 1').click()
     await visit.says('got 96 ETH')
-    await visit.says((await chain.clusters.clusterOf(1)).join(', '))
+    assert.deepEqual(await visit.page.locator('.about .members a').allTextContents(), (await chain.clusters.clusterOf(1)).map(String))
     await visit.says(/^ends \w+ \d+/)
     await visit.says('9 block producers, 9 of them can be drawn')
   })
@@ -46,6 +49,47 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
     await visit.says('No. Do not stake here.')
     await visit.says(/^Parameters differ from those of devnet: .*windDownAfter/)
     assert.equal(await visit.page.getByText('was not created by this source').count(), 0)
+  })
+
+  it('adds all pools up to the price, without a wallet', async () => {
+    await chain.earn(ETH / 100n)
+    await visit.to('reserves')
+    await visit.says('It adds up, to the wei.')
+    const row = (name: RegExp) => visit.page.getByRole('row', { name })
+    // The second pool has left the entry queue, and the other two have not deposited.
+    await row(/^In validators 2 pools 192\.\d{6}$/).waitFor()
+    await row(/^Pool.2 Validating .* 96\.\d{6}$/).waitFor()
+    await row(/^The price of 1 wbETH/)
+      .getByText(ethColumn(await chain.stakingPool.getPooledEthByShares(ETH)))
+      .waitFor()
+    const link = row(/^Pool.1 /).getByRole('link', { name: '↗' })
+    assert.equal(await link.getAttribute('href'), `https://hoodi.beaconcha.in/validator/${(await chain.pools.pool(1)).validator}`)
+  })
+
+  it('shows the rewards of any address, without a wallet', async () => {
+    await visit.page.getByRole('link', { name: 'Rewards' }).click()
+    const field = visit.page.getByLabel('Rewards of any address')
+    await field.fill(chain.staker.address.slice(0, -1))
+    await field.press('Enter')
+    await visit.says('Enter a whole address')
+    await field.fill(chain.staker.address.toLowerCase())
+    await field.press('Enter')
+    await visit.says(`${shortAddress(chain.staker.address)} has earned`)
+    await field.fill(person.address)
+    await field.press('Enter')
+    await visit.says('This address has never staked here.')
+  })
+
+  it('tells what a producer needs, earns and risks, by the model of the documents', async () => {
+    await visit.page.getByRole('link', { name: 'Run validators' }).click()
+    await visit.says(`A bond of ${eth(chain.parameters.bond)} ETH`)
+    await visit.says('Your whole bond')
+    await visit.page.getByLabel('Producers', { exact: true }).fill('3')
+    await visit.page.getByLabel('Stakers’ ETH for each bonded ETH', { exact: true }).fill('7')
+    await visit.page.getByLabel('Price of gas').fill('0.5')
+    const model = networkOf(chain.parameters)
+    const earnings = earningsOf(model, { bond: 3 * model.bond, leverage: 7 }, { ...USUAL, gasPrice: 0.5 })
+    await visit.says(`${earnings.toFixed(3).replace('-', '−')} ETH, `)
   })
 
   it('registers a producer with what the command line prints', async () => {
@@ -111,6 +155,8 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
     await visit.says('the balance of its pool fell during a term')
     await visit.button(/^Top up with/).click()
     await visit.says('Done. The bond is whole again.')
+    const [hash] = (await chain.provider.getBlock('latest'))?.transactions ?? []
+    assert.equal(await visit.page.getByRole('link', { name: '↗' }).getAttribute('href'), `https://hoodi.etherscan.io/tx/${hash}`)
     const { shares, charged } = await chain.producers.producer(10)
     assert.equal(charged, 0n)
     const bond = (shares * (await chain.stakingPool.totalSupply())) / (await chain.stakingPool.totalShares())
@@ -132,16 +178,30 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
     await producers.connect(await chain.as((await producers.producer(member)).owner)).offerOwner(member, person.address)
     await (await producers.connect(person).acceptOwner(member)).wait()
     await visit.to('producer')
-    await visit.page.getByRole('row', { name: /^Pool 1 ends/ }).waitFor()
+    await visit.page.getByRole('row', { name: /^Pool.1 ends/ }).waitFor()
     await visit.says(/^yes, until/)
     await chain.live({ epochs: chain.parameters.term })
     await chain.rotate(1, { attendance: [10_000, 9_750, 10_000, 10_000] })
     await visit.to('producer')
-    const seat = visit.page.getByRole('row', { name: /^Pool 1 paid on/ })
+    const seat = visit.page.getByRole('row', { name: /^Pool.1 paid on/ })
     await seat.getByText('97.50 %').waitFor()
     const { shares } = await payroll.payOf(member)
     const earned = formatEther((shares * (await stakingPool.totalSupply())) / (await stakingPool.totalShares()))
-    await seat.getByText(earned.slice(0, earned.indexOf('.') + 7)).waitFor()
+    const pay = earned.slice(0, earned.indexOf('.') + 7)
+    await seat.getByText(pay).waitFor()
+    // Everybody sees the same on the pages of the pool and of the producer.
+    await seat.getByRole('link').click()
+    await visit.says('Proven balance')
+    await visit.page
+      .getByRole('row', { name: `97.50 % ${pay}` })
+      .getByRole('link', { name: String(member) })
+      .click()
+    await visit.page.getByRole('heading', { name: `Producer ${member}` }).waitFor()
+    await visit.page.locator('.tiles').getByText('97.50 %').waitFor()
+    for (const kind of ['pool', 'producer']) {
+      await visit.page.evaluate(`location.hash = '${kind}s/99'`)
+      await visit.says(`There is no such ${kind}`)
+    }
   })
 
   it('locks CDT, and gives it back', async () => {
@@ -166,7 +226,7 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
     assert.equal(await cdt.balanceOf(person.address), 500n * ETH)
   })
 
-  it('can be read by everybody', () => visit.assertReadable(['network', 'producer', 'cdt']))
+  it('can be read by everybody', () => visit.assertReadable(['reserves', 'pools/1', 'producers/1', 'network', 'producer', 'cdt']))
 
   it('offers only the way out when the network has ended', async () => {
     await (await chain.stakingPool.connect(person).deposit({ value: 2n * ETH })).wait()

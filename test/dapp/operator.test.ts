@@ -3,9 +3,11 @@ import { after, before, describe, it } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
 import { buildPage } from '../../cli/page/build.ts'
 import { answerPage } from '../../dapp/server/answer.ts'
+import { operatorFacts } from '../../dapp/src/operator-facts.ts'
 import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
 import { type HttpServer, startHttp } from '../../operator/app/http.ts'
 import type { NodeMetrics } from '../../operator/app/metrics.ts'
+import { createDutyStatistics } from '../../operator/app/status/duty-statistics.ts'
 import type { OperatorStatus } from '../../operator/app/status.ts'
 import { CHROMIUM, openBrowser } from './support/browser.ts'
 import { assertKeyboard, assertReadable } from './support/checks.ts'
@@ -18,6 +20,8 @@ const producer = {
   drawable: { from: 0, until: Date.now() + 28 * DAY_MS },
   checkInObstacle: null,
   bondFreeAt: null,
+  attendance: 31 / 32,
+  earned: { pooledEth: '12500000000000000', cdt: '3000000000000000000' },
 }
 const seat = { producerId: 2, termEndsAt: Date.now() + 56 * DAY_MS, rotationDeadlineAt: null }
 const ceremony = { attempt: 1, waitingFor: [], members: [4, 2, 1, 3], oldMembers: [] }
@@ -41,7 +45,10 @@ const STATUS = {
     { ...ceremony, poolId: 1, round: 1, stage: 'confirm', outcome: 'registered' },
     { ...ceremony, poolId: 2, round: 2, stage: 'deal', waitingFor: [2, 4] },
   ],
+  nextDuty: { type: 'proposal', poolId: 1, slot: 260, at: Date.now() + DAY_MS },
   duties: {
+    ...createDutyStatistics().summary().counts,
+    syncMessages: { due: 7, done: 7, missed: 0, included: 6, notIncluded: 1 },
     attestations: { due: 12, done: 10, missed: 2, included: 6, notIncluded: 5 },
     proposals: { due: 1, done: 0, missed: 1, included: 0, notIncluded: 1 },
     randaoReveals: { due: 1, done: 1, missed: 0, included: 0, notIncluded: 0 },
@@ -100,9 +107,29 @@ describe('this operator, at its own page', { skip: CHROMIUM === undefined && 'th
       await says(fact)
   })
 
+  it('leads with attendance, pay and the next duty, and counts all kinds of duties', async () => {
+    const [attendance, pay, next] = await page.locator('.tiles div').allTextContents()
+    assert.match(attendance ?? '', /^Attendance96\.88 %/)
+    assert.match(pay ?? '', /^Pay0\.0125 ETHand 3 CDT/)
+    assert.match(next ?? '', /^Next dutyin 23 h \d+ mina block of pool 1, in slot 260$/)
+    await page.getByRole('row', { name: 'Sync messages 7 0 6 of 7' }).waitFor()
+  })
+
+  it('never says that all is well above a block that is not on the chain, or a low attendance', () => {
+    const none = createDutyStatistics().summary().counts
+    const titleWith = (counts: object, attendance: number | null = 1) =>
+      operatorFacts({ ...STATUS, producers: [{ ...producer, attendance }], duties: { ...none, lastMissed: [], ...counts } }).title
+    assert.equal(titleWith({}), 'All is well')
+    for (const kind of ['proposals', 'payloads']) {
+      for (const lost of ['missed', 'notIncluded']) assert.match(titleWith({ [kind]: { ...none.proposals, [lost]: 1 } }), /missed blocks/)
+    }
+    assert.match(titleWith({}, 0.8), /misses duties/)
+    assert.match(titleWith({ attestations: { ...none.attestations, missed: 3 } }, null), /misses duties/)
+  })
+
   it('tells when terms end, and why a producer does not check in', async () => {
     for (const fact of [/^yes, until/, /^term ends/, /^next cluster by .*, or the pool exits$/]) await says(fact)
-    const duties = { ...STATUS.duties, proposals: { ...STATUS.duties.proposals, missed: 0 } }
+    const duties = { ...STATUS.duties, proposals: { ...STATUS.duties.proposals, missed: 0, notIncluded: 0 } }
     status = { ...STATUS, duties }
     await says('All is well')
     status = { ...STATUS, duties, producers: STATUS.producers.map((each) => ({ ...each, checkInObstacle: 'NOT_REACHED' })) }

@@ -350,7 +350,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     const errors: string[] = []
     tab.page.on('pageerror', ({ message }) => errors.push(message))
     // The first two end the first reading already.
-    const lies = { f: ['stake'], 0: ['stake'], 1: ['stake', 'rewards', 'network', 'producer', 'cdt'] }
+    const lies = { f: ['stake'], 0: ['stake'], 1: ['stake', 'rewards', 'reserves', 'network', 'producer', 'cdt'] }
     for (const [digit, screens] of Object.entries(lies)) {
       const word = digit === '1' ? '1'.padStart(64, '0') : digit.repeat(64)
       const settled = await lieTo(tab.page, { word, directory: chain.addresses.directory })
@@ -368,9 +368,13 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await tab.page.close()
   })
 
-  it('weighs less than 150 kB', () => {
-    const weight = visit.files.reduce((sum, { content }) => sum + gzipSync(content).length, 0)
-    assert.ok(weight < 150_000, `expected less, got ${weight} bytes`)
+  it('weighs less than 150 kB at its first load, and less than 180 kB with all screens', () => {
+    const html = visit.files.find(({ name }) => name === 'index.html')?.content ?? ''
+    const first = visit.files.filter(({ name }) => name === 'index.html' || html.includes(name))
+    const [atFirst = 0, all = 0] = [first, visit.files].map((files) =>
+      files.reduce((sum, { content }) => sum + gzipSync(content).length, 0),
+    )
+    assert.ok(atFirst > all / 2 && atFirst < 150_000 && all < 180_000, `expected less, got ${atFirst} and ${all} bytes`)
   })
 
   it('is for a directory, and nothing else that stands somewhere', async () => {

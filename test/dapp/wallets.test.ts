@@ -108,12 +108,18 @@ describe('the page with real wallets', {
       await tab.says('Waiting for Ethereum')
       const sent = await first.promise
       const fees = { maxFeePerGas: 2n * BigInt(sent.maxFeePerGas ?? 0), maxPriorityFeePerGas: 2n * BigInt(sent.maxPriorityFeePerGas ?? 0) }
-      await tab.person.sendTransaction({ ...sent, ...fees, ...(isCancelled ? { to: tab.person.address, data: '0x', value: 0n } : {}) })
+      const { hash } = await tab.person.sendTransaction({
+        ...sent,
+        ...fees,
+        ...(isCancelled ? { to: tab.person.address, data: '0x', value: 0n } : {}),
+      })
       // The same deposit of somebody else proves nothing.
       await pool().deposit({ value: parseEther(amount), gasLimit: 500_000 })
       await chain.provider.send('evm_mine', [])
       await chain.provider.send('evm_setAutomine', [true])
       await saysSoon(tab, isCancelled ? 'This transaction was cancelled' : `Done. ${amount} ETH are staked`)
+      // This chain has no explorer. The hash is that of the block, and not the one that the wallet told.
+      assert.deepEqual(await tab.page.locator('.action code').allTextContents(), isCancelled ? [] : [hash])
     }
   })
 
@@ -269,6 +275,10 @@ describe('the page with real wallets', {
       await tab.page.getByRole('link', { name: 'Rewards' }).click()
       await tab.says('You have earned')
       assert.ok(refused > 0)
+      await tab.page.getByRole('link', { name: 'Reserves' }).click()
+      await tab.says('It adds up, to the wei.')
+      await tab.page.getByRole('link', { name: 'Pool 1' }).click()
+      await tab.says('A term is paid when it ends.')
       // Now the node fails for good.
       if (hasServer) return
       tab.wallet.trouble = () => ({ code: -32_000, message: 'header not found' })

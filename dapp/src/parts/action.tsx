@@ -5,6 +5,7 @@ import { chainName } from '../format.ts'
 import { type Calls, reasonFor, type Step, send } from '../send.ts'
 import { chainId, isWrongChain, now } from '../state.ts'
 import { type Connection, connection, switchChain } from '../wallet.ts'
+import { TransactionLink } from './links.tsx'
 import { chooseWallet } from './wallet-button.tsx'
 
 const STEPS: Readonly<Record<Step, string>> = {
@@ -63,10 +64,11 @@ type Choices = {
 export function Action({ children, calls, refusal, isWaiting = false, isSecond = false, isHidden = false, onDone }: Choices) {
   const step = useSignal<Step | undefined>(undefined)
   const [failure, done] = [useSignal(''), useSignal('')]
+  const hashes = useSignal<readonly string[]>([])
   const waiting = useRef<AbortController>(undefined)
   const wallet = connection.value
   const run = async (task: () => Promise<void>) => {
-    ;[failure.value, done.value] = ['', '']
+    ;[failure.value, done.value, hashes.value] = ['', '', []]
     try {
       await task()
     } catch (error) {
@@ -82,7 +84,10 @@ export function Action({ children, calls, refusal, isWaiting = false, isSecond =
       const onStep = (next: Step) => {
         step.value = next
       }
-      await send(await calls(connected), connected, { onStep, signal: waiting.current.signal })
+      const onIncluded = (hash: string) => {
+        hashes.value = [...hashes.value, hash]
+      }
+      await send(await calls(connected), connected, { onStep, onIncluded, signal: waiting.current.signal })
       done.value = onDone()
     })
 
@@ -99,9 +104,17 @@ export function Action({ children, calls, refusal, isWaiting = false, isSecond =
   // The balance may show a transaction before this button has heard of it.
   const said = failure.value || (step.value === undefined ? refusal : undefined)
   const outcome = (
-    <p class={said ? 'refusal' : 'done'} role="status">
-      {said || done.value}
-    </p>
+    <>
+      <p class={said ? 'refusal' : 'done'} role="status">
+        {said || done.value}
+      </p>
+      {(failure.value !== '' || !said) &&
+        hashes.value.map((hash) => (
+          <p key={hash} class="note">
+            Transaction <TransactionLink hash={hash} />
+          </p>
+        ))}
+    </>
   )
   if (isHidden) return outcome
   return (

@@ -1,38 +1,51 @@
-import type { Gain } from '../../../client/history.ts'
-import { day, eth, moment } from '../format.ts'
+import { scaleOf } from '../scale.ts'
 
-const DAY = 86_400
 const [WIDTH, HEIGHT] = [600, 160]
 
-/** Shows all rewards so far, at each count. */
-export function Chart({ gains }: { readonly gains: readonly Gain[] }) {
-  const [first, last] = [gains[0], gains.at(-1)]
-  if (first === undefined || last === undefined || gains.length < 3) return null
-  const name = last.time - first.time > DAY ? day : moment
-  let sum = 0n
-  const sums = gains.map(({ gain }) => {
-    sum += gain
-    return Number(sum)
-  })
-  const [lowest, highest] = [Math.min(0, ...sums), Math.max(1, ...sums)]
-  const x = (time: number) => ((time - first.time) / (last.time - first.time)) * WIDTH
-  const y = (value: number) => HEIGHT - ((value - lowest) / (highest - lowest)) * (HEIGHT - 4) - 2
-  const line = gains.map(({ time }, place) => `${x(time).toFixed(1)} ${y(sums[place] ?? 0).toFixed(1)}`).join(' L ')
-  const floor = y(0).toFixed(1)
+type Point = readonly [x: number, y: number]
+
+type Choices = {
+  /** Says what is shown, with its unit. */
+  readonly title: string
+  /** In the order of x. */
+  readonly points: readonly Point[]
+  readonly nameOf: (x: number) => string
+  /** An x at which a line stands. */
+  readonly chosen?: number
+}
+
+/** Shows a line with two scales. Labels are no part of the picture, so they never stretch. */
+export function Chart({ title, points, nameOf, chosen }: Choices) {
+  const [from, to] = [points[0]?.[0] ?? 0, points.at(-1)?.[0] ?? 0]
+  if (from === to) return null
+  const { marks, digits } = scaleOf(points.map(([, value]) => value))
+  const [lowest = 0, highest = 1] = [marks[0], marks.at(-1)]
+  const x = (value: number) => (((value - from) / (to - from)) * WIDTH).toFixed(1)
+  const y = (value: number) => (((highest - value) / (highest - lowest)) * HEIGHT).toFixed(1)
+  const line = points.map(([at, value]) => `${x(at)} ${y(value)}`).join(' L ')
   return (
     <figure class="chart">
+      <figcaption>{title}</figcaption>
+      <div class="marks">
+        {marks.toReversed().map((mark) => (
+          <span key={mark}>{mark.toFixed(digits).replace('-', '−')}</span>
+        ))}
+      </div>
       <svg
         viewBox={`0 0 ${WIDTH} ${HEIGHT}`}
         preserveAspectRatio="none"
         role="img"
-        aria-label={`Rewards from ${day(first.time)} to ${day(last.time)}, together ${eth(sum, 6)} ETH`}
+        aria-label={`${title}, ${nameOf(from)} to ${nameOf(to)}`}
       >
-        <path class="area" d={`M ${x(first.time)} ${floor} L ${line} L ${WIDTH} ${floor} Z`} />
+        <path class="area" d={`M 0 ${y(0)} L ${line} L ${WIDTH} ${y(0)} Z`} />
+        <path class="grid" d={marks.map((mark) => `M 0 ${y(mark)} H ${WIDTH}`).join(' ')} />
+        {chosen !== undefined && <path class="chosen" d={`M ${x(chosen)} 0 V ${HEIGHT}`} />}
         <path class="line" d={`M ${line}`} />
       </svg>
-      <p class="row note">
-        <span>{name(first.time)}</span>
-        <span>{name(last.time)}</span>
+      <p class="row">
+        <span>{nameOf(from)}</span>
+        <span class="roomy">{nameOf((from + to) / 2)}</span>
+        <span>{nameOf(to)}</span>
       </p>
     </figure>
   )

@@ -44,7 +44,9 @@ export function Facts() {
       <Fact name="All stakes together">{eth(seen.pooled, 2)} ETH</Fact>
       <Cover seen={seen} />
       <Fact name="Fee, already taken off">{known.fee / 100} % of rewards</Fact>
-      <Fact name="Balances proven">{span(seen.time - seen.countedAt)} ago</Fact>
+      <Fact name="Balances proven">
+        <a href="#reserves">{seen.lastCount === 0n ? 'not yet' : `${span(seen.time - seen.countedAt)} ago`}</a>
+      </Fact>
     </dl>
   )
 }

@@ -1,8 +1,10 @@
 import type { Pool, Producer } from '../../../client/pool-lifecycle.ts'
-import { type DrawObstacle, drawObstacle, type PaidTerm } from '../../../client/producers.ts'
+import { type Charge, type DrawObstacle, drawObstacle, type PaidTerm } from '../../../client/producers.ts'
 import { day, ethColumn, moment, NO_PAST, percent, termText } from '../format.ts'
 import { network, now } from '../state.ts'
 import { Fact } from './fact.tsx'
+import { Head } from './head.tsx'
+import { PoolLink } from './links.tsx'
 
 const ADVICE: Readonly<Record<DrawObstacle, string>> = {
   left: 'It has left, and gets no new seats.',
@@ -11,8 +13,8 @@ const ADVICE: Readonly<Record<DrawObstacle, string>> = {
   young: 'A new producer has to wait before its first draw. Keep its operator running.',
 }
 
-/** Shows when a producer last checked in, and whether draws can take it. */
-export function Standing({ producer }: { readonly producer: Producer }) {
+/** Shows when a producer last checked in, and whether draws can take it. Its owner gets advice. */
+export function Standing({ producer, isOwn }: { readonly producer: Producer; readonly isOwn: boolean }) {
   const [known, seen] = [network.value, now.value]
   if (known === undefined || seen === undefined) return null
   const { checkedIn, eligible } = producer
@@ -26,7 +28,9 @@ export function Standing({ producer }: { readonly producer: Producer }) {
           {obstacle === undefined ? `yes, until ${moment(eligible.until)}` : obstacle === 'young' ? `from ${moment(eligible.from)}` : 'no'}
         </Fact>
       </dl>
-      {obstacle !== undefined && <p class={obstacle === 'young' || obstacle === 'left' ? 'note' : 'refusal'}>{ADVICE[obstacle]}</p>}
+      {isOwn && obstacle !== undefined && (
+        <p class={obstacle === 'young' || obstacle === 'left' ? 'note' : 'refusal'}>{ADVICE[obstacle]}</p>
+      )}
     </>
   )
 }
@@ -42,16 +46,13 @@ export function Seats({ producer: { id, seats, standing } }: { readonly producer
   return (
     <table>
       <caption>Its seats</caption>
-      <thead>
-        <tr>
-          <th scope="col">Where</th>
-          <th scope="col">Term</th>
-        </tr>
-      </thead>
+      <Head names={['Where', 'Term']} />
       <tbody>
         {seats.map((pool) => (
           <tr key={pool.id}>
-            <td>Pool {pool.id}</td>
+            <td>
+              <PoolLink id={pool.id} />
+            </td>
             <td>{seatText(pool, id, now.value?.time ?? 0)}</td>
           </tr>
         ))}
@@ -63,27 +64,45 @@ export function Seats({ producer: { id, seats, standing } }: { readonly producer
 /** Shows what the last terms have paid. They are undefined if the node tells no past events. */
 export function PaidTerms({ terms }: { readonly terms: readonly PaidTerm[] | undefined }) {
   if (terms === undefined) return <p class="note">{NO_PAST}</p>
-  if (terms.length === 0) return <p class="note">A term is paid when it ends, by attendance and by what its pool has earned.</p>
+  if (terms.length === 0)
+    return <p class="note">No term was paid yet. A term is paid when it ends, by attendance and by what its pool has earned.</p>
   return (
     <table>
       <caption>Its last paid terms</caption>
-      <thead>
-        <tr>
-          <th scope="col">Where</th>
-          <th scope="col">Attendance</th>
-          <th scope="col">Pay, ETH</th>
-        </tr>
-      </thead>
+      <Head names={['Where', 'Attendance', 'Pay, ETH']} />
       <tbody>
         {terms.map(({ poolId, time, attendance, ether }) => (
           <tr key={`${poolId}/${time}`}>
             <td>
-              Pool {poolId}
+              <PoolLink id={poolId} />
               <br />
               <span class="note">paid on {day(time)}</span>
             </td>
             <td>{percent(attendance)}</td>
             <td>{ethColumn(ether)}</td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  )
+}
+
+/** Shows what was taken from a bond, and why. */
+export function Charges({ charged }: { readonly charged: readonly Charge[] | undefined }) {
+  if (charged === undefined || charged.length === 0) return null
+  return (
+    <table>
+      <caption>Charged to the bond</caption>
+      <Head names={['Why', 'ETH']} />
+      <tbody>
+        {charged.map(({ time, reason, amount }) => (
+          <tr key={`${time}${reason}`}>
+            <td class="why">
+              {reason}
+              <br />
+              <span class="note">{moment(time)}</span>
+            </td>
+            <td>{ethColumn(amount, 4)}</td>
           </tr>
         ))}
       </tbody>

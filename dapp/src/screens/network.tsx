@@ -2,45 +2,20 @@ import { useSignal } from '@preact/signals'
 import { roomReason } from '../../../client/notices.ts'
 import { life, type Pool, type Producer, sentTo } from '../../../client/pool-lifecycle.ts'
 import { drawObstacle } from '../../../client/producers.ts'
-import type { PoolStage } from '../../../client/stages.ts'
-import { eth, ethColumn, moment, termText } from '../format.ts'
+import { eth, ethColumn, moment } from '../format.ts'
+import { AboutPool } from '../parts/about-pool.tsx'
 import { Fact } from '../parts/fact.tsx'
 import { Cover } from '../parts/facts.tsx'
+import { Head } from '../parts/head.tsx'
+import { Hero } from '../parts/hero.tsx'
+import { ProducerLink } from '../parts/links.tsx'
 import { VerifyDeployment } from '../parts/verify-deployment.tsx'
+import { STAGES } from '../stages.ts'
 import { history, network, now, useReading } from '../state.ts'
-
-const STAGES: readonly (readonly [stage: PoolStage, name: string, note: string])[] = [
-  ['requested', 'Making its key', 'Its ETH is set aside. Drawn producers make its key together, so that nobody has it whole.'],
-  ['deposited', 'In the entry queue', 'Its ETH waits for Ethereum, and earns nothing.'],
-  ['indexed', 'Validating', 'Its validator exists, and earns rewards once it is active.'],
-  ['exiting', 'In the exit queue', 'It works until Ethereum lets it go.'],
-  ['stopped', 'Stopped', 'It has exited, or is slashed. Its ETH is coming back.'],
-  ['closed', 'Closed', 'Nothing is left in it.'],
-  ['lapsed', 'Lapsed', 'It did not deposit in time. Its ETH is free again.'],
-]
 
 /** Pools of one stage that are shown before the person asks for more. */
 const SHOWN = 60
 const COUNTS = 5
-
-function About({ pool }: { readonly pool: Pool }) {
-  const isLive = pool.stage !== 'closed' && pool.stage !== 'lapsed'
-  return (
-    <dl class="facts inside about" aria-live="polite">
-      <Fact name={`Pool ${pool.id}`}>
-        {pool.stage === 'lapsed' ? 'got no ETH' : `${pool.stage === 'requested' ? 'gets' : 'got'} ${eth(pool.sent)} ETH`}
-      </Fact>
-      {pool.validator !== undefined && <Fact name="Validator">{pool.validator}</Fact>}
-      {pool.members.length > 0 && <Fact name="Producers with its key">{pool.members.join(', ')}</Fact>}
-      {pool.members.length > 0 && isLive && <Fact name="Their term">{termText(pool, now.value?.time ?? 0)}</Fact>}
-      {pool.clusterStage === 'drawing' && <Fact name="Next cluster">is being drawn</Fact>}
-      {pool.next.length > 0 && (
-        <Fact name={pool.members.length > 0 ? 'Producers that get it next' : 'Producers that make its key'}>{pool.next.join(', ')}</Fact>
-      )}
-      {pool.isSlashed && <Fact name="Slashed">yes</Fact>}
-    </dl>
-  )
-}
 
 function PoolMap({ pools }: { readonly pools: readonly Pool[] }) {
   const [chosen, all] = [useSignal<number | undefined>(undefined), useSignal(false)]
@@ -80,7 +55,7 @@ function PoolMap({ pools }: { readonly pools: readonly Pool[] }) {
                 </button>
               )}
             </div>
-            {about !== undefined && <About pool={about} />}
+            {about !== undefined && <AboutPool pool={about} isLinked={true} />}
           </li>
         )
       })}
@@ -99,18 +74,12 @@ function Producers({ producers }: { readonly producers: readonly Producer[] }) {
         {present.length} block producers, {drawable.length} of them can be drawn
       </summary>
       <table>
-        <thead>
-          <tr>
-            <th scope="col">Producer</th>
-            <th scope="col">Seats</th>
-            <th scope="col">Bond, ETH</th>
-          </tr>
-        </thead>
+        <Head names={['Producer', 'Seats', 'Bond, ETH']} />
         <tbody>
           {present.map(({ id, seats, bond, standing }) => (
             <tr key={id}>
               <td>
-                {id} {standing === 'leaving' && <span class="note">leaving</span>}
+                <ProducerLink id={id} /> {standing === 'leaving' && <span class="note">leaving</span>}
               </td>
               <td>{seats.length}</td>
               <td>{ethColumn(bond, 4)}</td>
@@ -127,12 +96,7 @@ export function NetworkScreen() {
   const found = useReading(life)
   const [known, seen] = [network.value, now.value]
   if (found === undefined || known === undefined || seen === undefined) {
-    return (
-      <section class="hero">
-        <h1>The network</h1>
-        <p>Reading the chain …</p>
-      </section>
-    )
+    return <Hero title="The network">Reading the chain …</Hero>
   }
   const free = seen.freeEther > 0n ? seen.freeEther : 0n
   return (
@@ -143,58 +107,61 @@ export function NetworkScreen() {
           {eth(seen.pooled, 2)} <span class="unit">ETH</span>
         </p>
       </section>
-      <section class="card">
-        <h2>The life of pools</h2>
-        <p class="note">A pool is one validator. Several producers hold its key, each a part.</p>
-        <PoolMap pools={found.pools} />
-      </section>
-      <dl class="facts">
-        <Fact name="Free ETH">{eth(free)} ETH</Fact>
-        <Fact name="Set aside for new pools">{eth(seen.setAside)} ETH</Fact>
-        <Fact name="In the entry queue, earning nothing">{eth(sentTo(found.pools, 'deposited'))} ETH</Fact>
-        {seen.freeEther < 0n && <Fact name="ETH that pools have to give back">{eth(-seen.freeEther)} ETH</Fact>}
-      </dl>
-      {!seen.isEnded && (
-        <section class="card">
-          <h2>Who bears a loss</h2>
-          <dl class="facts inside">
-            <Fact name="First the reserve">{eth(seen.reserve)} ETH</Fact>
-            <Fact name="Then all bonds">{eth(seen.bonds)} ETH</Fact>
-            <Cover seen={seen} />
-            <Fact name="Room for deposits now">{eth(seen.room, 2)} ETH</Fact>
-          </dl>
-          <p class="note">{roomReason(known)} The cover shrinks when producers take their bonds.</p>
-        </section>
-      )}
-      <Producers producers={found.producers} />
-      <section class="card">
-        <table>
-          <caption>Last counts of all balances</caption>
-          <thead>
-            <tr>
-              <th scope="col">When</th>
-              <th scope="col">All stakes, ETH</th>
-              <th scope="col">1 wbETH, ETH</th>
-            </tr>
-          </thead>
-          <tbody>
-            {history.value
-              .slice(-COUNTS)
-              .reverse()
-              .map(({ time, pooled, shares }) => (
-                <tr key={time}>
-                  <td>
-                    <time dateTime={new Date(time * 1_000).toISOString()}>{moment(time)}</time>
-                  </td>
-                  <td>{ethColumn(pooled, 4)}</td>
-                  <td>{ethColumn((pooled * 10n ** 18n) / shares)}</td>
-                </tr>
-              ))}
-          </tbody>
-        </table>
-        {history.value.length === 0 && <p class="note">None yet. Operators make one every day or two.</p>}
-      </section>
-      <VerifyDeployment />
+      <div class="columns">
+        <div class="stack">
+          <section class="card">
+            <h2>The life of pools</h2>
+            <p class="note">A pool is one validator. Several producers hold its key, each a part.</p>
+            <PoolMap pools={found.pools} />
+          </section>
+          <Producers producers={found.producers} />
+        </div>
+        <div class="stack">
+          <section class="card">
+            <h2>ETH outside of validators</h2>
+            <dl class="facts inside">
+              <Fact name="Free ETH">{eth(free)} ETH</Fact>
+              <Fact name="Set aside for new pools">{eth(seen.setAside)} ETH</Fact>
+              <Fact name="In the entry queue">{eth(sentTo(found.pools, 'deposited'))} ETH</Fact>
+              {seen.freeEther < 0n && <Fact name="ETH that pools have to give back">{eth(-seen.freeEther)} ETH</Fact>}
+            </dl>
+          </section>
+          {!seen.isEnded && (
+            <section class="card">
+              <h2>Who bears a loss</h2>
+              <dl class="facts inside">
+                <Fact name="First the reserve">{eth(seen.reserve)} ETH</Fact>
+                <Fact name="Then all bonds">{eth(seen.bonds)} ETH</Fact>
+                <Cover seen={seen} />
+                <Fact name="Room for deposits now">{eth(seen.room, 2)} ETH</Fact>
+              </dl>
+              <p class="note">{roomReason(known)} The cover shrinks when producers take their bonds.</p>
+            </section>
+          )}
+          <section class="card">
+            <table>
+              <caption>Last counts of all balances</caption>
+              <Head names={['When', 'All stakes, ETH', '1 wbETH, ETH']} />
+              <tbody>
+                {history.value
+                  .slice(-COUNTS)
+                  .reverse()
+                  .map(({ time, pooled, shares }) => (
+                    <tr key={time}>
+                      <td>
+                        <time dateTime={new Date(time * 1_000).toISOString()}>{moment(time)}</time>
+                      </td>
+                      <td>{ethColumn(pooled, 4)}</td>
+                      <td>{ethColumn((pooled * 10n ** 18n) / shares)}</td>
+                    </tr>
+                  ))}
+              </tbody>
+            </table>
+            {history.value.length === 0 && <p class="note">None yet. Operators make one every day or two.</p>}
+          </section>
+          <VerifyDeployment />
+        </div>
+      </div>
     </>
   )
 }

@@ -1,18 +1,55 @@
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
+import type { DutyName } from '../../../client/operator/duty-names.ts'
 import { REASONS } from '../../../client/operator/missed-duties.ts'
 import type { OperatorSummary } from '../../../client/operator/status.ts'
-import { ceremonyName, ceremonyState, operatorFacts, producerFacts } from '../operator-facts.ts'
+import { ceremonyName, ceremonyState, operatorFacts, operatorTiles, producerFacts } from '../operator-facts.ts'
 import { Fact } from '../parts/fact.tsx'
+import { Head } from '../parts/head.tsx'
+import { Hero, Tiles } from '../parts/hero.tsx'
+import { ProducerLink } from '../parts/links.tsx'
 
 /** A ceremony takes seconds. */
 const REFRESH_MS = 1_000
 
-const DUTIES = [
-  ['attestations', 'Attestations'],
-  ['proposals', 'Blocks'],
-  ['randaoReveals', 'RANDAO reveals'],
-] as const
+const DUTIES: Readonly<Record<DutyName, string>> = {
+  attestations: 'Attestations',
+  proposals: 'Blocks',
+  payloads: 'Payloads',
+  randaoReveals: 'RANDAO reveals',
+  selections: 'Selection proofs',
+  aggregates: 'Aggregates',
+  payloadAttestations: 'Payload attestations',
+  syncMessages: 'Sync messages',
+  syncSelections: 'Sync selection proofs',
+  syncContributions: 'Sync contributions',
+  preferences: 'Proposer preferences',
+  registrations: 'Builder registrations',
+}
+/** The other duties leave no trace that the operator looks for. */
+const ON_CHAIN: readonly DutyName[] = ['attestations', 'proposals', 'payloads', 'syncMessages']
+
+function Duties({ duties }: Pick<OperatorSummary, 'duties'>) {
+  return (
+    <table>
+      <caption>Duties since it started</caption>
+      <Head names={['Duty', 'Done', 'Missed', 'On chain']} />
+      <tbody>
+        {(Object.keys(DUTIES) as DutyName[]).map((name) => {
+          const { done, missed, included, notIncluded } = duties[name]
+          return (
+            <tr key={name} class={done + missed === 0 ? 'note' : undefined}>
+              <td>{DUTIES[name]}</td>
+              <td>{done}</td>
+              <td class={missed > 0 ? 'refusal' : undefined}>{missed}</td>
+              <td>{ON_CHAIN.includes(name) && included + notIncluded > 0 ? `${included} of ${included + notIncluded}` : '–'}</td>
+            </tr>
+          )
+        })}
+      </tbody>
+    </table>
+  )
+}
 
 function Missed({ duties }: Pick<OperatorSummary, 'duties'>) {
   if (duties.lastMissed.length === 0) return <p class="note">No duty was missed since this operator started.</p>
@@ -21,13 +58,7 @@ function Missed({ duties }: Pick<OperatorSummary, 'duties'>) {
     <>
       <table>
         <caption>The last missed duties</caption>
-        <thead>
-          <tr>
-            <th scope="col">Why</th>
-            <th scope="col">Pool</th>
-            <th scope="col">Slot</th>
-          </tr>
-        </thead>
+        <Head names={['Why', 'Pool', 'Slot']} />
         <tbody>
           {duties.lastMissed.toReversed().map(({ type, poolId, slot, reason, detail }) => (
             <tr key={`${type}${poolId}/${slot}`}>
@@ -109,10 +140,7 @@ export function OperatorScreen() {
   const shown = seen && operatorFacts(seen)
   return (
     <>
-      <section class="hero">
-        <h1>{shown?.title ?? 'This operator'}</h1>
-        {shown !== undefined && <p>{shown.lead}</p>}
-      </section>
+      <Hero title={failure.value === '' && shown ? shown.title : 'This operator'}>{shown?.lead}</Hero>
       <p class="refusal" role="status">
         {failure.value}
       </p>
@@ -127,45 +155,32 @@ export function OperatorScreen() {
               ))}
             </ul>
           )}
-          <section class="card">
-            <table>
-              <caption>Duties since it started</caption>
-              <thead>
-                <tr>
-                  <th scope="col">Duty</th>
-                  <th scope="col">Done</th>
-                  <th scope="col">Missed</th>
-                  <th scope="col">On chain</th>
-                </tr>
-              </thead>
-              <tbody>
-                {DUTIES.map(([name, shown]) => {
-                  const { done, missed, included } = seen.duties[name]
-                  return (
-                    <tr key={name}>
-                      <td>{shown}</td>
-                      <td>{done}</td>
-                      <td>{missed}</td>
-                      <td>{name === 'randaoReveals' ? '–' : included}</td>
-                    </tr>
-                  )
-                })}
-              </tbody>
-            </table>
-            <Missed duties={seen.duties} />
-          </section>
-          {seen.producers.map((producer) => (
-            <section key={producer.producerId} class="card">
-              <h2>Producer {producer.producerId}</h2>
-              <dl class="facts inside">
-                <Named facts={producerFacts(producer, seen.pools, Date.now())} />
-              </dl>
+          <Tiles tiles={operatorTiles(seen, Date.now())} />
+          <div class="columns">
+            <section class="card">
+              <Duties duties={seen.duties} />
+              <Missed duties={seen.duties} />
             </section>
-          ))}
-          <Ceremonies ceremonies={seen.ceremonies} />
-          <dl class="facts">
-            <Named facts={shown?.facts ?? {}} />
-          </dl>
+            <div class="stack">
+              {seen.producers.map((producer) => (
+                <section key={producer.producerId} class="card">
+                  <h2>
+                    <ProducerLink id={producer.producerId} />
+                  </h2>
+                  <dl class="facts inside">
+                    <Named facts={producerFacts(producer, seen.pools, Date.now())} />
+                  </dl>
+                </section>
+              ))}
+              <Ceremonies ceremonies={seen.ceremonies} />
+              <section class="card">
+                <h2>This machine</h2>
+                <dl class="facts inside">
+                  <Named facts={shown?.facts ?? {}} />
+                </dl>
+              </section>
+            </div>
+          </div>
         </>
       )}
     </>

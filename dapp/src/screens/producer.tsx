@@ -13,12 +13,13 @@ import {
   placeIn,
   readPrinted,
 } from '../../../client/producers.ts'
-import { span } from '../../../client/text.ts'
-import { day, eth, ethColumn, moment } from '../format.ts'
+import { day, eth } from '../format.ts'
 import { Action } from '../parts/action.tsx'
 import { ConnectFirst } from '../parts/connect-first.tsx'
 import { Fact } from '../parts/fact.tsx'
-import { PaidTerms, Seats, Standing } from '../parts/terms.tsx'
+import { Hero } from '../parts/hero.tsx'
+import { Offer } from '../parts/offer.tsx'
+import { Charges, PaidTerms, Seats, Standing } from '../parts/terms.tsx'
 import { chainTime, network, now, useReading } from '../state.ts'
 import { connection } from '../wallet.ts'
 
@@ -31,33 +32,6 @@ type Mine = {
 }
 
 const GWEI = 10n ** 9n
-
-function Charges({ charged }: Pick<Mine, 'charged'>) {
-  if (charged === undefined || charged.length === 0) return null
-  return (
-    <table>
-      <caption>Charged to the bond</caption>
-      <thead>
-        <tr>
-          <th scope="col">Why</th>
-          <th scope="col">ETH</th>
-        </tr>
-      </thead>
-      <tbody>
-        {charged.map(({ time, reason, amount }) => (
-          <tr key={`${time}${reason}`}>
-            <td class="why">
-              {reason}
-              <br />
-              <span class="note">{moment(time)}</span>
-            </td>
-            <td>{ethColumn(amount, 4)}</td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
-  )
-}
 
 /** Says why the bond of a producer that has left cannot be taken yet, or returns undefined. */
 function bondWait(freeAt: number): string | undefined {
@@ -119,7 +93,7 @@ function MyProducer({ producer, pay, charged, terms }: Mine) {
   const missing = missingBond(known, producer)
   const hasPay = pay.ether > 0n || pay.cdt > 0n
   return (
-    <>
+    <div class="columns">
       <section class="card">
         <h2 class="row">
           Producer {id} <span class="note">{standing}</span>
@@ -135,7 +109,7 @@ function MyProducer({ producer, pay, charged, terms }: Mine) {
         >
           {hasPay ? 'Claim the pay' : 'No pay to claim yet'}
         </Action>
-        <Standing producer={producer} />
+        <Standing producer={producer} isOwn={true} />
         <Seats producer={producer} />
         <PaidTerms terms={terms} />
       </section>
@@ -158,16 +132,14 @@ function MyProducer({ producer, pay, charged, terms }: Mine) {
           Top up with {eth(missing)} ETH
         </Action>
         <Leaving producer={producer} />
-      </section>
-      <section>
-        <dl class="facts">
+        <dl class="facts inside">
           <Fact name="Operator">
             <code title={operator}>{`${operator.slice(0, 8)}…${operator.slice(-4)}`}</code>
           </Fact>
           <Fact name="Reached at">{placeIn(peerAddress)}</Fact>
         </dl>
       </section>
-    </>
+    </div>
   )
 }
 
@@ -254,28 +226,26 @@ export function ProducerScreen() {
       }),
     )
   })
-  const known = network.value
   const isNone = mine?.length === 0
   const isEnded = now.value?.isEnded === true
   return (
     <>
-      <section class="hero">
-        <h1>{isNone || mine === undefined ? 'Run validators' : mine.length === 1 ? 'Your producer' : 'Your producers'}</h1>
-        {(isNone || mine === undefined) && known !== undefined && (
-          <p>
-            Bond {eth(known.bond)} ETH, keep a machine online, and earn a part of the rewards of every pool that you serve. No producer ever
-            holds a whole key. Bonds bear losses before stakers do. Yours is free {span(known.bondWait)} after you leave, unless the price
-            is in doubt.
-          </p>
-        )}
-      </section>
+      {isNone || mine === undefined ? (
+        <>
+          <Hero title="Run validators">Serve pools together with other producers. None of you ever holds a whole key.</Hero>
+          <Offer />
+        </>
+      ) : (
+        <Hero title={mine.length === 1 ? 'Your producer' : 'Your producers'} />
+      )}
       {mine === undefined && <ConnectFirst>Connect the wallet that owns your producer, or will.</ConnectFirst>}
       {mine?.map((each) => (
         <MyProducer key={each.producer.id} {...each} />
       ))}
       {isNone && isEnded && <section class="card empty">This network has ended. It takes no producers any more.</section>}
       {isNone && !isEnded && (
-        <section class="card">
+        <section class="card form">
+          <h2>Register</h2>
           <Printed isFirst={true} />
         </section>
       )}

@@ -1,13 +1,18 @@
 import { useSignal } from '@preact/signals'
-import { formatEther } from 'ethers'
+import { formatEther, getAddress, isAddress } from 'ethers'
 import { type Gain, gains, type Movement, movements } from '../../../client/history.ts'
 import type { Moment, Network } from '../../../client/network.ts'
-import { day, eth, ethColumn, moment, NO_PAST } from '../format.ts'
+import { position } from '../../../client/queries.ts'
+import { day, eth, ethColumn, moment, NO_PAST, shortAddress } from '../format.ts'
 import { Chart } from '../parts/chart.tsx'
 import { ConnectFirst } from '../parts/connect-first.tsx'
+import { Head } from '../parts/head.tsx'
+import { Hero } from '../parts/hero.tsx'
+import { LookUp } from '../parts/look-up.tsx'
 import { save } from '../save.ts'
 import { type Account, account, history, useReading } from '../state.ts'
 
+const DAY = 86_400
 /** The least that the table shows, in wei. */
 const SHOWN = 10n ** 10n
 /** Rows before the person asks for all. */
@@ -36,50 +41,67 @@ function movementsOf(known: Network, at: Moment, { address, shares, wrapped }: A
   return last.moved
 }
 
-/** Shows what an account has earned. */
-export function Rewards() {
+/** Shows all rewards so far, at each count. */
+function Growth({ rows }: { readonly rows: readonly Gain[] }) {
+  if (rows.length < 3) return null
+  let sum = 0n
+  const points = rows.map(({ time, gain }) => {
+    sum += gain
+    // Rounding leaves some wei, which are no loss.
+    return [time, Number(sum / SHOWN) * (Number(SHOWN) / 1e18)] as const
+  })
+  const isLong = (rows.at(-1)?.time ?? 0) - (rows[0]?.time ?? 0) > 3 * DAY
+  return <Chart title="All rewards so far, in ETH" points={points} nameOf={isLong ? day : moment} />
+}
+
+/** Returns an address with its checksum. Undefined for any other text. */
+const addressIn = (text: string): string | undefined => (/^0x/.test(text) && isAddress(text) ? getAddress(text) : undefined)
+
+/** Shows what an account has earned: that of `subject`, or the connected one. */
+export function Rewards({ subject }: { readonly subject: string }) {
+  const other = addressIn(subject)
+  return (
+    <>
+      {subject !== '' && other === undefined ? <Hero title="This is no address" /> : <RewardsOf other={other} />}
+      <section class="card form">
+        <LookUp
+          label="Rewards of any address"
+          placeholder="0x…"
+          hashOf={(typed) => addressIn(typed) && `#rewards/${addressIn(typed)}`}
+          refusal="Enter a whole address: 0x and 40 digits. Look for a typing error."
+        />
+      </section>
+    </>
+  )
+}
+
+function RewardsOf({ other }: { readonly other: string | undefined }) {
   const isWhole = useSignal(false)
   const found = useReading(async (known, at, seen) => {
-    const held = account.value
-    if (held === undefined) return undefined
     const points = history.value
+    const held = other === undefined ? account.value : { ...(await position(known, at, other)), address: other }
+    if (held === undefined) return undefined
     // Many nodes that wallets use keep no old events. The rest of the page works without them.
     const moved = await movementsOf(known, at, held).catch(() => undefined)
     return { gains: moved && gains(points, moved, seen) }
   })
-  if (found === undefined) {
-    return (
-      <>
-        <section class="hero">
-          <h1>Your rewards</h1>
-        </section>
-        <ConnectFirst>Connect a wallet to see what its stake has earned.</ConnectFirst>
-      </>
-    )
+  const title = other === undefined ? 'Your rewards' : `Rewards of ${shortAddress(other)}`
+  const rows = found?.gains
+  if (other !== undefined && !rows?.length) {
+    return <Hero title={title}>{found === undefined ? 'Reading the chain …' : rows ? 'This address has never staked here.' : NO_PAST}</Hero>
   }
-  const rows = found.gains
-  if (rows === undefined) {
+  if (!rows?.length) {
     return (
       <>
-        <section class="hero">
-          <h1>Your rewards</h1>
-        </section>
-        <section class="card empty">
-          <p>{NO_PAST}</p>
-        </section>
-      </>
-    )
-  }
-  if (rows.length === 0) {
-    return (
-      <>
-        <section class="hero">
-          <h1>Your rewards</h1>
-        </section>
-        <section class="card empty">
-          <p>Rewards appear here once you have staked.</p>
-          <a href="#stake">Stake ETH</a>
-        </section>
+        <Hero title={title} />
+        {found === undefined ? (
+          <ConnectFirst>Connect a wallet to see what its stake has earned.</ConnectFirst>
+        ) : (
+          <section class="card empty">
+            <p>{rows === undefined ? NO_PAST : 'Rewards appear here once you have staked.'}</p>
+            {rows !== undefined && <a href="#stake">Stake ETH</a>}
+          </section>
+        )}
       </>
     )
   }
@@ -91,7 +113,7 @@ export function Rewards() {
   return (
     <>
       <section class="hero">
-        <h1>You have earned</h1>
+        <h1>{other === undefined ? 'You have earned' : `${shortAddress(other)} has earned`}</h1>
         <p class="growing">
           {eth(sum < 0n && sum > -1_000n ? 0n : sum, 6)} <span class="unit">ETH</span>
         </p>
@@ -100,19 +122,11 @@ export function Rewards() {
         </p>
       </section>
       <section class="card">
-        {shown.length === 0 && (
-          <p class="note">Your first reward comes after the next count of all balances, once validators are active.</p>
-        )}
-        <Chart gains={rows} />
+        {shown.length === 0 && <p class="note">The first reward comes after the next count of all balances, once validators are active.</p>}
+        <Growth rows={rows} />
         <table hidden={shown.length === 0}>
           <caption>Every reward, in ETH{exitFees > 0n && ', before exit fees'}</caption>
-          <thead>
-            <tr>
-              <th scope="col">Until</th>
-              <th scope="col">Reward</th>
-              <th scope="col">Balance</th>
-            </tr>
-          </thead>
+          <Head names={['Until', 'Reward', 'Balance']} />
           <tbody>
             {(isWhole.value ? shown : shown.slice(0, ROWS)).map((row) => (
               <tr key={row.time}>
@@ -123,19 +137,21 @@ export function Rewards() {
             ))}
           </tbody>
         </table>
-        {!isWhole.value && shown.length > ROWS && (
-          <button
-            type="button"
-            onClick={() => {
-              isWhole.value = true
-            }}
-          >
-            Show all {shown.length}
+        <div class="buttons">
+          {!isWhole.value && shown.length > ROWS && (
+            <button
+              type="button"
+              onClick={() => {
+                isWhole.value = true
+              }}
+            >
+              Show all {shown.length}
+            </button>
+          )}
+          <button type="button" onClick={() => save('open-pools-rewards.csv', 'text/csv', csvOf(rows))}>
+            Download as CSV
           </button>
-        )}
-        <button type="button" onClick={() => save('open-pools-rewards.csv', 'text/csv', csvOf(rows))}>
-          Download as CSV
-        </button>
+        </div>
       </section>
     </>
   )

@@ -129,7 +129,17 @@ function startProducer(
   const read = () => readEarnings({ contracts, self })
   const earnings = pollEachMinute({ what: 'what this producer has earned', read, log }, signal)
   const bond = pollEachMinute({ what: 'the bond', read: () => readBond({ contracts, self }), log }, signal)
-  return { self, operator, shares, deposits, ceremonies, earnings, bond, dutyRecords: () => duties.records() }
+  return {
+    self,
+    operator,
+    shares,
+    deposits,
+    ceremonies,
+    earnings,
+    bond,
+    dutyRecords: () => duties.records(),
+    nextDuty: () => duties.next(),
+  }
 }
 
 /** Returns the queue of one producer. Several of them can take part in one ceremony. */

@@ -1,5 +1,6 @@
 import type { Address, ProducerId } from '../../../client/ids.ts'
 import type { CheckInObstacle } from '../../../client/operator/check-ins.ts'
+import type { NextDuty } from '../../../client/operator/status.ts'
 import type { UnknownFork } from '../../../ethereum/core/forks.ts'
 import { timeOfEpoch } from '../../../ethereum/core/slots.ts'
 import { type Pool, poolsOf } from '../../../upkeep/core/network.ts'
@@ -27,6 +28,7 @@ export type ProducerSources = {
   readonly earnings: () => Earnings | undefined
   readonly bond: () => Bond | undefined
   readonly dutyRecords: () => readonly DutyRecord[]
+  readonly nextDuty: () => NextDuty | undefined
   readonly deposits: Pick<DepositService, 'progressOf'>
   readonly checkInObstacle: () => CheckInObstacle | undefined
 }
@@ -103,6 +105,7 @@ function statusOf(sources: StatusSources, readiness: Readiness): OperatorStatus 
       ceremonies.ceremonies().map((record) => ({ producerId, ...ceremonyStatus(record, { state: view?.head, spec: beacon?.spec }) })),
     ),
     duties: { ...counts, missedBecause, lastMissed: missed.sort((a, b) => a.slot - b.slot).slice(-MISSED_SHOWN) },
+    nextDuty: producers.flatMap(({ nextDuty }) => nextDuty() ?? []).sort((a, b) => a.slot - b.slot)[0] ?? null,
     dkgMs: producers.flatMap(({ ceremonies }) => ceremonies.durations()),
     ...durations,
     countedAt: countedAt ?? null,

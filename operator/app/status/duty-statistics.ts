@@ -1,3 +1,4 @@
+import { DUTY_NAMES, type DutyName } from '../../../client/operator/duty-names.ts'
 import type { ReasonCode } from '../../../client/operator/missed-duties.ts'
 import type { DutyMetrics } from '../../duties/metrics.ts'
 import type { DutyType } from '../../duties/types.ts'
@@ -13,22 +14,6 @@ export type DutyCounts = {
   included: number
   notIncluded: number
 }
-
-const DUTY_NAMES = {
-  attestation: 'attestations',
-  proposal: 'proposals',
-  randao: 'randaoReveals',
-  'sync-message': 'syncMessages',
-  'sync-selection': 'syncSelections',
-  'sync-contribution': 'syncContributions',
-  selection: 'selections',
-  aggregate: 'aggregates',
-  registration: 'registrations',
-  payload: 'payloads',
-  'payload-attestation': 'payloadAttestations',
-  preferences: 'preferences',
-} as const
-type DutyName = (typeof DUTY_NAMES)[DutyType]
 
 /** The other duties need no agreement. RANDAO reveals wait for the slowest member. */
 const isAgreed = (type: DutyType): boolean => type === 'attestation' || type === 'proposal'

@@ -19,12 +19,21 @@ const LEFT = `(() => {
   return [...document.querySelectorAll('[data-usable]')].map((one) => one.dataset.usable)
 })()`
 
+/** Returns the text of all that reaches beyond its card. */
+const BROKEN_OUT = `[...document.querySelectorAll('.card *')]
+  .filter((one) => one.checkVisibility() && one.getBoundingClientRect().right > one.closest('.card').getBoundingClientRect().right)
+  .map((one) => one.textContent)`
+
 const LOOKS = (['light', 'dark'] as const).flatMap((colorScheme) => [360, 1280].map((width) => ({ colorScheme, width })))
 
 async function open(page: Page, url: string): Promise<void> {
   await page.goto('about:blank')
   await page.goto(url)
   await page.locator('h1').waitFor()
+  await page
+    .getByText(/^Reading the .* …$/)
+    .first()
+    .waitFor({ state: 'detached' })
 }
 
 /** Checks that whatever a mouse can use is reached by Tab too. */
@@ -55,6 +64,7 @@ export async function assertReadable(page: Page, url: string, screens: readonly 
       await page.setViewportSize({ width, height: 740 })
       const fits = await page.evaluate<boolean>('document.documentElement.scrollWidth <= innerWidth')
       assert.ok(fits, `${look}: wider than its window`)
+      assert.deepEqual(await page.evaluate(BROKEN_OUT), [], `${look}: wider than its card`)
       const found = await page.evaluate<string[]>('axe.run().then((r) => r.violations.map((v) => v.id + " " + v.nodes[0].html))')
       assert.deepEqual(found, [], look)
     }

@@ -4,6 +4,12 @@ import { serveRpc } from '../../support/chain/rpc-server.ts'
 import { type NetworkChoices, NO_QUEUE, startNetwork } from '../../support/network/network.ts'
 
 export type ServedNetwork = Awaited<ReturnType<typeof serveNetwork>>
+type Choices = NetworkChoices & {
+  readonly pools?: number
+  readonly producers?: number
+  readonly initialDate?: string
+  readonly chainId?: number
+}
 
 /**
  * The real contracts on the simulated Ethereum, served over HTTP, with producers and active pools. The parameters are mainnet's
@@ -13,9 +19,10 @@ export async function serveNetwork({
   pools = 1,
   producers = 0,
   initialDate = '2026-11-20T12:00:00Z',
+  chainId = 31_337,
   ...choices
-}: NetworkChoices & { readonly pools?: number; readonly producers?: number; readonly initialDate?: string } = {}) {
-  const connection = await network.create({ override: { initialDate } })
+}: Choices = {}) {
+  const connection = await network.create({ override: { initialDate, chainId } })
   const net = await startNetwork(connection, { ...choices, rules: { ...NO_QUEUE, ...choices.rules } })
   await net.launch({ pools, producers })
   const { url: rpcUrl, close } = await serveRpc(connection)

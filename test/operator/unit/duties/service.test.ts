@@ -234,7 +234,9 @@ describe('the duty service', () => {
   it('attests when the slot’s block is the head', async () => {
     const { clock, published, head, start, service } = setUp({ attestAt: 100 })
     await start()
+    assert.deepEqual(service.next(), { type: 'attestation', poolId: 6, slot: 100, at: at(100) })
     await clock.advanceTo(at(100, 1_000))
+    assert.notEqual(service.next()?.slot, 100)
     assert.deepEqual(published, [])
     head(100)
     await clock.advanceTo(at(100, 1_001))

@@ -52,6 +52,7 @@ test('a producer sees its pools, its dates, its bond and what it has earned', as
       ...{ self, shares: { pools: () => shares }, earnings: () => earnings, bond: () => undefined, dutyRecords: () => records },
       ...{ ceremonies: createCeremonyStatistics(recordingLog()), checkInObstacle: () => undefined },
       deposits: { progressOf: () => undefined },
+      nextDuty: () => undefined,
     }
     const sources = {
       ...{ dataDir, statistics: createDutyStatistics(), producers: [producer], chain: { view }, parameters: deployment.parameters },

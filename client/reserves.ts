@@ -1,0 +1,133 @@
+import { getBytes, type Log, type Result, toBeHex } from 'ethers'
+import { WEI_PER_GWEI } from './amounts.ts'
+import { interfaceOf } from './contracts.ts'
+import { ClientError } from './errors.ts'
+import type { Moment, Network } from './network.ts'
+import { type PackedPool, packedPools } from './pool-lifecycle.ts'
+import type { Overview } from './queries.ts'
+import { logsOf } from './rpc/logs.ts'
+
+// The contracts keep only the sum of a count. Each balance stands in the calldata that they have
+// verified (docs/decisions/0059-proof-of-reserves.md).
+
+/** What a count took a pool for. Amounts are in wei. */
+export type CountedPool = { readonly id: number } & (
+  | { readonly kind: 'validator'; readonly amount: bigint; readonly transaction: string }
+  /** It had no validator yet, and counts as its deposit. */
+  | { readonly kind: 'deposit'; readonly amount: bigint; readonly transaction: string }
+  /** Another contract has sent its proof, or the node has forgotten the transaction. */
+  | { readonly kind: 'unread'; readonly amount?: undefined; readonly transaction: string }
+)
+
+/** A completed count. Amounts are in wei, and of the moment of its snapshot. */
+export type Count = {
+  /** Seconds since 1970. */
+  readonly time: number
+  /** The pools that had deposited and were not closed, in the order of ids. */
+  readonly pools: readonly CountedPool[]
+  /** The balance of the staking pool. */
+  readonly inContract: bigint
+  /** All that the network had, as the contracts have added it up. */
+  readonly assets: bigint
+  /** All deposits and bonds, less all payments. */
+  readonly paidIn: bigint
+  readonly transactions: readonly string[]
+}
+
+/** A count ends while EIP-4788 knows its state. That is 8,191 timestamps, so as many blocks. */
+const MOST_BLOCKS = 8_192
+const BALANCES_A_LEAF = 4
+
+/** Returns one of the four numbers of a leaf of SSZ. */
+const numberIn = (leaf: string, place: number): bigint => new DataView(getBytes(leaf).buffer).getBigUint64(8 * place, true)
+
+/**
+ * Returns the balance (wei) of each pool that has one in a proof, by the pool's id. Follows
+ * `Counts._batch` and `BeaconStates.balances`.
+ * @param leaves The distinct leaves of these pools' validators in order, and then the list's length
+ */
+export function balancesIn(leaves: readonly string[], pools: readonly PackedPool[]): ReadonlyMap<number, bigint> {
+  const length = Number(numberIn(leaves.at(-1) ?? '0x', 0))
+  const proven = pools.filter(({ stage, index }) => stage !== 'deposited' && index < length)
+  const leafOf = ({ index }: PackedPool) => Math.floor(index / BALANCES_A_LEAF)
+  const numbers = [...new Set(proven.map(leafOf))].sort((a, b) => a - b)
+  if (numbers.length !== leaves.length - 1) throw new ClientError('NO_ANSWER', { expected: numbers.length + 1, actual: leaves.length })
+  const leafAt = new Map(numbers.map((number, place) => [number, leaves[place]]))
+  return new Map(proven.map((pool) => [pool.id, numberIn(leafAt.get(leafOf(pool)) ?? '0x', pool.index % BALANCES_A_LEAF) * WEI_PER_GWEI]))
+}
+
+/** Returns the pools that one call of `count` has added. `open` has all pools of the snapshot. */
+async function provenBy({ provider, addresses }: Network, log: Log, open: readonly PackedPool[]): Promise<readonly CountedPool[]> {
+  const counts = interfaceOf('counts')
+  const within = (first: bigint, last: bigint) => open.filter(({ id }) => id >= first && id <= last)
+  const { firstPoolId, lastPoolId } = counts.decodeEventLog('PoolsProven', log.data, log.topics).toObject()
+  const [added, transaction] = [within(firstPoolId, lastPoolId), log.transactionHash]
+  const sent = await provider.getTransaction(transaction)
+  // Calldata for another contract can hold anything beside the real proof.
+  if (sent?.to !== addresses.counts) return added.map(({ id }) => ({ id, kind: 'unread', transaction }))
+  const call = counts.decodeFunctionData('count', sent.data)
+  // A proof can begin with pools that an earlier call has added.
+  const balances = balancesIn(call.proof.balances.leaves.toArray(), within(call.first, lastPoolId))
+  return added.map(({ id, sent: deposit }) => {
+    const balance = balances.get(id)
+    return { id, kind: balance === undefined ? 'deposit' : 'validator', amount: balance ?? deposit, transaction }
+  })
+}
+
+/**
+ * Returns the last completed count with each of its pools. Undefined before the first count.
+ * @throws ClientError NO_ANSWER if the node does not tell the count's events
+ */
+export async function lastCountOf(network: Network, at: Moment, { lastCount }: Overview): Promise<Count | undefined> {
+  if (lastCount === 0n) return undefined
+  const [snapshot, all] = await Promise.all([at.ask<Result>('counts', 'snapshotOf', lastCount), packedPools(at)])
+  const { balance, paidIn, timestamp, blockNumber } = snapshot.toObject()
+  const counts = interfaceOf('counts')
+  const [proven = '', completed = ''] = ['PoolsProven', 'CountCompleted'].map((name) => counts.getEvent(name)?.topicHash)
+  const filter = { address: network.addresses.counts, topics: [[proven, completed], toBeHex(lastCount, 32)] }
+  const from = Number(blockNumber)
+  const logs = await logsOf(network.provider, filter, { from, to: Math.min(at.block.number, from + MOST_BLOCKS) })
+  const end = logs.find(({ topics }) => topics[0] === completed)
+  if (end === undefined) throw new ClientError('NO_ANSWER', { count: lastCount })
+  const open = all.filter(({ deposited, closed }) => deposited !== 0n && deposited <= lastCount && (closed === 0n || closed >= lastCount))
+  const calls = logs.filter(({ topics }) => topics[0] === proven)
+  return {
+    time: Number(timestamp),
+    pools: (await Promise.all(calls.map((log) => provenBy(network, log, open)))).flat(),
+    inContract: balance,
+    assets: counts.decodeEventLog('CountCompleted', end.data, end.topics).assets,
+    paidIn,
+    transactions: [...new Set(calls.map(({ transactionHash }) => transactionHash))],
+  }
+}
+
+/** The way from a count to all stakes of now. Amounts are in wei. */
+export type Reserves = {
+  readonly validators: bigint
+  readonly deposits: bigint
+  /** What the contracts' sum leaves for the unread pools. 0 without such pools. */
+  readonly unread: bigint
+  /** These three, and the balance of the staking pool. */
+  readonly counted: bigint
+  /** Deposits and bonds less payments, since the snapshot. */
+  readonly since: bigint
+  /** What is there for all shares: `counted` and `since`, less the reserve. */
+  readonly backing: bigint
+  /** `backing` less all stakes that the contracts name. Anything but 0 is a fault. */
+  readonly difference: bigint
+}
+
+/**
+ * Adds a count up, apart from the contracts.
+ * @param paidIn Wei: what `StakingPool.moment` says at the block of `seen`
+ */
+export function reservesOf(count: Count, { reserve, pooled }: Pick<Overview, 'reserve' | 'pooled'>, paidIn: bigint): Reserves {
+  const sumOf = (wanted: CountedPool['kind']) =>
+    count.pools.reduce((sum, { kind, amount = 0n }) => sum + (kind === wanted ? amount : 0n), 0n)
+  const [validators, deposits] = [sumOf('validator'), sumOf('deposit')]
+  const read = validators + deposits + count.inContract
+  const unread = count.pools.some(({ kind }) => kind === 'unread') ? count.assets - read : 0n
+  const since = paidIn - count.paidIn
+  const backing = read + unread + since - reserve
+  return { validators, deposits, unread, counted: read + unread, since, backing, difference: backing - pooled }
+}

@@ -1,0 +1,104 @@
+import { type Signal, useSignal } from '@preact/signals'
+import { useId } from 'preact/hooks'
+import { USUAL } from '../../../client/economics/assumptions.ts'
+import { type ModelParameters, networkOf } from '../../../client/economics/network.ts'
+import { earningsOf, firstYear, fullLeverage, returnOf, yearOf } from '../../../client/economics/producer.ts'
+import { isLocalChain } from '../../../client/local-chain.ts'
+import type { Network } from '../../../client/network.ts'
+import type { Overview } from '../../../client/queries.ts'
+import { percent } from '../format.ts'
+import type { Source } from '../source.ts'
+import { Chart } from './chart.tsx'
+import { Fact } from './fact.tsx'
+
+declare const SOURCE: Source
+
+/** A local chain has terms of minutes, with which a year means nothing. Mainnet's stand in. */
+function parametersOf({ chainId, parameters }: Network): ModelParameters {
+  if (!isLocalChain(chainId)) return parameters
+  return Object.fromEntries(Object.entries(SOURCE.parameters.mainnet ?? {}).map(([name, text]) => [name, BigInt(text)])) as ModelParameters
+}
+
+type Choices = {
+  readonly label: string
+  readonly value: Signal<number>
+  readonly range: readonly [min: number, max: number, step: number]
+  readonly shown: string
+}
+
+function Slider({ label, value, range: [min, max, step], shown }: Choices) {
+  const id = useId()
+  return (
+    <div class="slider">
+      <div class="row">
+        <label for={id}>{label}</label>
+        <span class="number">{shown}</span>
+      </div>
+      <input
+        id={id}
+        type="range"
+        {...{ min, max, step }}
+        value={value.value}
+        aria-valuetext={shown}
+        onInput={({ currentTarget }) => {
+          value.value = currentTarget.valueAsNumber
+        }}
+      />
+    </div>
+  )
+}
+
+const ether = (amount: number): string => `${amount.toFixed(3)} ETH`.replace('-', '−')
+
+/** Shows what producers earn in a year, by the model that the documents use. */
+export function Calculator({ known, seen }: { readonly known: Network; readonly seen: Overview }) {
+  const model = networkOf(parametersOf(known))
+  const full = Math.floor(fullLeverage(model))
+  const today = seen.bonds === 0n ? 0 : Number(seen.pooled - seen.bonds) / Number(seen.bonds)
+  const [producers, leverage] = [useSignal(1), useSignal(Math.min(full, Math.floor(today)))]
+  const [rewards, gasPrice] = [useSignal(USUAL.rewards * 100), useSignal(USUAL.gasPrice)]
+  const stake = { bond: producers.value * model.bond, leverage: leverage.value }
+  const conditions = { rewards: rewards.value / 100, gasPrice: gasPrice.value }
+  const { pay, staking, gas } = yearOf(model, stake, conditions)
+  const withPart = (amount: number) => `${ether(amount)}, ${percent(amount / stake.bond)}`
+  const curve = Array.from({ length: full + 1 }, (_, at) => [at, 100 * returnOf(model, { ...stake, leverage: at }, conditions)] as const)
+  return (
+    <section class="card">
+      <h2>What would it earn in a year?</h2>
+      <div class="columns">
+        <div class="stack">
+          <Slider label="Producers" value={producers} range={[1, 25, 1]} shown={`${producers.value}, with ${stake.bond} ETH`} />
+          <Slider label="Stakers’ ETH for each bonded ETH" value={leverage} range={[0, full, 1]} shown={String(leverage.value)} />
+          <Slider label="Validators’ rewards" value={rewards} range={[1, 5, 0.01]} shown={percent(conditions.rewards)} />
+          <Slider label="Price of gas" value={gasPrice} range={[0.1, 20, 0.1]} shown={`${gasPrice.value} gwei`} />
+          <dl class="facts inside" aria-live="polite">
+            <Fact name="Pay">{ether(pay)}</Fact>
+            <Fact name="Rewards of the bond">{ether(staking)}</Fact>
+            <Fact name="Gas">{ether(-gas)}</Fact>
+            <Fact name={<strong>Together</strong>}>
+              <strong>{withPart(pay + staking - gas)}</strong>
+            </Fact>
+            <Fact name="Beyond a staking token">{withPart(earningsOf(model, stake, conditions))}</Fact>
+          </dl>
+        </div>
+        <div class="stack">
+          <Chart
+            title="Return beyond a staking token, in %, by stakers’ ETH for each bonded ETH"
+            points={curve}
+            nameOf={String}
+            chosen={leverage.value}
+          />
+          <p class="note">
+            This network has {today.toFixed(1)} stakers’ ETH for each bonded ETH now.
+            {isLocalChain(known.chainId) && ' It is a local one, so the model takes the parameters of mainnet.'}
+          </p>
+          <p class="note">
+            This is a model of a large network in which nothing is slashed, and no promise. In a small network gas can take all the pay. A
+            newcomer gets some {Math.round(100 * firstYear(model))} % of the pay in its first year. Your machine, taxes and CDT are left
+            out.
+          </p>
+        </div>
+      </div>
+    </section>
+  )
+}

@@ -1,0 +1,24 @@
+import { signal } from '@preact/signals'
+import type { FunctionComponent } from 'preact'
+import { useEffect } from 'preact/hooks'
+
+/** A screen. `subject` is what follows its name in the address: "3" of `#pools/3`. */
+export type Screen = FunctionComponent<{ readonly subject: string }>
+
+/** Returns a screen whose code is fetched when it is first shown. */
+export function onDemand(load: () => Promise<Screen>): Screen {
+  const [loaded, hasFailed] = [signal<Screen | undefined>(undefined), signal(false)]
+  const fetchIt = async () => {
+    try {
+      loaded.value = await load()
+    } catch {
+      hasFailed.value = true
+    }
+  }
+  return function OnDemand({ subject }) {
+    useEffect(() => void fetchIt(), [])
+    const Loaded = loaded.value
+    if (Loaded !== undefined) return <Loaded subject={subject} />
+    return hasFailed.value ? <p class="card empty">This screen could not be loaded. Reload the page.</p> : null
+  }
+}

@@ -1,0 +1,69 @@
+import { life } from '../../../client/pool-lifecycle.ts'
+import { charges, paidTerms, payOf } from '../../../client/producers.ts'
+import { eth, idIn, meanAttendance, percent, shortAddress, sumOfPay } from '../format.ts'
+import { Fact } from '../parts/fact.tsx'
+import { Hero, Tiles } from '../parts/hero.tsx'
+import { Charges, PaidTerms, Seats, Standing } from '../parts/terms.tsx'
+import { useReading } from '../state.ts'
+
+const STANDINGS = {
+  active: 'It has a bond, and serves the pools for which it is drawn.',
+  leaving: 'It has left. It serves its terms to their end, and its bond still bears losses.',
+  gone: 'It has left, and has taken its bond.',
+} as const
+
+/** Seconds between two readings. A producer's seats are known only from all pools. */
+const PAUSE = 300
+
+/** Shows one producer to everybody. `subject` is its number. */
+export function AnyProducerScreen({ subject }: { readonly subject: string }) {
+  const id = idIn(subject) ?? 0
+  const found = useReading(async (known, at, seen) => {
+    const producer = (await life(known, at, seen)).producers[id - 1]
+    return producer === undefined ? null : { producer, pay: await payOf(at, seen, id) }
+  }, PAUSE)
+  // The past takes longer, and many nodes that wallets use keep no old events.
+  const past = useReading(async (known, at, seen) => {
+    const [terms, charged] = await Promise.all([
+      paidTerms(known, at, seen, id).catch(() => undefined),
+      charges(known, at, seen, id).catch(() => undefined),
+    ])
+    return { terms, charged }
+  }, PAUSE)
+  if (found === undefined) return <Hero title={`Producer ${id || ''}`}>Reading the chain …</Hero>
+  if (found === null) return <Hero title="There is no such producer" />
+  const { producer, pay } = found
+  const terms = past?.terms ?? []
+  const over = terms.length === 1 ? 'in its last paid term' : `in its last ${terms.length} paid terms`
+  const none = past?.terms === undefined ? 'not known' : 'no term was paid yet'
+  return (
+    <>
+      <Hero title={`Producer ${id}`}>{STANDINGS[producer.standing]}</Hero>
+      <Tiles
+        tiles={[
+          terms.length === 0 ? ['Attendance', '–', none] : ['Attendance', percent(meanAttendance(terms)), over],
+          terms.length === 0 ? ['Pay', '–', none] : ['Pay', `${eth(sumOfPay(terms), 6)} ETH`, over],
+          ['Bond', `${eth(producer.bond)} ETH`, 'bears losses before stakers do'],
+        ]}
+      />
+      <div class="columns">
+        <section class="card">
+          <dl class="facts inside">
+            <Fact name="Owner">
+              <code title={producer.owner}>{shortAddress(producer.owner)}</code>
+            </Fact>
+            <Fact name="Pay that is not claimed">
+              {eth(pay.ether, 6)} ETH, {eth(pay.cdt, 2)} CDT
+            </Fact>
+          </dl>
+          <Standing producer={producer} isOwn={false} />
+          <Seats producer={producer} />
+        </section>
+        <section class="card">
+          {past === undefined ? <p class="note">Reading the past …</p> : <PaidTerms terms={past.terms} />}
+          <Charges charged={past?.charged} />
+        </section>
+      </div>
+    </>
+  )
+}

@@ -1,0 +1,107 @@
+import { poolsWith } from '../../../client/pool-lifecycle.ts'
+import { type PoolTerm, poolTerms } from '../../../client/producers.ts'
+import { day, eth, ethColumn, idIn, meanAttendance, moment, NO_PAST, percent, sumOfPay } from '../format.ts'
+import { readLastCount } from '../last-count.ts'
+import { AboutPool } from '../parts/about-pool.tsx'
+import { Head } from '../parts/head.tsx'
+import { Hero } from '../parts/hero.tsx'
+import { ProducerLink, TransactionLink } from '../parts/links.tsx'
+import { STAGES } from '../stages.ts'
+import { useReading } from '../state.ts'
+
+/** Shows what the last count took the pool for, and the transaction that has proven it. */
+function Proven({ id }: { readonly id: number }) {
+  const found = useReading(async (known, at, seen) => {
+    const count = await readLastCount(known, at, seen).catch(() => NO_PAST)
+    if (typeof count === 'string') return count
+    const pool = count?.pools.find((each) => each.id === id)
+    return count && pool
+      ? { ...pool, time: count.time }
+      : 'No balance of it is in the last count: it had not deposited then, or was closed.'
+  })
+  if (typeof found !== 'object') return <p class="note">{found ?? 'Reading the last count …'}</p>
+  const { kind, amount, time, transaction } = found
+  return (
+    <>
+      <h2 class="row">
+        {kind === 'deposit' ? 'Counted as its deposit' : 'Proven balance'}
+        <span class="number">{amount === undefined ? 'only in the sum' : `${eth(amount, 6)} ETH`}</span>
+      </h2>
+      <p class="note">
+        On {moment(time)}, by <TransactionLink hash={transaction} />. <a href="#reserves">All pools add up to the price.</a>
+      </p>
+    </>
+  )
+}
+
+function Term({ term: { time, members }, isOpen }: { readonly term: PoolTerm; readonly isOpen: boolean }) {
+  return (
+    <details open={isOpen}>
+      <summary>
+        {day(time)}: {eth(sumOfPay(members), 6)} ETH, attendance {percent(meanAttendance(members))}
+      </summary>
+      <table>
+        <Head names={['Member', 'Attendance', 'Pay, ETH']} />
+        <tbody>
+          {members.map(({ producerId, attendance, ether }) => (
+            <tr key={producerId}>
+              <td>
+                <ProducerLink id={producerId} />
+              </td>
+              <td>{percent(attendance)}</td>
+              <td>{ethColumn(ether)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </details>
+  )
+}
+
+function Terms({ id }: { readonly id: number }) {
+  const terms = useReading((known, at, seen) => poolTerms(known, at, seen, id).catch(() => NO_PAST))
+  return (
+    <section class="card">
+      <h2>Its last paid terms</h2>
+      {typeof terms === 'object' ? (
+        <>
+          {terms.map((term, place) => (
+            <Term key={term.time} term={term} isOpen={place === 0} />
+          ))}
+          <p class="note">
+            {terms.length === 0 && 'None yet. '}A term is paid when it ends. Two thirds of its members sign the attendance. Pay is shown at
+            the price of today.
+          </p>
+        </>
+      ) : (
+        <p class="note">{terms ?? 'Reading the past …'}</p>
+      )}
+    </section>
+  )
+}
+
+/** Shows one pool to everybody. `subject` is its number. */
+export function PoolScreen({ subject }: { readonly subject: string }) {
+  const id = idIn(subject)
+  const found = useReading(async (known, at, seen) =>
+    id === undefined || id > (await at.ask<bigint>('pools', 'lastPoolId')) ? [] : poolsWith(known, at, seen, [id]),
+  )
+  if (found === undefined) return <Hero title={`Pool ${id ?? ''}`}>Reading the chain …</Hero>
+  const [pool] = found
+  if (pool === undefined) return <Hero title="There is no such pool" />
+  const [, name, note] = STAGES.find(([stage]) => stage === pool.stage) ?? []
+  return (
+    <>
+      <Hero title={`Pool ${pool.id}`}>
+        {name}. {note}
+      </Hero>
+      <div class="columns">
+        <section class="card">
+          <Proven id={pool.id} />
+          <AboutPool pool={pool} />
+        </section>
+        <Terms id={pool.id} />
+      </div>
+    </>
+  )
+}
