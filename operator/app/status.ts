@@ -17,6 +17,8 @@ export type PoolPhase = 'key generation' | 'deposit' | 'entry queue' | 'active' 
 export type ProducerStatus = ProducerSummary & {
   readonly producerId: ProducerId
   readonly operator: Address
+  /** The producer has left, and its owner has taken the bond. */
+  readonly isGone: boolean
   /** Wei, as decimal numbers. */
   readonly bond: Bond | null
 }

@@ -6,6 +6,9 @@ import type { Funded, Stage } from '../world.ts'
 
 /** The pools that the stakes and bonds of a life are enough for. */
 export const POOL_IDS = [1, 2] as const
+/** Epochs from a key until its deposit, with time to spare. */
+const DEPOSIT_EPOCHS = 8
+const LATE_DEPOSIT = '; a deposit has to reach the very next block: on a busy machine, start again with --slot-seconds 3'
 const WEI_PER_GWEI = 10n ** 9n
 
 /**
@@ -35,7 +38,11 @@ export const keysStage: Stage<Funded, object> = {
         `with a key ${clusters.filter(({ round }) => round > 0n).length}`,
         `deposited ${deposited.length} of ${POOL_IDS.length}`,
       ]
-      screen.status(`pools ${steps.join(', ')}`)
+      const epoch = (world.heads.latest?.slot ?? 0) / world.slotsPerEpoch
+      const isLate =
+        deposited.length < pools.length &&
+        clusters.every(({ round, termStart }) => round > 0n && epoch > Number(termStart) + DEPOSIT_EPOCHS)
+      screen.status(`pools ${steps.join(', ')}${isLate ? LATE_DEPOSIT : ''}`)
       return deposited.length === POOL_IDS.length ? deposited.map((pool) => pool.sent) : undefined
     }, signal)
     const statuses = await Promise.all(operators.map(statusOf))

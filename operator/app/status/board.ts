@@ -116,7 +116,7 @@ function statusOf(sources: StatusSources, readiness: Readiness): OperatorStatus 
 
 function producerStatus(producer: ProducerSources, view: ChainView | undefined): ProducerStatus {
   const { self, operator, earnings, bond, dutyRecords, checkInObstacle } = producer
-  const { checkedIn, eligible, left } = view?.head.producers.get(self) ?? {}
+  const { checkedIn, eligible, left, isGone = false } = view?.head.producers.get(self) ?? {}
   const earned = earnings()
   const onChain = dutyRecords()
     .filter(({ type, state, included }) => type === 'attestation' && state !== 'running' && included)
@@ -124,6 +124,7 @@ function producerStatus(producer: ProducerSources, view: ChainView | undefined):
   return {
     producerId: self,
     operator,
+    isGone,
     checkedInAt: checkedIn === undefined ? null : checkedIn * 1_000,
     drawable: checkedIn === undefined || eligible === undefined ? null : { from: eligible.from * 1_000, until: eligible.until * 1_000 },
     checkInObstacle: checkInObstacle() ?? null,

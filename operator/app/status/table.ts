@@ -113,7 +113,8 @@ function backupText({ backedUpAt: at, sharesWithoutBackup: shares }: OperatorSta
 }
 
 /** Says whether draws can take a producer, or when its bond is free. */
-function standingText({ producerId, bondFreeAt, drawable, checkInObstacle }: ProducerStatus, now: number): string {
+function standingText({ producerId, bondFreeAt, isGone, drawable, checkInObstacle }: ProducerStatus, now: number): string {
+  if (isGone) return 'has left, and its owner has the bond'
   if (bondFreeAt !== null)
     return `has left: from ${timeText(bondFreeAt)} on, "openpools leave --take-bond --producer ${producerId}" takes the bond`
   const waits = checkInObstacle === null ? '' : `. No check-in: ${CHECK_IN_OBSTACLES[checkInObstacle]}`
@@ -123,7 +124,7 @@ function standingText({ producerId, bondFreeAt, drawable, checkInObstacle }: Pro
 
 function phaseText({ phase, deposit }: PoolStatus): string {
   if (deposit === null) return phase
-  return deposit.last === null ? `${phase}: waits for its turn` : `${phase}: ${deposit.last}, ${deposit.tries} signed`
+  return deposit.last === null ? `${phase}: waits for its turn` : `${phase}: tries: ${deposit.tries}, the last: ${deposit.last}`
 }
 
 function termText({ phase, termEndsAt, rotationDeadlineAt }: PoolStatus): string {

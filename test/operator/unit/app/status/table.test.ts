@@ -15,6 +15,7 @@ const PRODUCER = {
   drawable: { from: 0, until: Date.UTC(2026, 0, 29) },
   checkInObstacle: null,
   bondFreeAt: null,
+  isGone: false,
   earned: { pooledEth: '1500000000000000000', cdt: '20000000000000000000' },
 }
 
@@ -82,7 +83,7 @@ describe('status table', () => {
     const waiting = { ...pool, poolId: 2, phase: 'deposit', deposit: { tries: 3, last: 'missed' } }
     const lines = statusTable(statusWith({ consensusMs, pools: [pool, waiting], duties }), NOW)
     const text = lines.join('\n')
-    assert.match(text, /^ +2 +3 +deposit: missed, 3 signed +3 1 7 5 /m)
+    assert.match(text, /^ +2 +3 +deposit: tries: 3, the last: missed +3 1 7 5 /m)
     assert.match(text, /^state +running, ready$/m)
     assert.match(text, /^for gas +0\.5 ETH$/m)
     assert.match(text, /^peers +5 of 6 connected$/m)
@@ -127,6 +128,7 @@ describe('status table', () => {
     assert.match(lineOf({ drawable: { from: Date.UTC(2026, 0, 15), until: Date.UTC(2026, 0, 29) } }), /from 2026-01-15 00:00 UTC on$/)
     assert.match(lineOf({ drawable: { from: 0, until: NOW }, checkInObstacle: 'CHARGED' }), /cannot be drawn .*"openpools add-bond"$/)
     assert.match(lineOf({ bondFreeAt: Date.UTC(2026, 2, 20) }), /from 2026-03-20 00:00 UTC on, "openpools leave --take-bond --producer 3"/)
+    assert.match(lineOf({ bondFreeAt: Date.UTC(2026, 2, 20), isGone: true }), /its owner has the bond/)
   })
 
   it('says why an operator is not ready, and what is not known yet', () => {
