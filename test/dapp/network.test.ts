@@ -13,6 +13,9 @@ import { type ActiveNetwork, ETH, startActiveNetwork } from './support/active-ne
 import { CHROMIUM } from './support/browser.ts'
 import { openVisit, type Visit } from './support/visit.ts'
 
+/** The id of a chain whose explorers the page knows. */
+const HOODI = 560_048
+
 /** A network with pools, a producer that comes and goes, and the end. Each test goes on where the one before ended. */
 describe('the page of a network with pools', { skip: CHROMIUM === undefined && 'there is no Chromium here' }, () => {
   let chain: ActiveNetwork
@@ -20,7 +23,7 @@ describe('the page of a network with pools', { skip: CHROMIUM === undefined && '
   let person: BaseWallet
 
   before(async () => {
-    chain = await startActiveNetwork()
+    chain = await startActiveNetwork({ chainId: HOODI })
     person = await chain.personWith(100n * ETH)
     visit = await openVisit({ ...chain, directory: chain.addresses.directory, person })
   })

@@ -4,16 +4,14 @@ import { serveNetwork } from './network.ts'
 export type ActiveNetwork = Awaited<ReturnType<typeof startActiveNetwork>>
 
 export const ETH = parseEther('1')
-/** The id of a chain whose explorers the page knows. */
-const HOODI = 560_048
 
 /**
  * A small network with 9 producers and four pools. The first is active, and the second in the entry queue. The third waits for its
  * key, and the fourth for its draw.
  */
-export async function startActiveNetwork() {
+export async function startActiveNetwork(choices: { readonly chainId?: number } = {}) {
   const parameters = { term: 200n, checkInLife: 400n, bondWait: 400n, staleAfter: 400n, windDownAfter: 1_000n, cdtMinLock: 2n }
-  const chain = await serveNetwork({ base: 'devnet', parameters, producers: 9, chainId: HOODI })
+  const chain = await serveNetwork({ base: 'devnet', parameters, producers: 9, ...choices })
   await chain.stake(3n * chain.parameters.poolMax)
   await chain.makePools()
   await chain.requestPool()
