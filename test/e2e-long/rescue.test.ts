@@ -107,6 +107,8 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     while ((await clusters.ceremonyOf(POOL)).members.length === 0) {
       await sendProven(proofs, { kind: 'draw', places: 128, seedEpoch: toEpoch(await clusters.seedEpochOf(await clusters.nextDraw())) })
     }
+    // A deposit has to reach the very next block.
+    chain.paceMs = 2 * WATCHED_MS
     // Nobody reports the validator: the rescue has to.
     await network.deposit(POOL, await network.completeDkg(POOL))
   })

@@ -108,10 +108,12 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     }
   })
 
-  it('counts pools as what was sent while they wait in the entry queue', async () => {
+  it('counts pools from their deposit on', async () => {
     const secrets = [await network.completeDkg(FIRST), await network.completeDkg(SECOND)]
     for (const [at, secret] of secrets.entries()) keys.set(at + 1, await network.deposit(at + 1, secret))
-    assert.equal((await nextCount()).inPools, 2n * FULL)
+    // This chain has no entry queue, so the validators may have lost a little by then.
+    const lost = 2n * FULL - (await nextCount()).inPools
+    assert.ok(lost >= 0n && lost < parseEther('0.1'), `${lost} wei`)
   })
 
   it('reports the validators of the bound keys', async () => {
@@ -195,7 +197,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     // An operator learns of its own transaction a moment after the chain.
     const reports = await network.pools.queryFilter(network.pools.filters.PoolReported(), 0)
     await eventually('the last receipt', async () => sent('pools.report') >= reports.length)
-    assert.deepEqual([sent('pools.requestPool'), sent('pools.report')], [2, reports.length])
+    assert.deepEqual([sent('pools.requestPool'), sent('pools.report')], [Number(await network.pools.lastPoolId()), reports.length])
     assert.ok(sent('counts.count') <= sent('counts.snapshot') + 1, JSON.stringify([...done]))
   })
 })
