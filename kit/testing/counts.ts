@@ -9,7 +9,7 @@ import type { Fork } from './fork.ts'
 export const GWEI = 10n ** 9n
 /** Pools in these stages count as their validators' balances. */
 export const WITH_VALIDATOR: readonly PoolStage[] = ['indexed', 'exiting', 'stopped']
-/** So many pools fit into one transaction, even if all are in the entry queue. */
+/** This number of pools fits into one transaction, even if all are in the entry queue. */
 const POOLS_A_CALL = 200
 
 export const poolsOf = async ({ network }: Fork) => poolStates(await latest(network))

@@ -39,7 +39,7 @@ export type Deposit = {
   readonly signature?: string
 }
 export type PendingDeposit = Deposit & { readonly slot: number }
-/** So many entries of 32 ETH in a row, each for a new validator. */
+/** A number of entries of 32 ETH in a row, each for a new validator. */
 type StrangersDeposits = { readonly strangers: number; readonly slot: number }
 export type PendingPartial = { readonly publicKey: string; readonly amount: number; readonly withdrawable: number }
 

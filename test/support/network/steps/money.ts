@@ -50,7 +50,7 @@ export function moneySteps(deployment: Deployment, { report, validatorOf }: Retu
     return at(await eventsOf(sent, withdrawalQueue, 'WithdrawalRequested'), 0)[0]
   }
 
-  /** Returns the arguments of `withdrawFromPools`, for so many of the next pools. */
+  /** Returns the arguments of `withdrawFromPools`, for a number of the next pools. */
   async function askOf(most = 8) {
     const { timestamp, state } = await ethereum.stateAt()
     const indices: number[] = []
