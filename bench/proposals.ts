@@ -1,4 +1,14 @@
-import { BUILD_MS, DUE_MS, GOOD_LINES, HOME_LINES, LIES, type Lie, partOfBestBids, propose, type Setting } from './cluster/proposing.ts'
+import {
+  BUILD_MS,
+  DUE_MS,
+  GOOD_LINES,
+  HOME_LINES,
+  LIES,
+  type Lie,
+  partOfBestBids,
+  propose,
+  type Setting,
+} from '../test/operator/simulation/lines/proposing.ts'
 import { type BenchResult, figure } from './support/figures.ts'
 
 /** Five members of 16. Two pairs of them lead one after the other. */

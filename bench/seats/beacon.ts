@@ -8,7 +8,7 @@ import type { AttestationDataValue, HeadEvent } from '../../ethereum/core/ports/
 import type { Clock } from '../../ethereum/core/ports/clock.ts'
 import { ssz } from '../../ethereum/ssz.ts'
 import { sendJson, TestServer } from '../../test/support/adapters/http.ts'
-import { rootOf } from '../cluster/beacon.ts'
+import { rootOf } from './names.ts'
 
 export const SLOT_MS = 12_000
 export const SLOTS_PER_EPOCH = 32

@@ -7,9 +7,8 @@ import { publicSharesHash } from '../../operator/protocol/messages/public-shares
 import { RpcRefusal, rpcServer } from '../../test/support/adapters/json-rpc.ts'
 import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
 import { CONTRACTS } from '../../upkeep/core/ports/chain.ts'
-import { rootOf } from '../cluster/beacon.ts'
-import { ADDRESSES, ROUND } from '../cluster/ceremonies.ts'
 import type { BenchChain } from './beacon.ts'
+import { ADDRESSES, ROUND, rootOf } from './names.ts'
 import type { BenchPool } from './pools.ts'
 
 const TRANSACTIONS = 200

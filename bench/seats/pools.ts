@@ -9,7 +9,7 @@ import { producerFolders } from '../../operator/app/folders.ts'
 import { blst, GROUP_ORDER } from '../../operator/protocol/bls/backend.ts'
 import { openShareStore } from '../../operator/signer/keys/share-store.ts'
 import { FILES, FOLDER, readManifest } from '../../operator/signer/open.ts'
-import { ROUND } from '../cluster/ceremonies.ts'
+import { ROUND } from './names.ts'
 
 export const SEATS = 200
 /** The producers of the operator that is measured: as many as 100 ETH pay for. */

@@ -15,8 +15,8 @@ import { addressOf, signEcdsa } from '../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../operator/protocol/messages/eip712.ts'
 import { Random } from '../../test/operator/simulation/random.ts'
 import { ProcessClock, Scheduler } from '../../test/operator/simulation/scheduler.ts'
-import { ADDRESSES, ROUND } from '../cluster/ceremonies.ts'
 import { type BenchChain, benchBeaconServer, benchChain, FIRST_MS, SLOT_MS } from './beacon.ts'
+import { ADDRESSES, ROUND } from './names.ts'
 import { type BenchPool, OWN } from './pools.ts'
 
 /** Milliseconds from genesis to the start of the recording. Aggregators are selected early. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { HOME_LINES, type Lie, partOfBestBids, propose } from '../../../bench/cluster/proposing.ts'
 import { LIARS } from '../../../bench/proposals.ts'
+import { HOME_LINES, type Lie, partOfBestBids, propose } from './lines/proposing.ts'
 
 // Each member leads first once. All clocks and lines are simulated, so the machine does not matter.
 const withLiars = (lie: Lie) => propose({ size: 16, slots: 16, lines: HOME_LINES, hasBids: true, liars: { members: LIARS, lie } })

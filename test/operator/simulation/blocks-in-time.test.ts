@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { DUE_MS, GOOD_LINES, HOME_LINES, propose, type Setting } from '../../../bench/cluster/proposing.ts'
+import { DUE_MS, GOOD_LINES, HOME_LINES, propose, type Setting } from './lines/proposing.ts'
 
 // All clocks and lines are simulated, so the machine does not matter.
 const timesOf = async (setting: Omit<Setting, 'size' | 'slots'>) => (await propose({ size: 16, slots: 8, ...setting })).map(({ ms }) => ms)

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { sha, startKeyless } from '../../../bench/cluster/keyless.ts'
-import { benchSpec } from '../../../bench/cluster/spec.ts'
 import type { Epoch, ProducerId, Root, Slot } from '../../../client/ids.ts'
 import type { AttestationDataValue, BeaconNode, HeadEvent } from '../../../ethereum/core/ports/beacon.ts'
 import type { MessageHandler } from '../../../operator/core/ports/network.ts'
 import { leaderOf } from '../../../operator/protocol/qbft/identity.ts'
 import { INSTANCE_CODES } from '../../../operator/protocol/qbft/types.ts'
 import { signingRoots } from './beacon.ts'
+import { sha, startKeyless } from './keyless.ts'
 import { Random } from './random.ts'
 import { ProcessClock, Scheduler } from './scheduler.ts'
+import { benchSpec } from './spec.ts'
 
 // Mainnet's sizes and times. All clocks are simulated, so the machine does not matter.
 const [SIZE, QUORUM, SLOT_MS, SLOTS] = [16, 11, 12_000, 32]

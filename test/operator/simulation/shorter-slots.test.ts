@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FEES, sha, startKeyless } from '../../../bench/cluster/keyless.ts'
-import { benchSpec, POOLS } from '../../../bench/cluster/spec.ts'
 import type { ProducerId, Slot } from '../../../client/ids.ts'
 import type { AttestationDataValue, BeaconNode, ChainSpec, ProducedBlock } from '../../../ethereum/core/ports/beacon.ts'
 import type { MessageHandler } from '../../../operator/core/ports/network.ts'
 import { signingRoots } from './beacon.ts'
+import { FEES, sha, startKeyless } from './keyless.ts'
 import { Random } from './random.ts'
 import { ProcessClock, Scheduler } from './scheduler.ts'
+import { benchSpec, POOLS } from './spec.ts'
 
 // An epoch has one slot for each pool. So each slot has a proposal and an attestation.
 const [SIZE, QUORUM] = [4, 3]

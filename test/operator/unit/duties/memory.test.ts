@@ -1,12 +1,18 @@
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { it } from 'node:test'
-import { soak } from '../../../../bench/memory.ts'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import type { SoakSample } from '../../simulation/soak.ts'
+
+const SOAK = fileURLToPath(new URL('../../simulation/soak.ts', import.meta.url))
 
 /** A leak of one small object for every duty and member would be more: 800 duties of four members. */
 const MOST_GROWTH_MB = 0.5
 
 it('duties leave nothing behind in memory, however many there were', async () => {
-  const samples = await soak(2_000)
+  const { stdout } = await promisify(execFile)(process.execPath, ['--expose-gc', '--disable-warning=ExperimentalWarning', SOAK, '2000'])
+  const samples = JSON.parse(stdout) as readonly SoakSample[]
   const [settled, last] = [samples[5], samples.at(-1)]
   assert.ok(settled && last)
   assert.ok(last.duties > 1_950, `${last.duties} duties done in ${last.slots} slots`)

@@ -1,7 +1,7 @@
-import type { ProducerId } from '../../../client/ids.ts'
-import type { MessageHandler, Network } from '../../../operator/core/ports/network.ts'
-import type { Random } from './random.ts'
-import type { Scheduler } from './scheduler.ts'
+import type { ProducerId } from '../../../../client/ids.ts'
+import type { MessageHandler, Network } from '../../../../operator/core/ports/network.ts'
+import type { Random } from '../random.ts'
+import type { Scheduler } from '../scheduler.ts'
 
 /** The lines between members. Each pair has a round trip between `least` and `most`. */
 export type Lines = {

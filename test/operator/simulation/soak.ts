@@ -1,12 +1,12 @@
 // Runs a cluster of duty services in one process, on a simulated clock and network. It lives
 // through the given number of slots. Then it prints a JSON array of the memory in use. Needs
 // --expose-gc.
-import type { Epoch, ProducerId, Root, Slot, ValidatorIndex } from '../../client/ids.ts'
-import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
-import { SimNetwork } from '../../test/operator/simulation/network.ts'
-import { Random } from '../../test/operator/simulation/random.ts'
-import { ProcessClock, Scheduler } from '../../test/operator/simulation/scheduler.ts'
+import type { Epoch, ProducerId, Root, Slot, ValidatorIndex } from '../../../client/ids.ts'
+import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
 import { sha, startKeyless, wide } from './keyless.ts'
+import { SimNetwork } from './network.ts'
+import { Random } from './random.ts'
+import { ProcessClock, Scheduler } from './scheduler.ts'
 import { benchSpec, POOLS } from './spec.ts'
 
 /** `heapMb` in use after `slots`, when `duties` of one member were done. */

@@ -10,14 +10,14 @@ import type {
   PublicKey,
   Root,
   ValidatorIndex,
-} from '../../client/ids.ts'
-import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
-import type { Network } from '../../operator/core/ports/network.ts'
-import type { DutyMetrics } from '../../operator/duties/metrics.ts'
-import { DutyService } from '../../operator/duties/service.ts'
-import type { DutyPool } from '../../operator/duties/types.ts'
+} from '../../../client/ids.ts'
+import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
+import type { Clock } from '../../../ethereum/core/ports/clock.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import type { Network } from '../../../operator/core/ports/network.ts'
+import type { DutyMetrics } from '../../../operator/duties/metrics.ts'
+import { DutyService } from '../../../operator/duties/service.ts'
+import type { DutyPool } from '../../../operator/duties/types.ts'
 import { POOLS } from './spec.ts'
 
 export const sha = (...parts: readonly (string | number)[]): Hex => `0x${hash('sha256', parts.join('|'))}`
