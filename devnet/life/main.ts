@@ -6,11 +6,13 @@ import { Command, InvalidArgumentError } from 'commander'
 import { parsePath, refuseKeptFlags } from '../../cli/support/arguments.ts'
 import { connectPrivateChain } from '../../deploy/chain.ts'
 import { LifeError } from './failure.ts'
+import { LOOPBACK, moveToHomes, type Site, startHomes } from './network/homes.ts'
 import { Processes } from './processes.ts'
 import { hintsOf, type RunningWorld } from './report/hints.ts'
 import { Screen } from './report/screen.ts'
 import { statusLineOf } from './report/status-line.ts'
 import { tableOf } from './report/table.ts'
+import { mainnetShape, smallShape } from './shape.ts'
 import { LOCAL_EPOCH, measureSlowdown, measureVerification, slotSecondsFor, timeScaleOf } from './slot-time.ts'
 import { activationStage } from './stages/activation.ts'
 import { booksStage } from './stages/books.ts'
@@ -51,7 +53,15 @@ const program = new Command('npm start --')
     ].join(' '),
   )
   .option('--once', 'end when the life is over, with one JSON object as the last line')
-  .option('--slot-seconds <seconds>', 'length of a slot (default: 1, or more where this machine is slow or busy)', wholeSeconds)
+  .option(
+    '--mainnet-shape',
+    'clusters of 16 among 34 producers in 17 homes, 8 of them without an open port; on Linux with delay and loss. Takes an hour and 8 GB, and implies --once',
+  )
+  .option(
+    '--slot-seconds <seconds>',
+    'length of a slot (default: 1, more on a slow or busy machine, 12 with --mainnet-shape)',
+    wholeSeconds,
+  )
   .option('--keep <folder>', 'keep all data and logs in this folder (default: a temporary one, deleted unless a stage fails)', parsePath)
 
   .option('--rpc-url <url>', 'JSON-RPC of the execution client of another Ethereum')
@@ -61,6 +71,7 @@ const program = new Command('npm start --')
 
 type Flags = {
   readonly once?: boolean
+  readonly mainnetShape?: boolean
   readonly slotSeconds?: number
   readonly keep?: string
   readonly rpcUrl?: string
@@ -180,7 +191,13 @@ async function foreignOf({ rpcUrl, beaconUrl, keyFile, keyPasswordFile: password
 
 async function main(): Promise<void> {
   refuseKeptFlags(program, 'start')
-  const flags = program.parse().opts<Flags>()
+  const given = program.parse().opts<Flags>()
+  // Nobody could reach a network that stays up in its namespaces.
+  const flags = given.mainnetShape ? { ...given, once: true } : given
+  const shape = flags.mainnetShape ? mainnetShape() : smallShape()
+  // The namespaces have no way to another Ethereum.
+  const wantsHomes = flags.mainnetShape === true && flags.rpcUrl === undefined
+  const noHomes = wantsHomes ? moveToHomes() : undefined
   const foreign = await foreignOf(flags)
   const folder = flags.keep === undefined ? mkdtempSync(join(tmpdir(), 'open-pools-')) : emptyFolder(flags.keep)
   const screen = new Screen(process.stdout.isTTY === true)
@@ -196,11 +213,16 @@ async function main(): Promise<void> {
   })
   const closers: (() => unknown)[] = []
   const atEnd = (close: () => unknown): void => void closers.push(close)
-  const slotSeconds = Number(foreign?.chain.secondsPerSlot ?? flags.slotSeconds ?? slotSecondsFor(measureVerification(), measureSlowdown()))
+  const chosen = foreign?.chain.secondsPerSlot ?? flags.slotSeconds ?? shape.slotSeconds
+  const slotSeconds = Number(chosen ?? slotSecondsFor(measureVerification(), measureSlowdown()))
+  if (noHomes !== undefined) screen.line(`this life has no delay and no loss: ${noHomes}`)
+  const site: Site = wantsHomes && noHomes === undefined ? startHomes({ homes: shape.operators, processes, folder }) : LOOPBACK
   const timeScale = timeScaleOf({ slotSeconds, slotsPerEpoch: Number(foreign?.chain.slotsPerEpoch ?? LOCAL_EPOCH) })
   const setup: Setup = {
     startedAt: Date.now(),
     folder,
+    shape,
+    site,
     slotSeconds,
     timeScale,
     screen,
@@ -210,6 +232,8 @@ async function main(): Promise<void> {
     exits: new ProcessExits(),
     atEnd,
   }
+  const { internet } = site
+  if (internet !== undefined) setup.exits.watch({ ...internet, process: internet, isExpected: () => shutdown.signal.aborted })
   let interruptedAt = 0
   const interrupt = (): void => {
     // One Ctrl-C comes several times: the terminal sends it, and so does npm.

@@ -1,6 +1,7 @@
 import { mkdirSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
+import { type Home, LOOPBACK } from './network/homes.ts'
 import type { Person } from './people.ts'
 import type { Environment, Processes, Running } from './processes.ts'
 import type { MemoryWatch } from './watch/memory.ts'
@@ -34,7 +35,10 @@ export type Operator = {
   folder: string
   readonly p2pPort: number
   readonly httpPort: number
+  readonly home: Home
+  /** The first of its producers. */
   producerId: number
+  producerIds: readonly number[]
   process: Running | undefined
   state: 'registered' | 'running' | 'killed' | 'stopped'
 }
@@ -49,6 +53,8 @@ export async function createOperator(input: {
   readonly processes: Processes
   /** How many producers it serves. */
   readonly producers?: number | undefined
+  /** Returns where it runs, given its port for peers. By default it is open on the loopback. */
+  readonly homeOf?: (port: number) => Home
 }): Promise<Operator> {
   const folder = join(input.folder, input.name)
   mkdirSync(folder, { recursive: true })
@@ -61,7 +67,9 @@ export async function createOperator(input: {
     folder,
     p2pPort,
     httpPort,
+    home: input.homeOf?.(p2pPort) ?? LOOPBACK.homeOf(1, { port: p2pPort, isOpen: true }),
     producerId: 0,
+    producerIds: [],
     process: undefined,
     state: 'registered',
   }
@@ -72,16 +80,18 @@ export async function createOperator(input: {
  * number.
  */
 export async function registerOperator(operator: Operator, network: Endpoints, processes: Processes): Promise<void> {
-  const { owner } = operator
+  const { owner, home } = operator
   const output = await processes.run(CLI, [
     'register',
     ...['--data-dir', operator.folder, '--password-file', owner.passwordFile],
     ...['--rpc-url', network.executionUrl, '--directory', network.directory],
     ...['--owner-key-file', owner.keyFile, '--owner-password-file', owner.passwordFile],
     ...['--fund-operator', OPERATOR_GAS],
-    ...['--address', `/ip4/127.0.0.1/tcp/${operator.p2pPort}`, '--yes', '--json'],
+    ...(home.publicHost === undefined ? [] : ['--address', `/ip4/${home.publicHost}/tcp/${operator.p2pPort}`]),
+    ...['--yes', '--json'],
   ])
-  operator.producerId = (JSON.parse(output) as Registered).producers[0]?.producerId ?? 0
+  operator.producerIds = (JSON.parse(output) as Registered).producers.map(({ producerId }) => producerId)
+  operator.producerId = operator.producerIds[0] ?? 0
   nameByNumber(operator)
 }
 
@@ -103,7 +113,7 @@ function nameByNumber(operator: Operator): void {
 
 /** Has a producer leave by the CLI, as its owner. With `--take-bond` it takes its bond. */
 export async function leave(
-  { folder, owner }: Operator,
+  { producerId, owner }: Pick<Operator, 'producerId' | 'owner'>,
   network: Endpoints,
   processes: Processes,
   flags: readonly string[] = [],
@@ -111,7 +121,7 @@ export async function leave(
   await processes.run(CLI, [
     'leave',
     ...flags,
-    ...['--data-dir', folder, '--rpc-url', network.executionUrl, '--directory', network.directory],
+    ...['--producer', String(producerId), '--rpc-url', network.executionUrl, '--directory', network.directory],
     ...['--owner-key-file', owner.keyFile, '--owner-password-file', owner.passwordFile, '--yes', '--json'],
   ])
 }
@@ -138,11 +148,12 @@ export function startOperator(
       'run',
       ...['--data-dir', operator.folder, '--password-file', operator.owner.passwordFile],
       ...['--rpc-url', network.executionUrl, '--beacon-url', network.beaconUrl, '--directory', network.directory],
-      ...['--listen', `/ip4/127.0.0.1/tcp/${operator.p2pPort}`, '--http-port', String(operator.httpPort)],
+      ...['--listen', `/ip4/${operator.home.listenHost}/tcp/${operator.p2pPort}`],
+      ...['--http-host', operator.home.host, '--http-port', String(operator.httpPort)],
       ...flags,
     ],
     join(operator.folder, 'operator.log'),
-    surroundings,
+    { launcher: operator.home.launcher, ...surroundings },
   )
   operator.process = process
   operator.state = 'running'
@@ -158,7 +169,9 @@ export function startOperator(
 /** Undefined while the operator does not answer. */
 export async function statusOf(operator: Operator): Promise<OperatorStatus | undefined> {
   try {
-    const response = await fetch(`http://127.0.0.1:${operator.httpPort}/status`, { signal: AbortSignal.timeout(STATUS_TIMEOUT_MS) })
+    const response = await fetch(`http://${operator.home.host}:${operator.httpPort}/status`, {
+      signal: AbortSignal.timeout(STATUS_TIMEOUT_MS),
+    })
     return response.ok ? ((await response.json()) as OperatorStatus) : undefined
   } catch {
     return undefined

@@ -1,10 +1,12 @@
 import type { BaseWallet } from 'ethers'
 import type { Connected } from '../../deploy/chain.ts'
 import type { Contracts } from './contracts.ts'
+import type { Site } from './network/homes.ts'
 import type { Endpoints, Operator } from './operators.ts'
 import type { Person } from './people.ts'
 import type { Processes } from './processes.ts'
 import type { Screen } from './report/screen.ts'
+import type { Shape } from './shape.ts'
 import type { BeaconApi } from './watch/beacon-api.ts'
 import type { CountWatch } from './watch/count-watch.ts'
 import type { DutyWatch } from './watch/duty-watch.ts'
@@ -25,6 +27,8 @@ export type Setup = {
   /** Unix ms. */
   readonly startedAt: number
   readonly folder: string
+  readonly shape: Shape
+  readonly site: Site
   readonly slotSeconds: number
   /** How much longer an epoch lasts than with four slots of one second. */
   readonly timeScale: number

@@ -13,7 +13,7 @@ export function watchedOf<T>(operators: readonly T[]): T {
 }
 
 /** Returns the commands that watch an operator, a line each. */
-export function watchLines({ name, httpPort }: Pick<Operator, 'name' | 'httpPort'>): readonly string[] {
-  const url = `http://127.0.0.1:${httpPort}`
+export function watchLines({ name, httpPort, home }: Operator): readonly string[] {
+  const url = `http://${home.host}:${httpPort}`
   return [`${name}  ./openpools status --url ${url}`, `its keys    ./openpools ceremony --url ${url}`]
 }

@@ -18,7 +18,7 @@ export function leaverOf({
 }): { readonly leaver: Operator; readonly held: number } {
   const [first] = operators
     .filter((operator) => operator !== watchedOf(operators))
-    .map((leaver) => ({ leaver, held: pools.filter(({ members }) => members.includes(leaver.producerId)).length }))
+    .map((leaver) => ({ leaver, held: pools.filter(({ members }) => leaver.producerIds.some((id) => members.includes(id))).length }))
     .filter(({ held }) => held > 0)
     .toSorted((a, b) => a.held - b.held)
   if (first === undefined) throw new Error('expected an operator with a seat, found none')
@@ -33,7 +33,7 @@ export const departureStage: Stage<Funded, Departure> = {
     const { operators, contracts } = world
     const pools = await Promise.all(POOL_IDS.map(async (id) => ({ members: (await contracts.clusters.clusterOf(id)).map(Number) })))
     const { leaver, held } = leaverOf({ operators, pools })
-    await leave(leaver, world.network, world.processes)
+    for (const producerId of leaver.producerIds) await leave({ ...leaver, producerId }, world.network, world.processes)
     return { added: { leaver }, summary: `${leaver.name} leaves; it still serves ${held} ${held === 1 ? 'term' : 'terms'}` }
   },
 }

@@ -2,7 +2,6 @@ import { pageOnDemand } from '../../../cli/page/on-demand.ts'
 import { countCalls } from '../../../dapp/server/count-calls.ts'
 import { servePage } from '../../../dapp/server/serve.ts'
 import { deployNetwork } from '../../../deploy/deploy.ts'
-import { readParameters } from '../../../deploy/parameters.ts'
 import { contractsAt } from '../contracts.ts'
 import { registerOperator } from '../operators.ts'
 import { addressLines } from '../report/addresses.ts'
@@ -10,7 +9,7 @@ import { eachCounted, until } from '../wait.ts'
 import { CountWatch } from '../watch/count-watch.ts'
 import type { Deployment, OnEthereum, Stage } from '../world.ts'
 
-/** Contracts, and the bonds of seven producers. */
+/** Contracts, and the bonds of all producers. */
 export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
   name: 'contracts and block producers',
   seconds: 120,
@@ -18,7 +17,7 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
     const { chain, clients, deployer, provider, screen, slotSeconds } = world
     await until(async () => ((await provider.getBlockNumber()) > 0 ? true : undefined), signal)
     screen.status('deploying')
-    const { addresses, contracts: deployed } = await deployNetwork({ signer: deployer, chain, parameters: readParameters('devnet') })
+    const { addresses, contracts: deployed } = await deployNetwork({ signer: deployer, chain, parameters: world.shape.parameters })
     const contracts = contractsAt(addresses, provider)
     const { directory } = addresses
     const sources = { directory, rpcUrls: [clients.rpcUrl], beaconUrls: [clients.beaconUrl] }
@@ -32,11 +31,11 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
       items: world.operators,
       atOnce: world.operators.length,
       work: (operator) => registerOperator(operator, network, world.processes),
-      tell: (done) => screen.status(`block producers that have bonded their ETH: ${done} of ${world.operators.length}`),
+      tell: (done) => screen.status(`operators that have bonded their ETH: ${done} of ${world.operators.length}`),
     })
     world.operators.sort((a, b) => a.producerId - b.producerId)
     const gas = deployed.reduce((sum, { gasUsed }) => sum + gasUsed, 0n)
-    const summary = `${deployed.length} contracts (${gas} gas), ${world.operators.length} producers have bonded`
+    const summary = `${deployed.length} contracts (${gas} gas), ${world.operators.flatMap(({ producerIds }) => producerIds).length} producers have bonded`
     return { added: { network, contracts, counts }, summary }
   },
 }

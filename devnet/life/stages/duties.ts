@@ -41,7 +41,8 @@ async function nextToLead({ beacon, pools, operators, slotsPerEpoch, leaver }: W
     pools,
     proposers.filter(({ slot }) => slot >= head + SLOTS_TO_KILL),
   )
-  return operators.find(({ producerId }) => producerId === leaders.find((one) => one !== leaver.producerId))
+  const leader = leaders.find((one) => !leaver.producerIds.includes(one))
+  return operators.find(({ producerIds }) => producerIds.some((id) => id === leader))
 }
 
 async function leastAttestations(world: WithPools): Promise<{ readonly head: number; readonly least: number; readonly line: string }> {

@@ -1,6 +1,5 @@
 import { formatEther, HDNodeWallet, parseEther, type Wallet } from 'ethers'
 import type { Connected } from '../../../deploy/chain.ts'
-import { readParameters } from '../../../deploy/parameters.ts'
 import { createAccounts } from '../accounts.ts'
 import { OPERATOR_GAS } from '../operators.ts'
 import { startWatchers } from '../watch/watchers.ts'
@@ -19,7 +18,7 @@ export const joinChainStage = (foreign: Connected & { readonly account: Wallet }
     world.atEnd(() => provider.destroy())
     const phrase = HDNodeWallet.createRandom().mnemonic?.phrase ?? ''
     const { stakers, operators } = await createAccounts(world, phrase)
-    const perOwner = readParameters('devnet').bond + parseEther(OPERATOR_GAS) + GAS
+    const perOwner = world.shape.parameters.bond * BigInt(world.shape.producersEach) + parseEther(OPERATOR_GAS) + GAS
     const gifts = [
       ...operators.map(({ owner }) => ({ to: owner.address, value: perOwner })),
       ...stakers.map(({ address }, at) => ({ to: address, value: parseEther(STAKES[at] ?? '0') + GAS })),

@@ -8,7 +8,7 @@ import type { Funded, Stage } from '../world.ts'
 export const POOL_IDS = [1, 2] as const
 /** Epochs from a key until its deposit, with time to spare. */
 const DEPOSIT_EPOCHS = 8
-const LATE_DEPOSIT = '; a deposit has to reach the very next block: on a busy machine, start again with --slot-seconds 3'
+const LATE_DEPOSIT = '; a deposit has to reach the very next block: on a busy machine, start again with more --slot-seconds'
 const WEI_PER_GWEI = 10n ** 9n
 
 /**
@@ -23,7 +23,7 @@ export const keysStage: Stage<Funded, object> = {
     for (const operator of operators) startOperator(operator, network, world)
     await until(async () => {
       const statuses = await Promise.all(operators.map(statusOf))
-      const ready = statuses.filter((status) => status?.ready && status.peersConnected === operators.length - 1).length
+      const ready = statuses.filter((status) => status?.ready).length
       screen.status(`operators ready: ${ready} of ${operators.length}`)
       return ready === operators.length ? true : undefined
     }, signal)

@@ -42,7 +42,8 @@ export const termStage: Stage<AfterDuties, Rotations> = {
     for (const { poolId, publicKey, members } of done) {
       const now = await contracts.pools.publicKey(poolId)
       if (publicKey !== now) throw new Error(`expected pool ${poolId} to keep its key ${publicKey}, got ${now}`)
-      if (members.includes(leaver.producerId)) throw new Error(`expected pool ${poolId} to have a cluster without ${leaver.name}`)
+      if (leaver.producerIds.some((id) => members.includes(id)))
+        throw new Error(`expected pool ${poolId} to have a cluster without ${leaver.name}`)
     }
     const pools = await Promise.all(
       world.pools.map(async (pool) => ({ ...pool, members: (await clusters.clusterOf(pool.poolId)).map(Number) })),

@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { it } from 'node:test'
+import { moveIntoNamespaces } from '../../../devnet/life/network/namespaces.ts'
 import { until } from '../../../devnet/life/wait.ts'
 import { Links, launcherOf, outerHostOf } from './links.ts'
-import { moveIntoNamespaces } from './namespaces.ts'
 
 const PORT = 9000
 /** Sends a word to each host that its parent names, on one connection for each. Tells its parent what arrives. */

@@ -1,7 +1,7 @@
 import { globSync } from 'node:fs'
+import { moveIntoNamespaces } from '../../../devnet/life/network/namespaces.ts'
 import { numberOf, readFlags, refuse } from '../../../scripts/support/flags.ts'
 import { Random } from '../simulation/random.ts'
-import { moveIntoNamespaces } from './namespaces.ts'
 import { ALL_KINDS, planTroubles } from './plan.ts'
 import { runTroubles } from './run.ts'
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { LOOPBACK } from '../../../../devnet/life/network/homes.ts'
 import type { Operator } from '../../../../devnet/life/operators.ts'
 import { hintsOf } from '../../../../devnet/life/report/hints.ts'
 import { leaverOf } from '../../../../devnet/life/stages/departure.ts'
@@ -11,7 +12,9 @@ const operator = (id: number): Operator => ({
   folder: `/life/operator-${id}`,
   p2pPort: 9000 + id,
   httpPort: 8000 + id,
+  home: LOOPBACK.homeOf(id, { port: 9000 + id, isOpen: true }),
   producerId: id,
+  producerIds: [id],
   process: undefined,
   state: 'running',
 })

@@ -1,11 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 
 /** Holds the id of the process that has moved, so that no other process believes it has. */
-const MOVED = 'CHAOS_MOVED_PROCESS'
+const MOVED = 'MOVED_INTO_NAMESPACES'
 const UNSHARE = ['unshare', '--user', '--map-root-user', '--net', '--mount'] as const
 /** Debian keeps `ip` and `nft` in folders that only root has in its path. */
 const PATH = `${process.env.PATH}:/usr/sbin:/sbin`
-/** Tries once everything that the links need from the machine. */
+/** Tries once everything that a bridge between namespaces needs from the machine. */
 const PROBE = `mount -t tmpfs tmpfs /dev/shm
   setpriv --pdeathsig KILL nsenter --net=/proc/self/ns/net true
   ip link add name hub type bridge
@@ -19,13 +19,15 @@ export function shell(commands: string): void {
 }
 
 /**
- * Starts this program again under the same process id, with a network and mounts of its own. The kernel removes both with their
- * last process. Returns nothing if the program is there already. Returns the reason if this machine does not allow it.
+ * Starts this program again under the same process id, with a network and mounts of its own. The
+ * kernel removes both with their last process. Returns nothing if the program is there already.
+ * Returns the reason if this machine does not allow it.
+ * @param needs shell commands that try what else the program needs there
  */
-export function moveIntoNamespaces(): string | undefined {
+export function moveIntoNamespaces(needs = ''): string | undefined {
   if (process.env[MOVED] === String(process.pid)) return undefined
   const env = { ...process.env, PATH, [MOVED]: String(process.pid) }
-  const { status, stderr } = spawnSync('env', [...UNSHARE, 'sh', '-ec', PROBE], { env, encoding: 'utf8' })
+  const { status, stderr } = spawnSync('env', [...UNSHARE, 'sh', '-ec', `${PROBE}\n${needs}`], { env, encoding: 'utf8' })
   if (status === 0)
     process.execve?.('/usr/bin/env', ['env', ...UNSHARE, process.execPath, ...process.execArgv, ...process.argv.slice(1)], env)
   return [

@@ -1,0 +1,127 @@
+import { join } from 'node:path'
+import type { Processes, Running } from '../processes.ts'
+import { cableHostOf, FAR_END, LINES, NEAR_END, publicHostOf, VXLAN_PORT } from './lines.ts'
+import { moveIntoNamespaces, shell } from './namespaces.ts'
+
+/** Where an operator runs. */
+export type Home = {
+  /** The address at which the life reaches the operator's HTTP port. */
+  readonly host: string
+  /** The address on which the operator listens for peers. */
+  readonly listenHost: string
+  /** The address at which peers reach it. Undefined if its router lets nothing in. */
+  readonly publicHost: string | undefined
+  /** A command that runs a program there. */
+  readonly launcher: readonly string[]
+}
+
+/** What the internet has carried so far. */
+export type Traffic = { readonly packets: number; readonly lost: number; readonly bytes: number }
+
+/** The place of a life: all on this machine's loopback, or each operator in a home. */
+export type Site = {
+  /** The address of the chain's clients. */
+  readonly chainHost: string
+  /** Returns the home with a number from 1 on. `port` is for peers. */
+  homeOf(home: number, line: { readonly port: number; readonly isOpen: boolean }): Home
+  /** The process that carries packets between homes, if there is one. */
+  readonly internet?: Running
+}
+
+const LOCALHOST = '127.0.0.1'
+
+export const LOOPBACK: Site = {
+  chainHost: LOCALHOST,
+  homeOf: (_, { isOpen }) => ({ host: LOCALHOST, listenHost: LOCALHOST, publicHost: isOpen ? LOCALHOST : undefined, launcher: [] }),
+}
+
+const CHAIN_HOST = '10.0.0.1'
+/** All homes use the same private addresses, as real ones do. */
+const [ROUTER, MACHINE] = ['192.168.1.1', '192.168.1.2']
+/** The bytes of a full Ethernet frame and of its VXLAN wrapping fit into this. */
+const CABLE_MTU = 1600
+
+const NEEDS = `ip link add name wan type vxlan id 1 dstport ${VXLAN_PORT}
+  tc qdisc add dev wan root tbf rate 1mbit burst 16k latency 1s
+  nft 'add table ip nat; add chain ip nat out { type nat hook postrouting priority srcnat; masquerade fully-random; }'`
+
+/** Starts this program again in namespaces that can hold homes. See `moveIntoNamespaces`. */
+export const moveToHomes = (): string | undefined => moveIntoNamespaces(NEEDS)
+
+/**
+ * Returns the rules of a router. It gives each connection a random port, which is the kind of NAT
+ * that no hole punching gets through. It drops all that is neither an answer nor forwarded.
+ */
+const rulesOf = (forwarded: number | undefined): string => `table ip router {
+  chain out { type nat hook postrouting priority srcnat; oifname wan masquerade fully-random; }
+  chain in {
+    type nat hook prerouting priority dstnat;
+    ${forwarded === undefined ? '' : `iifname wan meta l4proto { tcp, udp } th dport ${forwarded} dnat to ${MACHINE};`}
+  }
+  chain own { type filter hook input priority filter; iifname wan drop; }
+}`
+
+function buildHome(home: number, forwarded: number | undefined): Omit<Home, 'publicHost'> {
+  const [router, machine] = [`/dev/shm/router-${home}`, `/dev/shm/machine-${home}`]
+  // An operator's own nodes stand beside it, so a second cable leads to them without delay.
+  const [nodes, host] = [FAR_END, NEAR_END].map((end) => `10.2.${home}.${end}`) as [string, string]
+  shell(`touch ${router} ${machine}
+    unshare --net=${router} ip link set lo up
+    unshare --net=${machine} ip link set lo up
+    ip link set cable-${home} netns ${router}
+    ip link add name nodes-${home} up type veth peer name nodes netns ${machine}
+    ip address add ${nodes}/24 dev nodes-${home}
+    nsenter --net=${router} sh -e <<'ROUTER'
+      ip link set cable-${home} up
+      ip address add ${cableHostOf(home, NEAR_END)}/24 dev cable-${home}
+      ip link add name wan address 02:00:00:00:00:02 mtu 1500 arp off gso_max_segs 1 up \\
+        type vxlan id 1 remote ${cableHostOf(home, FAR_END)} dstport ${VXLAN_PORT} nolearning
+      ip address add ${publicHostOf(home)}/8 dev wan
+      tc qdisc add dev wan root tbf rate ${LINES.uplinkMbit}mbit burst 16k latency 200ms
+      ip link add name lan up type veth peer name eth0 netns ${machine}
+      ip address add ${ROUTER}/24 dev lan
+      echo 1 > /proc/sys/net/ipv4/ip_forward
+      echo '${rulesOf(forwarded)}' | nft -f -
+ROUTER
+    nsenter --net=${machine} sh -e <<'MACHINE'
+      ip link set eth0 up
+      ip address add ${MACHINE}/24 dev eth0
+      ip route add default via ${ROUTER}
+      ip link set nodes up
+      ip address add ${host}/24 dev nodes
+      ip route add ${CHAIN_HOST} via ${nodes}
+MACHINE`)
+  return { host, listenHost: '0.0.0.0', launcher: ['nsenter', `--net=${machine}`] }
+}
+
+/**
+ * Starts an internet with real lines, for a number of homes. Each home has a router and a machine,
+ * in a network namespace each. Call `moveToHomes` first.
+ */
+export function startHomes({
+  homes,
+  processes,
+  folder,
+}: {
+  readonly homes: number
+  readonly processes: Processes
+  readonly folder: string
+}) {
+  const cables = Array.from({ length: homes }, (_, at) => at + 1).map(
+    (home) => `ip link add name line-${home} mtu ${CABLE_MTU} up type veth peer name cable-${home} mtu ${CABLE_MTU}
+      ip address add ${cableHostOf(home, FAR_END)}/24 dev line-${home}`,
+  )
+  shell(['mount -t tmpfs tmpfs /dev/shm', 'ip link set lo up', `ip address add ${CHAIN_HOST} dev lo`, ...cables].join('\n'))
+  return {
+    chainHost: CHAIN_HOST,
+    internet: processes.start('the internet', 'devnet/life/network/internet.ts', [String(homes)], join(folder, 'internet.log')),
+    homeOf: (home, { port, isOpen }) => ({
+      ...buildHome(home, isOpen ? port : undefined),
+      publicHost: isOpen ? publicHostOf(home) : undefined,
+    }),
+  } satisfies Site
+}
+
+/** Returns what the internet of a site has carried. Undefined if the site has none. */
+export const trafficOf = ({ internet }: Site): Traffic | undefined =>
+  internet === undefined ? undefined : (JSON.parse(internet.lastWords()) as Traffic)

@@ -1,0 +1,33 @@
+/** The lines of people at home, all over the world. */
+export const LINES = {
+  /** Ms. */
+  shortestRoundTrip: 40,
+  longestRoundTrip: 300,
+  /** The part of all packets that is lost, in each direction. */
+  loss: 0.01,
+  uplinkMbit: 25,
+} as const
+
+/** The UDP port to which routers send their packets, wrapped by VXLAN (RFC 7348). */
+export const VXLAN_PORT = 4789
+
+/** The ends of a cable: at the life's own process, and in a home. */
+export const [FAR_END, NEAR_END] = [1, 2]
+
+/**
+ * Returns the address of a home's router on the internet. It is public, because operators treat
+ * private addresses differently. No packet leaves the namespaces.
+ */
+export const publicHostOf = (home: number): string => `11.${home}.0.2`
+
+/** Returns an address on the cable that carries a router's wrapped packets. */
+export const cableHostOf = (home: number, end: number): string => `10.1.${home}.${end}`
+
+/**
+ * Returns the round trip between two homes, ms. The homes lie evenly on a circle around the world.
+ */
+export function roundTripMs(one: number, other: number, homes: number): number {
+  const [steps, farthest] = [Math.abs(one - other), Math.floor(homes / 2)]
+  const distance = (Math.min(steps, homes - steps) - 1) / Math.max(1, farthest - 1)
+  return LINES.shortestRoundTrip + Math.max(0, distance) * (LINES.longestRoundTrip - LINES.shortestRoundTrip)
+}

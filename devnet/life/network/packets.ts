@@ -1,0 +1,39 @@
+/** Offsets in a VXLAN packet (RFC 7348, section 5) that carries IPv4 (RFC 791, section 3.1). */
+const [SOURCE_MAC, ETHER_TYPE, IP] = [14, 20, 22]
+const [TOTAL_LENGTH, FRAGMENT, PROTOCOL, SOURCE, DESTINATION, OPTIONS] = [IP + 2, IP + 6, IP + 9, IP + 12, IP + 16, IP + 20]
+const IPV4 = 0x0800
+/** The flag "more fragments", and the offset of a fragment. */
+const IS_FRAGMENT = 0x3fff
+/** By protocol, the offset of the checksum in its header: TCP (RFC 9293) and UDP (RFC 768). */
+const CHECKSUM_AT = new Map([
+  [6, 16],
+  [17, 6],
+])
+
+/** Returns the address to which a wrapped packet goes. Undefined if it carries no IPv4. */
+export function destinationOf(packet: Buffer): string | undefined {
+  if (packet.length < OPTIONS || packet.readUInt16BE(ETHER_TYPE) !== IPV4) return undefined
+  return packet.subarray(DESTINATION, OPTIONS).join('.')
+}
+
+function sumOfWords(packet: Buffer, from: number, to: number): number {
+  let sum = 0
+  for (let at = from; at < to; at += 2) sum += ((packet[at] ?? 0) << 8) + (at + 1 < to ? (packet[at + 1] ?? 0) : 0)
+  return sum
+}
+
+/**
+ * Does the work of a network card, in place. The kernel leaves the checksums of TCP and UDP to the
+ * card (RFC 1071). It also drops frames that come from its own MAC address, which all routers share.
+ */
+export function completePacket(packet: Buffer): void {
+  packet.writeUInt8(packet.readUInt8(SOURCE_MAC + 5) ^ 1, SOURCE_MAC + 5)
+  const protocol = packet.readUInt8(PROTOCOL)
+  const offset = CHECKSUM_AT.get(protocol)
+  if (offset === undefined || (packet.readUInt16BE(FRAGMENT) & IS_FRAGMENT) !== 0) return
+  const [start, end] = [IP + 4 * (packet.readUInt8(IP) & 0xf), IP + packet.readUInt16BE(TOTAL_LENGTH)]
+  if (start + offset + 2 > packet.length) return
+  packet.writeUInt16BE(0, start + offset)
+  const sum = sumOfWords(packet, SOURCE, OPTIONS) + protocol + (end - start) + sumOfWords(packet, start, end)
+  packet.writeUInt16BE(0xffff - (sum % 0xffff), start + offset)
+}
