@@ -29,4 +29,6 @@ for (const from of homes) {
   })
   socket.bind(VXLAN_PORT, cableHostOf(from, FAR_END))
 }
-setInterval(() => console.log(JSON.stringify(traffic)), REPORT_MS)
+const report = (): void => console.log(JSON.stringify(traffic))
+report()
+setInterval(report, REPORT_MS)

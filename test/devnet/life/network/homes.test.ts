@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { after, describe, it } from 'node:test'
+import { type Home, moveToHomes, startHomes, trafficOf } from '../../../../devnet/life/network/homes.ts'
+import { LINES, publicHostOf, roundTripMs } from '../../../../devnet/life/network/lines.ts'
+import { Processes } from '../../../../devnet/life/processes.ts'
+import { hasOpenPort, mainnetShape } from '../../../../devnet/life/shape.ts'
+import { until } from '../../../../devnet/life/wait.ts'
+
+const noHomes = moveToHomes()
+const PORT = 8640
+const BYTES = 300_000
+
+it('the round trips of mainnet’s shape span those of real people, and eight homes are closed', () => {
+  const shape = mainnetShape()
+  const homes = Array.from({ length: shape.operators }, (_, at) => at + 1)
+  const trips = homes.flatMap((one) => homes.filter((other) => other !== one).map((other) => roundTripMs(one, other, homes.length)))
+  assert.deepEqual([Math.min(...trips), Math.max(...trips)], [LINES.shortestRoundTrip, LINES.longestRoundTrip])
+  assert.equal(homes.filter((home) => !hasOpenPort(shape, home - 1)).length, 8)
+})
+
+describe('homes', { skip: noHomes ?? false, timeout: 120_000 }, () => {
+  const folder = mkdtempSync(join(tmpdir(), 'homes-'))
+  const processes = new Processes()
+  const site = startHomes({ homes: 2, processes, folder })
+  const [open, closed] = [true, false].map((isOpen, at) => site.homeOf(at + 1, { port: PORT, isOpen })) as [Home, Home]
+  const stop = new AbortController()
+  after(async () => {
+    stop.abort()
+    await processes.stopAll()
+    rmSync(folder, { recursive: true })
+  })
+
+  /** Runs a script in a home, and returns its first line. */
+  async function runIn({ launcher: [command = '', ...flags] }: Home, script: string): Promise<string> {
+    const child = spawn(command, [...flags, process.execPath, '-e', script], { signal: stop.signal, stdio: ['ignore', 'pipe', 'inherit'] })
+    child.on('error', () => undefined)
+    return String((await once(createInterface({ input: child.stdout }), 'line'))[0])
+  }
+  const serve = `net.createServer((s) => s.end(s.remoteAddress.padEnd(${BYTES}))).listen(${PORT}, '0.0.0.0', () => console.log())`
+  const fetchFrom = (home: number, orElse = '') => `let text = ''; net.connect(${PORT}, '${publicHostOf(home)}')
+    .on('data', (part) => text += part).on('end', () => console.log(text.trim(), text.length)); ${orElse}`
+
+  it('a closed home reaches an open one through both routers, and nobody reaches it', async () => {
+    await Promise.all([runIn(open, serve), runIn(closed, serve)])
+    assert.equal(await runIn(closed, fetchFrom(1)), `${publicHostOf(2)} ${BYTES}`)
+    assert.equal(await runIn(open, fetchFrom(2, 'setTimeout(() => console.log("silence"), 1500)')), 'silence')
+    // The bytes went through the process that delays and loses, in packets of Ethernet's size.
+    await until(async () => (trafficOf(site)?.packets ?? 0) > BYTES / 1500 || undefined, stop.signal)
+  })
+})
