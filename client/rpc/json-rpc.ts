@@ -18,11 +18,14 @@ type Received = Pick<Response, 'status' | 'headers'> & { readonly text: string }
 /** Sends JSON-RPC requests over HTTP. Slows down if the server limits requests. */
 export class JsonRpc {
   readonly #url: string
+  readonly #mostCharacters: number | undefined
   readonly #limiter = new RateLimiter()
   #lastId = 0
 
-  constructor(url: string) {
+  /** `mostCharacters` bounds an answer more tightly than `readText` does. */
+  constructor(url: string, mostCharacters?: number) {
     this.#url = url
+    this.#mostCharacters = mostCharacters
   }
 
   /** Sends one request. Throws `ChainError`, or the signal's reason. */
@@ -52,7 +55,7 @@ export class JsonRpc {
         redirect: 'manual',
         signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
       })
-      return { status: response.status, headers: response.headers, text: await readText(response) }
+      return { status: response.status, headers: response.headers, text: await readText(response, this.#mostCharacters) }
     } catch (error) {
       signal?.throwIfAborted()
       if (timeout.aborted) throw new ChainError('TIMEOUT', `${method}: no answer within ${TIMEOUT_MS} ms`, { method }, { cause: error })

@@ -1,4 +1,3 @@
-import { isError } from 'ethers'
 import { ChainError } from './errors.ts'
 
 // Tells a contract's refusal from a node's trouble. Other projects bring providers of their own, so
@@ -38,7 +37,8 @@ export function isRevert(thrown: unknown): boolean {
   const answer = answerBehind(thrown)
   if (thrown instanceof ChainError) return thrown.data.isRevert === true || (answer !== undefined && saysRevert(answer))
   // ethers calls every error of a call a revert, even a timeout.
-  return isError(thrown, 'CALL_EXCEPTION') && (thrown.data !== null || answer === undefined || saysRevert(answer))
+  const { code, data } = Object(thrown) as RpcError
+  return code === 'CALL_EXCEPTION' && (data !== null || answer === undefined || saysRevert(answer))
 }
 
 /** Returns whether a node has refused a request that it may serve a moment later. */

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { z } from 'zod'
 import type { Address, PublicKey, Slot } from '../../client/ids.ts'
 import { KeyFileError } from '../../ethereum/keys/errors.ts'
@@ -15,6 +16,9 @@ import { createCeremonyStates } from './ceremonies/ceremony-state.ts'
 import { createRotationSecrets } from './ceremonies/rotation-secrets.ts'
 import { openSealedStates } from './ceremonies/sealed-states.ts'
 import { yieldBetweenSteps } from './ceremonies/yield-between-steps.ts'
+import { createKnowledge, type Knowledge } from './chain/knowledge.ts'
+import type { SignerChain } from './chain/port.ts'
+import { openKnowledgeStore } from './chain/store.ts'
 import { makePrivateFolder, readIfPresent, syncFolder, writeDurably } from './files.ts'
 import { deriveKey, readKeystore, writeKeystore } from './keys/keystore.ts'
 import { assertPrivateKey, createOperatorKey, createTransactionSigner, randomOperatorKey } from './keys/operator-key.ts'
@@ -45,6 +49,9 @@ export const FILES = {
 /** The cost of scrypt for keys that live for years: 128 MiB and a third of a second. */
 const SCRYPT_COST = 2 ** 17
 
+/** Milliseconds between two readings of the chain, however often the operator asks for one. */
+const PAUSE_MS = 250
+
 // The manifest names the one database of signing records without which the keys must not sign.
 const manifestFile = z.object({
   version: z.literal(1),
@@ -64,6 +71,8 @@ const manifestFile = z.object({
 /** Gives access to the keys. They never leave this folder. */
 export type Signer = ProducerKeys & {
   readonly interchange: Interchange
+  /** What the signer has read from the chain. */
+  readonly knowledge: Knowledge
   /** Marks the records as an old copy. Everything up to here counts as signed. */
   restore(upTo: SigningScope): void
   /** Closes the folder. Nothing can be signed afterwards. */
@@ -146,9 +155,13 @@ export async function openSigner(options: {
   readonly password: string
   /** The machine's boot id, for `openAnnouncements`. */
   readonly boot?: string
+  /** The signer's own way to the chain. Without it, the signer knows only what it has stored. */
+  readonly chain?: SignerChain
+  /** Resolves when the next reading of the chain may begin. Simulations have their own time. */
+  readonly pause?: () => Promise<void>
 }): Promise<Signer> {
   assertNativeBls()
-  const { password, boot = bootId() } = options
+  const { password, boot = bootId(), chain, pause = () => sleep(PAUSE_MS) } = options
   const folder = join(options.dataDir, FOLDER)
   const { databaseId, storage, operatorAddress } = readManifest(folder)
   const database = openDatabase(join(folder, FILES.database), databaseId)
@@ -165,6 +178,8 @@ export async function openSigner(options: {
     const shareStore = await openShareStore({ folder: join(folder, FILES.shares), password, databaseId })
     const sealed = openSealedStates({ database, folder: join(folder, FILES.ceremonies), storageKey })
     const ceremonies = createCeremonyStates(sealed)
+    const own = () => [...shareStore.list().map(({ info }) => info), ...ceremonies.begun()].map(({ poolId }) => poolId)
+    const knowledge = createKnowledge({ chain, store: openKnowledgeStore(database), own, pause })
     const announcements = openAnnouncements(database, boot)
     const protection = createSlashingProtection(database, announcements)
     const validatorKeys = createValidatorKeys(database, protection)
@@ -194,6 +209,7 @@ export async function openSigner(options: {
       ceremony: yieldBetweenSteps(createCeremonySecrets(ceremonies, shareStore)),
       rotation: createRotationSecrets(ceremonies, shareStore),
       interchange: createInterchange(database, protection, validatorKeys),
+      knowledge,
       restoredIn: announcements.restored < 0 ? undefined : (announcements.restored as Slot),
       restore(upTo) {
         database.together(() => {

@@ -37,7 +37,7 @@ const ROOMS: Readonly<Record<string, readonly Place[]>> = {
   'upkeep/tasks/': [...CORE, 'upkeep/task.ts', 'upkeep/backoff.ts'],
   'operator/core/': CORE,
   'operator/protocol/': PROTOCOL,
-  'operator/signer/': [...PROTOCOL, 'ethereum/keys/'],
+  'operator/signer/': [...PROTOCOL, 'ethereum/keys/', 'client/rpc/json-rpc.ts'],
   'operator/adapters/': [...PROTOCOL, ...LOWER],
   'operator/ceremonies/': PROTOCOL,
   'operator/check-ins/': PROTOCOL,

@@ -1,4 +1,5 @@
-import type { Interface } from 'ethers'
+import { type Interface, keccak256 } from 'ethers'
+import { keccakBytes } from '../../ethereum/core/keccak.ts'
 // Imported one by one, because the index would load all bytecode.
 import { ICdt__factory } from '../../typechain-types/factories/contracts/interfaces/ICdt__factory.ts'
 import { ICdtStaking__factory } from '../../typechain-types/factories/contracts/interfaces/ICdtStaking__factory.ts'
@@ -20,6 +21,9 @@ import { IWindDown__factory } from '../../typechain-types/factories/contracts/in
 import { IWithdrawalQueue__factory } from '../../typechain-types/factories/contracts/interfaces/IWithdrawalQueue__factory.ts'
 import { IWrappedBondEther__factory } from '../../typechain-types/factories/contracts/interfaces/IWrappedBondEther__factory.ts'
 import type { ContractName } from '../core/ports/chain.ts'
+
+// ethers hashes a signature for each call and event. So it gets the fast hasher too.
+keccak256.register(keccakBytes)
 
 /** The ABI of each contract. */
 export const INTERFACES: Readonly<Record<ContractName, Interface>> = {

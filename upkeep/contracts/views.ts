@@ -1,11 +1,10 @@
-import { toBeHex } from 'ethers'
-import type { Epoch, Gwei, Hex, PoolId, ProducerId } from '../../client/ids.ts'
+import type { Hex, PoolId, ProducerId } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
-import { CLUSTER_STAGES, POOL_STAGES, stageOf } from '../../client/stages.ts'
 import type { BlockId } from '../../ethereum/core/block-id.ts'
-import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toRoot, toValidatorIndex } from '../../ethereum/core/parse.ts'
+import { toAddress, toProducerId } from '../../ethereum/core/parse.ts'
 import { publicKeyFromEip2537 } from '../../ethereum/keys/eip2537.ts'
-import type { NetworkState, OpenCeremony, Pool, Producer, Term } from '../core/network.ts'
+import type { NetworkState, Producer } from '../core/network.ts'
+import { poolOf } from '../core/pool-view.ts'
 import type { Contracts } from '../core/ports/chain.ts'
 
 /**
@@ -91,46 +90,4 @@ function producerOf(raw: RawProducer, id: number): Producer {
     charged: raw.charged,
     isGone: raw.isGone,
   }
-}
-
-type RawPool = {
-  readonly pool: Readonly<Record<'validator' | 'sent' | 'deposited' | 'penaltyEpoch' | 'requested' | 'stage', bigint>>
-  readonly keys: { readonly groupKey: string; readonly tweak: bigint; readonly publicKey: string }
-  readonly cluster: Readonly<
-    Record<'stage' | 'round' | 'takeover' | 'roundBefore' | 'takeoverBefore' | 'termStart' | 'drawnRound' | 'drawnEpoch', bigint>
-  > & { readonly members: readonly bigint[]; readonly next: readonly bigint[]; readonly publicSharesHash: string }
-}
-
-function poolOf({ pool, keys, cluster }: RawPool, id: number): Pool {
-  const [stage, clusterStage] = [stageOf(POOL_STAGES, pool.stage), stageOf(CLUSTER_STAGES, cluster.stage)]
-  const [hasKey, hasDeposited] = [cluster.round !== 0n, pool.deposited !== 0n]
-  return {
-    id: toPoolId(id),
-    stage,
-    clusterStage,
-    requested: toEpoch(pool.requested),
-    amount: pool.sent as Gwei,
-    members: cluster.members.map(toProducerId),
-    groupKey: hasKey ? toPublicKey(keys.groupKey) : undefined,
-    tweak: hasDeposited ? (toBeHex(keys.tweak, 32) as Hex) : undefined,
-    publicKey: hasDeposited ? toPublicKey(keys.publicKey) : undefined,
-    publicSharesHash: hasKey ? toRoot(cluster.publicSharesHash) : undefined,
-    terms: hasKey ? termsOf(cluster) : [],
-    termStart: hasKey ? toEpoch(cluster.termStart) : undefined,
-    ceremony: clusterStage === 'ceremony' ? ceremonyOf(cluster) : undefined,
-    validatorIndex: hasDeposited && stage !== 'deposited' ? toValidatorIndex(pool.validator) : undefined,
-    isSlashed: pool.penaltyEpoch !== 0n,
-  }
-}
-
-const ceremonyOf = (cluster: RawPool['cluster']): OpenCeremony => ({
-  round: Number(cluster.drawnRound),
-  isRotation: cluster.round !== 0n,
-  members: cluster.next.map(toProducerId),
-  since: toEpoch(cluster.drawnEpoch),
-})
-
-function termsOf({ round, takeover, roundBefore, takeoverBefore }: RawPool['cluster']): readonly Term[] {
-  const term = (number: bigint, from: bigint): Term => ({ round: Number(number), from: Number(from) as Epoch })
-  return roundBefore === 0n ? [term(round, takeover)] : [term(roundBefore, takeoverBefore), term(round, takeover)]
 }

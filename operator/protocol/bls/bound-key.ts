@@ -1,4 +1,3 @@
-import { AbiCoder } from 'ethers/abi'
 import type { Address, Hex, PoolId, PublicKey } from '../../../client/ids.ts'
 import { keccak256 } from '../../../ethereum/core/keccak.ts'
 import type { G1, Scalar } from './backend.ts'
@@ -6,13 +5,15 @@ import { BlsError } from './errors.ts'
 import { G } from './generators.ts'
 import { g1FromPublicShare, g1ToCompressed, g1ToEip2537, multiply, sumPoints } from './points.ts'
 import { modOrder, scalarFromBigInt, sumScalars } from './scalars.ts'
-import { wordsOf } from './words.ts'
 
 // A pool's key is P + k·G (contracts/libraries/BoundKey.sol). Lagrange coefficients add up to 1.
 // So if each member adds k to its share of P, any t of them sign for the pool's key.
 
 const DOMAIN = keccak256(new TextEncoder().encode('Open Pools bound key'))
-const FIELDS = ['bytes32', 'uint256', 'address', 'uint32', 'bytes32[4]', 'bytes32', 'bytes32']
+
+/** Returns a value as Solidity's `abi.encode` has it: in words of 32 bytes. */
+const wordsOf = (value: Hex | bigint | number): string =>
+  (typeof value === 'string' ? value.slice(2) : value.toString(16)).padStart(64, '0')
 
 /** What a pool's key is bound to. */
 export type Binding = {
@@ -30,8 +31,8 @@ export type Binding = {
 
 /** Returns k, as `BoundKey.tweak` does. It is public. */
 export function tweakOf({ chainId, contract, poolId, groupKey, parentHash, depositRoot }: Binding): bigint {
-  const values = [DOMAIN, chainId, contract, poolId, wordsOf(g1ToEip2537(groupKey)), parentHash, depositRoot]
-  return modOrder(BigInt(keccak256(AbiCoder.defaultAbiCoder().encode(FIELDS, values))))
+  const values = [DOMAIN, chainId, contract, poolId, g1ToEip2537(groupKey), parentHash, depositRoot]
+  return modOrder(BigInt(keccak256(`0x${values.map(wordsOf).join('')}`)))
 }
 
 /** Returns the pool's key, P + k·G. Throws `BlsError` if P or the sum is infinity. */

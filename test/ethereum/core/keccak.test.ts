@@ -16,8 +16,8 @@ describe('keccak256', () => {
     )
   })
 
-  it('is what ethers itself hashes with', () => {
-    assert.equal(ofEthers, keccak256)
+  it('takes hex as ethers does', () => {
+    assert.equal(ofEthers('0x01'), keccak256('0x01'))
     assert.equal(ofEthers('0x'), '0xc5d2460186f7233c927e7db2dcc703c0e500b653ca82273b7bfad8045d85a470')
   })
 })

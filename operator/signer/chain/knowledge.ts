@@ -1,0 +1,146 @@
+import type { Address, Epoch, PoolId, ProducerId } from '../../../client/ids.ts'
+import { ChainError } from '../../../client/rpc/errors.ts'
+import type { Pool } from '../../../upkeep/core/network.ts'
+import { finalizedStateOf } from '../../protocol/state/finalized-state.ts'
+import type { SignerBlock, SignerChain, SignerDeployment } from './port.ts'
+
+/** The signer's pools at one block. */
+export type Reading = { readonly block: SignerBlock; readonly epoch: Epoch; readonly pools: ReadonlyMap<PoolId, Pool> }
+
+/** What the signer has read itself. All blocks before `finalized.epoch` are final. */
+export type Known = {
+  readonly deployment: SignerDeployment
+  readonly head: Reading
+  /** Undefined until a client names a final block. */
+  readonly finalized: Reading | undefined
+}
+
+/** Keeps one text beyond the process. */
+export type KnowledgeStore = { read(): string | undefined; write(text: string): void }
+
+export type Knowledge = ReturnType<typeof createKnowledge>
+
+/** Pools that one reading takes beside the signer's own. */
+const MOST_NAMED = 256
+
+const toText = (known: Known): string =>
+  JSON.stringify(known, (_, value: unknown) => {
+    if (typeof value === 'bigint') return { bigint: String(value) }
+    return value instanceof Map ? { map: [...value] } : value
+  })
+
+const fromText = (text: string): Known =>
+  JSON.parse(text, (_, value: { readonly bigint?: string; readonly map?: [unknown, unknown][] } | null) => {
+    if (value?.bigint !== undefined) return BigInt(value.bigint)
+    return Array.isArray(value) || value?.map === undefined ? value : new Map(value.map)
+  }) as Known
+
+const nameOf = ({ chainId, addresses }: SignerDeployment): string => `${addresses.directory} on chain ${chainId}`
+
+const stateOf = (reading: Reading | undefined) => ({ producers: new Map(), pools: reading?.pools ?? new Map<PoolId, Pool>() })
+
+/**
+ * Keeps what the signer has read from the chain, also across restarts. So duties go on while no
+ * execution client answers. Only the signer's own pools are read.
+ */
+export function createKnowledge(sources: {
+  /** Without it, the signer knows only what it has stored. */
+  readonly chain: SignerChain | undefined
+  readonly store: KnowledgeStore
+  /** Returns the pools of which the signer has a share or a ceremony. */
+  readonly own: () => readonly PoolId[]
+  /** Resolves when the next reading may begin. It bounds the load on the client. */
+  readonly pause: () => Promise<void>
+}) {
+  const { store, own, pause } = sources
+  const stored = store.read()
+  let known = stored === undefined ? undefined : fromText(stored)
+  /** The pools that this process has asked for, at the blocks of `known`. */
+  let asked: ReadonlySet<PoolId> = new Set()
+  const listeners: ((known: Known) => void)[] = []
+
+  const chainOf = (): SignerChain => {
+    if (sources.chain !== undefined) return sources.chain
+    throw new ChainError('UNREACHABLE', 'expected an execution client for the signer, it was started without one')
+  }
+
+  async function read(named: readonly PoolId[]): Promise<Known> {
+    const chain = chainOf()
+    const deployment = await chain.deployment()
+    const isOther = known !== undefined && nameOf(known.deployment) !== nameOf(deployment)
+    if (known !== undefined && isOther && own().length > 0) {
+      throw new ChainError('OTHER_CHAIN', `expected ${nameOf(known.deployment)}, whose shares the signer has, got ${nameOf(deployment)}`)
+    }
+    const before = isOther ? undefined : known
+    const blocks = await chain.blocks()
+    const last = before?.finalized
+    if (last !== undefined && blocks.head.number < last.block.number) {
+      throw new ChainError('BEHIND', `expected a head after the final block ${last.block.number}, got ${blocks.head.number}`)
+    }
+    const ids = [...new Set([...own(), ...named])]
+    const readingOf = (block: SignerBlock, pools: Iterable<Pool>): Reading => ({
+      block,
+      epoch: Math.floor(block.slot / deployment.slotsPerEpoch) as Epoch,
+      pools: new Map([...pools].filter(({ id }) => ids.includes(id)).map((pool) => [pool.id, pool])),
+    })
+    const at = async (block: SignerBlock, earlier: Reading | undefined): Promise<Reading | undefined> => {
+      const isSame = earlier?.block.hash === block.hash
+      const pools = await chain.pools(isSame ? ids.filter((id) => !asked.has(id)) : ids, block)
+      return pools && readingOf(block, [...(isSame ? earlier.pools.values() : []), ...pools])
+    }
+    const head = await at(blocks.head, before?.head)
+    if (head === undefined) throw new ChainError('BEHIND', `expected the client to have the state of its head ${blocks.head.number}`)
+    // Finality never goes back.
+    const final = (blocks.finalized?.number ?? -1) > (last?.block.number ?? -1) ? blocks.finalized : last?.block
+    let finalized = final && (await at(final, last))
+    if (final !== undefined && finalized === undefined) {
+      // The client lacks the final state (docs/decisions/0041-no-old-data.md).
+      const point = { epoch: readingOf(final, []).epoch, timestamp: final.timestamp }
+      finalized = readingOf(final, finalizedStateOf(stateOf(head), point, stateOf(last)).pools.values())
+    }
+    asked = new Set(ids)
+    return { deployment, head, finalized }
+  }
+
+  /** What was stored last, without the head's block, which changes in every slot. */
+  let kept = ''
+  function take(next: Known): Known {
+    const essence = toText({ ...next, head: { ...next.head, block: next.finalized?.block ?? next.head.block } })
+    known = next
+    // A share is erased only for what is on disk.
+    if (essence !== kept) store.write(toText(next))
+    kept = essence
+    for (const listener of listeners) listener(next)
+    return next
+  }
+
+  /** The end of the last reading, and the reading that has not begun yet. */
+  let rested: Promise<void> = Promise.resolve()
+  let waiting: { readonly named: Set<PoolId>; readonly reading: Promise<Known> } | undefined
+
+  return {
+    /** Returns what was read last. Undefined before the first reading of this folder. */
+    now: (): Known | undefined => known,
+    /**
+     * Reads the signer's pools, and the named ones too. Resolves with a reading that began after
+     * the call. Calls that wait share one reading. Throws `ChainError`.
+     */
+    look(named: readonly PoolId[] = []): Promise<Known> {
+      if (waiting === undefined) {
+        const pools = new Set<PoolId>()
+        const reading = rested.then(async () => {
+          waiting = undefined
+          return take(await read([...pools]))
+        })
+        rested = reading.then(pause, pause)
+        waiting = { named: pools, reading }
+      }
+      for (const id of named.slice(0, MOST_NAMED - waiting.named.size)) waiting.named.add(id)
+      return waiting.reading
+    },
+    /** Calls back after each reading. */
+    onReading: (listener: (known: Known) => void): void => void listeners.push(listener),
+    /** Returns the addresses of these producers' operator keys. Throws `ChainError`. */
+    operators: async (ids: readonly ProducerId[]): Promise<readonly Address[]> => chainOf().operators(ids),
+  }
+}

@@ -1,0 +1,58 @@
+import type { Address, Hex, PoolId, ProducerId, Root, Slot } from '../../../client/ids.ts'
+import type { Pool } from '../../../upkeep/core/network.ts'
+
+/** What the signer needs of a deployment. Nothing of it ever changes. */
+export type SignerDeployment = {
+  readonly chainId: bigint
+  /** The contracts, by their names in contracts/types/Parameters.sol. */
+  readonly addresses: Readonly<Record<ContractName, Address>>
+  /** Seconds since 1970. */
+  readonly genesisTime: number
+  /** At genesis. Later slots may be shorter. */
+  readonly secondsPerSlot: number
+  readonly slotsPerEpoch: number
+  readonly genesisForkVersion: Hex
+  readonly genesisValidatorsRoot: Root
+  /** Epochs: half an attempt. */
+  readonly ceremonyDeadline: number
+}
+
+/** The fields of `Addresses` in contracts/types/Parameters.sol, in their order. */
+export const CONTRACT_NAMES = [
+  'directory',
+  'clock',
+  'stakingPool',
+  'withdrawalQueue',
+  'pools',
+  'counts',
+  'poolWithdrawals',
+  'producers',
+  'clusters',
+  'ceremonies',
+  'dkgDisputes',
+  'payroll',
+  'cdt',
+  'cdtStaking',
+  'wrappedBondEther',
+  'windDown',
+  'rateAdapter',
+  'views',
+] as const
+export type ContractName = (typeof CONTRACT_NAMES)[number]
+
+/** An execution block. `timestamp` is in seconds since 1970. */
+export type SignerBlock = { readonly number: number; readonly hash: Root; readonly timestamp: number; readonly slot: Slot }
+
+/**
+ * What the signer reads from an execution client of its own choice. The operator has no say in it.
+ * Each function throws `ChainError`.
+ */
+export type SignerChain = {
+  deployment(): Promise<SignerDeployment>
+  /** Returns the head, and the last final block if the client names one. */
+  blocks(): Promise<{ readonly head: SignerBlock; readonly finalized: SignerBlock | undefined }>
+  /** Returns those of these pools that exist at a block. Undefined if its state is gone. */
+  pools(ids: readonly PoolId[], block: SignerBlock): Promise<readonly Pool[] | undefined>
+  /** Returns the addresses of these producers' operator keys. They never change. */
+  operators(ids: readonly ProducerId[]): Promise<readonly Address[]>
+}

@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import { type ParamType, toBeHex } from 'ethers'
+import type { PoolId, ProducerId } from '../../../../../client/ids.ts'
+import { createJsonRpcChain } from '../../../../../operator/signer/chain/json-rpc-chain.ts'
+import { readDeployment } from '../../../../../upkeep/contracts/deployment.ts'
+import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
+import { poolOf } from '../../../../../upkeep/core/pool-view.ts'
+import { RpcRefusal, rpcServer } from '../../../../support/adapters/json-rpc.ts'
+import { DEPLOYMENT } from '../../../../support/signer-chain.ts'
+import { rootOf, withCode } from '../support.ts'
+
+const { directory } = DEPLOYMENT.addresses
+let last = 0
+
+/** Returns a value of a type. No two numbers are alike, so a field at a wrong place shows. */
+function filled(type: ParamType): unknown {
+  if (type.isTuple()) return Object.fromEntries(type.components.map((field) => [field.name, filled(field)]))
+  if (type.isArray()) return [filled(type.arrayChildren), filled(type.arrayChildren)]
+  if (type.name === 'stage') return 2n
+  if (type.type === 'bool') return false
+  if (type.type === 'string') return 'an address'
+  last += 1
+  if (type.type.startsWith('uint')) return BigInt(last)
+  return toBeHex(last, { address: 20, bytes: 48, bytes4: 4 }[type.type] ?? 32)
+}
+const outputsOf = (contract: 'directory' | 'views', method: string) => INTERFACES[contract].getFunction(method)?.outputs.map(filled) ?? []
+const deployment = INTERFACES.directory.encodeFunctionResult('deployment', outputsOf('directory', 'deployment'))
+const [[view]] = outputsOf('views', 'pools') as [[Parameters<typeof poolOf>[0]]]
+const [producers] = outputsOf('views', 'producers') as [{ readonly operator: string }[]]
+
+const header = (number: number) => ({ number: toBeHex(number), hash: rootOf(number), timestamp: toBeHex(10_000 + number) })
+
+function call({ data }: { readonly data: string }): string {
+  if (INTERFACES.directory.parseTransaction({ data })?.name === 'deployment') return deployment
+  const asked = INTERFACES.views.parseTransaction({ data })
+  if (asked?.name === 'producers') return INTERFACES.views.encodeFunctionResult('producers', [producers])
+  if (asked?.name !== 'pools') return toBeHex(1, 32)
+  return INTERFACES.views.encodeFunctionResult('pools', [[...asked.args[0]].map((poolId) => ({ ...view, poolId }))])
+}
+
+async function client(test: TestContext, changes: Parameters<typeof rpcServer>[0] = {}): Promise<string> {
+  const server = rpcServer({
+    eth_chainId: () => '0x1',
+    eth_getBlockByNumber: (tag: string) => header({ finalized: 10, latest: 20 }[tag] ?? Number(tag)),
+    eth_call: call,
+    ...changes,
+  })
+  await server.start()
+  test.after(() => server.stop())
+  return server.url
+}
+
+describe('the signer’s way to the chain', () => {
+  it('reads the deployment, pools and operators as ethers does', async (test) => {
+    const chain = createJsonRpcChain({ urls: [await client(test)], directory })
+    const { addresses, chain: facts, parameters } = await readDeployment(async (_, data) => call({ data }) as never, directory)
+    const { genesisTime, secondsPerSlot, slotsPerEpoch, genesisForkVersion, genesisValidatorsRoot } = facts
+    const expected = { addresses, genesisTime, secondsPerSlot, slotsPerEpoch, genesisForkVersion, genesisValidatorsRoot }
+    assert.deepEqual(await chain.deployment(), { chainId: 1n, ...expected, ceremonyDeadline: parameters.ceremonyDeadline })
+    const { head } = await chain.blocks()
+    assert.equal(head.slot, Math.floor((10_020 - genesisTime) / secondsPerSlot))
+    const ids = Array.from({ length: 33 }, (_, at) => (at + 1) as PoolId)
+    assert.deepEqual(
+      await chain.pools(ids, head),
+      ids.map((id) => poolOf(view, id)),
+    )
+    assert.deepEqual(
+      await chain.operators([1, 2] as ProducerId[]),
+      producers.map(({ operator }) => operator),
+    )
+  })
+
+  it('follows the client that is furthest, and none that is down or on another chain', async (test) => {
+    const at = (number: number) => ({ eth_getBlockByNumber: () => ({ ...header(number), slotNumber: '0x7' }) })
+    const urls = ['http://127.0.0.1:1', await client(test), await client(test, { ...at(99), eth_chainId: () => '0x2' })]
+    const chain = createJsonRpcChain({ urls: [...urls, await client(test, at(30))], directory })
+    await chain.deployment()
+    // The others are waited for only a moment, which a busy machine may miss.
+    let { finalized } = await chain.blocks()
+    while (finalized?.number === 10) ({ finalized } = await chain.blocks())
+    assert.deepEqual([finalized?.number, finalized?.slot], [30, 7])
+  })
+
+  it('tells a state that is gone, and asks by number where a hash is refused', async (test) => {
+    const eth_call = (asked: { readonly data: string }, block: unknown) =>
+      block === 'latest' || block === '0x14' ? call(asked) : new RpcRefusal(-32_000, 'missing trie node')
+    const chain = createJsonRpcChain({ urls: [await client(test, { eth_call })], directory })
+    const { head, finalized = head } = await chain.blocks()
+    const ids = [1 as PoolId]
+    assert.equal(await chain.pools(ids, finalized), undefined)
+    assert.equal((await chain.pools(ids, head))?.length, 1)
+    await assert.rejects(chain.pools(ids, { ...head, hash: rootOf(1) }), withCode('BEHIND'))
+  })
+
+  it('refuses answers that are cut, endless or no hex', async (test) => {
+    for (const [answer, code] of [
+      [deployment.slice(0, 1_000), 'MALFORMED'],
+      [{}, 'MALFORMED'],
+      [`0x${'00'.repeat(2 ** 21)}`, 'UNREACHABLE'],
+    ] as const) {
+      const chain = createJsonRpcChain({ urls: [await client(test, { eth_call: () => answer })], directory })
+      await assert.rejects(chain.deployment(), withCode(code))
+    }
+  })
+})

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { Epoch, PoolId, ValidatorIndex } from '../../../../../client/ids.ts'
+import { createKnowledge } from '../../../../../operator/signer/chain/knowledge.ts'
+import { poolWith } from '../../../../support/network-state.ts'
+import { HandChain } from '../../../../support/signer-chain.ts'
+import { withCode } from '../support.ts'
+
+const [ONE, TWO] = [1 as PoolId, 2 as PoolId]
+const termOf = (round: number, from: number) => ({ round, from: from as Epoch })
+const serving = poolWith({ stage: 'indexed', clusterStage: 'serving', validatorIndex: 7 as ValidatorIndex, terms: [termOf(1, 0)] })
+
+function folder(own: readonly PoolId[] = [ONE]) {
+  const texts: string[] = []
+  const store = { read: () => texts.at(-1), write: (text: string) => void texts.push(text) }
+  return (chain?: HandChain, pause = async () => {}) => createKnowledge({ chain, store, own: () => own, pause })
+}
+
+describe('what the signer knows of the chain', () => {
+  it('outlasts a restart without an execution client', async () => {
+    const open = folder()
+    const chain = new HandChain({ finalized: [serving], finalizedEpoch: 5 })
+    const known = await open(chain).look()
+    chain.isDown = true
+    const again = open(chain)
+    await assert.rejects(again.look(), withCode('UNREACHABLE'))
+    assert.deepEqual(again.now()?.finalized?.pools.get(ONE)?.terms, serving.terms)
+    assert.deepEqual([again.now()?.deployment, again.now()?.head.block], [known.deployment, known.head.block])
+  })
+
+  it('costs one reading for any number of calls during a pause, and no pool twice at a block', async () => {
+    const chain = new HandChain({ finalized: [serving, poolWith({ id: TWO })] })
+    const pause = Promise.withResolvers<void>()
+    const knowledge = folder()(chain, () => pause.promise)
+    await knowledge.look()
+    const looks = Array.from({ length: 1_000 }, (_, at) => knowledge.look([(at + 1) as PoolId]))
+    await new Promise(setImmediate)
+    assert.deepEqual(chain.asked, [[ONE], [ONE]])
+    pause.resolve()
+    assert.equal(new Set(await Promise.all(looks)).size, 1)
+    assert.deepEqual(
+      chain.asked.slice(2).map((ids) => [ids[0], ids.length]),
+      [
+        [TWO, 255],
+        [TWO, 255],
+      ],
+    )
+    assert.deepEqual([...(await knowledge.look()).head.pools.keys()], [ONE])
+  })
+
+  it('takes from the head only what is certainly final, if the final state is gone', async () => {
+    const chain = new HandChain()
+    chain.isPruned = true
+    const knowledge = folder()(chain)
+    const head = [{ ...serving, terms: [termOf(1, 0), termOf(2, 14)] }]
+    const roundsAt = async (finalizedEpoch: number) => {
+      chain.show({ finalized: [], head, finalizedEpoch })
+      return (await knowledge.look()).finalized?.pools.get(ONE)?.terms.map(({ round }) => round)
+    }
+    assert.deepEqual([await roundsAt(10), await roundsAt(11)], [[1], [1, 2]])
+  })
+
+  it('never goes back behind a final block, nor to another deployment while it has shares', async () => {
+    const behind = new HandChain({ finalized: [] })
+    const open = folder()
+    await open(new HandChain({ finalized: [serving] })).look()
+    await assert.rejects(open(behind).look(), withCode('BEHIND'))
+    await assert.rejects(open(new HandChain(undefined, { chainId: 2n })).look(), withCode('OTHER_CHAIN'))
+    const empty = folder([])
+    await empty(behind).look()
+    assert.equal((await empty(new HandChain(undefined, { chainId: 2n })).look()).deployment.chainId, 2n)
+  })
+})

@@ -1,0 +1,93 @@
+import type { Address, Epoch, PoolId, ProducerId, Root, Slot } from '../../client/ids.ts'
+import { ChainError } from '../../client/rpc/errors.ts'
+import { CONTRACT_NAMES, type SignerBlock, type SignerChain, type SignerDeployment } from '../../operator/signer/chain/port.ts'
+import type { Pool } from '../../upkeep/core/network.ts'
+
+const addressAt = (at: number): Address => `0x${(0xc0 + at).toString(16).repeat(20)}` as Address
+
+export const DEPLOYMENT: SignerDeployment = {
+  chainId: 1n,
+  addresses: Object.fromEntries(CONTRACT_NAMES.map((name, at) => [name, addressAt(at)])) as SignerDeployment['addresses'],
+  genesisTime: 1_606_824_023,
+  secondsPerSlot: 12,
+  slotsPerEpoch: 32,
+  genesisForkVersion: '0x00000000',
+  genesisValidatorsRoot: `0x${'4b'.repeat(32)}` as Root,
+  ceremonyDeadline: 24,
+}
+
+type State = { readonly block: SignerBlock; readonly pools: readonly Pool[] }
+
+/** What a test lets the chain show. The head has the final pools, and is 2 epochs on, unless it is named. */
+export type Shown = {
+  readonly finalized: readonly Pool[]
+  readonly head?: readonly Pool[]
+  readonly finalizedEpoch?: Epoch | number
+  readonly headSlot?: number
+}
+
+/** A chain for signers, whose pools a test sets by hand. */
+export class HandChain implements SignerChain {
+  /** The operator of each producer. */
+  readonly producers = new Map<ProducerId, Address>()
+  isDown = false
+  /** The client has forgotten the final state. */
+  isPruned = false
+  /** The pools of each call. */
+  readonly asked: (readonly PoolId[])[] = []
+  readonly #deployment: SignerDeployment
+  #blocks = 0
+  #states: { readonly head: State; readonly finalized: State }
+
+  constructor(shown: Shown = { finalized: [] }, deployment: Partial<SignerDeployment> = {}) {
+    this.#deployment = { ...DEPLOYMENT, ...deployment }
+    this.#states = this.#statesOf(shown)
+  }
+
+  /** Goes on to a new final block and a new head. */
+  show(shown: Shown): void {
+    this.#states = this.#statesOf(shown)
+  }
+
+  async deployment(): Promise<SignerDeployment> {
+    this.#answer()
+    return this.#deployment
+  }
+
+  async blocks(): ReturnType<SignerChain['blocks']> {
+    this.#answer()
+    return { head: this.#states.head.block, finalized: this.#states.finalized.block }
+  }
+
+  async pools(ids: readonly PoolId[], { hash }: SignerBlock): Promise<readonly Pool[] | undefined> {
+    this.#answer()
+    if (ids.length === 0) return []
+    this.asked.push(ids)
+    const { head, finalized } = this.#states
+    return (this.isPruned ? [head] : [head, finalized]).find(({ block }) => block.hash === hash)?.pools.filter(({ id }) => ids.includes(id))
+  }
+
+  async operators(ids: readonly ProducerId[]): Promise<readonly Address[]> {
+    this.#answer()
+    return ids.map((id) => this.producers.get(id) ?? (`0x${'00'.repeat(20)}` as Address))
+  }
+
+  #answer(): void {
+    if (this.isDown) throw new ChainError('UNREACHABLE', 'no execution client answers')
+  }
+
+  #statesOf({ finalized, head = finalized, finalizedEpoch = 0, headSlot }: Shown) {
+    const { slotsPerEpoch, genesisTime, secondsPerSlot } = this.#deployment
+    const stateAt = (slot: number, pools: readonly Pool[]): State => {
+      // Later blocks have higher numbers, also in a folder that another chain of the test has served.
+      const number = Math.max(this.#blocks + 1, Math.floor(performance.now() * 1_000))
+      this.#blocks = number
+      const hash = `0x${number.toString(16).padStart(64, '0')}` as Root
+      return { pools, block: { number, hash, slot: slot as Slot, timestamp: genesisTime + slot * secondsPerSlot } }
+    }
+    return {
+      finalized: stateAt(finalizedEpoch * slotsPerEpoch, finalized),
+      head: stateAt(headSlot ?? (finalizedEpoch + 2) * slotsPerEpoch, head),
+    }
+  }
+}

@@ -1,0 +1,48 @@
+import type { Epoch, Gwei } from '../../client/ids.ts'
+import { CLUSTER_STAGES, POOL_STAGES, stageOf } from '../../client/stages.ts'
+import { toEpoch, toPoolId, toProducerId, toPublicKey, toRoot, toValidatorIndex } from '../../ethereum/core/parse.ts'
+import type { OpenCeremony, Pool, Term } from './network.ts'
+
+/** `INetworkViews.PoolView`, as far as it is read. */
+type RawPool = {
+  readonly pool: Readonly<Record<'validator' | 'sent' | 'deposited' | 'penaltyEpoch' | 'requested' | 'stage', bigint>>
+  readonly keys: { readonly groupKey: string; readonly tweak: bigint; readonly publicKey: string }
+  readonly cluster: Readonly<
+    Record<'stage' | 'round' | 'takeover' | 'roundBefore' | 'takeoverBefore' | 'termStart' | 'drawnRound' | 'drawnEpoch', bigint>
+  > & { readonly members: readonly bigint[]; readonly next: readonly bigint[]; readonly publicSharesHash: string }
+}
+
+/** Returns a pool as `NetworkViews` describes it. Throws for a value that no pool has. */
+export function poolOf({ pool, keys, cluster }: RawPool, id: number): Pool {
+  const [stage, clusterStage] = [stageOf(POOL_STAGES, pool.stage), stageOf(CLUSTER_STAGES, cluster.stage)]
+  const [hasKey, hasDeposited] = [cluster.round !== 0n, pool.deposited !== 0n]
+  return {
+    id: toPoolId(id),
+    stage,
+    clusterStage,
+    requested: toEpoch(pool.requested),
+    amount: pool.sent as Gwei,
+    members: cluster.members.map(toProducerId),
+    groupKey: hasKey ? toPublicKey(keys.groupKey) : undefined,
+    tweak: hasDeposited ? `0x${keys.tweak.toString(16).padStart(64, '0')}` : undefined,
+    publicKey: hasDeposited ? toPublicKey(keys.publicKey) : undefined,
+    publicSharesHash: hasKey ? toRoot(cluster.publicSharesHash) : undefined,
+    terms: hasKey ? termsOf(cluster) : [],
+    termStart: hasKey ? toEpoch(cluster.termStart) : undefined,
+    ceremony: clusterStage === 'ceremony' ? ceremonyOf(cluster) : undefined,
+    validatorIndex: hasDeposited && stage !== 'deposited' ? toValidatorIndex(pool.validator) : undefined,
+    isSlashed: pool.penaltyEpoch !== 0n,
+  }
+}
+
+const ceremonyOf = (cluster: RawPool['cluster']): OpenCeremony => ({
+  round: Number(cluster.drawnRound),
+  isRotation: cluster.round !== 0n,
+  members: cluster.next.map(toProducerId),
+  since: toEpoch(cluster.drawnEpoch),
+})
+
+function termsOf({ round, takeover, roundBefore, takeoverBefore }: RawPool['cluster']): readonly Term[] {
+  const term = (number: bigint, from: bigint): Term => ({ round: Number(number), from: Number(from) as Epoch })
+  return roundBefore === 0n ? [term(round, takeover)] : [term(roundBefore, takeoverBefore), term(round, takeover)]
+}
