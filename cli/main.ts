@@ -1,6 +1,13 @@
 #!/usr/bin/env node
-import { createProgram } from './program.ts'
-import { runProgram } from './support/run-program.ts'
-import { withSettings } from './support/settings.ts'
+// Imports nothing before it knows the command. The signer must not load the packages of the others.
+const [, , name, ...words] = process.argv
 
-await runProgram(withSettings(createProgram()))
+if (name === 'signer' && !words.includes('--help') && !words.includes('-h')) {
+  process.argv.splice(2, 1)
+  await import('../operator/app/signer/main.ts')
+} else {
+  const { createProgram } = await import('./program.ts')
+  const { runProgram } = await import('./support/run-program.ts')
+  const { withSettings } = await import('./support/settings.ts')
+  await runProgram(withSettings(createProgram()))
+}

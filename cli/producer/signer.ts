@@ -1,9 +1,10 @@
 import type { Command } from 'commander'
-import type { SignerConfig } from '../../operator/app/node/signer.ts'
+import { SIGNER_PORT } from '../../operator/app/config.ts'
 import { parseHost } from '../support/arguments.ts'
 import { command } from '../support/command.ts'
-import { dataDir, logLevel, parsePort, passwordFile, setting } from '../support/flags.ts'
+import { dataDir, directory, logLevel, parsePort, passwordFile, rpcUrls, setting } from '../support/flags.ts'
 
+/** Has only the help. The signer reads its flags itself, so that it needs no commander (main.ts). */
 export function signerCommand(): Command {
   return command('signer', {
     summary: 'keep the keys and sign for "run" processes, also on other machines',
@@ -15,15 +16,14 @@ export function signerCommand(): Command {
     flags: [
       dataDir(),
       passwordFile(),
+      rpcUrls(),
+      directory(),
       setting('--signer-host <address>', 'address to listen on; others reach it there only with the access key')
         .argParser(parseHost)
         .default('127.0.0.1'),
-      setting('--signer-port <port>', 'port to listen on').argParser(parsePort).default(8650),
+      setting('--signer-port <port>', 'port to listen on').argParser(parsePort).default(SIGNER_PORT),
       logLevel(),
     ],
-    example: ['openpools signer --data-dir ~/.openpools --password-file ~/.openpools-password --signer-host 10.0.0.5'],
-  }).action(async (config: SignerConfig) => {
-    const { runSigner } = await import('../../operator/app/node/signer.ts')
-    await runSigner(config)
+    example: ['openpools signer', 'openpools signer --data-dir ~/.openpools --signer-host 10.0.0.5'],
   })
 }

@@ -1,13 +1,14 @@
 import { answerPage } from '../../dapp/server/answer.ts'
 import { countCalls } from '../../dapp/server/count-calls.ts'
 import type { OperatorConfig } from '../../operator/app/config.ts'
+import { createLog } from '../../operator/app/log.ts'
 import { live } from '../../operator/app/node/lifecycle.ts'
 import { startOperator } from '../../operator/app/node/wiring.ts'
 import { pageOnDemand } from '../page/on-demand.ts'
 
 /** Runs the operator, and hands it the web page. Throws like `live`. */
 export function run(config: OperatorConfig): Promise<void> {
-  return live(config.logLevel, ({ log, lifecycle }) => {
+  return live(createLog(config.logLevel), ({ log, lifecycle }) => {
     const { directory, rpcUrls } = config
     const page = answerPage({
       files: pageOnDemand(),

@@ -4,10 +4,13 @@ import { type GasLimits, MOST_URGENT } from '../../upkeep/core/ports/chain.ts'
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
 
-/** The password of the keys in the data folder. */
+/** The password of the keys in the data folder. Only the signer that `run` starts reads it. */
 export type OwnPassword = { readonly passwordFile: string }
 
-/** A signer process that has the keys. */
+/** The TCP port of `openpools signer`, unless it is told another. */
+export const SIGNER_PORT = 8650
+
+/** A signer process that runs already. */
 export type SignerPlace = {
   readonly host: string
   readonly port: number

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { basename, join, relative } from 'node:path'
 import { FOLDER } from '../signer/open.ts'
 
 /** The folder of further producers in a data folder. */
@@ -19,6 +19,9 @@ export function producerFolders(dataDir: string): readonly [string, ...string[]]
   const folders = numbers.sort((a, b) => a - b).map((number) => producerFolder(dataDir, number))
   return [dataDir, ...folders.filter((folder) => existsSync(join(folder, FOLDER)))]
 }
+
+/** Returns the number of a folder of `producerFolders`. */
+export const producerNumber = (dataDir: string, folder: string): number => (folder === dataDir ? 1 : Number(basename(folder)))
 
 export type Route = { readonly from: string; readonly to: string }
 

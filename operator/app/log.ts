@@ -1,6 +1,7 @@
 import { destination, type Logger, pino } from 'pino'
 import type { Log, LogData } from '../../ethereum/core/ports/log.ts'
 import type { LogLevel } from './config.ts'
+import { forPeople } from './log-for-people.ts'
 
 /** The log of a process, with what only its shell may do. */
 export type ProcessLog = Log & {
@@ -10,18 +11,6 @@ export type ProcessLog = Log & {
   flush(): void
   /** Switches between the level of the start and `debug`. Returns the level that holds now. */
   toggleDebug(): LogLevel
-}
-
-/**
- * Returns a line of the log for people: time, level, message and data. Control characters are
- * escaped, because a peer's text must not steer the terminal.
- */
-export function forPeople(line: string): string {
-  const { time, level, msg, ...data } = JSON.parse(line) as Record<string, unknown>
-  const shown = (value: unknown): string => (typeof value === 'string' && /^[^\s"]+$/.test(value) ? value : JSON.stringify(value))
-  const facts = Object.entries(data).map(([key, value]) => `  ${key}=${shown(value)}`)
-  const text = `${new Date(String(time)).toTimeString().slice(0, 8)} ${String(level).toUpperCase().padEnd(5)} ${String(msg)}${facts.join('')}`
-  return `${text.replace(/[\p{Cc}\p{Cf}]/gu, (sign) => `\\u{${sign.codePointAt(0)?.toString(16)}}`)}\n`
 }
 
 /**

@@ -16,6 +16,7 @@ describe('an operator of several processes', { skip: WITHOUT_REDIS, timeout: 2_4
   async function startSeveral(operator: Operator, network: Endpoints): Promise<void> {
     const [port = 0, ...free] = await freePorts({ host: '127.0.0.1', count: 5 })
     const signerFlags = ['--data-dir', operator.folder, '--password-file', operator.owner.passwordFile, '--signer-port', String(port)]
+    signerFlags.push('--rpc-url', network.executionUrl, '--directory', network.directory)
     const folder = dirname(operator.folder)
     cluster.watchers.processes.start('signer', 'cli/main.ts', ['signer', ...signerFlags], join(folder, 'signer.log'))
     const accessKeyFile = join(operator.folder, 'signer-access.key')

@@ -1,63 +1,124 @@
 import { OpenPoolsError } from '../../../client/errors.ts'
+import { bytes, hex, optional, type Shape } from '../../../ethereum/core/shapes.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
+import * as is from './arguments.ts'
 
+/** How a function is called over the wire: whether the caller waits, and what it may send. */
+export type Call<Args extends readonly unknown[] = readonly unknown[]> = {
+  readonly isAwaited: boolean
+  readonly shapes: { readonly [At in keyof Args]: Shape<Args[At]> }
+}
+/** The caller's thread waits for the answer. */
+const now = <Args extends readonly unknown[]>(...shapes: Call<Args>['shapes']): Call<Args> => ({ isAwaited: true, shapes })
+/** The caller gets a promise. */
+const later = <Args extends readonly unknown[]>(...shapes: Call<Args>['shapes']): Call<Args> => ({ isAwaited: false, shapes })
+
+/** A call for each function of a port, with the types of its parameters. */
+type CallsOf<Port> = {
+  readonly [Name in keyof Port as Port[Name] extends (...args: never) => unknown ? Exclude<Name, 'together'> : never]: Port[Name] extends (
+    ...args: infer Args
+  ) => unknown
+    ? Call<Args>
+    : never
+}
 type Part = 'operatorKey' | 'transactionSigner' | 'signingKey' | 'shares' | 'ceremony' | 'rotation'
-type Calls<Names> = { readonly now: readonly Names[]; readonly later: readonly Names[] }
 
 /**
- * All that a work process can ask for, by the parts of `ProducerKeys`. It waits for the answers of
- * `now`, and gets promises of the others.
+ * All that an operator can ask for, by the parts of `ProducerKeys`. The signer runs nothing that is
+ * not here, and gives each function only the checked copies of its arguments. A new function of a
+ * port needs one line: the compiler asks for it.
  */
 export const CALLS = {
-  operatorKey: { now: ['signOnce', 'announce', 'recall'], later: ['settled'] },
-  transactionSigner: { now: ['signTransaction'], later: [] },
-  signingKey: { now: ['sign'], later: [] },
+  operatorKey: {
+    signOnce: now(is.onceKey, is.root, optional(bytes(1 << 22))),
+    announce: now(is.scope),
+    recall: now(is.onceInstance),
+    settled: later(),
+  },
+  transactionSigner: {
+    signTransaction: now(hex(1, 1 << 17)),
+  },
+  signingKey: {
+    sign: now(is.root),
+  },
   shares: {
-    now: ['learn', 'pools', 'checkAttestation', 'checkBlock', 'signAttestation', 'signBlock', 'signRoot', 'serveDeposits', 'signDeposit'],
-    later: [],
+    learn: now(is.knownTerms),
+    pools: now(),
+    checkAttestation: now(is.attestation),
+    checkBlock: now(is.block),
+    signAttestation: now(is.attestation),
+    signBlock: now(is.block),
+    signRoot: now(is.rootToSign),
+    serveDeposits: now(is.depositDomain),
+    signDeposit: now(is.deposit),
   },
   ceremony: {
-    now: ['begun'],
-    later: ['begin', 'possession', 'deal', 'open', 'complain', 'check', 'reveal', 'sign', 'commit', 'erase'],
+    begin: later(is.ceremonyContext),
+    possession: later(is.ceremonyContext),
+    deal: later(is.ceremonyContext, is.joinKeys),
+    open: later(is.ceremonyContext, is.dealing),
+    complain: later(is.ceremonyContext, is.dealing, is.dleq),
+    check: later(is.ceremonyContext, is.hashes),
+    reveal: later(is.ceremonyContext, is.hashes),
+    sign: later(is.ceremonyContext, is.root),
+    commit: later(is.ceremonyContext, is.keyResult),
+    erase: later(is.attempt),
+    begun: now(),
   },
   rotation: {
-    now: ['presentPublicShares'],
-    later: ['begin', 'possession', 'deal', 'open', 'complain', 'combine', 'sign', 'commit', 'pledge'],
+    begin: later(is.rotationView),
+    possession: later(is.rotationView, is.member),
+    presentPublicShares: now(is.rotationView),
+    deal: later(is.rotationContext, is.joinKeys),
+    open: later(is.rotationContext, is.dealing),
+    complain: later(is.rotationContext, is.dealing, is.dleq),
+    combine: later(is.rotationContext, is.dealings),
+    sign: later(is.rotationContext, is.root),
+    commit: later(is.rotationContext, is.rotationResult),
+    pledge: later(is.rotationView),
   },
-} as const satisfies { readonly [P in Part]: Calls<keyof ProducerKeys[P]> }
-
-/** Calls about the signing records as a whole. */
-export const RECORD_CALLS = ['isClockJumpSettled', 'noteHeartbeat', 'resume'] as const
+  /** The functions of `ProducerKeys` itself, about the signing records as a whole. */
+  records: {
+    isClockJumpSettled: now(),
+    noteHeartbeat: now(is.slot),
+    resume: now(is.scope, is.expected),
+  },
+} satisfies { readonly [P in Part]: CallsOf<ProducerKeys[P]> } & { readonly records: CallsOf<ProducerKeys> }
 
 /** The only call that a process may make while another one works. */
 export const OPEN_CALL = 'shares.pools'
 
-/** What a process learns when it connects. */
+/** What the signer says first on each connection, as the answer with the id 0. */
 export type Greeting = {
   /** The 32-byte seed of the peer id. */
   readonly seed: Uint8Array
   readonly producers: readonly {
+    /** The number of the producer's folder, from 1. */
+    readonly number: number
     readonly operator: ProducerKeys['operatorKey']['address']
     readonly signingKey: ProducerKeys['signingKey']['publicKey']
     readonly restoredIn: ProducerKeys['restoredIn']
   }[]
+  /** Why producers of the folder are left out, and what to do: a sentence for each. */
+  readonly lost: readonly string[]
 }
 
 /** A call of a producer's keys, or of the signer itself if `producer` is absent. */
 export type Request = { readonly id: number; readonly producer?: number; readonly call: string; readonly args: readonly unknown[] }
-export type Failure = { readonly code: RemoteSignerError['code']; readonly message: string }
+export type Failure = { readonly code: string; readonly message: string }
 export type Answer = { readonly id: number; readonly result?: unknown; readonly failure?: Failure }
 
 /**
- * Says why a work process got no answer from the signer process. An error of the signer itself
- * keeps its code.
+ * Says why an operator got no answer from the signer process. An error of the signer itself keeps
+ * its code.
  * - UNREACHABLE: the signer process does not answer
  * - WRONG_ACCESS_KEY: the file with the access key is not that of the signer process
  * - FENCED: another process has taken over the work
  * - BAD_REQUEST: the signer process does not know this call: run one release everywhere
  * - BAD_ANSWER: the answer of the signer process cannot be read: run one release everywhere
+ * - CALL_FAILED: the signer met an error that it does not foresee. Its log has the reason
  * - CANNOT_LISTEN: the port is taken, or the address is not of this machine
  */
 export class RemoteSignerError extends OpenPoolsError<
-  'UNREACHABLE' | 'WRONG_ACCESS_KEY' | 'FENCED' | 'BAD_REQUEST' | 'BAD_ANSWER' | 'CANNOT_LISTEN'
+  'UNREACHABLE' | 'WRONG_ACCESS_KEY' | 'FENCED' | 'BAD_REQUEST' | 'BAD_ANSWER' | 'CALL_FAILED' | 'CANNOT_LISTEN'
 > {}

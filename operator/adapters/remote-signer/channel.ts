@@ -1,6 +1,6 @@
-import type { TLSSocket } from 'node:tls'
+import type { Readable } from 'node:stream'
 
-/** The most bytes of a call or an answer. The largest one has the pools of a producer. */
+/** The most bytes of a call or an answer. The largest call has all dealings of a rotation. */
 const LONGEST = 16 << 20
 const NEWLINE = 10
 
@@ -10,13 +10,16 @@ const NEWLINE = 10
  */
 export const ENCRYPTION = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' } as const
 
+/** The file descriptor on which a signer hears the operator that has started it. */
+export const PARENT_CHANNEL = 3
+
 /** Gives each line of a connection to a function. Ends the connection if a line is too long. */
-export function onLines(socket: TLSSocket, take: (line: string) => void): void {
+export function onLines(socket: Readable, take: (line: string) => void): void {
   let pieces: Buffer[] = []
   let held = 0
   socket.on('data', (chunk: Buffer) => {
     let from = 0
-    for (let end = chunk.indexOf(NEWLINE); end >= 0; end = chunk.indexOf(NEWLINE, from)) {
+    for (let end = chunk.indexOf(NEWLINE); end >= 0 && !socket.destroyed; end = chunk.indexOf(NEWLINE, from)) {
       const line = Buffer.concat([...pieces, chunk.subarray(from, end)]).toString('utf8')
       pieces = []
       held = 0

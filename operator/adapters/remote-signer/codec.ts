@@ -5,6 +5,9 @@ type Marked =
   | { readonly $: 'integer' | 'bytes'; readonly is: string }
   | { readonly $: 'map'; readonly is: unknown[] }
 
+/** Has room for 256 bits. Reading millions of digits would take minutes. */
+const INTEGER = /^-?\d{1,78}$/
+
 function mark(value: unknown): Marked | undefined {
   if (value === undefined) return { $: 'none' }
   if (typeof value === 'bigint') return { $: 'integer', is: String(value) }
@@ -21,13 +24,17 @@ export function toText(value: unknown): string {
   })
 }
 
-/** Reads what `toText` has written. Throws `SyntaxError` for other texts. */
+/** Reads what `toText` has written. Throws for other texts. */
 export function fromText(text: string): unknown {
   return JSON.parse(text, (_, value: unknown) => {
     if (typeof value !== 'object' || value === null || !('$' in value)) return value
     const marked = value as Marked
-    if (marked.$ === 'integer') return BigInt(marked.is)
+    if (marked.$ === 'map') return new Map(marked.is as [unknown, unknown][])
+    if (marked.$ === 'none') return undefined
+    // Of anything but a text, `Buffer.from` would take the length and make so many bytes.
+    if (typeof marked.is !== 'string') throw new SyntaxError('expected a text in a marked value')
     if (marked.$ === 'bytes') return new Uint8Array(Buffer.from(marked.is, 'base64'))
-    return marked.$ === 'map' ? new Map(marked.is as [unknown, unknown][]) : undefined
+    if (marked.$ === 'integer' && INTEGER.test(marked.is)) return BigInt(marked.is)
+    throw new SyntaxError('expected bytes, an integer of at most 78 digits, a map or nothing')
   })
 }

@@ -1,78 +1,91 @@
-import { once } from 'node:events'
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
 import type { PoolShareInfo } from '../../core/ports/signer.ts'
 import type { FolderOwner } from '../chain/network-store.ts'
-import { type Answer, CALLS, type Greeting, RemoteSignerError } from './calls.ts'
+import { type Answer, CALLS, type Call, type Greeting, RemoteSignerError } from './calls.ts'
 import { fromText, toText } from './codec.ts'
-import type { News, Received, Sent, Start } from './connect-thread.ts'
+import type { Child, Elsewhere, News, Received, Sent, Start } from './connect-thread.ts'
 
-/** Milliseconds after which a call has failed. A duty would be late by then. */
-const PATIENCE_MS = 5_000
-const CONNECT_MS = 10_000
+/** Seconds after which a call has failed. A duty would be late by then. */
+const PATIENCE_SECONDS = 5
 
-type Place = { readonly host: string; readonly port: number; readonly accessKey: Uint8Array }
-type Call = (...args: readonly unknown[]) => unknown
-
-export type RemoteSigner = {
-  /** The 32-byte seed of the peer id. */
-  readonly seed: Uint8Array
-  /** The keys of each producer. */
-  readonly producers: readonly ProducerKeys[]
+export type RemoteSigner = Pick<Greeting, 'seed' | 'lost'> & {
+  /** The keys of each producer, with the number of its folder. */
+  readonly producers: readonly (ProducerKeys & { readonly number: number })[]
   /**
    * Takes over from the process with an older lease. Only then anything can be signed. Throws
    * `RemoteSignerError` FENCED if another process has a newer lease, or OTHER_CHAIN if the keys
    * belong to another network.
    */
   claim(fence: number, network: FolderOwner): void
+  /** Resolves when the connection is closed. A child has ended by then. */
   close(): Promise<void>
 }
 
+type Listeners = {
+  /** Is called once, if the connection ends without `close`. */
+  readonly onLost: (reason: string) => void
+  /** Hears each line of a child's log. */
+  readonly onLogged?: (line: string) => void
+}
+
 /**
- * Connects to a signer process. `onLost` is called once, when the connection ends. Throws
- * `RemoteSignerError` UNREACHABLE or WRONG_ACCESS_KEY.
+ * Connects to a signer process, or starts one. Throws `RemoteSignerError` UNREACHABLE or
+ * WRONG_ACCESS_KEY, or with the code of what keeps a child from opening the keys.
  */
-export async function connectSigner(place: Place, onLost: (reason: string) => void): Promise<RemoteSigner> {
-  const link = await openLink(place, onLost)
-  const { seed, producers } = link.now({ call: 'greet' }) as Greeting
-  return {
-    seed,
-    producers: producers.map((about, producer) => keysOf(link, producer, about)),
-    claim: (fence, network) => void link.now({ call: 'claim' }, fence, network),
-    close: link.close,
+export async function connectSigner(signer: Elsewhere | Child, listeners: Listeners): Promise<RemoteSigner> {
+  const link = openLink(signer, listeners)
+  try {
+    const { seed, lost, producers } = greetingOf(await link.first, signer)
+    const claim: RemoteSigner['claim'] = (fence, network) => void link.now({ call: 'claim' }, fence, network)
+    return { seed, lost, producers: producers.map((about) => ({ ...keysOf(link, about), number: about.number })), claim, close: link.close }
+  } catch (error) {
+    await link.close()
+    throw error
   }
+}
+
+function greetingOf(received: Received, signer: Elsewhere | Child): Greeting {
+  const { lost } = received
+  if (lost === undefined || !('host' in signer)) return resultOf(received) as Greeting
+  const place = `the signer process at ${signer.host}:${signer.port}`
+  // Only a wrong key makes the other end send an alert.
+  if (lost.includes('alert')) throw new RemoteSignerError('WRONG_ACCESS_KEY', `${place} refuses the access key: copy it again`)
+  throw new RemoteSignerError('UNREACHABLE', `${place} does not answer: ${lost}`)
 }
 
 type Callee = { readonly producer?: number; readonly call: string }
 type Link = {
-  /** Waits for the answer, as the callers of a signer in this process do. */
+  /** What the signer says first. */
+  readonly first: Promise<Received>
+  /** Blocks this thread until the answer is there. */
   now(callee: Callee, ...args: readonly unknown[]): unknown
   later(callee: Callee, ...args: readonly unknown[]): Promise<unknown>
   close(): Promise<void>
 }
 
-async function openLink({ host, port, accessKey }: Place, onLost: (reason: string) => void): Promise<Link> {
+function openLink(signer: Elsewhere | Child, { onLost, onLogged }: Listeners): Link {
   const { port1: urgent, port2 } = new MessageChannel()
   const answered = new Int32Array(new SharedArrayBuffer(4))
-  const workerData: Start = { host, port, accessKey, urgent: port2, answered }
+  const workerData: Start = { signer, urgent: port2, answered }
   const thread = new Worker(new URL('./connect-thread.ts', import.meta.url), { workerData, transferList: [port2] })
-  const [first] = (await once(thread, 'message', { signal: AbortSignal.timeout(CONNECT_MS) }).catch((error: unknown) => [
-    { news: 'lost', reason: String(error) },
-  ])) as [News]
-  if (first.news === 'lost') {
-    await thread.terminate()
-    const place = `the signer process at ${host}:${port}`
-    // Only a wrong key makes the other end send an alert.
-    if (first.reason.includes('alert')) throw new RemoteSignerError('WRONG_ACCESS_KEY', `${place} refuses the access key: copy it again`)
-    throw new RemoteSignerError('UNREACHABLE', `${place} does not answer: ${first.reason}`)
-  }
-
   const waiting = new Map<number, (received: Received) => void>()
+  const answerTo = (id: number) => new Promise<Received>((resolve) => waiting.set(id, resolve))
+  const ended = Promise.withResolvers<void>()
+  let isOpen = false
+  let lost: string | undefined
+  const lose = (reason: string): void => {
+    lost = reason
+    for (const [id, take] of waiting) take({ id, lost })
+    waiting.clear()
+    if (isOpen) onLost(reason)
+    isOpen = false
+    ended.resolve()
+  }
+  thread.on('error', (error) => lose(String(error)))
   thread.on('message', (message: News | Received) => {
-    if ('news' in message) {
-      if (message.news === 'lost') onLost(message.reason)
-      return
-    }
+    if ('news' in message) return message.news === 'lost' ? lose(message.reason) : onLogged?.(message.line)
+    if (message.id === 0) isOpen = message.text?.startsWith('{"id":0,"result"') === true
     waiting.get(message.id)?.(message)
     waiting.delete(message.id)
   })
@@ -82,35 +95,31 @@ async function openLink({ host, port, accessKey }: Place, onLost: (reason: strin
     return { id, text: toText({ id, ...(producer === undefined ? {} : { producer }), call, args }) }
   }
   return {
+    first: answerTo(0),
     now(callee, ...args) {
       const sent = write(callee, args)
-      const until = performance.now() + PATIENCE_MS
+      if (lost !== undefined) return resultOf({ id: sent.id, lost })
       urgent.postMessage(sent)
-      for (;;) {
+      // Counts waits, not time. So a pause of this process does not fail the call.
+      for (let waits = 0; waits < PATIENCE_SECONDS; ) {
         const count = Atomics.load(answered, 0)
         const received = receiveMessageOnPort(urgent)?.message as Received | undefined
         if (received?.id === sent.id) return resultOf(received)
         // Answers of earlier calls came too late.
-        if (received !== undefined) continue
-        if (Atomics.wait(answered, 0, count, Math.max(0, until - performance.now())) === 'timed-out') {
-          throw new RemoteSignerError('UNREACHABLE', `the signer process has not answered ${callee.call} within ${PATIENCE_MS} ms`)
-        }
+        if (received === undefined && Atomics.wait(answered, 0, count, 1_000) === 'timed-out') waits++
       }
+      throw new RemoteSignerError('UNREACHABLE', `the signer process has not answered ${callee.call} within ${PATIENCE_SECONDS} s`)
     },
-    later(callee, ...args) {
+    async later(callee, ...args) {
       const sent = write(callee, args)
-      return new Promise((resolve, reject) => {
-        waiting.set(sent.id, (received) => {
-          try {
-            resolve(resultOf(received))
-          } catch (error) {
-            reject(error)
-          }
-        })
-        thread.postMessage(sent)
-      })
+      if (lost !== undefined) return resultOf({ id: sent.id, lost })
+      thread.postMessage(sent)
+      return resultOf(await answerTo(sent.id))
     },
     async close() {
+      isOpen = false
+      thread.postMessage('close')
+      await ended.promise
       await thread.terminate()
     },
   }
@@ -119,7 +128,7 @@ async function openLink({ host, port, accessKey }: Place, onLost: (reason: strin
 function resultOf({ text, lost }: Received): unknown {
   if (text === undefined) throw new RemoteSignerError('UNREACHABLE', `the connection to the signer process is lost: ${lost}`)
   const { result, failure } = readAnswer(text)
-  if (failure !== undefined) throw new RemoteSignerError(failure.code, failure.message)
+  if (failure !== undefined) throw new RemoteSignerError(failure.code as RemoteSignerError['code'], failure.message)
   return result
 }
 
@@ -135,14 +144,14 @@ function readAnswer(text: string): Answer {
 }
 
 /** Returns a producer's keys, whose functions ask the signer process. */
-function keysOf(link: Link, producer: number, { operator, signingKey, restoredIn }: Greeting['producers'][number]): ProducerKeys {
-  const partOf = <Name extends keyof typeof CALLS>(name: Name): ProducerKeys[Name] => {
-    const { now, later } = CALLS[name]
-    const calls = [
-      ...now.map((call): [string, Call] => [call, (...args) => link.now({ producer, call: `${name}.${call}` }, ...args)]),
-      ...later.map((call): [string, Call] => [call, (...args) => link.later({ producer, call: `${name}.${call}` }, ...args)]),
-    ]
-    return Object.fromEntries(calls) as unknown as ProducerKeys[Name]
+function keysOf(link: Link, { number: producer, operator, signingKey, restoredIn }: Greeting['producers'][number]): ProducerKeys {
+  type Parts = ProducerKeys & { readonly records: Pick<ProducerKeys, keyof typeof CALLS.records> }
+  const partOf = <Part extends keyof typeof CALLS>(part: Part): Parts[Part] => {
+    const calls = Object.entries<Call>(CALLS[part]).map(([name, { isAwaited }]) => {
+      const callee = { producer, call: `${part}.${name}` }
+      return [name, (...args: readonly unknown[]) => (isAwaited ? link.now(callee, ...args) : link.later(callee, ...args))]
+    })
+    return Object.fromEntries(calls) as Parts[Part]
   }
   const [shares, ceremony, rotation] = [partOf('shares'), partOf('ceremony'), partOf('rotation')]
   // Every message asks for the shares. While this process works, they change only by what it does.
@@ -175,8 +184,6 @@ function keysOf(link: Link, producer: number, { operator, signingKey, restoredIn
     ceremony: { ...ceremony, commit: changing(ceremony.commit) },
     rotation: { ...rotation, commit: changing(rotation.commit) },
     restoredIn,
-    isClockJumpSettled: () => link.now({ producer, call: 'isClockJumpSettled' }) as boolean,
-    noteHeartbeat: (slot) => void link.now({ producer, call: 'noteHeartbeat' }, slot),
-    resume: (present, expected) => link.now({ producer, call: 'resume' }, present, expected) as boolean,
+    ...partOf('records'),
   }
 }

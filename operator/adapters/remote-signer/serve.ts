@@ -1,130 +1,151 @@
-import { once } from 'node:events'
-import type { AddressInfo, Socket } from 'node:net'
-import { createServer, type TLSSocket } from 'node:tls'
+// Answers operators. The signer trusts none of them (docs/decisions/0060-signer-process.md).
+import type { Duplex } from 'node:stream'
 import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { listenFailure } from '../../core/listen-failure.ts'
+import { integer, list, record, type Shaped, text } from '../../../ethereum/core/shapes.ts'
+import { fileErrorSentence } from '../../../ethereum/keys/file-errors.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
-import type { FolderOwner } from '../chain/network-store.ts'
-import { type Answer, CALLS, type Greeting, OPEN_CALL, RECORD_CALLS, RemoteSignerError, type Request } from './calls.ts'
-import { ENCRYPTION, onLines } from './channel.ts'
+import { natural, network } from './arguments.ts'
+import { type Answer, CALLS, type Call, type Failure, type Greeting, OPEN_CALL, RemoteSignerError, type Request } from './calls.ts'
+import { onLines } from './channel.ts'
 import { fromText, toText } from './codec.ts'
 
-const HANDSHAKE_MS = 5_000
-/** Handshakes at a time. One takes some milliseconds. */
-const MOST_HANDSHAKES = 64
+/** Calls of a connection that are under way at a time. Further ones wait unread. */
+const MOST_OPEN_CALLS = 256
+/** Characters of those calls. */
+const MOST_OPEN_TEXT = 32 << 20
 
-const placeOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`
+const request = record({ id: integer(1), call: text(64), args: list((value) => value, 8) }, { producer: natural })
 
-type Call = (...args: readonly unknown[]) => unknown
-type Options = {
-  readonly host: string
-  readonly port: number
-  /** The key that work processes must have, 32 bytes. */
-  readonly accessKey: Uint8Array
+type Run = (args: readonly unknown[]) => unknown
+export type Served = {
   readonly seed: Uint8Array
-  readonly producers: readonly ProducerKeys[]
+  /** The keys of the producers, by the numbers of their folders. */
+  readonly producers: ReadonlyMap<number, ProducerKeys>
+  readonly lost: readonly string[]
   readonly log: Log
   /** Hears for which network a process wants to work. Throws if the keys belong to another one. */
-  readonly bind: (network: FolderOwner) => void
+  readonly admit: (claimed: Shaped<typeof network>) => void
   /** Hears of each error that a call throws. */
   readonly onError: (error: unknown) => void
 }
 
 /**
- * Serves the keys of all producers to work processes, until this process ends. Only the process
- * with the newest lease can sign. Returns the port. Throws `RemoteSignerError` CANNOT_LISTEN.
+ * Returns a function that serves the keys of all producers on a connection. Only the process with
+ * the newest lease can sign.
  */
-export async function serveKeys({ host, port, accessKey, seed, producers, log, bind, onError }: Options) {
-  const calls = producers.map(callsOf)
+export function serveKeys({ seed, producers, lost, log, admit, onError }: Served): (socket: Duplex) => void {
+  const calls = new Map([...producers].map(([number, keys]) => [number, callsOf(keys)]))
   const greeting: Greeting = {
     seed,
-    producers: producers.map(({ operatorKey, signingKey, restoredIn }) => ({
-      ...{ operator: operatorKey.address, signingKey: signingKey.publicKey, restoredIn },
+    producers: [...producers].map(([number, { operatorKey, signingKey, restoredIn }]) => ({
+      ...{ number, operator: operatorKey.address, signingKey: signingKey.publicKey, restoredIn },
     })),
+    lost,
   }
-  /** Connections before the end of their handshake, the oldest first. */
-  const arriving = new Map<string, Socket>()
   /** The process that works, by the number of its lease. */
-  let holder: { readonly fence: number; readonly socket: TLSSocket } | undefined
+  let holder: { readonly fence: number; readonly socket: Duplex } | undefined
 
-  const claim = (socket: TLSSocket, [fence, network]: readonly unknown[]): void => {
-    if (typeof fence !== 'number' || !Number.isSafeInteger(fence))
-      throw new RemoteSignerError('BAD_REQUEST', 'expected a number of a lease')
+  const claim = (socket: Duplex, args: readonly unknown[]): void => {
+    const [fence, claimed] = [natural(args[0], 'the number of the lease'), network(args[1], 'the network')]
     if (holder !== undefined && fence <= holder.fence)
       throw new RemoteSignerError('FENCED', 'expected a newer lease: another process works')
-    bind(network as FolderOwner)
-    if (holder !== undefined && holder.socket !== socket)
+    admit(claimed)
+    if (holder !== undefined && holder.socket !== socket) {
       log.warn('a process is ousted: if that happens often, check that all have the same --redis-url')
-    // What the earlier process still asks for is not answered.
-    holder?.socket.destroy()
+      // What the earlier process still asks for is not answered.
+      holder.socket.destroy()
+    }
     holder = { fence, socket }
-    log.info('a process takes over', { from: socket.remoteAddress, fence })
+    log.debug('a process takes over', { fence })
   }
-  const perform = (socket: TLSSocket, { producer, call, args }: Request): unknown => {
-    if (producer === undefined && call === 'greet') return greeting
+  const perform = (socket: Duplex, { producer, call, args }: Request): unknown => {
     if (producer === undefined && call === 'claim') return claim(socket, args)
-    const run = producer === undefined ? undefined : calls[producer]?.get(call)
+    const run = producer === undefined ? undefined : calls.get(producer)?.get(call)
     if (run === undefined)
       throw new RemoteSignerError('BAD_REQUEST', `the signer process knows no call ${call}: run one release everywhere`)
     if (holder?.socket !== socket && call !== OPEN_CALL) throw new RemoteSignerError('FENCED', 'this process has no lease at the signer')
-    return run(...args)
+    return run(args)
   }
-  const answer = async (socket: TLSSocket, request: Request): Promise<Answer> => {
+  const answer = async (socket: Duplex, asked: Request): Promise<Answer> => {
     try {
-      return { id: request.id, result: await perform(socket, request) }
+      return { id: asked.id, result: await perform(socket, asked) }
     } catch (error) {
       onError(error)
-      const code = error instanceof OpenPoolsError ? (error as RemoteSignerError).code : 'BAD_REQUEST'
-      return { id: request.id, failure: { code, message: reasonOf(error) } }
+      return { id: asked.id, failure: failureOf(error) }
     }
   }
 
-  const server = createServer({ ...ENCRYPTION, handshakeTimeout: HANDSHAKE_MS, pskCallback: () => accessKey }, (socket) => {
-    arriving.delete(placeOf(socket))
-    socket.setNoDelay(true)
-    socket.setKeepAlive(true, HANDSHAKE_MS)
+  return (socket) => {
     socket.on('error', (error) => log.debug('a connection of a process failed', { reason: reasonOf(error) }))
     // The lease may have a number that is years ahead, from a wrong clock.
     socket.on('close', () => {
       if (holder?.socket === socket) holder = undefined
     })
-    onLines(socket, (line) => {
-      const request = readRequest(line)
-      if (request === undefined) socket.destroy(new Error('expected a call'))
-      else answer(socket, request).then((said) => socket.write(`${toText(said)}\n`), onError)
+    socket.write(`${toText({ id: 0, result: greeting })}\n`)
+    inTurns(socket, async (line) => {
+      const asked = readRequest(line)
+      if (asked === undefined) socket.destroy(new Error('expected a call'))
+      else socket.write(`${toText(await answer(socket, asked))}\n`)
     })
+  }
+}
+
+/**
+ * Works on the lines of a connection in their order. Reads no further while too much is under way,
+ * or while the other end takes no answers. So a flood fills the sender's memory only.
+ */
+function inTurns(socket: Duplex, work: (line: string) => Promise<void>): void {
+  const lines: string[] = []
+  const open = { calls: 0, text: 0 }
+  const isFull = (): boolean => open.calls >= MOST_OPEN_CALLS || open.text >= MOST_OPEN_TEXT || socket.writableNeedDrain
+  const proceed = (): void => {
+    while (!socket.destroyed && !isFull()) {
+      const line = lines.shift()
+      if (line === undefined) return void socket.resume()
+      open.calls++
+      open.text += line.length
+      const done = (): void => {
+        open.calls--
+        open.text -= line.length
+        proceed()
+      }
+      work(line).then(done, (error: Error) => socket.destroy(error))
+    }
+    socket.pause()
+  }
+  socket.on('drain', proceed)
+  onLines(socket, (line) => {
+    lines.push(line)
+    proceed()
   })
-  // Strangers who open connections and say nothing keep no process out.
-  server.on('connection', (socket: Socket) => {
-    const [oldest] = arriving.size < MOST_HANDSHAKES ? [] : arriving.values()
-    oldest?.destroy()
-    arriving.set(placeOf(socket), socket)
-    socket.once('close', () => arriving.delete(placeOf(socket)))
-  })
-  server.on('tlsClientError', (error) => log.debug('connection refused: the TLS handshake failed', { reason: reasonOf(error) }))
-  server.listen(port, host)
-  await once(server, 'listening').catch((cause: unknown) => {
-    throw new RemoteSignerError('CANNOT_LISTEN', `cannot listen on ${host}:${port}: ${listenFailure(cause)}`, { host, port }, { cause })
-  })
-  return (server.address() as AddressInfo).port
+}
+
+/**
+ * Returns what an operator may know of an error. The message of a library or of Node could quote a
+ * secret, so only this program's own messages leave.
+ */
+export function failureOf(error: unknown): Failure {
+  if (error instanceof OpenPoolsError) return { code: error.code, message: error.message }
+  return { code: 'CALL_FAILED', message: fileErrorSentence(error) ?? 'the signer has failed: its log has the reason' }
 }
 
 function readRequest(line: string): Request | undefined {
   try {
-    const read = fromText(line) as Request | null
-    return typeof read?.id === 'number' && typeof read.call === 'string' && Array.isArray(read.args) ? read : undefined
+    return request(fromText(line), 'the request')
   } catch {
     return undefined
   }
 }
 
-/** Returns the functions of a producer's keys, by their names. */
-function callsOf(keys: ProducerKeys): ReadonlyMap<string, Call> {
-  const parts = Object.entries(CALLS).flatMap(([part, { now, later }]) => {
-    const target = keys[part as keyof typeof CALLS] as unknown as Readonly<Record<string, Call>>
-    return [...now, ...later].map((name) => [`${part}.${name}`, (...args) => target[name]?.(...args)] as [string, Call])
-  })
-  const records = keys as unknown as Readonly<Record<string, Call>>
-  return new Map([...parts, ...RECORD_CALLS.map((name): [string, Call] => [name, (...args) => records[name]?.(...args)])])
+/** Returns the listed functions of a producer's keys, by their names. Each checks its arguments. */
+function callsOf(keys: ProducerKeys): ReadonlyMap<string, Run> {
+  const parts = { ...keys, records: keys } as unknown as Record<string, Record<string, (...args: unknown[]) => unknown>>
+  const listed = Object.entries<Record<string, Call>>(CALLS).flatMap(([part, calls]) =>
+    Object.entries(calls).map(([name, { shapes }]): [string, Run] => [
+      `${part}.${name}`,
+      (args) => parts[part]?.[name]?.(...shapes.map((shape, at) => shape(args[at], `argument ${at + 1} of ${name}`))),
+    ]),
+  )
+  return new Map(listed)
 }

@@ -1,79 +1,66 @@
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { toAddress } from '../../../ethereum/core/parse.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
+import { connectSigner } from '../../adapters/remote-signer/connect.ts'
 import { lockFolder } from '../../adapters/store/lock.ts'
 import { openDerivedStore } from '../../adapters/store/sqlite.ts'
-import type { ProducerKeys } from '../../core/ports/keys.ts'
-import { ProtectionLostError } from '../../signer/errors.ts'
 import { makePrivateFolder } from '../../signer/files.ts'
-import { openPeerIdentity } from '../../signer/keys/peer-identity.ts'
-import { openSigner, type Signer } from '../../signer/open.ts'
-import { type OperatorConfig, type OwnPassword, STATE_FILE } from '../config.ts'
-import { producerFolder, producerFolders } from '../folders.ts'
+import { LOG_LEVELS, type OperatorConfig, type OwnPassword, STATE_FILE } from '../config.ts'
+import { producerFolder } from '../folders.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { OwnKeys } from './producers.ts'
-import { openSharedKeys, type Work } from './shared-keys.ts'
+import { openSharedKeys, type SharedKeys } from './shared-keys.ts'
 
-/** The keys of a node, in its own data folder or in a signer process. */
-export type KeySource = {
-  readonly keys: readonly [OwnKeys, ...OwnKeys[]]
-  /** Why producers of the folder are left out, and what to do: a sentence for each. */
-  readonly lost: readonly string[]
-  /** The 32-byte seed of the peer id. */
-  readonly seed: Uint8Array
-  /** Resolves once this process is the one that works with these keys. */
-  takeOver(work: Work): Promise<void>
+/** The keys of a node. A signer process has them. */
+export type KeySource = Omit<SharedKeys, 'producers'> & { readonly keys: readonly [OwnKeys, ...OwnKeys[]] }
+
+type Shell = {
+  readonly config: Pick<OperatorConfig, 'dataDir' | 'keys' | 'rpcUrls' | 'directory'>
+  readonly lifecycle: Lifecycle
+  readonly log: Log
 }
 
-type Shell = { readonly config: Pick<OperatorConfig, 'dataDir' | 'keys'>; readonly lifecycle: Lifecycle; readonly log: Log }
-type Folder = OwnPassword & Pick<OperatorConfig, 'dataDir'>
+const SIGNER = fileURLToPath(new URL('../signer/main.ts', import.meta.url))
 
 /**
- * Opens the keys of all producers in a data folder. That locks their folders, so that nothing runs
- * twice. Leaves out a producer whose signing records are lost: the others can go on. Throws
- * `KeyFileError`, or `ProtectionLostError` if no producer is left.
+ * Starts a signer on the keys of the data folder. It ends with this process, and this process ends
+ * with it. Throws `RemoteSignerError` with the signer's code if that cannot open the keys.
  */
-export async function openFolder({ dataDir, passwordFile }: Folder, onStop: Lifecycle['onStop']) {
-  const password = readOperatorPassword(passwordFile)
-  const signers = new Map<string, Signer>()
-  const lost: string[] = []
-  for (const folder of producerFolders(dataDir)) {
-    try {
-      const signer = await openSigner({ dataDir: folder, password })
-      onStop('signer', () => signer.close())
-      signers.set(folder, signer)
-    } catch (error) {
-      if (!(error instanceof ProtectionLostError) || error.code !== 'PROTECTION_LOST') throw error
-      lost.push(`${error.message}. Stop this operator, run "openpools restore", and start it again`)
-    }
+async function startSigner({ passwordFile }: OwnPassword, { config, lifecycle, log }: Shell): Promise<SharedKeys> {
+  const args = ['--disable-warning=ExperimentalWarning', SIGNER, '--child', '--log-level', 'debug']
+  // A URL may have a token, and every user can read a command line.
+  const env = {
+    OPENPOOLS_DATA_DIR: config.dataDir,
+    OPENPOOLS_PASSWORD_FILE: passwordFile,
+    OPENPOOLS_RPC_URL: config.rpcUrls.join(','),
+    OPENPOOLS_DIRECTORY: config.directory,
   }
-  // One command mends all.
-  if (signers.size === 0) throw new ProtectionLostError('PROTECTION_LOST', lost[0] ?? '')
-  return { signers, lost, seed: openPeerIdentity({ dataDir, password }) }
+  const signerLog = log.child({ process: 'signer' })
+  const onLogged = (line: string): void => {
+    const { level, time: _, msg, ...data } = JSON.parse(line) as Record<string, unknown>
+    signerLog[LOG_LEVELS.find((known) => known === level) ?? 'error'](String(msg), data)
+  }
+  const { close, claim, ...greeted } = await connectSigner({ args, env }, { onLost: lifecycle.end, onLogged })
+  lifecycle.onStop('signer process', close)
+  return { ...greeted, takeOver: async ({ network }) => claim(0, network) }
 }
 
-/** Opens the keys that the settings name. Throws what `openFolder` and `connectSigner` throw. */
+/**
+ * Reaches the signer that the settings name, or starts one. Opens what this node has noted for each
+ * producer. Throws `RemoteSignerError`, `KeyFileError`, `FolderLockError` or `StoreError`.
+ */
 export async function openKeys(shell: Shell): Promise<KeySource> {
-  const { dataDir, keys } = shell.config
-  if (!('passwordFile' in keys)) {
-    // This folder has no signing records that would lock it.
-    shell.lifecycle.onStop('lock', lockFolder(dataDir).release)
-    const { producers, seed, takeOver } = await openSharedKeys(keys, shell)
-    const folders = producers.map((_, at) => producerFolder(dataDir, at + 1))
-    for (const folder of folders) makePrivateFolder(folder)
-    return { keys: withStores(producers, folders, shell), lost: [], seed, takeOver }
-  }
-  const { signers, ...rest } = await openFolder({ dataDir, ...keys }, shell.lifecycle.onStop)
-  return { keys: withStores([...signers.values()], [...signers.keys()], shell), ...rest, takeOver: async () => {} }
-}
-
-/** Opens what this node has noted for each producer. Throws `StoreError`. */
-function withStores(keys: readonly ProducerKeys[], folders: readonly string[], { lifecycle, log }: Shell): KeySource['keys'] {
-  const opened = keys.map((signer, at) => {
-    const store = openDerivedStore({ path: join(folders[at] ?? '', STATE_FILE), log })
+  const { config, lifecycle, log } = shell
+  const { dataDir, keys: place } = config
+  const { producers, ...rest } = 'passwordFile' in place ? await startSigner(place, shell) : await openSharedKeys(place, shell)
+  lifecycle.onStop('lock', lockFolder(dataDir).release)
+  const keys = producers.map((signer) => {
+    const folder = producerFolder(dataDir, signer.number)
+    makePrivateFolder(folder)
+    const store = openDerivedStore({ path: join(folder, STATE_FILE), log })
     lifecycle.onStop('store', () => store.close())
     return { operator: toAddress(signer.operatorKey.address), signer, store }
   })
-  return opened as unknown as KeySource['keys']
+  return { keys: keys as unknown as KeySource['keys'], ...rest }
 }

@@ -2,8 +2,7 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
 import { ProtectionLostError } from '../../signer/errors.ts'
-import type { LogLevel } from '../config.ts'
-import { createLog, type ProcessLog } from '../log.ts'
+import type { ProcessLog } from '../log.ts'
 
 /** Milliseconds in which everything has to stop after a signal. */
 const STOP_MS = 1_500
@@ -89,8 +88,7 @@ type Start = (process: { readonly log: ProcessLog; readonly lifecycle: Lifecycle
  * Starts what runs until a signal ends the process. Throws if it cannot start and waiting would not
  * help.
  */
-export async function live(logLevel: LogLevel, start: Start): Promise<void> {
-  const log = createLog(logLevel)
+export async function live(log: ProcessLog, start: Start): Promise<void> {
   const lifecycle = startLifecycle(log)
   try {
     await start({ log, lifecycle })

@@ -3,7 +3,6 @@ import type { Log } from '../../../ethereum/core/ports/log.ts'
 import type { FolderOwner } from '../../adapters/chain/network-store.ts'
 import { RemoteSignerError } from '../../adapters/remote-signer/calls.ts'
 import { connectSigner, type RemoteSigner } from '../../adapters/remote-signer/connect.ts'
-import type { ProducerKeys } from '../../core/ports/keys.ts'
 import { readAccessKey } from '../../signer/keys/access-key.ts'
 import type { SignerPlace } from '../config.ts'
 import { STANDING_BY } from '../status/readiness.ts'
@@ -25,10 +24,7 @@ export type Work = {
   readonly enter: (state: string) => void
 }
 
-export type SharedKeys = {
-  readonly producers: readonly ProducerKeys[]
-  /** The 32-byte seed of the peer id. */
-  readonly seed: Uint8Array
+export type SharedKeys = Pick<RemoteSigner, 'producers' | 'seed' | 'lost'> & {
   /** Resolves once this process is the one that works. */
   takeOver(work: Work): Promise<void>
 }
@@ -40,7 +36,7 @@ async function connect({ host, port, accessKeyFile }: SignerPlace, { lifecycle, 
   const accessKey = readAccessKey(accessKeyFile)
   for (;;) {
     try {
-      return await connectSigner({ host, port, accessKey }, lifecycle.end)
+      return await connectSigner({ host, port, accessKey }, { onLost: lifecycle.end })
     } catch (error) {
       if (!(error instanceof RemoteSignerError) || error.code !== 'UNREACHABLE') throw error
       log.warn('waiting for the signer process', { reason: error.message })
@@ -59,7 +55,7 @@ export async function openSharedKeys(place: SignerPlace, shell: Shell): Promise<
   const { redisUrl: url } = place
   const remote = await connect(place, shell)
   lifecycle.onStop('connection to the signer process', () => remote.close())
-  const { producers, seed } = remote
+  const { producers, seed, lost } = remote
   let isTold = false
   const standBy = (enter: Work['enter']): void => {
     if (!isTold) log.info(STANDING_BY)
@@ -82,7 +78,7 @@ export async function openSharedKeys(place: SignerPlace, shell: Shell): Promise<
       await sleep(RETRY_MS, undefined, { signal: lifecycle.signal })
     }
   }
-  if (url === undefined) return { producers, seed, takeOver: takeOverIfFree }
+  if (url === undefined) return { producers, seed, lost, takeOver: takeOverIfFree }
   // Only an operator with Redis loads its client.
   const { openLease } = await import('../../adapters/lease/redis-lease.ts')
   const onLost = (): void => lifecycle.end('another process has taken over')
@@ -93,5 +89,5 @@ export async function openSharedKeys(place: SignerPlace, shell: Shell): Promise<
       trouble === undefined ? standBy(enter) : enter(`waiting for Redis (check --redis-url, with its password): ${trouble}`)
     claim(await lease.take({ canWork, onWait }, lifecycle.signal), network)
   }
-  return { producers, seed, takeOver }
+  return { producers, seed, lost, takeOver }
 }

@@ -7,9 +7,9 @@ import { ENCRYPTION, onLines } from '../../../operator/adapters/remote-signer/ch
 import { fromText, toText } from '../../../operator/adapters/remote-signer/codec.ts'
 
 const server = createServer({ ...ENCRYPTION, pskCallback: () => workerData }, (socket) => {
+  socket.write(`${toText({ id: 0, result: { producers: [{}] } })}\n`)
   onLines(socket.setNoDelay(true).on('error', Boolean), (line) => {
-    const { id, call, args } = fromText(line) as Request
-    if (call === 'greet') return void socket.write(`${toText({ id, result: { producers: [{}] } })}\n`)
+    const { id, args } = fromText(line) as Request
     // The second line ends the caller's wait, if the first one does not.
     const rest = (args[0] as Uint8Array).subarray(1)
     socket.write(Buffer.concat([Buffer.from(`{"id":${id},`), rest, Buffer.from(`\n${toText({ id, result: 'lost' })}\n`)]))

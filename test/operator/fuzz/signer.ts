@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:tls'
 import { Worker } from 'node:worker_threads'
-import { CALLS, RECORD_CALLS } from '../../../operator/adapters/remote-signer/calls.ts'
+import { CALLS } from '../../../operator/adapters/remote-signer/calls.ts'
 import { ENCRYPTION } from '../../../operator/adapters/remote-signer/channel.ts'
 import { toText } from '../../../operator/adapters/remote-signer/codec.ts'
 import { connectSigner } from '../../../operator/adapters/remote-signer/connect.ts'
@@ -13,11 +13,11 @@ import { deposited, rootOf } from '../unit/signer/support.ts'
 import { endOf, newFolder } from './resources.ts'
 import { refusedBy, type Target } from './target.ts'
 
-const NAMES = Object.entries(CALLS).flatMap(([part, { now, later }]) => [...now, ...later].map((call) => `${part}.${call}`))
+const NAMES = Object.entries(CALLS).flatMap(([part, calls]) => Object.keys(calls).map((call) => `${part}.${call}`))
 const VOTE = { poolId: 1, round: 0, slot: 64, epoch: 2, sourceEpoch: 1, targetEpoch: 2, signingRoot: rootOf(1) }
 const WORD = { domain: 'Test', instance: 'a', round: 0, type: 'prepare', slot: 64 }
 const CONTEXT = { chainId: 1n, contract: `0x${'11'.repeat(20)}`, poolId: 2, round: 1, attempt: 0, size: 4, threshold: 3, self: 1 }
-const callOf = (call: string, ...args: readonly unknown[]) => ({ id: 1, producer: 0, call, args })
+const callOf = (call: string, ...args: readonly unknown[]) => ({ id: 1, producer: 1, call, args })
 const SIGNED = callOf('shares.signAttestation', VOTE)
 const DOUBLE = callOf('shares.signAttestation', { ...VOTE, signingRoot: rootOf(2) })
 const LEARN = callOf('shares.learn', deposited())
@@ -52,14 +52,18 @@ const requests: Target = {
         pskCallback: () => ({ psk, identity: 'x' }),
       })
       let heard = ''
-      const first = { id: 0, call: hasLease ? 'claim' : 'greet', args: [++lease, NETWORK] }
-      socket.setEncoding('utf8').write(`${toText(first)}\n`)
+      const first = { id: 2, call: hasLease ? 'claim' : 'none', args: [++lease, NETWORK] }
+      socket.setEncoding('utf8')
+      const greeted = once(socket, 'data').catch(() => undefined)
+      const ended = endOf(socket.setTimeout(60_000, () => socket.destroy(new Error('silent'))))
+      await Promise.race([greeted, ended])
+      socket.write(`${toText(first)}\n`)
       socket.on('data', (text: string) => {
         if (!heard.includes('\n') && text.includes('\n')) socket.write(Buffer.concat([Buffer.from(line), Buffer.from('\n')]))
         heard += text
         if (heard.split('\n').length > 2) socket.end()
       })
-      await endOf(socket.setTimeout(60_000, () => socket.destroy(new Error('silent'))))
+      await ended
       assert.notEqual(socket.errored?.message, 'silent', `the signer does not answer ${line}`)
       assert.equal(child.exitCode ?? child.signalCode, null, 'the signer process has ended')
       return heard.includes('\n') ? heard.slice(heard.indexOf('\n') + 1) : undefined
@@ -71,7 +75,7 @@ const requests: Target = {
         return isSigned && (await ask(toText(DOUBLE)))?.includes('DOUBLE_VOTE') ? 'read' : 'refused'
       }
       // Each call gets the arguments of the others too.
-      const request = { ...random.pick(REQUESTS), ...(random.chance(0.3) ? { call: random.pick([...NAMES, ...RECORD_CALLS]) } : {}) }
+      const request = { ...random.pick(REQUESTS), ...(random.chance(0.3) ? { call: random.pick(NAMES) } : {}) }
       // Most lines keep their beginning, so that the spoiled arguments reach the keys.
       const beginning = toText({ ...request, args: 0 }).slice(0, -2)
       const line = random.chance(0.3) ? json(plain(request)) : Buffer.from(`${beginning}${json(plain(request.args))}}`)
@@ -104,7 +108,7 @@ const answers: Target = {
     const thread = new Worker(new URL('./echo-signer.ts', import.meta.url), { workerData: accessKey })
     after(() => thread.terminate())
     const [port] = await once(thread, 'message')
-    const remote = await connectSigner({ host: '127.0.0.1', port, accessKey }, () => undefined)
+    const remote = await connectSigner({ host: '127.0.0.1', port, accessKey }, { onLost() {} })
     after(() => remote.close())
     const { begun, begin } = remote.producers[0]?.ceremony ?? assert.fail('no producer')
     return async ({ random, json }) => {

@@ -10,7 +10,7 @@ import { NETWORK, startSigner } from './signer-process.ts'
 
 const [folder = ''] = process.argv.slice(2)
 const signer = await startSigner(join(folder, 'operator'))
-const remote = await connectSigner({ ...signer, accessKey: readAccessKey(signer.accessKeyFile) }, () => {})
+const remote = await connectSigner({ ...signer, accessKey: readAccessKey(signer.accessKeyFile) }, { onLost() {} })
 remote.claim(1, NETWORK)
 remote.producers[0]?.shares.learn(deposited())
 const attestation = (targetEpoch: number): void => {

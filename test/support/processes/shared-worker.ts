@@ -8,6 +8,7 @@ import { bytesToHex, toRoot } from '../../../ethereum/core/parse.ts'
 import { Heartbeats } from '../../../operator/adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../../operator/adapters/p2p/identity.ts'
 import type { SignerPlace } from '../../../operator/app/config.ts'
+import { createLog } from '../../../operator/app/log.ts'
 import { assertNoDoppelganger } from '../../../operator/app/node/doppelganger.ts'
 import { live } from '../../../operator/app/node/lifecycle.ts'
 import { openSharedKeys } from '../../../operator/app/node/shared-keys.ts'
@@ -38,7 +39,7 @@ export type Said =
 const say = (line: Said): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
 const { place, leaseMs, slotMs, genesis, silentPort } = JSON.parse(process.argv[2] ?? '') as Settings
 
-await live('warn', async ({ log, lifecycle }) => {
+await live(createLog('warn'), async ({ log, lifecycle }) => {
   const { producers, seed, takeOver } = await openSharedKeys(place, { log, lifecycle, leaseMs })
   const [keys] = producers
   if (keys === undefined) throw new Error('expected a producer')

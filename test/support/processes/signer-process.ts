@@ -13,7 +13,7 @@ import { password, scryptCost, withShare } from '../../operator/unit/signer/supp
 const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url))
 
 /** The network that its keys belong to. */
-export const NETWORK = { chainId: '1', genesis: '0x00', directory: '0x11' }
+export const NETWORK = { chainId: '1', genesis: `0x${'00'.repeat(32)}`, directory: `0x${'11'.repeat(20)}` }
 
 /** A running `openpools signer` that holds one share: that of pool 1, in a cluster of one. */
 export type SignerProcess = {
@@ -33,7 +33,8 @@ export async function startSigner(dataDir: string): Promise<SignerProcess> {
   writeFileSync(passwordFile, password)
   const [port = 0] = await freePorts({ host: '127.0.0.1', count: 1 })
   const flags = ['--data-dir', dataDir, '--password-file', passwordFile, '--signer-port', String(port)]
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', MAIN, 'signer', ...flags], {
+  const network = ['--directory', NETWORK.directory, '--rpc-url', 'http://127.0.0.1:9']
+  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', MAIN, 'signer', ...flags, ...network], {
     env: withoutSettings(),
     stdio: ['ignore', 'pipe', 'inherit'],
   })

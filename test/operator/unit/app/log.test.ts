@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { forPeople } from '../../../../operator/app/log.ts'
+import { forPeople } from '../../../../operator/app/log-for-people.ts'
 
 it('a line for people is one line, and no text of a peer steers the terminal', () => {
   const line = {

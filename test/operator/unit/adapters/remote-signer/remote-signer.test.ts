@@ -8,7 +8,7 @@ import { after, before, describe, it } from 'node:test'
 import { connect } from 'node:tls'
 import type { Epoch, PoolId, Slot } from '../../../../../client/ids.ts'
 import { toAddress } from '../../../../../ethereum/core/parse.ts'
-import { CALLS, RECORD_CALLS } from '../../../../../operator/adapters/remote-signer/calls.ts'
+import { CALLS } from '../../../../../operator/adapters/remote-signer/calls.ts'
 import { ENCRYPTION } from '../../../../../operator/adapters/remote-signer/channel.ts'
 import { fromText, toText } from '../../../../../operator/adapters/remote-signer/codec.ts'
 import { connectSigner, type RemoteSigner } from '../../../../../operator/adapters/remote-signer/connect.ts'
@@ -45,12 +45,12 @@ it('writes values that JSON does not know, and reads them back', () => {
 it('knows every call of the keys', async (test) => {
   const { signer } = await newSigner(test)
   const namesIn = (part: object): string[] => Object.entries(part).flatMap(([name, value]) => (typeof value === 'function' ? [name] : []))
-  for (const [part, { now, later }] of Object.entries(CALLS)) {
-    const own = namesIn(signer[part as keyof typeof CALLS]).filter((name) => name !== 'together')
-    assert.deepEqual(([...now, ...later] as string[]).sort(), own.sort(), part)
+  const { records, ...parts } = CALLS
+  for (const [part, calls] of Object.entries(parts)) {
+    const own = namesIn(signer[part as keyof typeof parts]).filter((name) => name !== 'together')
+    assert.deepEqual(Object.keys(calls).sort(), own.sort(), part)
   }
-  const whole: readonly (keyof ProducerKeys)[] = RECORD_CALLS
-  assert.deepEqual([...whole, 'close', 'restore'].sort(), namesIn(signer).sort())
+  assert.deepEqual([...Object.keys(records), 'close', 'restore'].sort(), namesIn(signer).sort())
 })
 
 describe('a signer process', { timeout: 300_000 }, () => {
@@ -60,7 +60,7 @@ describe('a signer process', { timeout: 300_000 }, () => {
   let signer: SignerProcess
 
   const connectAs = async (name: string): Promise<RemoteSigner> => {
-    const remote = await connectSigner({ ...signer, accessKey: readAccessKey(signer.accessKeyFile) }, () => lost.push(name))
+    const remote = await connectSigner({ ...signer, accessKey: readAccessKey(signer.accessKeyFile) }, { onLost: () => lost.push(name) })
     remotes.push(remote)
     return remote
   }
@@ -85,7 +85,7 @@ describe('a signer process', { timeout: 300_000 }, () => {
     assert.throws(() => keysOf(first).noteHeartbeat(upTo.slot), withCode('FENCED'))
     first.claim(10, NETWORK)
     // Pools of another network have the same numbers. Their terms would erase the shares.
-    assert.throws(() => second.claim(11, { ...NETWORK, directory: '0x22' }), withCode('OTHER_CHAIN'))
+    assert.throws(() => second.claim(11, { ...NETWORK, directory: `0x${'22'.repeat(20)}` }), withCode('OTHER_CHAIN'))
     keysOf(first).shares.learn(deposited())
     const signature = keysOf(first).shares.signAttestation(attestation(1, 1))
     assert.match(signature, /^0x[0-9a-f]{384}$/)
@@ -127,16 +127,16 @@ describe('a signer process', { timeout: 300_000 }, () => {
     assert.match(signingKey.sign(rootOf(3)), /^0x[0-9a-f]{192}$/)
     await assert.rejects(ceremony.reveal(context as never, []), { name: 'RemoteSignerError' })
     // A value of a wrong type is no failure of the disk.
-    assert.throws(() => operatorKey.signOnce({ ...word(3), type: null as never }, rootOf(1)), withCode('BAD_VALUE'))
-    assert.throws(() => keysOf(remote).shares.signAttestation(attestation(2 ** 53, 1)), withCode('BAD_VALUE'))
-    assert.throws(() => operatorKey.announce({ slot: 'x' as never }), withCode('BAD_VALUE'))
+    assert.throws(() => operatorKey.signOnce({ ...word(3), type: null as never }, rootOf(1)), withCode('BAD_SHAPE'))
+    assert.throws(() => keysOf(remote).shares.signAttestation(attestation(2 ** 53, 1)), withCode('BAD_SHAPE'))
+    assert.throws(() => operatorKey.announce({ slot: 'x' as never }), withCode('BAD_SHAPE'))
     assert.match(operatorKey.signOnce(word(3), rootOf(1)), /^0x/)
   })
 
   it('answers nobody without the access key, and outlives garbage', async () => {
-    const stranger = connectSigner({ ...signer, accessKey: new Uint8Array(32) }, () => undefined)
+    const stranger = connectSigner({ ...signer, accessKey: new Uint8Array(32) }, { onLost: assert.fail })
     await assert.rejects(stranger, withCode('WRONG_ACCESS_KEY'))
-    const unknown = ['{"id":1,"call":"greet","args":[],"producer":7}', '{"id":1,"call":"claim","args":["x"]}']
+    const unknown = ['{"id":1,"call":"shares.pools","args":[],"producer":7}', '{"id":1,"call":"records.close","args":[],"producer":1}']
     for (const line of ['garbage', '{"id":1}', 'endless '.repeat(3 << 20), ...unknown]) {
       const psk = Buffer.from(readAccessKey(signer.accessKeyFile))
       const socket = connect({
@@ -146,6 +146,7 @@ describe('a signer process', { timeout: 300_000 }, () => {
         pskCallback: () => ({ psk, identity: 'x' }),
       })
       socket.on('error', () => undefined)
+      await once(socket, 'data')
       socket.write(`${line}\n`)
       const [answer] = await Promise.race([once(socket, 'data'), once(socket, 'close')]).catch(() => [])
       if (unknown.includes(line)) assert.match(String(answer), /^\{"id":1,"failure":\{"code":"BAD_REQUEST"/)
@@ -190,8 +191,7 @@ describe('a signer process', { timeout: 300_000 }, () => {
     while (!isClaimed(working)) await settle()
     assert.equal(keysOf(standby).shares.pools().length, 1)
     // The term of its cluster is over.
-    const pools = new Map([[1 as PoolId, { terms: [{ round: 1, from: 1 }] }]])
-    keysOf(working).shares.learn({ head: pools, finalized: pools, finalizedEpoch: 9, slotsPerEpoch: 32 } as never)
+    keysOf(working).shares.learn(deposited({ terms: [{ round: 1, from: 1 as Epoch }] }))
     assert.deepEqual(
       [working, standby].map((one) => keysOf(one).shares.pools()),
       [[], []],

@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { producerFolder } from '../../../../../operator/app/folders.ts'
-import { openFolder } from '../../../../../operator/app/node/keys.ts'
+import { openFolder } from '../../../../../operator/app/signer/folder.ts'
 import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
 import { createSigner } from '../../../../../operator/signer/open.ts'
 import { folderWithPassword } from '../../../../support/passwords.ts'
@@ -19,16 +19,16 @@ it('producers go on while the signing records of another one in their folder are
   const damage = (at: number): void => writeFileSync(join(folders[at] ?? '', 'signer', 'protection.sqlite'), 'a bad sector'.repeat(1_000))
   const open = async () => {
     const closers: (() => unknown)[] = []
-    const { signers, lost } = await openFolder({ dataDir, passwordFile }, (_, close) => void closers.push(close))
-    const found = [...signers].map(([folder, { operatorKey }]) => [folder, operatorKey.address])
+    const { producers, lost } = await openFolder({ dataDir, passwordFile }, (_, close) => void closers.push(close))
+    const found = [...producers].map(([number, { operatorKey }]) => [number, operatorKey.address])
     for (const close of closers) close()
     return { found, lost }
   }
   damage(0)
   const { found, lost } = await open()
   assert.deepEqual(found, [
-    [folders[1], addresses[1]],
-    [folders[2], addresses[2]],
+    [2, addresses[1]],
+    [3, addresses[2]],
   ])
   assert.equal(lost.length, 1)
   assert.match(lost[0] ?? '', /^the database of signing records at .* is damaged: .*run "openpools restore"/)

@@ -1,0 +1,115 @@
+// Checks untrusted values, and copies them. A copy has only what its shape names, so no getter,
+// prototype or further field of the original gets past. The signer uses this in place of a library.
+import { OpenPoolsError } from '../../client/errors.ts'
+import type { Hex } from '../../client/ids.ts'
+
+/**
+ * Says why a value is refused. The message names the place and what was expected, never the value.
+ * - BAD_SHAPE: a value is missing, of another type, or too large
+ */
+export class ShapeError extends OpenPoolsError<'BAD_SHAPE'> {}
+
+/** Returns a checked copy of a value. `at` names its place. Throws `ShapeError`. */
+export type Shape<T> = (value: unknown, at: string) => T
+/** The type that a shape gives. */
+export type Shaped<S> = S extends Shape<infer T> ? T : never
+
+const refuse = (expected: string, at: string): never => {
+  throw new ShapeError('BAD_SHAPE', `expected ${expected} as ${at}`, { at })
+}
+
+/** A whole number within limits, which count too. */
+export const integer =
+  <T extends number = number>(least = 0, most = Number.MAX_SAFE_INTEGER): Shape<T> =>
+  (value, at) =>
+    typeof value === 'number' && Number.isSafeInteger(value) && value >= least && value <= most
+      ? (value as T)
+      : refuse(`a whole number from ${least} to ${most}`, at)
+
+/** A `bigint` without a sign that fits into so many bits. */
+export const unsigned =
+  <T extends bigint = bigint>(bits: number): Shape<T> =>
+  (value, at) =>
+    typeof value === 'bigint' && BigInt.asUintN(bits, value) === value ? (value as T) : refuse(`an integer of ${bits} bits`, at)
+
+export const boolean: Shape<boolean> = (value, at) => (typeof value === 'boolean' ? value : refuse('true or false', at))
+
+/** A text of at most so many characters, which fits a pattern. By default it is printable ASCII. */
+export const text =
+  (most: number, pattern = /^[ -~]*$/): Shape<string> =>
+  (value, at) =>
+    typeof value === 'string' && value.length <= most && pattern.test(value)
+      ? value
+      : refuse(`a text of at most ${most} characters like ${pattern}`, at)
+
+/** 0x and the hex digits of `least` to `most` bytes. The copy is in lower case. */
+export const hex =
+  <T extends Hex = Hex>(least: number, most = least): Shape<T> =>
+  (value, at) => {
+    const isSized = typeof value === 'string' && value.length % 2 === 0 && value.length >= 2 + 2 * least && value.length <= 2 + 2 * most
+    if (isSized && /^0x[0-9a-fA-F]*$/.test(value)) return value.toLowerCase() as T
+    return refuse(`0x and the hex digits of ${least === most ? least : `${least} to ${most}`} bytes`, at)
+  }
+
+export const bytes =
+  (most: number): Shape<Uint8Array> =>
+  (value, at) =>
+    value instanceof Uint8Array && value.length <= most ? new Uint8Array(value) : refuse(`at most ${most} bytes`, at)
+
+export const oneOf =
+  <const T extends string | number>(...choices: readonly T[]): Shape<T> =>
+  (value, at) =>
+    choices.find((choice) => choice === value) ?? refuse(choices.join(' or '), at)
+
+export const optional =
+  <T>(shape: Shape<T>): Shape<T | undefined> =>
+  (value, at) =>
+    value === undefined ? undefined : shape(value, at)
+
+export const nullable =
+  <T>(shape: Shape<T>): Shape<T | null> =>
+  (value, at) =>
+    value === null ? null : shape(value, at)
+
+/** A list of `least` to `most` items. */
+export const list =
+  <T>(item: Shape<T>, most: number, least = 0): Shape<readonly T[]> =>
+  (value, at) =>
+    Array.isArray(value) && value.length >= least && value.length <= most
+      ? Array.from(value, (one, place) => item(one, `${at}[${place}]`))
+      : refuse(`a list of ${least} to ${most} items`, at)
+
+export const map =
+  <K, V>(key: Shape<K>, item: Shape<V>, most: number): Shape<ReadonlyMap<K, V>> =>
+  (value, at) =>
+    value instanceof Map && value.size <= most
+      ? new Map([...value].map(([name, one]) => [key(name, `a key of ${at}`), item(one, `a value of ${at}`)]))
+      : refuse(`a map of at most ${most} entries`, at)
+
+type Fields = Readonly<Record<string, Shape<unknown>>>
+type Filled<F extends Fields> = { readonly [Name in keyof F]: Shaped<F[Name]> }
+
+/** Returns a field that an object has itself. Calls no getter. */
+function fieldOf(value: unknown, name: string, at: string): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return refuse('an object', at)
+  return Object.getOwnPropertyDescriptor(value, name)?.value
+}
+
+/** An object with these fields. Those of `mayLack` can be absent. The copy has no others. */
+export function record<F extends Fields>(fields: F): Shape<Filled<F>>
+export function record<F extends Fields, G extends Fields>(fields: F, mayLack: G): Shape<Filled<F> & Partial<Filled<G>>>
+export function record(fields: Fields, mayLack: Fields = {}): Shape<unknown> {
+  const [needed, others] = [Object.entries(fields), Object.entries(mayLack)]
+  return (value, at) => {
+    const present = [...needed, ...others.filter(([name]) => fieldOf(value, name, at) !== undefined)]
+    return Object.fromEntries(present.map(([name, shape]) => [name, shape(fieldOf(value, name, at), `${at}.${name}`)]))
+  }
+}
+
+/** One of several objects. The text in the field `tag` is the name of its shape. */
+export const tagged =
+  <Kinds extends Fields>(tag: string, kinds: Kinds): Shape<Shaped<Kinds[keyof Kinds]>> =>
+  (value, at) => {
+    const kind = oneOf(...Object.keys(kinds))(fieldOf(value, tag, at), `${at}.${tag}`)
+    return kinds[kind]?.(value, at) as Shaped<Kinds[keyof Kinds]>
+  }

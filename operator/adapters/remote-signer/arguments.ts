@@ -1,0 +1,79 @@
+// The shapes of all that an operator can send to the signer. The limits bound what a call costs.
+import type { Address, Epoch, Gwei, MemberIndex, PoolId, ProducerId, PublicKey, Root, Slot } from '../../../client/ids.ts'
+import { CLUSTER_STAGES, POOL_STAGES } from '../../../client/stages.ts'
+import { boolean, hex, integer, list, map, nullable, oneOf, optional, record, text, unsigned } from '../../../ethereum/core/shapes.ts'
+
+/** Members of a cluster. The contracts allow fewer. */
+const MOST_MEMBERS = 256
+/** Pools of one producer. */
+const MOST_POOLS = 4_096
+
+export const natural = integer()
+export const slot = integer<Slot>()
+export const epoch = integer<Epoch>()
+export const poolId = integer<PoolId>(1)
+export const root = hex<Root>(32)
+export const address = hex<Address>(20)
+export const publicKey = hex<PublicKey>(48)
+/** A rotation numbers the members of two clusters. */
+export const member = integer<MemberIndex>(1, 2 * MOST_MEMBERS)
+const size = integer(1, MOST_MEMBERS)
+const members = list(integer<ProducerId>(1), MOST_MEMBERS)
+const publicShares = list(publicKey, MOST_MEMBERS)
+
+// The records.
+const vote = { sourceEpoch: epoch, targetEpoch: epoch }
+export const scope = record({ slot }, { vote: record(vote) })
+export const expected = record({ announced: integer(Number.MIN_SAFE_INTEGER), heartbeat: integer(-1) })
+export const network = record({ chainId: text(78, /^\d+$/), directory: address }, { genesis: root })
+
+// Messages.
+const instance = { domain: text(64), instance: text(256) }
+export const onceInstance = record(instance, { slot })
+export const onceKey = record({ ...instance, round: natural, type: text(256) }, { slot })
+
+// Duties and deposits.
+const toSign = { poolId, round: natural, signingRoot: root }
+export const attestation = record({ ...toSign, ...vote, slot })
+export const block = record({ ...toSign, epoch, slot })
+export const rootToSign = record({ ...toSign, epoch })
+export const depositDomain = record({ chainId: unsigned(256), pools: address, stakingPool: address, genesisForkVersion: hex(4) })
+export const deposit = record({ poolId, round: natural, parentHash: root, depositRoot: root, amount: unsigned<Gwei>(64) })
+
+// Terms.
+const pool = record({
+  stage: oneOf(...POOL_STAGES),
+  clusterStage: oneOf(...CLUSTER_STAGES),
+  terms: list(record({ round: natural, from: epoch }), 2),
+  ceremony: optional(record({ round: natural, isRotation: boolean, members, since: epoch })),
+  publicSharesHash: optional(root),
+  tweak: optional(hex(32)),
+})
+const pools = map(poolId, pool, MOST_POOLS)
+export const knownTerms = record(
+  { head: pools, finalized: pools, finalizedEpoch: integer<Epoch>(Number.MIN_SAFE_INTEGER), slotsPerEpoch: integer(1) },
+  { headSlot: integer(Number.MIN_SAFE_INTEGER) },
+)
+
+// Ceremonies. A peer has made each dealing, and the signer judges its points.
+const attemptFields = { chainId: unsigned(256), contract: address, poolId, round: natural, attempt: natural }
+const nextCluster = { ...attemptFields, size, threshold: size }
+const bothClusters = { ...nextCluster, presentRound: natural, presentSize: size, presentThreshold: size, groupKey: publicKey }
+const seats = { receiver: member, dealer: member }
+const point = hex(128)
+export const attempt = record(attemptFields)
+export const ceremonyContext = record({ ...nextCluster, self: member })
+export const rotationView = record(bothClusters, seats)
+export const rotationContext = record({ ...bothClusters, presentPublicShares: publicShares }, seats)
+export const joinKeys = list(nullable(point), 2 * MOST_MEMBERS)
+export const dealing = record({
+  dealer: member,
+  joinKeys,
+  commitments: list(point, MOST_MEMBERS),
+  ciphertexts: list(nullable(hex(32)), MOST_MEMBERS),
+})
+export const dealings = list(dealing, MOST_MEMBERS)
+export const hashes = list(nullable(root), MOST_MEMBERS)
+export const dleq = record({ challenge: hex(32), response: hex(32) })
+export const keyResult = record({ groupKey: publicKey, publicShares, members })
+export const rotationResult = record({ publicShares, members })

@@ -1,0 +1,32 @@
+import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
+import { ProtectionLostError } from '../../signer/errors.ts'
+import { openPeerIdentity } from '../../signer/keys/peer-identity.ts'
+import { openSigner, type Signer } from '../../signer/open.ts'
+import { producerFolders, producerNumber } from '../folders.ts'
+import type { Lifecycle } from '../node/lifecycle.ts'
+import type { SignerSettings } from './settings.ts'
+
+/**
+ * Opens the keys of all producers in a data folder. That locks their folders, so that nothing runs
+ * twice. Leaves out a producer whose signing records are lost: the others can go on. Throws
+ * `KeyFileError`, or `ProtectionLostError` if no producer is left.
+ */
+export async function openFolder({ dataDir, passwordFile }: Pick<SignerSettings, 'dataDir' | 'passwordFile'>, onStop: Lifecycle['onStop']) {
+  const password = readOperatorPassword(passwordFile)
+  /** The keys, by the numbers of their folders. */
+  const producers = new Map<number, Signer>()
+  const lost: string[] = []
+  for (const folder of producerFolders(dataDir)) {
+    try {
+      const signer = await openSigner({ dataDir: folder, password })
+      onStop('signer', () => signer.close())
+      producers.set(producerNumber(dataDir, folder), signer)
+    } catch (error) {
+      if (!(error instanceof ProtectionLostError) || error.code !== 'PROTECTION_LOST') throw error
+      lost.push(`${error.message}. Stop this operator, run "openpools restore", and start it again`)
+    }
+  }
+  // One command mends all.
+  if (producers.size === 0) throw new ProtectionLostError('PROTECTION_LOST', lost[0] ?? '')
+  return { producers, lost, seed: openPeerIdentity({ dataDir, password }) }
+}

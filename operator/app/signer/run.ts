@@ -1,0 +1,58 @@
+import { Socket } from 'node:net'
+import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
+import { ChainError } from '../../../client/rpc/errors.ts'
+import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { PARENT_CHANNEL } from '../../adapters/remote-signer/channel.ts'
+import { toText } from '../../adapters/remote-signer/codec.ts'
+import { failureOf, type Served, serveKeys } from '../../adapters/remote-signer/serve.ts'
+import { SQLITE_FULL, sqliteCodeOf } from '../../core/sqlite-errors.ts'
+import { ProtectionLostError } from '../../signer/errors.ts'
+import { openAccessKey } from '../../signer/keys/access-key.ts'
+import { type Lifecycle, live, startLifecycle } from '../node/lifecycle.ts'
+import { openFolder } from './folder.ts'
+import { createSignerLog } from './log.ts'
+import type { SignerSettings } from './settings.ts'
+
+/** Opens the keys. Returns a function that serves a connection. Throws like `openFolder`. */
+async function open(settings: SignerSettings, log: Log, lifecycle: Lifecycle) {
+  const opened = await openFolder(settings, lifecycle.onStop)
+  const onError = (error: unknown): void => {
+    if (error instanceof OpenPoolsError) log.debug('a call is refused', { reason: error.message })
+    else log.warn('a call failed', { reason: reasonOf(error) })
+    // With room on the disk it goes on.
+    const isFull = error instanceof Error && sqliteCodeOf(error.cause) === SQLITE_FULL
+    if (error instanceof ProtectionLostError && !isFull) lifecycle.end(error.message)
+  }
+  const admit: Served['admit'] = ({ directory }) => {
+    if (directory === settings.directory) return
+    throw new ChainError('OTHER_CHAIN', `expected the --directory of the signer, ${settings.directory}, got ${directory}`)
+  }
+  return serveKeys({ ...opened, log, admit, onError })
+}
+
+/** Signs for operators with the access key, until a signal ends this process. Throws like `live`. */
+export const runListening = (settings: SignerSettings): Promise<void> =>
+  live(createSignerLog(settings.logLevel), async ({ log, lifecycle }) => {
+    const { dataDir, host, accessKeyFile } = settings
+    const serve = await open(settings, log, lifecycle)
+    // A child listens nowhere, so it needs no TLS.
+    const { listen } = await import('../../adapters/remote-signer/listen.ts')
+    const port = await listen({ ...settings, accessKey: await openAccessKey(dataDir), log }, serve)
+    log.info('signer runs', { host, port, accessKey: accessKeyFile })
+  })
+
+/** Signs for the operator that has started this process, and ends as soon as that is gone. */
+export async function runChild(settings: SignerSettings): Promise<void> {
+  const log = createSignerLog(settings.logLevel)
+  const lifecycle = startLifecycle(log)
+  const socket = new Socket({ fd: PARENT_CHANNEL }).on('error', () => undefined)
+  socket.once('close', () => void lifecycle.stop('the operator has ended').finally(() => process.exit(0)))
+  try {
+    const serve = await open(settings, log, lifecycle)
+    serve(socket)
+  } catch (error) {
+    // The operator tells the person.
+    if (!(error instanceof OpenPoolsError)) log.error('cannot start', { reason: reasonOf(error) })
+    socket.end(`${toText({ id: 0, failure: failureOf(error) })}\n`)
+  }
+}
