@@ -67,7 +67,8 @@ type Link = {
 function openLink(signer: Elsewhere | Child, { onLost, onLogged }: Listeners): Link {
   const { port1: urgent, port2 } = new MessageChannel()
   const answered = new Int32Array(new SharedArrayBuffer(4))
-  const workerData: Start = { signer, urgent: port2, answered }
+  const copied = 'host' in signer ? { host: signer.host, port: signer.port, accessKey: signer.accessKey } : signer
+  const workerData: Start = { signer: copied, urgent: port2, answered }
   const thread = new Worker(new URL('./connect-thread.ts', import.meta.url), { workerData, transferList: [port2] })
   const waiting = new Map<number, (received: Received) => void>()
   const answerTo = (id: number) => new Promise<Received>((resolve) => waiting.set(id, resolve))
