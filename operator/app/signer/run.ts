@@ -46,7 +46,8 @@ export async function runChild(settings: SignerSettings): Promise<void> {
   const log = createSignerLog(settings.logLevel)
   const lifecycle = startLifecycle(log)
   const socket = new Socket({ fd: PARENT_CHANNEL }).on('error', () => undefined)
-  socket.once('close', () => void lifecycle.stop('the operator has ended').finally(() => process.exit(0)))
+  const exit = (): void => process.exit(0)
+  socket.once('close', () => void lifecycle.stop('the operator has ended').then(exit, exit))
   try {
     const serve = await open(settings, log, lifecycle)
     serve(socket)
