@@ -4,8 +4,10 @@ import type { Board } from '../board.ts'
 import type { Ceremony, CeremonyPorts } from '../types.ts'
 import type { DkgKinds } from './statements.ts'
 
-/** Members that send nothing hear only every fourth repetition. */
+/** Members that send nothing hear only every fourth turn. */
 const SILENT_EVERY = 4
+/** Members that help in one repetition. All have the same to send, so they take turns. */
+const HELPERS = 4
 
 /** Sends members what they seem to lack: statements of others, and decisions. */
 export class LateMembers {
@@ -15,6 +17,7 @@ export class LateMembers {
   readonly #decisions = new Map<Subject, Uint8Array>()
   readonly #heard = new Set<ProducerId>()
   #repetitions = 0
+  #turns = 0
 
   constructor(ports: CeremonyPorts, ceremony: Ceremony, board: Board<DkgKinds>) {
     this.#ports = ports
@@ -34,10 +37,13 @@ export class LateMembers {
 
   /** Sends each member what it seems to lack. Members that send nothing get it more rarely. */
   help(): void {
+    const { self, size } = this.#ceremony.context
     this.#repetitions += 1
+    if ((this.#repetitions + self) % Math.ceil(size / HELPERS) !== 0) return
+    this.#turns += 1
     for (const [at, { id }] of this.#ceremony.members.entries()) {
       const to = (at + 1) as MemberIndex
-      if (id === this.#ports.self || (!this.#heard.has(id) && this.#repetitions % SILENT_EVERY !== 0)) continue
+      if (id === this.#ports.self || (!this.#heard.has(id) && this.#turns % SILENT_EVERY !== 0)) continue
       this.#passOnTo(to)
     }
     this.#heard.clear()

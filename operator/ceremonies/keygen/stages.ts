@@ -12,7 +12,7 @@ import { Roster } from './roster.ts'
 import type { KeygenRun } from './session.ts'
 import { Transcripts } from './transcripts.ts'
 
-/** Slots in which all that take part can deal. */
+/** Slots after the last new dealing in which the others can still come. */
 const DEAL_SLOTS = 4
 /** Slots in which all hear the dealings, say what they think of them, and hear all complaints. */
 const CHECK_SLOTS = 4
@@ -72,7 +72,7 @@ async function join(run: KeygenRun, { roster, transcripts }: Stages): Promise<vo
 async function deal(run: KeygenRun, { roster, dealings, transcripts }: Stages): Promise<void> {
   const { ports, ceremony, progress, session } = run
   const { context } = ceremony
-  progress.enter('deal', slotsInMs(run.ports, DEAL_SLOTS))
+  progress.enter('deal')
   const decided = transcripts.decided()
   // After a restart, this node knows its own dealing only from its disk. So it deals again, also
   // after the decision.
@@ -85,10 +85,17 @@ async function deal(run: KeygenRun, { roster, dealings, transcripts }: Stages): 
     progress.waitFor(waitingFor)
     return waitingFor.length === 0 || transcripts.decided() !== undefined ? true : undefined
   }
-  await waitForSlots(run, isDone, DEAL_SLOTS)
   // Fewer than t dealings make no key. Then there is nothing to say about them.
   const accepted = (): number => (roster.members ?? []).filter((member) => dealings.accepted(member) !== undefined).length
   await session.board.until(() => (accepted() >= context.threshold ? true : isDone()), run.signal)
+  // A member gives its verdict once. If slow members gave theirs while dealings still came in, each
+  // would name others, and no t dealings would have a quorum. So each new dealing renews the wait.
+  for (let most = 0; accepted() > most && !isDone(); ) {
+    most = accepted()
+    const known = most
+    progress.enter('deal', slotsInMs(ports, DEAL_SLOTS))
+    await waitForSlots(run, () => (accepted() > known ? true : isDone()), DEAL_SLOTS)
+  }
 }
 
 async function verify(run: KeygenRun, { roster, dealings, transcripts }: Stages): Promise<void> {

@@ -3,7 +3,9 @@ import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { STAGES } from '../../../../client/operator/ceremony-stages.ts'
+import { decodeCeremony } from '../../../../operator/protocol/messages/ceremony-codec.ts'
 import { FINALITY_MS, SLOT_MS } from './support/chain.ts'
+import { shape } from './support/faulty-member.ts'
 import type { Member } from './support/member.ts'
 import { assertCompleted } from './support/oracle.ts'
 import { makeWorld, STORM, type World } from './support/world.ts'
@@ -72,6 +74,21 @@ describe('key generations', () => {
       })
     }
   }
+
+  it('succeed on machines so slow that no member has opened all dealings within its patience', async (test) => {
+    const world = await makeWorld(test, { size: 4 })
+    for (const member of world.members) member.openMs = 3 * SLOT_MS
+    // Two members open one dealing last, and the other two another.
+    const send = world.network.send.bind(world.network)
+    world.network.send = (from, to, bytes) => {
+      const message = decodeCeremony(bytes, shape)
+      const isHeldBack = message.kind === 'dealing' && message.dealing.dealer === (to > 2 ? 1 : 3)
+      world.scheduler.at(world.scheduler.now + (isHeldBack ? 7 * SLOT_MS : 0), () => send(from, to, bytes))
+    }
+    world.chain.draw(0)
+    await world.until('the registration', () => world.chain.registered, 30 * SLOT_MS)
+    assertCompleted(world)
+  })
 
   for (const stage of STAGES) {
     it(`survive a member killed as it enters "${stage}"`, async (test) => {

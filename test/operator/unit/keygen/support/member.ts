@@ -31,6 +31,8 @@ export class Member {
   /** Called at each first entry of a stage in a process. */
   onStage: (stage: CeremonyStage) => void = () => {}
   ecdsaChecks = 0
+  /** Virtual time that this machine needs to open a dealing. */
+  openMs = 0
   readonly #world: Environment
   readonly #tamper: Tamper
   #signer: Signer | undefined
@@ -132,7 +134,11 @@ export class Member {
       possession: real(secrets.possession),
       check: real(secrets.check),
       deal: real(secrets.deal),
-      open: real(secrets.open),
+      open: async (...args) => {
+        const { scheduler } = this.#world
+        if (this.openMs > 0) await new Promise<void>((resolve) => scheduler.at(scheduler.now + this.openMs, resolve))
+        return real(secrets.open)(...args)
+      },
       complain: real(secrets.complain),
       reveal: real(secrets.reveal),
       sign: real(secrets.sign),
