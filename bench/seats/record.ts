@@ -1,5 +1,5 @@
 import { thresholdOf } from '../../client/cluster.ts'
-import type { BlsSignature, MemberIndex, ProducerId, ValidatorIndex } from '../../client/ids.ts'
+import type { BlsSignature, MemberIndex, PartialSignature, ProducerId, ValidatorIndex } from '../../client/ids.ts'
 import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
 import { createBeaconNode } from '../../ethereum/beacon/node.ts'
 import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
@@ -7,6 +7,7 @@ import { bytesToHex, hexToBytes } from '../../ethereum/core/parse.ts'
 import type { Aggregation, BeaconNode } from '../../ethereum/core/ports/beacon.ts'
 import { type Log, silentLog } from '../../ethereum/core/ports/log.ts'
 import type { MessageHandler, Network } from '../../operator/core/ports/network.ts'
+import type { DutyToSign } from '../../operator/core/ports/signer.ts'
 import { SELECTED_AHEAD } from '../../operator/duties/deadlines.ts'
 import { DutyService, type DutyServicePorts } from '../../operator/duties/service.ts'
 import type { DutyPool } from '../../operator/duties/types.ts'
@@ -15,6 +16,7 @@ import { addressOf, signEcdsa } from '../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../operator/protocol/messages/eip712.ts'
 import { Random } from '../../test/operator/simulation/random.ts'
 import { ProcessClock, Scheduler } from '../../test/operator/simulation/scheduler.ts'
+import { rootToSign } from '../../test/support/duty-messages.ts'
 import { type BenchChain, benchBeaconServer, benchChain, FIRST_MS, SLOT_MS } from './beacon.ts'
 import { ADDRESSES, ROUND } from './names.ts'
 import { type BenchPool, OWN } from './pools.ts'
@@ -163,17 +165,16 @@ function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: S
     return place === 0 ? [] : [{ ...pool, self: place as MemberIndex }]
   })
   const secrets = new Map(own.map(({ poolId, self: place }) => [poolId, pools[poolId - 1]?.secretAt(place)]))
-  const sign: DutyServicePorts['signer']['signRoot'] = ({ poolId, signingRoot }) =>
-    bytesToHex(secrets.get(poolId)?.sign(hexToBytes(signingRoot)).toBytes(false) ?? new Uint8Array()) as ReturnType<
-      DutyServicePorts['signer']['signRoot']
-    >
-  const allows = (): undefined => undefined
+  const sign = (request: DutyToSign) =>
+    bytesToHex(
+      secrets
+        .get(request.poolId)
+        ?.sign(hexToBytes(rootToSign(request)))
+        .toBytes(false) ?? new Uint8Array(),
+    ) as PartialSignature
   new DutyService({
     ...{ clock, beacon, network, log, stopwatch: () => performance.now(), verifyEcdsa: () => true, pools: { at: () => own } },
-    signer: {
-      ...{ pools: () => [], checkAttestation: allows, checkBlock: allows },
-      ...{ signAttestation: (attestation) => sign({ ...attestation, epoch: attestation.targetEpoch }), signBlock: sign, signRoot: sign },
-    },
+    signer: { pools: () => [], check: () => undefined, sign },
     operatorKey: {
       ...{ address: addressOf(key), together: (work) => work(), announce: nothing, settled: () => undefined, recall: () => [] },
       signOnce: (_, digest) => signEcdsa(digest, key),

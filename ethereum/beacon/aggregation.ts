@@ -1,9 +1,5 @@
 import { hash } from 'node:crypto'
 import {
-  DOMAIN_AGGREGATE_AND_PROOF,
-  DOMAIN_CONTRIBUTION_AND_PROOF,
-  DOMAIN_SELECTION_PROOF,
-  DOMAIN_SYNC_COMMITTEE_SELECTION_PROOF,
   ForkSeq,
   SYNC_COMMITTEE_SUBNET_SIZE,
   TARGET_AGGREGATORS_PER_COMMITTEE,
@@ -11,14 +7,13 @@ import {
 } from '@lodestar/params'
 import type { altair, electra } from '@lodestar/types'
 import type { BlsSignature } from '../../client/ids.ts'
-import { bytesToHex, hexToBytes } from '../core/parse.ts'
+import { bytesToHex, hexToBytes, toBlsSignature, toRoot, toSlot } from '../core/parse.ts'
 import type { AttestationDataValue, AttesterDuty, BeaconNode, Selected, SyncDuty } from '../core/ports/beacon.ts'
 import { ssz } from '../ssz.ts'
 import type { BeaconSession } from './api/session.ts'
-import { attestationDataToSsz } from './attestations.ts'
-import { signingRoot } from './signing-roots.ts'
+import { attestationDataFromSsz, attestationDataToSsz } from './attestations.ts'
 
-const { SyncCommitteeContribution, ContributionAndProof, SyncAggregatorSelectionData } = ssz.altair
+const { SyncCommitteeContribution } = ssz.altair
 const { Attestation } = ssz.electra
 
 /** The first subcommittee in which a validator has a position. */
@@ -32,17 +27,13 @@ function isChosen(proof: BlsSignature, among: number): boolean {
 
 /** Returns the work of aggregators of the sync committee (altair/validator.md). */
 export function syncContributions(session: BeaconSession): BeaconNode['contributions'] {
-  const domain = (slot: number, type: Uint8Array): Uint8Array => session.config.getDomain(slot, type)
   const withProof = ({ validatorIndex }: SyncDuty, { aggregate, proof }: Selected): altair.ContributionAndProof => ({
     aggregatorIndex: validatorIndex,
     contribution: SyncCommitteeContribution.deserialize(aggregate),
     selectionProof: hexToBytes(proof),
   })
   return {
-    selectionRoot(task) {
-      const root = SyncAggregatorSelectionData.hashTreeRoot({ slot: task.slot, subcommitteeIndex: subcommitteeOf(task) })
-      return signingRoot(root, domain(task.slot, DOMAIN_SYNC_COMMITTEE_SELECTION_PROOF))
-    },
+    selection: (task) => ({ type: 'sync-selection', slot: task.slot, subcommitteeIndex: subcommitteeOf(task) }),
     isSelected: (_, proof) => isChosen(proof, SYNC_COMMITTEE_SUBNET_SIZE / TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE),
     collect(task, head, signal) {
       const asked = { slot: task.slot, subcommitteeIndex: subcommitteeOf(task), beaconBlockRoot: hexToBytes(head) }
@@ -63,8 +54,17 @@ export function syncContributions(session: BeaconSession): BeaconNode['contribut
         return false
       }
     },
-    signingRoot: (task, selected) =>
-      signingRoot(ContributionAndProof.hashTreeRoot(withProof(task, selected)), domain(task.slot, DOMAIN_CONTRIBUTION_AND_PROOF)),
+    message({ validatorIndex }, { aggregate, proof }) {
+      const { slot, beaconBlockRoot, subcommitteeIndex, aggregationBits, signature } = SyncCommitteeContribution.deserialize(aggregate)
+      const contribution = {
+        slot: toSlot(slot),
+        beaconBlockRoot: toRoot(bytesToHex(beaconBlockRoot)),
+        subcommitteeIndex,
+        aggregationBits: bytesToHex(aggregationBits.uint8Array),
+        signature: toBlsSignature(bytesToHex(signature)),
+      }
+      return { type: 'sync-contribution', aggregatorIndex: validatorIndex, contribution, selectionProof: proof }
+    },
     publish(task, selected, signal) {
       const signed = { message: withProof(task, selected), signature: hexToBytes(selected.signature) }
       return session.send(
@@ -78,7 +78,6 @@ export function syncContributions(session: BeaconSession): BeaconNode['contribut
 
 /** Returns the work of aggregators of attestations (phase0/validator.md, electra/validator.md). */
 export function attestationAggregates(session: BeaconSession): BeaconNode['aggregates'] {
-  const domain = (slot: number, type: Uint8Array): Uint8Array => session.config.getDomain(slot, type)
   const rootOf = (data: AttestationDataValue): Uint8Array => ssz.phase0.AttestationData.hashTreeRoot(attestationDataToSsz(data))
   const withProof = ({ validatorIndex }: AttesterDuty, { aggregate, proof }: Selected): electra.AggregateAndProof => ({
     aggregatorIndex: validatorIndex,
@@ -86,7 +85,7 @@ export function attestationAggregates(session: BeaconSession): BeaconNode['aggre
     selectionProof: hexToBytes(proof),
   })
   return {
-    selectionRoot: ({ slot }) => signingRoot(ssz.Slot.hashTreeRoot(slot), domain(slot, DOMAIN_SELECTION_PROOF)),
+    selection: ({ slot }) => ({ type: 'selection', slot }),
     isSelected: ({ committeeLength }, proof) => isChosen(proof, committeeLength / TARGET_AGGREGATORS_PER_COMMITTEE),
     collect({ slot, committeeIndex }, data, signal) {
       const asked = { slot, committeeIndex, attestationDataRoot: rootOf(data) }
@@ -108,10 +107,19 @@ export function attestationAggregates(session: BeaconSession): BeaconNode['aggre
         return false
       }
     },
-    signingRoot(duty, selected) {
+    message({ slot, validatorIndex }, selected) {
+      const { aggregationBits, data, signature, committeeBits } = Attestation.deserialize(selected.aggregate)
       // The bytes are the same in Gloas, and the roots are not (EIP-7688).
-      const types = session.config.getForkSeq(duty.slot) >= ForkSeq.gloas ? ssz.gloas : ssz.electra
-      return signingRoot(types.AggregateAndProof.hashTreeRoot(withProof(duty, selected)), domain(duty.slot, DOMAIN_AGGREGATE_AND_PROOF))
+      const isProgressive = session.config.getForkSeq(slot) >= ForkSeq.gloas
+      const { AggregationBits } = isProgressive ? ssz.gloas : ssz.electra
+      const aggregate = {
+        aggregationBitsRoot: toRoot(bytesToHex(AggregationBits.hashTreeRoot(aggregationBits))),
+        data: attestationDataFromSsz(data),
+        signature: toBlsSignature(bytesToHex(signature)),
+        committeeBits: bytesToHex(committeeBits.uint8Array),
+        isProgressive,
+      }
+      return { type: 'aggregate', aggregatorIndex: validatorIndex, aggregate, selectionProof: selected.proof }
     },
     publish(duty, selected, signal) {
       const signed = { message: withProof(duty, selected), signature: hexToBytes(selected.signature) }

@@ -29,7 +29,7 @@ import { payloadCalls, produceSeparate } from './blocks/payload-calls.ts'
 import { type BlockReading, readBlocksInThread } from './blocks/read-block.ts'
 import type { Relay } from './blocks/relay.ts'
 import { isSeparate, signSeparate } from './blocks/separate-payloads.ts'
-import { createSigningRoots, registrationToSsz } from './signing-roots.ts'
+import { registrationToSsz } from './domains.ts'
 import { syncCommitteeCalls } from './sync-committee.ts'
 
 /** A state of a large network takes long to serve. */
@@ -68,7 +68,10 @@ export function createBeaconNode({ url, spec, log, reading = readBlocksInThread(
 
   const node: BeaconNodeClient = {
     spec,
-    signingRoots: createSigningRoots(spec, () => session.config),
+    forkAt: (epoch) => ({
+      version: bytesToHex(session.config.getForkInfoAtEpoch(epoch).version),
+      genesisValidatorsRoot: spec.genesisValidatorsRoot,
+    }),
     ...reading,
     ...syncCommitteeCalls(session, blocks),
     ...payloadCalls(session),

@@ -18,8 +18,9 @@ import type {
  * - NOT_AN_ID: expected a whole number
  * - NOT_HEX: expected hex digits of a certain length
  * - NOT_A_KEY: expected a valid BLS public key
+ * - NOT_A_MESSAGE: expected a type of message that a validator signs
  */
-export class ParseError extends OpenPoolsError<'NOT_AN_ID' | 'NOT_HEX' | 'NOT_A_KEY'> {}
+export class ParseError extends OpenPoolsError<'NOT_AN_ID' | 'NOT_HEX' | 'NOT_A_KEY' | 'NOT_A_MESSAGE'> {}
 
 function natural(kind: string, value: unknown, least: number): number {
   const number = typeof value === 'bigint' || (typeof value === 'string' && /^\d+$/.test(value)) ? Number(value) : value

@@ -1,10 +1,11 @@
 import type { BlsSignature, MemberIndex, Milliseconds, Root } from '../../client/ids.ts'
+import { signingRootOf } from '../../ethereum/core/signing-roots.ts'
 import { orAbort } from '../../ethereum/core/time.ts'
 import type { PartialMessage } from '../protocol/messages/duty.ts'
 import { dueIn } from './deadlines.ts'
 import { DutyError } from './reasons.ts'
 import type { StagePorts } from './stages/ports.ts'
-import { signRoot } from './stages/ports.ts'
+import { signMessage, toSign } from './stages/ports.ts'
 import type { DutyKey, Signed, SyncMessageDuty } from './types.ts'
 import { dutyId } from './types.ts'
 
@@ -51,7 +52,7 @@ export class HeadChoice {
 
   /** Signs a head with this member's share. Throws `DutyError`. */
   sign(duty: SyncMessageDuty, head: Root): Signed {
-    const signed = signRoot(this.#ports, duty, this.#ports.beacon.signingRoots.syncMessage(duty.slot, head))
+    const signed = signMessage(this.#ports, duty, { type: 'sync-message', slot: duty.slot, head })
     this.#choiceOf(duty).own.set(signed.root, head)
     return signed
   }
@@ -124,12 +125,16 @@ export class HeadChoice {
 
   /** Returns the heads that this member should sign now, beside those that it has signed. */
   #alsoToSign(duty: SyncMessageDuty, { signers, own }: Choice): readonly Root[] {
-    const { beacon, view, time } = this.#ports
+    const { view, time } = this.#ports
     const { pool, slot } = duty
     const heard = new Set([...signers.values()].flatMap((members) => [...members]))
     if (heard.size < pool.quorum || [...signers.keys()].every((root) => own.has(root))) return []
     // A member signs no block that its own beacon node does not have.
-    const known = new Map(view.latest(slot).map((block) => [beacon.signingRoots.syncMessage(slot, block.root), block]))
+    const rootFor = (head: Root): Root => {
+      const { message, fork } = toSign(this.#ports, duty, { type: 'sync-message', slot, head })
+      return signingRootOf(message, fork)
+    }
+    const known = new Map(view.latest(slot).map((block) => [rootFor(block.root), block]))
     const favourites = [...signers]
       .flatMap(([root, { size }]) => {
         const head = own.get(root) ?? known.get(root)?.root

@@ -11,7 +11,7 @@ import type {
   Slot,
   ValidatorIndex,
 } from '../../client/ids.ts'
-import type { AttesterDuty, ProducedBlock, SyncDuty } from '../../ethereum/core/ports/beacon.ts'
+import type { AttesterDuty, Envelope, ProducedBlock, SyncDuty } from '../../ethereum/core/ports/beacon.ts'
 import type { WitnessedDuty } from '../core/ports/witness.ts'
 
 /** A pool that this producer serves, and whose validator the beacon chain knows. */
@@ -64,7 +64,7 @@ type Of<Type extends DutyType> = { readonly type: Type; readonly pool: DutyPool;
 export type AttestationDuty = Of<'attestation'> & { readonly attester: AttesterDuty }
 export type ProposalDuty = Of<'proposal'>
 /** A block whose payload is signed and published on its own (EIP-7732). */
-export type BlockWithPayload = ProducedBlock & { readonly payloadRoot: Root }
+export type BlockWithPayload = ProducedBlock & { readonly envelope: Envelope }
 /** The payload of a block that this member has signed. */
 export type PayloadDuty = Of<'payload'> & { readonly block: BlockWithPayload }
 /**

@@ -1,6 +1,8 @@
-import type { Epoch, PoolId } from '../../client/ids.ts'
+import type { PoolId, Root } from '../../client/ids.ts'
+import { signingRootOf } from '../../ethereum/core/signing-roots.ts'
+import { epochOfMessage } from '../../ethereum/core/validator-messages.ts'
 import type { DepositSigner } from '../core/ports/deposit.ts'
-import type { AttestationToSign, BlockToSign, ShareKeeper, ShareSigner } from '../core/ports/signer.ts'
+import type { AttestationEpochs, DutyToSign, ShareKeeper, ShareSigner } from '../core/ports/signer.ts'
 import { boundSecrets, createDepositSigner } from './bound-shares.ts'
 import { SlashingProtectionError } from './errors.ts'
 import type { NativeSecretKey } from './keys/keystore.ts'
@@ -8,11 +10,17 @@ import type { Share, ShareStore } from './keys/share-store.ts'
 import { signDutyWith } from './keys/signing-key.ts'
 import type { ClockJumps } from './protection/clock-jumps.ts'
 import type { Refusal, ShareTerms } from './protection/share-terms.ts'
-import type { SignedAttestation, SignedBlock, SlashingProtection } from './protection/slashing-protection.ts'
+import type { SlashingProtection, Verdict } from './protection/slashing-protection.ts'
 import type { ValidatorKeys } from './protection/validator-keys.ts'
 
 type Place = { readonly poolId: PoolId; readonly round: number }
-type Allowed = { readonly share: Share; readonly secret: NativeSecretKey }
+/** `record` puts a slashable duty on record, or throws if a record forbids it. */
+type Allowed = {
+  readonly secret: NativeSecretKey
+  readonly signingRoot: Root
+  readonly judge?: () => Verdict
+  readonly record?: () => void
+}
 
 /**
  * Returns the signer for duties and deposits. Records belong to the group key P, so they hold for
@@ -32,17 +40,6 @@ export function createShareSigner({
   readonly clockJumps: Pick<ClockJumps, 'isOver'>
 }): ShareSigner & ShareKeeper & DepositSigner {
   const secretOf = boundSecrets(terms, validatorKeys)
-  const attestation = (share: Share, { sourceEpoch, targetEpoch, signingRoot }: AttestationToSign): SignedAttestation => ({
-    publicKey: share.info.groupKey,
-    sourceEpoch,
-    targetEpoch,
-    signingRoot,
-  })
-  const proposal = (share: Share, { slot, signingRoot }: BlockToSign): SignedBlock => ({
-    publicKey: share.info.groupKey,
-    slot,
-    signingRoot,
-  })
   const unknown = ({ poolId, round }: Place): Refusal => ({
     rule: 'UNKNOWN_POOL',
     reason: `this node holds no share of pool ${poolId} of round ${round}`,
@@ -51,7 +48,7 @@ export function createShareSigner({
    * The earlier cluster may have attested with sources up to two epochs before the takeover, and
    * targets up to one before.
    */
-  const tooOld = (share: Share, { sourceEpoch }: AttestationToSign): Refusal | undefined => {
+  const tooOld = (share: Share, { sourceEpoch }: AttestationEpochs): Refusal | undefined => {
     const takeover = terms.takeoverOf(share)
     if (takeover === undefined || sourceEpoch >= takeover - 2) return undefined
     return {
@@ -63,45 +60,34 @@ export function createShareSigner({
    * Refuses a source that is its own target, as no attestation after epoch 0 has one. The next
    * cluster's first attestation could surround it (test/proofs/slashing.pml).
    */
-  const standsStill = ({ sourceEpoch, targetEpoch }: AttestationToSign): Refusal | undefined => {
+  const standsStill = ({ sourceEpoch, targetEpoch }: AttestationEpochs): Refusal | undefined => {
     if (sourceEpoch !== targetEpoch || targetEpoch === 0) return undefined
     return { rule: 'SOURCE_AFTER_TARGET', reason: `expected a source before the target ${targetEpoch}, got the same epoch` }
   }
-  const judgeEpochs = (share: Share, request: AttestationToSign): Refusal | undefined =>
-    terms.refusal(share, request.targetEpoch) ?? tooOld(share, request) ?? standsStill(request)
-  const judgeAttestation = (share: Share, request: AttestationToSign): Refusal | undefined => {
-    const early = judgeEpochs(share, request)
-    if (early !== undefined) return early
-    const verdict = protection.judgeAttestation(attestation(share, request))
-    return verdict.kind === 'refused' ? verdict : undefined
-  }
-  const judgeProposal = (share: Share, request: BlockToSign): Refusal | undefined => {
-    const early = terms.refusal(share, request.epoch)
-    if (early !== undefined) return early
-    const verdict = protection.judgeBlock(proposal(share, request))
-    return verdict.kind === 'refused' ? verdict : undefined
-  }
-  /** Returns the share with its bound secret, or why it must not sign. */
-  const verdictOn = (place: Place, judge: (share: Share) => Refusal | undefined): Allowed | Refusal => {
-    const share = shares.get(place.poolId, place.round)
-    if (share === undefined) return unknown(place)
+  /** Returns what signs a duty, or why its share must not sign it. It leaves out the records. */
+  const admit = ({ poolId, round, message, fork }: DutyToSign): Allowed | Refusal => {
+    // This checks each value of the message too. So what is judged below is what is signed.
+    const signingRoot = signingRootOf(message, fork)
+    const share = shares.get(poolId, round)
+    if (share === undefined) return unknown({ poolId, round })
     if (clockJumps.isOver())
       return { rule: 'CLOCK_JUMPED', reason: 'the clock jumped ahead: a copy of this machine may have signed meanwhile' }
     // The secret comes first: with it, records that were imported for the validator begin to count.
     const secret = secretOf(share)
-    return judge(share) ?? (secret ? { share, secret } : { rule: 'NOT_DEPOSITED', reason: `pool ${place.poolId} has not deposited` })
+    const refusal = terms.refusal(share, epochOfMessage(message, terms.slotsPerEpoch()))
+    if (refusal !== undefined) return refusal
+    if (secret === undefined) return { rule: 'NOT_DEPOSITED', reason: `pool ${poolId} has not deposited` }
+    const allowed = { secret, signingRoot }
+    const signed = { publicKey: share.info.groupKey, signingRoot }
+    if (message.type === 'block') {
+      const block = { ...signed, slot: message.header.slot }
+      return { ...allowed, judge: () => protection.judgeBlock(block), record: () => protection.recordBlock(block) }
+    }
+    if (message.type !== 'attestation') return allowed
+    const vote = { ...signed, sourceEpoch: message.data.source.epoch, targetEpoch: message.data.target.epoch }
+    const records = { judge: () => protection.judgeAttestation(vote), record: () => protection.recordAttestation(vote) }
+    return tooOld(share, vote) ?? standsStill(vote) ?? { ...allowed, ...records }
   }
-  const check = (place: Place, judge: (share: Share) => Refusal | undefined): string | undefined => {
-    const verdict = verdictOn(place, judge)
-    return 'rule' in verdict ? `${verdict.rule}: ${verdict.reason}` : undefined
-  }
-  /** Returns the share for an epoch. Throws if it must not sign. */
-  const allowed = (place: Place, judge: (share: Share) => Refusal | undefined): Allowed => {
-    const verdict = verdictOn(place, judge)
-    if ('rule' in verdict) throw new SlashingProtectionError(verdict.rule, verdict.reason, { ...place })
-    return verdict
-  }
-  const inTerm = (epoch: Epoch) => (share: Share) => terms.refusal(share, epoch)
 
   return {
     pools: () => shares.list().map(({ info }) => info),
@@ -111,18 +97,17 @@ export function createShareSigner({
       // No duty has to wait for the disk then.
       for (const share of shares.list()) secretOf(share)
     },
-    checkAttestation: (request) => check(request, (share) => judgeAttestation(share, request)),
-    checkBlock: (request) => check(request, (share) => judgeProposal(share, request)),
-    signAttestation: (request) => {
-      const { share, secret } = allowed(request, (one) => judgeEpochs(one, request))
-      protection.recordAttestation(attestation(share, request))
-      return signDutyWith(secret, request.signingRoot)
+    check(request) {
+      const admitted = admit(request)
+      const verdict = 'rule' in admitted ? admitted : admitted.judge?.()
+      return verdict !== undefined && 'rule' in verdict ? `${verdict.rule}: ${verdict.reason}` : undefined
     },
-    signBlock: (request) => {
-      const { share, secret } = allowed(request, inTerm(request.epoch))
-      protection.recordBlock(proposal(share, request))
-      return signDutyWith(secret, request.signingRoot)
+    sign(request) {
+      const admitted = admit(request)
+      if ('rule' in admitted)
+        throw new SlashingProtectionError(admitted.rule, admitted.reason, { poolId: request.poolId, round: request.round })
+      admitted.record?.()
+      return signDutyWith(admitted.secret, admitted.signingRoot)
     },
-    signRoot: (request) => signDutyWith(allowed(request, inTerm(request.epoch)).secret, request.signingRoot),
   }
 }

@@ -4,6 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Gwei } from '../../client/ids.ts'
 import { BUILDER_KEY, BUILDER_PRICE_GWEI } from '../../devnet/chain/beacon/builder-key.ts'
 import { bytesToHex, hexToBytes, toPublicKey, toRoot } from '../../ethereum/core/parse.ts'
+import { signingRootOf } from '../../ethereum/core/signing-roots.ts'
+import { genesisFork } from '../../ethereum/core/validator-messages.ts'
 import { connectProvider } from '../../ethereum/execution/provider.ts'
 import { until } from '../support/adapters/wait.ts'
 import { FEE_RECIPIENT, patiently, sendDeposit, startChainCluster } from '../support/processes/chain-cluster.ts'
@@ -31,7 +33,8 @@ it('a cluster takes a builder’s bid after Gloas, and the chain pays its pool',
   await waitFor('the last epochs before the fork', async () => ((await node.header('head'))?.slot ?? 0) >= lastEpochs)
   const [pubkey, credentials] = [BUILDER_KEY.toPublicKey().toBytes(), toRoot(`0xb0${'00'.repeat(11)}${'b1'.repeat(20)}`)]
   const message = { publicKey: toPublicKey(bytesToHex(pubkey)), withdrawalCredentials: credentials, amount: BigInt(STAKE_GWEI) as Gwei }
-  const signature = BUILDER_KEY.sign(hexToBytes(node.signingRoots.deposit(message))).toBytes()
+  const root = signingRootOf({ type: 'deposit', ...message }, genesisFork(node.spec.genesisForkVersion))
+  const signature = BUILDER_KEY.sign(hexToBytes(root)).toBytes()
   await sendDeposit(chain, { pubkey, withdrawalCredentials: hexToBytes(credentials), amount: STAKE_GWEI, signature })
 
   // The cluster's own blocks are empty. So nothing but a builder's payment can reach its pool.

@@ -5,7 +5,7 @@ import { bytesToHex, hexToBytes } from '../../core/parse.ts'
 import type { BuilderBid, ChainSpec, ProducedBlock } from '../../core/ports/beacon.ts'
 import { timeOfSlot } from '../../core/slots.ts'
 import type { BeaconSession } from '../api/session.ts'
-import { signingRoot } from '../signing-roots.ts'
+import { signingRoot } from '../domains.ts'
 import type { BlockReader } from './cache.ts'
 
 type Node = { readonly session: BeaconSession; readonly blocks: BlockReader; readonly spec: ChainSpec }

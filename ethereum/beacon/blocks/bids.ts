@@ -5,7 +5,7 @@ import { bytesToHex, hexToBytes, toPublicKey, toRoot } from '../../core/parse.ts
 import type { ChainSpec, RelayBid } from '../../core/ports/beacon.ts'
 import { ssz } from '../../ssz.ts'
 import { isJson } from '../api/rest.ts'
-import { builderDomain, signingRoot } from '../signing-roots.ts'
+import { builderDomain, signingRoot } from '../domains.ts'
 
 // A relay signs the header of a payload, its value, and the relay's own key. The header is in the
 // blinded block. So the rest goes in front of the block: value, key, signature.

@@ -1,5 +1,8 @@
+import type { phase0 } from '@lodestar/types'
 import { reasonOf } from '../../../client/errors.ts'
-import { BeaconError } from '../../core/ports/beacon.ts'
+import { bytesToHex, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
+import { BeaconError, type BlockHeader, type ProducedBlock } from '../../core/ports/beacon.ts'
+import { ssz } from '../../ssz.ts'
 
 /** Bytes of an offset in an SSZ list. */
 const OFFSET_BYTES = 4
@@ -42,4 +45,20 @@ export function parse<T>(read: () => T): T {
     if (error instanceof BeaconError) throw error
     throw new BeaconError('MALFORMED', `not a block: ${reasonOf(error)}`, {}, { cause: error })
   }
+}
+
+/** Returns the header of a block, and its root. Throws `BeaconError` MALFORMED. */
+export function headerFacts(
+  block: Omit<phase0.BeaconBlockHeader, 'bodyRoot'>,
+  bodyRoot: Uint8Array,
+): BlockHeader & Pick<ProducedBlock, 'blockRoot'> {
+  const { slot, proposerIndex, parentRoot, stateRoot } = block
+  return parse(() => ({
+    slot: toSlot(slot),
+    proposerIndex: toValidatorIndex(proposerIndex),
+    parentRoot: toRoot(bytesToHex(parentRoot)),
+    stateRoot: toRoot(bytesToHex(stateRoot)),
+    bodyRoot: toRoot(bytesToHex(bodyRoot)),
+    blockRoot: toRoot(bytesToHex(ssz.phase0.BeaconBlockHeader.hashTreeRoot({ slot, proposerIndex, parentRoot, stateRoot, bodyRoot }))),
+  }))
 }

@@ -1,11 +1,11 @@
 import { ForkName } from '@lodestar/params'
 import type { electra } from '@lodestar/types'
 import type { BlsSignature } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
+import { bytesToHex, hexToBytes } from '../../core/parse.ts'
 import { BeaconError, type ChainSpec, type ProducedBlock } from '../../core/ports/beacon.ts'
 import { ssz } from '../../ssz.ts'
 import { attachBid, blockBehind, findBid, readBid } from './bids.ts'
-import { assertBounded, parse } from './block-bytes.ts'
+import { assertBounded, headerFacts, parse } from './block-bytes.ts'
 import { attachBlobs } from './contents.ts'
 import type { EncodedBlock } from './read-block.ts'
 import type { Relay } from './relay.ts'
@@ -55,31 +55,22 @@ export function withBid(encoded: EncodedBlock, relay: Pick<Relay, 'bids'>): Enco
 export function decodeBlock(encoded: EncodedBlock, spec: Pick<ChainSpec, 'genesisForkVersion'>): ProducedBlock {
   if (isSeparate(encoded.fork)) return { ...encoded, ...(encoded.blinded ? decodeBought : decodeSeparate)(encoded.ssz) }
   const types = typesOf(encoded.fork)
-  const { block, root, ...facts } = encoded.blinded ? blindedFacts(types, encoded, spec) : fullFacts(types, encoded)
-  return {
-    fork: encoded.fork,
-    blinded: encoded.blinded,
-    slot: parse(() => toSlot(block.slot)),
-    proposerIndex: parse(() => toValidatorIndex(block.proposerIndex)),
-    parentRoot: toRoot(bytesToHex(block.parentRoot)),
-    blockRoot: toRoot(bytesToHex(root)),
-    ...facts,
-    ssz: encoded.ssz,
-  }
+  const facts = encoded.blinded ? blindedFacts(types, encoded, spec) : fullFacts(types, encoded)
+  return { fork: encoded.fork, blinded: encoded.blinded, ...facts, ssz: encoded.ssz }
 }
 
 function fullFacts(types: ReturnType<typeof typesOf>, encoded: EncodedBlock) {
   const { block } = readContents(encoded)
   const { executionPayload, blobKzgCommitments } = block.body
   const hasBlobs = blobKzgCommitments.length > 0
-  return { block, root: types.BeaconBlock.hashTreeRoot(block), feeRecipient: bytesToHex(executionPayload.feeRecipient), hasBlobs }
+  const header = headerFacts(block, types.BeaconBlockBody.hashTreeRoot(block.body))
+  return { ...header, feeRecipient: bytesToHex(executionPayload.feeRecipient), hasBlobs }
 }
 
 function blindedFacts(types: ReturnType<typeof typesOf>, encoded: EncodedBlock, spec: Pick<ChainSpec, 'genesisForkVersion'>) {
   const block = readBlinded(encoded)
   return {
-    block,
-    root: types.BlindedBeaconBlock.hashTreeRoot(block),
+    ...headerFacts(block, types.BlindedBeaconBlockBody.hashTreeRoot(block.body)),
     feeRecipient: bytesToHex(block.body.executionPayloadHeader.feeRecipient),
     bid: parse(() => readBid(encoded.ssz, block, spec)),
     hasBlobs: false,

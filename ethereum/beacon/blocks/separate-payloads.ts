@@ -2,10 +2,10 @@ import { BUILDER_INDEX_SELF_BUILD, ForkName } from '@lodestar/params'
 import type { gloas } from '@lodestar/types'
 import { WEI_PER_GWEI } from '../../../client/amounts.ts'
 import type { BlsSignature } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
+import { bytesToHex, hexToBytes, toRoot } from '../../core/parse.ts'
 import type { ProducedBlock } from '../../core/ports/beacon.ts'
 import { ssz } from '../../ssz.ts'
-import { assertBounded, parse } from './block-bytes.ts'
+import { assertBounded, headerFacts, parse } from './block-bytes.ts'
 import { attachBlobs } from './contents.ts'
 
 // From Gloas on a block has a bid for its payload alone (EIP-7732). The payload is signed and
@@ -44,7 +44,10 @@ export function decodeSeparate(bytes: Uint8Array): Facts {
   parse(() => assertOwn(block, facts.blockRoot, envelope))
   return {
     ...facts,
-    payloadRoot: toRoot(bytesToHex(ExecutionPayloadEnvelope.hashTreeRoot(envelope))),
+    envelope: {
+      payloadRoot: toRoot(bytesToHex(ExecutionPayload.hashTreeRoot(envelope.payload))),
+      requestsRoot: toRoot(bytesToHex(block.body.signedExecutionPayloadBid.message.executionRequestsRoot)),
+    },
     // The bid names an address too. It gets what builders pay, and here nobody pays anything.
     feeRecipient: bytesToHex(envelope.payload.feeRecipient),
     hasBlobs: block.body.signedExecutionPayloadBid.message.blobKzgCommitments.length > 0,
@@ -68,14 +71,7 @@ export function decodeBought(bytes: Uint8Array): Facts {
   })
 }
 
-function factsOf(block: gloas.BeaconBlock): Pick<Facts, 'slot' | 'proposerIndex' | 'parentRoot' | 'blockRoot'> {
-  return {
-    slot: parse(() => toSlot(block.slot)),
-    proposerIndex: parse(() => toValidatorIndex(block.proposerIndex)),
-    parentRoot: toRoot(bytesToHex(block.parentRoot)),
-    blockRoot: toRoot(bytesToHex(BeaconBlock.hashTreeRoot(block))),
-  }
-}
+const factsOf = (block: gloas.BeaconBlock) => headerFacts(block, ssz.gloas.BeaconBlockBody.hashTreeRoot(block.body))
 
 /**
  * Throws if the payload would not be taken for this block, as far as that shows without a state

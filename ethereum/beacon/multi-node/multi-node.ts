@@ -116,9 +116,7 @@ export function joinBeaconNodes({ nodes, spec, log }: MultiNodeOptions): BeaconN
     byMajority,
     hasSeparatePayloads: (slot) => (ranking.order()[0] ?? first).hasSeparatePayloads(slot),
     // The first healthy node has the fork schedule that counts.
-    signingRoots: new Proxy(first.signingRoots, {
-      get: (_, name: keyof BeaconNode['signingRoots']) => (ranking.order()[0] ?? first).signingRoots[name],
-    }),
+    forkAt: (epoch) => (ranking.order()[0] ?? first).forkAt(epoch),
     aggregates: together(({ aggregates }) => aggregates),
     contributions: together(({ contributions }) => contributions),
     readBlock: (block) => first.readBlock(block),

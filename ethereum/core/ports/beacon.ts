@@ -1,5 +1,18 @@
 import { OpenPoolsError } from '../../../client/errors.ts'
 import type { BlsSignature, Epoch, Gwei, Hex, PublicKey, Root, Slot, ValidatorIndex } from '../../../client/ids.ts'
+import type {
+  AttestationDataValue,
+  BlockHeader,
+  BuilderRegistration,
+  Checkpoint,
+  DutyMessage,
+  Envelope,
+  Fork,
+  PayloadStatus,
+  ProposerPreferences,
+} from '../validator-messages.ts'
+
+export type { AttestationDataValue, BlockHeader, BuilderRegistration, Checkpoint, Envelope, PayloadStatus, ProposerPreferences }
 
 /**
  * Says why a beacon node did not give what this node asked for.
@@ -38,53 +51,21 @@ export type SyncMessage = SlotDuty & { readonly head: Root; readonly signature: 
  * publish it. A validator's signature of the slot decides whether it is an aggregator.
  */
 export type Aggregation<Task, Subject> = {
-  /** Returns the signing root of the selection proof. */
-  selectionRoot(task: Task): Root
+  /** Returns the message whose signature is the selection proof. */
+  selection(task: Task): DutyMessage
   isSelected(task: Task, proof: BlsSignature): boolean
   /** Returns the aggregate of all signatures for the subject that the beacon node has, as SSZ. */
   collect(task: Task, subject: Subject, signal?: AbortSignal): Promise<Uint8Array>
   /** Returns whether a peer's aggregate is for this task and subject. False for other bytes. */
   fits(task: Task, subject: Subject, aggregate: Uint8Array): boolean
-  /** Returns the signing root of the aggregate with its selection proof. */
-  signingRoot(task: Task, selected: Selected): Root
+  /** Returns the message of the aggregate with its selection proof. */
+  message(task: Task, selected: Selected): DutyMessage
   publish(task: Task, selected: Selected & { readonly signature: BlsSignature }, signal?: AbortSignal): Promise<void>
 }
 export type Selected = { readonly aggregate: Uint8Array; readonly proof: BlsSignature }
 
 /** The duties of an epoch. They are valid as long as the block `dependentRoot` is on the chain. */
 export type Duties<D> = { readonly dependentRoot: Root; readonly duties: readonly D[] }
-
-export type Checkpoint = { readonly epoch: Epoch; readonly root: Root }
-
-/** The payload status of a block, as members of the payload committee see it (EIP-7732). */
-export type PayloadStatus = {
-  readonly beaconBlockRoot: Root
-  readonly slot: Slot
-  readonly payloadPresent: boolean
-  readonly blobDataAvailable: boolean
-}
-/** Tells nodes and builders whom the payload of a coming proposal has to pay (EIP-7732). */
-export type ProposerPreferences = {
-  /** The block that decided the epoch's proposers. */
-  readonly dependentRoot: Root
-  readonly slot: Slot
-  readonly validatorIndex: ValidatorIndex
-  readonly feeRecipient: Hex
-  readonly gasLimit: bigint
-}
-
-/** The fields of AttestationData, in the order of the consensus specification. */
-export type AttestationDataValue = {
-  readonly slot: Slot
-  /**
-   * 1 if the block is older than the slot, and its payload came (EIP-7732). Otherwise 0, also
-   * before Gloas.
-   */
-  readonly index: 0 | 1
-  readonly source: Checkpoint
-  readonly target: Checkpoint
-  readonly beaconBlockRoot: Root
-}
 
 /** A promise to pay `value` wei for a payload that follows the payload `parentHash`. */
 type Promised = { readonly value: bigint; readonly parentHash: Root }
@@ -102,33 +83,21 @@ export type BuilderBid = Promised & {
 }
 export type Bid = RelayBid | BuilderBid
 
-/** Tells builders whom their payloads have to pay. */
-export type BuilderRegistration = {
-  readonly publicKey: PublicKey
-  readonly feeRecipient: Hex
-  readonly gasLimit: number
-  /** Unix seconds. Builders take the latest registration of a validator. */
-  readonly timestamp: number
-}
-
 /**
  * A block to agree on. `ssz` holds the BlockContents without blobs. If the block is blinded, `ssz`
  * holds a relay's bid and the BlindedBeaconBlock. From Gloas on, BlockContents have the payload
  * beside the block, and a blinded block is the BeaconBlock alone, with a builder's bid in it.
  */
-export type ProducedBlock = {
+export type ProducedBlock = BlockHeader & {
   readonly fork: string
   readonly blinded: boolean
-  readonly slot: Slot
-  readonly proposerIndex: ValidatorIndex
-  readonly parentRoot: Root
   /** The root of the BeaconBlock. A blinded block has the same root. */
   readonly blockRoot: Root
   readonly feeRecipient: Hex
   /** Blinded blocks alone have it. */
   readonly bid?: Bid
-  /** The root of the ExecutionPayloadEnvelope, which is signed and published on its own (Gloas). */
-  readonly payloadRoot?: Root
+  /** The payload's envelope, which is signed and published on its own (Gloas). */
+  readonly envelope?: Envelope
   readonly ssz: Uint8Array
   /** The block names blobs. Nobody can publish it, or its separate payload, without them. */
   readonly hasBlobs: boolean
@@ -158,14 +127,7 @@ export type ValidatorInfo = {
   readonly withdrawableEpoch: number
 }
 
-export type BeaconHeaderInfo = {
-  readonly root: Root
-  readonly slot: Slot
-  readonly proposerIndex: ValidatorIndex
-  readonly parentRoot: Root
-  readonly stateRoot: Root
-  readonly bodyRoot: Root
-}
+export type BeaconHeaderInfo = BlockHeader & { readonly root: Root }
 
 /** From this epoch on, a slot lasts so many milliseconds (EIP-8198). */
 export type SlotChange = { readonly epoch: number; readonly slotMs: number }
@@ -270,19 +232,8 @@ export type BeaconNode = {
   publishBlock(block: ProducedBlock, signature: BlsSignature, signal?: AbortSignal): Promise<void>
   /** Publishes the separate payload of a block, with its blobs. */
   publishPayload(block: ProducedBlock, signature: BlsSignature, signal?: AbortSignal): Promise<void>
-  /** Returns signing roots by the fork schedule of this chain. */
-  signingRoots: {
-    attestation(data: AttestationDataValue): Root
-    block(slot: Slot, blockRoot: Root): Root
-    payload(slot: Slot, payloadRoot: Root): Root
-    payloadAttestation(status: PayloadStatus): Root
-    preferences(preferences: ProposerPreferences): Root
-    randao(epoch: Epoch): Root
-    syncMessage(slot: Slot, head: Root): Root
-    registration(registration: BuilderRegistration): Root
-    /** Deposits are signed for the genesis fork version and a genesis validators root of zeros. */
-    deposit(message: { readonly publicKey: PublicKey; readonly withdrawalCredentials: Root; readonly amount: Gwei }): Root
-  }
+  /** Returns the fork of an epoch, by the schedule of this chain. */
+  forkAt(epoch: Epoch): Fork
   /**
    * Reads a block that a peer proposed, in a thread and within a time limit. Rejects if the bytes
    * are no block of that fork.

@@ -1,7 +1,32 @@
 // The shapes of all that an operator can send to the signer. The limits bound what a call costs.
-import type { Address, Epoch, Gwei, MemberIndex, PoolId, ProducerId, PublicKey, Root, Slot } from '../../../client/ids.ts'
+import type {
+  Address,
+  BlsSignature,
+  Epoch,
+  Gwei,
+  MemberIndex,
+  PoolId,
+  ProducerId,
+  PublicKey,
+  Root,
+  Slot,
+  ValidatorIndex,
+} from '../../../client/ids.ts'
 import { CLUSTER_STAGES, POOL_STAGES } from '../../../client/stages.ts'
-import { boolean, hex, integer, list, map, nullable, oneOf, optional, record, text, unsigned } from '../../../ethereum/core/shapes.ts'
+import {
+  boolean,
+  hex,
+  integer,
+  list,
+  map,
+  nullable,
+  oneOf,
+  optional,
+  record,
+  tagged,
+  text,
+  unsigned,
+} from '../../../ethereum/core/shapes.ts'
 
 /** Members of a cluster. The contracts allow fewer. */
 const MOST_MEMBERS = 256
@@ -33,10 +58,33 @@ export const onceInstance = record(instance, { slot })
 export const onceKey = record({ ...instance, round: natural, type: text(256) }, { slot })
 
 // Duties and deposits.
-const toSign = { poolId, round: natural, signingRoot: root }
-export const attestation = record({ ...toSign, ...vote, slot })
-export const block = record({ ...toSign, epoch, slot })
-export const rootToSign = record({ ...toSign, epoch })
+const validatorIndex = integer<ValidatorIndex>()
+const signature = hex<BlsSignature>(96)
+const bits = hex(1, 32)
+const checkpoint = record({ epoch, root })
+const data = record({ slot, index: oneOf(0, 1), beaconBlockRoot: root, source: checkpoint, target: checkpoint })
+const header = record({ slot, proposerIndex: validatorIndex, parentRoot: root, stateRoot: root, bodyRoot: root })
+const aggregator = { aggregatorIndex: validatorIndex, selectionProof: signature }
+const aggregate = record({ aggregationBitsRoot: root, data, signature, committeeBits: bits, isProgressive: boolean })
+const contribution = record({ slot, beaconBlockRoot: root, subcommitteeIndex: natural, aggregationBits: bits, signature })
+const status = record({ beaconBlockRoot: root, slot, payloadPresent: boolean, blobDataAvailable: boolean })
+const preferences = record({ dependentRoot: root, slot, validatorIndex, feeRecipient: address, gasLimit: unsigned(64) })
+const registration = record({ publicKey, feeRecipient: address, gasLimit: natural, timestamp: natural })
+const message = tagged('type', {
+  attestation: record({ type: oneOf('attestation'), data }),
+  block: record({ type: oneOf('block'), header }),
+  randao: record({ type: oneOf('randao'), epoch }),
+  selection: record({ type: oneOf('selection'), slot }),
+  aggregate: record({ type: oneOf('aggregate'), aggregate, ...aggregator }),
+  'sync-message': record({ type: oneOf('sync-message'), slot, head: root }),
+  'sync-selection': record({ type: oneOf('sync-selection'), slot, subcommitteeIndex: natural }),
+  'sync-contribution': record({ type: oneOf('sync-contribution'), contribution, ...aggregator }),
+  payload: record({ type: oneOf('payload'), header, envelope: record({ payloadRoot: root, requestsRoot: root }) }),
+  'payload-attestation': record({ type: oneOf('payload-attestation'), status }),
+  preferences: record({ type: oneOf('preferences'), preferences }),
+  registration: record({ type: oneOf('registration'), slot, registration }),
+})
+export const duty = record({ poolId, round: natural, message, fork: record({ version: hex(4), genesisValidatorsRoot: root }) })
 export const depositDomain = record({ chainId: unsigned(256), pools: address, stakingPool: address, genesisForkVersion: hex(4) })
 export const deposit = record({ poolId, round: natural, parentHash: root, depositRoot: root, amount: unsigned<Gwei>(64) })
 

@@ -44,11 +44,8 @@ export const CALLS = {
   shares: {
     learn: now(is.knownTerms),
     pools: now(),
-    checkAttestation: now(is.attestation),
-    checkBlock: now(is.block),
-    signAttestation: now(is.attestation),
-    signBlock: now(is.block),
-    signRoot: now(is.rootToSign),
+    check: now(is.duty),
+    sign: now(is.duty),
     serveDeposits: now(is.depositDomain),
     signDeposit: now(is.deposit),
   },

@@ -11,6 +11,7 @@ import type {
   Root,
   Slot,
 } from '../../../client/ids.ts'
+import type { DutyMessage, Fork } from '../../../ethereum/core/validator-messages.ts'
 import type { Pool } from '../../../upkeep/core/network.ts'
 
 /**
@@ -100,16 +101,15 @@ export type PoolShareInfo = {
   readonly publicShares: readonly PublicKey[]
 }
 
-type ToSign = {
+/** A duty to sign. The signer computes the signing root (docs/decisions/0062-typed-requests.md). */
+export type DutyToSign = {
   readonly poolId: PoolId
   /** The round of the share that signs. */
   readonly round: number
-  readonly signingRoot: Root
+  readonly message: DutyMessage
+  /** The signer takes the operator's word for the fork. No slashing rule depends on it. */
+  readonly fork: Fork
 }
-export type AttestationToSign = ToSign & AttestationEpochs & { readonly slot: Slot }
-/** A signing root that no slashing rule covers, such as that of a RANDAO reveal, and its epoch. */
-export type RootToSign = ToSign & { readonly epoch: Epoch }
-export type BlockToSign = RootToSign & { readonly slot: Slot }
 
 type KnownPool = Pick<Pool, 'stage' | 'clusterStage' | 'terms' | 'ceremony' | 'publicSharesHash' | 'tweak'>
 type KnownPools = ReadonlyMap<PoolId, KnownPool>
@@ -132,16 +132,10 @@ export type KnownTerms = {
 export type ShareSigner = {
   /** Returns all shares that this node holds. A pool whose key rotates may have two. */
   pools(): readonly PoolShareInfo[]
-  /**
-   * Returns the rule that forbids this attestation. Undefined if `signAttestation` would sign it.
-   * Records nothing.
-   */
-  checkAttestation(request: AttestationToSign): string | undefined
-  checkBlock(request: BlockToSign): string | undefined
-  /** Signs an attestation with this member's share. Throws `SlashingProtectionError`. */
-  signAttestation(request: AttestationToSign): PartialSignature
-  signBlock(request: BlockToSign): PartialSignature
-  signRoot(request: RootToSign): PartialSignature
+  /** Returns the rule that forbids a duty. Undefined if `sign` would sign it. Records nothing. */
+  check(request: DutyToSign): string | undefined
+  /** Signs a duty with this member's share. Throws `SlashingProtectionError`. */
+  sign(request: DutyToSign): PartialSignature
 }
 
 /** Lets each share sign only during its cluster's term. */

@@ -2,6 +2,7 @@ import { reasonOf } from '../../../client/errors.ts'
 import type { Root, Slot } from '../../../client/ids.ts'
 import type { Aggregation, AttestationDataValue, AttesterDuty, SyncDuty } from '../../../ethereum/core/ports/beacon.ts'
 import { orAbort } from '../../../ethereum/core/time.ts'
+import type { DutyMessage } from '../../../ethereum/core/validator-messages.ts'
 import { dueIn } from '../deadlines.ts'
 import type { HeadChoice } from '../head-choice.ts'
 import type { DutyStages } from '../pipeline.ts'
@@ -9,20 +10,20 @@ import { DutyError } from '../reasons.ts'
 import { pause } from '../time.ts'
 import type { AggregateDuty, SelectionDuty, SyncContributionDuty, SyncSelectionDuty } from '../types.ts'
 import { decodeAttestationData } from './attestation.ts'
-import { knownRootStages } from './known-root.ts'
+import { knownMessageStages } from './known-message.ts'
 import type { StagePorts } from './ports.ts'
-import { broadcasting, signRoot } from './ports.ts'
+import { broadcasting, signMessage } from './ports.ts'
 
 const syncTask = ({ member, slot }: SyncSelectionDuty | SyncContributionDuty): SyncDuty & { readonly slot: Slot } => ({ ...member, slot })
 
 /** Returns the stages that sign a slot. The signature decides who aggregates the attestations. */
-export function selectionStages(ports: StagePorts): DutyStages<SelectionDuty, Root> {
-  return knownRootStages(ports, ({ attester }) => ports.beacon.aggregates.selectionRoot(attester))
+export function selectionStages(ports: StagePorts): DutyStages<SelectionDuty, DutyMessage> {
+  return knownMessageStages(ports, ({ attester }) => ports.beacon.aggregates.selection(attester))
 }
 
 /** Returns the stages that sign a slot of the sync committee, for the same purpose. */
-export function syncSelectionStages(ports: StagePorts): DutyStages<SyncSelectionDuty, Root> {
-  return knownRootStages(ports, (duty) => ports.beacon.contributions.selectionRoot(syncTask(duty)))
+export function syncSelectionStages(ports: StagePorts): DutyStages<SyncSelectionDuty, DutyMessage> {
+  return knownMessageStages(ports, (duty) => ports.beacon.contributions.selection(syncTask(duty)))
 }
 
 /** Returns the stages of an aggregate: the attestations that equal the cluster's own. */
@@ -85,7 +86,7 @@ function summingUp<D extends AggregateDuty | SyncContributionDuty, Task, Subject
       const isValid = (value: Uint8Array): boolean => work.fits(taskOf(duty), subject, value)
       return consensus.agree({ duty, isValid, input: fetch, always: false, onChange: () => () => {} }, signal)
     },
-    sign: (duty, aggregate) => signRoot(ports, duty, work.signingRoot(taskOf(duty), { aggregate, proof: duty.proof })),
+    sign: (duty, aggregate) => signMessage(ports, duty, work.message(taskOf(duty), { aggregate, proof: duty.proof })),
     share: (duty, signed, signal) => partials.share(duty, signed, signal),
     aggregate: (duty, signal) => partials.aggregate(duty, signal),
     broadcast: (duty, aggregate, signature, signal) =>

@@ -1,14 +1,13 @@
-import type { Epoch, Root, Slot } from '../../../client/ids.ts'
+import type { Epoch, Slot } from '../../../client/ids.ts'
 import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
 import type { AttestationDataValue } from '../../../ethereum/core/ports/beacon.ts'
 import { orAbort } from '../../../ethereum/core/time.ts'
-import type { AttestationToSign } from '../../core/ports/signer.ts'
 import * as ssz from '../../protocol/messages/ssz.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { AttestationDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
-import { broadcasting, noAttestation, signing } from './ports.ts'
+import { broadcasting, noAttestation, signMessage, toSign } from './ports.ts'
 
 /**
  * Values that are remembered. Members may propose different ones, and several slots are under way.
@@ -39,9 +38,8 @@ export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty
 
   const asked = new WeakSet<AttestationDuty>()
 
-  // All pools attest to the same data in a slot. So each value is read and hashed once.
+  // All pools attest to the same data in a slot. So each value is read once.
   const readings = new BoundedMap<string, AttestationDataValue>(VALUES_KEPT)
-  const signingRoots = new WeakMap<AttestationDataValue, Root>()
 
   function read({ slot }: AttestationDuty, value: Uint8Array): AttestationDataValue | undefined {
     if (value.length !== attestationData.type.maxSize) return undefined
@@ -50,27 +48,6 @@ export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty
     if (data?.slot !== slot) return undefined
     readings.set(content, data)
     return data
-  }
-
-  function signingRootOf(data: AttestationDataValue): Root {
-    const root = signingRoots.get(data) ?? beacon.signingRoots.attestation(data)
-    signingRoots.set(data, root)
-    return root
-  }
-
-  function toSign({ pool: { poolId, round } }: AttestationDuty, data: AttestationDataValue): AttestationToSign {
-    const [sourceEpoch, targetEpoch] = [data.source.epoch, data.target.epoch]
-    return { poolId, round, slot: data.slot, sourceEpoch, targetEpoch, signingRoot: signingRootOf(data) }
-  }
-
-  /**
-   * Returns this node's own value, and hashes it ahead. Usually another member proposes the same.
-   */
-  function propose(duty: AttestationDuty, own: AttestationDataValue): Uint8Array {
-    const value = encodeAttestationData(own)
-    const data = read(duty, value)
-    if (data !== undefined) signingRootOf(data)
-    return value
   }
 
   /**
@@ -82,7 +59,7 @@ export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty
     if (data === undefined) return false
     if (data.target.epoch !== time.epochOf(duty.slot) || data.source.epoch > data.target.epoch) return false
     if (!vouched && !view.supports(data)) return false
-    return signer.checkAttestation(toSign(duty, data)) === undefined
+    return signer.check(toSign(ports, duty, { type: 'attestation', data })) === undefined
   }
 
   return {
@@ -104,7 +81,7 @@ export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty
       const question = {
         duty,
         isValid: (value: Uint8Array, vouched: boolean) => isValid(duty, value, vouched),
-        input: async () => propose(duty, await fetch()),
+        input: async () => encodeAttestationData(await fetch()),
         always: true,
         onMessage: watch.hear,
         onChange: (listener: () => void) => view.onChange(listener),
@@ -117,9 +94,7 @@ export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty
       if (data === undefined) throw new DutyError('VALUE_REFUSED', 'a quorum decided on malformed data')
       return { value: data, round }
     },
-    sign(duty, data) {
-      return signing(toSign(duty, data), (request) => signer.signAttestation(request))
-    },
+    sign: (duty, data) => signMessage(ports, duty, { type: 'attestation', data }),
     share: (duty, signed, signal) => partials.share(duty, signed, signal),
     aggregate: (duty, signal) => partials.aggregate(duty, signal),
     broadcast: (duty, data, signature, signal) =>

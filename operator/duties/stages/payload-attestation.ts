@@ -8,7 +8,7 @@ import { DutyError } from '../reasons.ts'
 import { pause } from '../time.ts'
 import type { PayloadAttestationDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
-import { broadcasting, signRoot } from './ports.ts'
+import { broadcasting, signMessage } from './ports.ts'
 
 const payloadStatus = container({ beaconBlockRoot: root, slot: uint<Slot>(8), payloadPresent: bool, blobDataAvailable: bool })
 
@@ -63,7 +63,7 @@ export function payloadAttestationStages(ports: StagePorts): DutyStages<PayloadA
       if (status === undefined) throw new DutyError('VALUE_REFUSED', 'a quorum decided on malformed data')
       return { value: status, round }
     },
-    sign: (duty, status) => signRoot(ports, duty, beacon.signingRoots.payloadAttestation(status)),
+    sign: (duty, status) => signMessage(ports, duty, { type: 'payload-attestation', status }),
     share: (duty, signed, signal) => partials.share(duty, signed, signal),
     aggregate: (duty, signal) => partials.aggregate(duty, signal),
     broadcast({ pool: { validatorIndex } }, status, signature, signal) {

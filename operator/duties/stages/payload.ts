@@ -1,8 +1,8 @@
-import type { Root } from '../../../client/ids.ts'
+import { type DutyMessage, headerOf } from '../../../ethereum/core/validator-messages.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { PayloadDuty } from '../types.ts'
-import { knownRootStages } from './known-root.ts'
+import { knownMessageStages } from './known-message.ts'
 import type { StagePorts } from './ports.ts'
 import { hasBlobsOf, hasBlock, publishOrWait, waitFor } from './publishing.ts'
 
@@ -10,10 +10,10 @@ import { hasBlobsOf, hasBlock, publishOrWait, waitFor } from './publishing.ts'
  * Returns the stages that sign and publish the payload of a block, where it comes apart from the
  * block (EIP-7732). The cluster has agreed on both together, and this member has signed the block.
  */
-export function payloadStages(ports: StagePorts): DutyStages<PayloadDuty, Root> {
+export function payloadStages(ports: StagePorts): DutyStages<PayloadDuty, DutyMessage> {
   const { beacon, time } = ports
   return {
-    ...knownRootStages<PayloadDuty>(ports, ({ slot, block }) => beacon.signingRoots.payload(slot, block.payloadRoot)),
+    ...knownMessageStages<PayloadDuty>(ports, ({ block }) => ({ type: 'payload', header: headerOf(block), envelope: block.envelope })),
     async broadcast(duty, _, signature, signal) {
       const { slot, block } = duty
       const isThere = async (): Promise<boolean> => {

@@ -1,8 +1,10 @@
 import { reasonOf } from '../../../client/errors.ts'
-import type { PartialSignature, Root, Slot } from '../../../client/ids.ts'
+import type { Slot } from '../../../client/ids.ts'
 import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
 import { BeaconError } from '../../../ethereum/core/ports/beacon.ts'
-import type { ShareSigner } from '../../core/ports/signer.ts'
+import { signingRootOf } from '../../../ethereum/core/signing-roots.ts'
+import { type DutyMessage, epochOfMessage, genesisFork } from '../../../ethereum/core/validator-messages.ts'
+import type { DutyToSign, ShareSigner } from '../../core/ports/signer.ts'
 import type { Auctions } from '../auction.ts'
 import type { BeaconView } from '../beacon-view.ts'
 import type { Builders } from '../builders.ts'
@@ -33,19 +35,21 @@ export function noAttestation({ splits }: Pick<StagePorts, 'splits'>, slot: Slot
   return new DutyError('NO_BEACON_DATA', reasonOf(cause), { cause })
 }
 
-/** Signs a duty. Throws `DutyError` if the signer refuses. */
-export function signing<R extends { readonly signingRoot: Root }>(request: R, sign: (request: R) => PartialSignature): Signed {
+/** Returns the request for the signer that has a duty's share sign a message. */
+export function toSign({ beacon }: Pick<StagePorts, 'beacon'>, { pool: { poolId, round } }: DutyKey, message: DutyMessage): DutyToSign {
+  const { genesisForkVersion, slotsPerEpoch } = beacon.spec
+  const fork = message.type === 'registration' ? genesisFork(genesisForkVersion) : beacon.forkAt(epochOfMessage(message, slotsPerEpoch))
+  return { poolId, round, message, fork }
+}
+
+/** Signs a duty's message. Throws `DutyError` if the signer refuses. */
+export function signMessage(ports: Pick<StagePorts, 'beacon' | 'signer'>, duty: DutyKey, message: DutyMessage): Signed {
+  const request = toSign(ports, duty, message)
   try {
-    return { root: request.signingRoot, partial: sign(request) }
+    return { root: signingRootOf(message, request.fork), partial: ports.signer.sign(request) }
   } catch (cause) {
     throw new DutyError('SIGNER_REFUSED', reasonOf(cause), { cause })
   }
-}
-
-/** Signs a root that no slashing rule covers. Throws `DutyError` if the signer refuses. */
-export function signRoot({ signer, time }: Pick<StagePorts, 'signer' | 'time'>, { pool, slot }: DutyKey, signingRoot: Root): Signed {
-  const request = { poolId: pool.poolId, round: pool.round, epoch: time.epochOf(slot), signingRoot }
-  return signing(request, (asked) => signer.signRoot(asked))
 }
 
 /**

@@ -4,7 +4,7 @@ import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { PreferencesDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
-import { signRoot } from './ports.ts'
+import { signMessage } from './ports.ts'
 
 /**
  * Returns the stages that tell beacon nodes whom the payload of a coming proposal has to pay. All
@@ -19,7 +19,7 @@ export function preferencesStages(ports: StagePorts): DutyStages<PreferencesDuty
       return { dependentRoot, slot, validatorIndex, feeRecipient, gasLimit }
     },
     agree: async (_, fetch) => ({ value: await fetch(), round: 0 }),
-    sign: (duty, preferences) => signRoot(ports, duty, beacon.signingRoots.preferences(preferences)),
+    sign: (duty, preferences) => signMessage(ports, duty, { type: 'preferences', preferences }),
     share: (duty, signed, signal) => partials.share(duty, signed, signal),
     aggregate: (duty, signal) => partials.aggregate(duty, signal),
     // A node may refuse what it has from another member. If it does not know the preferences, its

@@ -1,12 +1,12 @@
 import { reasonOf } from '../../../client/errors.ts'
 import type { ProducedBlock } from '../../../ethereum/core/ports/beacon.ts'
-import type { BlockToSign } from '../../core/ports/signer.ts'
+import { headerOf } from '../../../ethereum/core/validator-messages.ts'
 import type { AgreeQuestion } from '../consensus.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { PayloadDuty, ProposalDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
-import { signing } from './ports.ts'
+import { signMessage, toSign } from './ports.ts'
 import { hasBlobsOf, hasBlock, publishOrWait, waitFor } from './publishing.ts'
 
 /**
@@ -22,14 +22,6 @@ export function proposalStages(
   const { beacon, signer, view, consensus, partials, auctions, builders, time } = ports
   /** The blocks that were begun with their slots, until this member leads. */
   const begun = new WeakMap<ProposalDuty, Promise<ProducedBlock>>()
-
-  const toSign = ({ pool }: ProposalDuty, { slot, blockRoot }: ProducedBlock): BlockToSign => ({
-    poolId: pool.poolId,
-    round: pool.round,
-    slot,
-    epoch: time.epochOf(slot),
-    signingRoot: beacon.signingRoots.block(slot, blockRoot),
-  })
 
   /** Has the beacon node build a block. Throws `DutyError`. */
   async function build(duty: ProposalDuty, signal: AbortSignal): Promise<ProducedBlock> {
@@ -72,7 +64,7 @@ export function proposalStages(
         duty,
         isValid(value, vouched) {
           const block = auction.accepted(value, vouched)
-          return block !== undefined && signer.checkBlock(toSign(duty, block)) === undefined
+          return block !== undefined && signer.check(toSign(ports, duty, { type: 'block', header: headerOf(block) })) === undefined
         },
         input: async () => auction.best() ?? auction.keep(await fetch()),
         always: auction.isWon,
@@ -96,9 +88,9 @@ export function proposalStages(
       return { value: block, round }
     },
     sign(duty, block) {
-      const signed = signing(toSign(duty, block), (request) => signer.signBlock(request))
-      const { payloadRoot } = block
-      if (payloadRoot !== undefined) ports.onSigned({ ...duty, type: 'payload', block: { ...block, payloadRoot } })
+      const signed = signMessage(ports, duty, { type: 'block', header: headerOf(block) })
+      const { envelope } = block
+      if (envelope !== undefined) ports.onSigned({ ...duty, type: 'payload', block: { ...block, envelope } })
       return signed
     },
     share: (duty, signed, signal) => partials.share(duty, signed, signal),
@@ -107,7 +99,7 @@ export function proposalStages(
       const publish = (): Promise<void> => beacon.publishBlock(block, signature, signal)
       const isThere = (): Promise<boolean> => hasBlock(ports, block, signal)
       // A separate payload takes the blobs with it.
-      const isWhole = block.payloadRoot !== undefined || hasBlobsOf(block)
+      const isWhole = block.envelope !== undefined || hasBlobsOf(block)
       if (!block.blinded) return publishOrWait(time, { what: 'block', isWhole, publish, isThere }, signal)
       // The relays of some members may not know a builder's block. So a refusal is no failure yet.
       const auction = auctions.of(duty)

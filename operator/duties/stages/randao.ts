@@ -1,15 +1,15 @@
-import type { Root } from '../../../client/ids.ts'
+import type { DutyMessage } from '../../../ethereum/core/validator-messages.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { RandaoDuty } from '../types.ts'
-import { knownRootStages } from './known-root.ts'
+import { knownMessageStages } from './known-message.ts'
 import type { StagePorts } from './ports.ts'
 
 /** Returns the stages that sign the RANDAO reveal of a coming proposal. */
-export function randaoStages(ports: StagePorts): DutyStages<RandaoDuty, Root> {
+export function randaoStages(ports: StagePorts): DutyStages<RandaoDuty, DutyMessage> {
   const { beacon, partials, time } = ports
   return {
-    ...knownRootStages(ports, ({ slot }) => beacon.signingRoots.randao(time.epochOf(slot))),
+    ...knownMessageStages(ports, ({ slot }) => ({ type: 'randao', epoch: time.epochOf(slot) })),
     // The proposal must not wait for the thread that reads blocks.
     wait: async () => beacon.expectBlock(),
     aggregate: async (duty, signal) => {

@@ -4,7 +4,7 @@ import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { RegistrationDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
-import { signRoot } from './ports.ts'
+import { signMessage } from './ports.ts'
 import { gasLimitAt } from './preferences.ts'
 
 /**
@@ -23,7 +23,7 @@ export function registrationStages(ports: StagePorts): DutyStages<RegistrationDu
       return { publicKey: pool.publicKey, feeRecipient: pool.feeRecipient, gasLimit, timestamp: Math.floor(time.startOf(slot) / 1000) }
     },
     agree: async (_, fetch) => ({ value: await fetch(), round: 0 }),
-    sign: (duty, registration) => signRoot(ports, duty, beacon.signingRoots.registration(registration)),
+    sign: (duty, registration) => signMessage(ports, duty, { type: 'registration', slot: duty.slot, registration }),
     share: (duty, signed, signal) => partials.share(duty, signed, signal),
     aggregate: (duty, signal) => partials.aggregate(duty, signal),
     broadcast: async ({ pool }, registration, signature) => builders.keep(pool.poolId, { ...registration, signature }),

@@ -13,8 +13,11 @@ import {
   toValidatorIndex,
 } from '../../../ethereum/core/parse.ts'
 import { BeaconError } from '../../../ethereum/core/ports/beacon.ts'
+import { signingRootOf } from '../../../ethereum/core/signing-roots.ts'
+import { genesisFork } from '../../../ethereum/core/validator-messages.ts'
 import { sendJson } from '../../support/adapters/http.ts'
 import { root, ServedNode, SPEC } from '../../support/adapters/served-node.ts'
+import { rootAt } from '../../support/duty-messages.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 
@@ -53,19 +56,15 @@ describe('BeaconNode over the standard REST API', () => {
       [3, SPEC.FULU_FORK_VERSION],
     ] as const) {
       assert.equal(
-        node.signingRoots.randao(toEpoch(epoch)),
+        rootAt(node, { type: 'randao', epoch: toEpoch(epoch) }),
         hex(computeSigningRoot(ssz.Epoch, epoch, domain(params.DOMAIN_RANDAO, version))),
       )
       const blockRoot = toRoot(root('77'))
-      assert.equal(
-        node.signingRoots.block(toSlot(epoch * 4 + 1), blockRoot),
-        hex(computeSigningRoot(ssz.Root, hexToBytes(blockRoot), domain(params.DOMAIN_BEACON_PROPOSER, version))),
-      )
       const source = { epoch: toEpoch(1), root: toRoot(root('01')) }
       const target = { epoch: toEpoch(epoch), root: toRoot(root('02')) }
       const slot = toSlot(epoch * 4 + 2)
       assert.equal(
-        node.signingRoots.attestation({ slot, index: 0, source, target, beaconBlockRoot: blockRoot }),
+        rootAt(node, { type: 'attestation', data: { slot, index: 0, source, target, beaconBlockRoot: blockRoot } }),
         hex(
           computeSigningRoot(
             ssz.phase0.AttestationData,
@@ -87,7 +86,7 @@ describe('BeaconNode over the standard REST API', () => {
       amount: 1_000_000_000n as Gwei,
     }
     assert.equal(
-      node.signingRoots.deposit(deposit),
+      signingRootOf({ type: 'deposit', ...deposit }, genesisFork(node.spec.genesisForkVersion)),
       hex(
         computeSigningRoot(
           ssz.phase0.DepositMessage,

@@ -78,16 +78,16 @@ describe('BeaconNode while its node fails, goes and comes back', () => {
   })
 
   it('takes over the fork schedule that the node has when it comes back: it may be the next release', async () => {
-    const [epoch, before] = [toEpoch(2), node.signingRoots.randao(toEpoch(2))]
+    const [epoch, before] = [toEpoch(2), node.forkAt(toEpoch(2))]
     await server.stop()
     await assert.rejects(node.finality())
     data('/eth/v1/config/spec', { ...SPEC, FULU_FORK_EPOCH: '2' })
     await server.start()
     await node.finality()
-    assert.notEqual(node.signingRoots.randao(epoch), before)
+    assert.notDeepEqual(node.forkAt(epoch), before)
     data('/eth/v1/config/spec', SPEC)
     await node.checkChain()
-    assert.equal(node.signingRoots.randao(epoch), before)
+    assert.deepEqual(node.forkAt(epoch), before)
   })
 
   it('gives up on a silent node, and at once when the caller aborts', async () => {

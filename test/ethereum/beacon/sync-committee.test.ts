@@ -9,6 +9,7 @@ import { attestationData } from '../../operator/unit/duties/support.ts'
 import { sendJson, TestServer } from '../../support/adapters/http.ts'
 import { recordingLog } from '../../support/adapters/log.ts'
 import { MAINNET_GENESIS, MAINNET_SPEC } from '../../support/chain/spec-server.ts'
+import { rootAt } from '../../support/duty-messages.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 const HEAD = toRoot(`0x${'77'.repeat(32)}`)
@@ -77,13 +78,13 @@ describe('the work of the sync committee, with mainnet’s numbers', () => {
     const domain = (type: Uint8Array): Uint8Array => computeDomain(type, hexToBytes(FULU), genesis)
     const selection = { slot: SLOT, subcommitteeIndex: 1 }
     assert.equal(
-      node.contributions.selectionRoot(task),
+      rootAt(node, node.contributions.selection(task)),
       bytesToHex(
         computeSigningRoot(ssz.altair.SyncAggregatorSelectionData, selection, domain(params.DOMAIN_SYNC_COMMITTEE_SELECTION_PROOF)),
       ),
     )
     assert.equal(
-      node.signingRoots.syncMessage(SLOT, HEAD),
+      rootAt(node, { type: 'sync-message', slot: SLOT, head: HEAD }),
       bytesToHex(computeSigningRoot(ssz.Root, hexToBytes(HEAD), domain(params.DOMAIN_SYNC_COMMITTEE))),
     )
     const proofs = Array.from({ length: 400 }, (_, at) => toBlsSignature(`0x${at.toString(16).padStart(192, '0')}`))
@@ -152,14 +153,17 @@ describe('the work of the sync committee, with mainnet’s numbers', () => {
     assert.ok(!aggregates.fits(duty, { ...data, beaconBlockRoot: HEAD }, collected))
     assert.ok(!aggregates.fits(duty, data, collected.slice(0, 100)))
 
-    assert.equal(aggregates.selectionRoot(duty), bytesToHex(computeSigningRoot(ssz.Slot, SLOT, domain(params.DOMAIN_SELECTION_PROOF))))
+    assert.equal(
+      rootAt(node, aggregates.selection(duty)),
+      bytesToHex(computeSigningRoot(ssz.Slot, SLOT, domain(params.DOMAIN_SELECTION_PROOF))),
+    )
     const proofs = Array.from({ length: 400 }, (_, at) => toBlsSignature(`0x${at.toString(16).padStart(192, '0')}`))
     for (const proof of proofs) {
       assert.equal(aggregates.isSelected(duty, proof), isAggregatorFromCommitteeLength(480, hexToBytes(proof)))
     }
     const message = { aggregatorIndex: 5, aggregate: attestation, selectionProof: hexToBytes(SIGNATURE) }
     assert.equal(
-      aggregates.signingRoot(duty, { aggregate: collected, proof: SIGNATURE }),
+      rootAt(node, aggregates.message(duty, { aggregate: collected, proof: SIGNATURE })),
       bytesToHex(computeSigningRoot(AggregateAndProof, message, domain(params.DOMAIN_AGGREGATE_AND_PROOF))),
     )
     await aggregates.publish(duty, { aggregate: collected, proof: SIGNATURE, signature: SIGNATURE })

@@ -16,7 +16,7 @@ export const BIDS: Target = {
     // A chain must be able to set Lodestar's preset before these modules are loaded.
     const { ssz } = await import('../../../ethereum/ssz.ts')
     const { decodeBlock, withBid } = await import('../../../ethereum/beacon/blocks/blocks.ts')
-    const { builderDomain, signingRoot } = await import('../../../ethereum/beacon/signing-roots.ts')
+    const { builderDomain, signingRoot } = await import('../../../ethereum/beacon/domains.ts')
     const { BuilderBid, SignedBuilderBid, BlindedBeaconBlock } = ssz.electra
     const key = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(1))
     const message = { ...BuilderBid.defaultValue(), value: 7n, pubkey: key.toPublicKey().toBytes() }

@@ -6,7 +6,9 @@ import { CALLS } from '../../../operator/adapters/remote-signer/calls.ts'
 import { ENCRYPTION } from '../../../operator/adapters/remote-signer/channel.ts'
 import { toText } from '../../../operator/adapters/remote-signer/codec.ts'
 import { connectSigner } from '../../../operator/adapters/remote-signer/connect.ts'
+import type { DutyToSign } from '../../../operator/core/ports/signer.ts'
 import { readAccessKey } from '../../../operator/signer/keys/access-key.ts'
+import { attestationRequest, blockRequest, randaoRequest, rootToSign } from '../../support/duty-messages.ts'
 import { NETWORK, startSigner } from '../../support/processes/signer-process.ts'
 import { DOMAIN } from '../simulation/deposit/chain.ts'
 import { deposited, rootOf } from '../unit/signer/support.ts'
@@ -14,15 +16,20 @@ import { endOf, newFolder } from './resources.ts'
 import { refusedBy, type Target } from './target.ts'
 
 const NAMES = Object.entries(CALLS).flatMap(([part, calls]) => Object.keys(calls).map((call) => `${part}.${call}`))
-const VOTE = { poolId: 1, round: 0, slot: 64, epoch: 2, sourceEpoch: 1, targetEpoch: 2, signingRoot: rootOf(1) }
 const WORD = { domain: 'Test', instance: 'a', round: 0, type: 'prepare', slot: 64 }
 const CONTEXT = { chainId: 1n, contract: `0x${'11'.repeat(20)}`, poolId: 2, round: 1, attempt: 0, size: 4, threshold: 3, self: 1 }
 const callOf = (call: string, ...args: readonly unknown[]) => ({ id: 1, producer: 1, call, args })
-const SIGNED = callOf('shares.signAttestation', VOTE)
-const DOUBLE = callOf('shares.signAttestation', { ...VOTE, signingRoot: rootOf(2) })
+const SIGNED = callOf('shares.sign', attestationRequest(1, 2))
+const DOUBLE = callOf('shares.sign', attestationRequest(1, 2, { mark: 2 }))
 const LEARN = callOf('shares.learn', deposited())
 const REQUESTS = [
-  ...[SIGNED, DOUBLE, callOf('shares.signBlock', VOTE), callOf('shares.signRoot', VOTE), callOf('signingKey.sign', rootOf(3))],
+  ...[
+    SIGNED,
+    DOUBLE,
+    callOf('shares.sign', blockRequest(64)),
+    callOf('shares.sign', randaoRequest(2)),
+    callOf('signingKey.sign', rootOf(3)),
+  ],
   callOf('operatorKey.signOnce', WORD, rootOf(1), Uint8Array.of(1, 2, 3)),
   callOf('operatorKey.announce', { slot: 64, vote: { sourceEpoch: 1, targetEpoch: 2 } }),
   callOf('transactionSigner.signTransaction', '0x02c90180808080808080c0'),
@@ -87,8 +94,9 @@ const requests: Target = {
       assert.doesNotMatch(answer, /CANNOT_WRITE|PROTECTION_LOST/, `the signer gives up after ${line}`)
       if (/"result":"0x/.test(answer)) assert.ok(hasLease, `the signer signs without a lease: ${line}`)
       if (/"result":"0x/.test(answer) && line.includes(SIGNED.call)) {
-        const { targetEpoch, signingRoot } = JSON.parse(String(line).split('\n')[0] ?? '').args[0]
-        assert.ok(Number(targetEpoch) !== VOTE.targetEpoch || signingRoot === VOTE.signingRoot, `the signer attests twice: ${line}`)
+        const [asked] = JSON.parse(String(line).split('\n')[0] ?? '').args as [DutyToSign]
+        const isRival = asked.message?.type === 'attestation' && asked.message.data.target.epoch === 2
+        assert.ok(!isRival || rootToSign(asked) === rootToSign(attestationRequest(1, 2)), `the signer attests twice: ${line}`)
       }
       return answer.includes('"result"') ? 'read' : 'refused'
     }

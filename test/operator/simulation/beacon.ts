@@ -1,6 +1,15 @@
-import type { BlsSignature, Hex, PublicKey, Root, Slot, ValidatorIndex } from '../../../client/ids.ts'
-import type { Aggregation, BeaconNode, ChainSpec, ProducedBlock, Selected, SyncDuty } from '../../../ethereum/core/ports/beacon.ts'
+import type { BlsSignature, Epoch, Hex, PublicKey, Root, Slot, ValidatorIndex } from '../../../client/ids.ts'
+import type {
+  Aggregation,
+  BeaconNode,
+  ChainSpec,
+  Envelope,
+  ProducedBlock,
+  Selected,
+  SyncDuty,
+} from '../../../ethereum/core/ports/beacon.ts'
 import { BeaconError } from '../../../ethereum/core/ports/beacon.ts'
+import { aggregatorMessage, forkAt, rootOfAttestation, rootOfMessage } from '../../support/duty-messages.ts'
 import type { SimChain, View } from './chain.ts'
 import { sha } from './crypto.ts'
 import type { Plan } from './plan.ts'
@@ -26,18 +35,6 @@ const SPEC: ChainSpec = {
   epochsPerHistoricalVector: 65_536,
   depositChainId: 1n,
   values: {},
-}
-
-export const signingRoots: BeaconNode['signingRoots'] = {
-  attestation: (data) => sha('attestation', JSON.stringify(data)) as Root,
-  block: (slot, root) => sha('block', slot, root) as Root,
-  payload: (slot, root) => sha('payload', slot, root) as Root,
-  preferences: (preferences) => sha('preferences', preferences.slot, preferences.dependentRoot) as Root,
-  payloadAttestation: (status) => sha('payload attestation', JSON.stringify(status)) as Root,
-  randao: (epoch) => sha('randao', epoch) as Root,
-  syncMessage: (slot, head) => sha('sync message', slot, head) as Root,
-  registration: (registration) => sha('registration', JSON.stringify(registration)) as Root,
-  deposit: () => sha('deposit') as Root,
 }
 
 export type SimBeaconOptions = {
@@ -84,17 +81,18 @@ export function simBeacon(options: SimBeaconOptions): BeaconNode {
     name: string,
   ): Aggregation<Task, Subject> {
     const about = ({ slot }: Task, subject: Subject): string => JSON.stringify([slot, subject]).slice(0, -1)
-    const signingRoot = ({ validatorIndex }: Task, { aggregate, proof }: Selected): Root =>
-      sha(name, validatorIndex, Buffer.from(aggregate).toString('hex'), proof) as Root
+    const message = ({ validatorIndex, slot }: Task, { aggregate, proof }: Selected) =>
+      aggregatorMessage(validatorIndex, slot, sha(name, Buffer.from(aggregate).toString('hex')) as Root, proof)
     return {
-      selectionRoot: ({ slot, validatorIndex }) => sha(name, slot, validatorIndex) as Root,
+      selection: ({ slot }) =>
+        name === 'aggregate' ? { type: 'selection', slot } : { type: 'sync-selection', slot, subcommitteeIndex: 0 },
       isSelected: (_, proof) => Number.parseInt(proof.slice(-2), 16) % 2 === 0,
       collect: (task, subject) => answer(() => new TextEncoder().encode(`${about(task, subject)},${view.index}]`)),
       fits: (task, subject, aggregate) => new TextDecoder().decode(aggregate).startsWith(about(task, subject)),
-      signingRoot,
+      message,
       publish: (task, { signature, ...selected }) =>
         answer(() => {
-          chain.published.aggregates.push({ validator: task.validatorIndex, root: signingRoot(task, selected), signature })
+          chain.published.aggregates.push({ validator: task.validatorIndex, root: rootOfMessage(message(task, selected)), signature })
         }),
     }
   }
@@ -115,18 +113,19 @@ export function simBeacon(options: SimBeaconOptions): BeaconNode {
       }),
     publishPayloadAttestation: ({ status, validatorIndex: validator, signature }) =>
       answer(() => {
-        const root = signingRoots.payloadAttestation(status)
+        const root = rootOfMessage({ type: 'payload-attestation', status })
         chain.published.payloads.push({ kind: 'payload-attestation', validator, slot: status.slot, root, signature })
       }),
-    publishPayload: ({ slot, proposerIndex: validator, payloadRoot }, signature) =>
+    publishPayload: ({ envelope, ...header }, signature) =>
       answer(() => {
-        const root = signingRoots.payload(slot, payloadRoot as Root)
+        const { slot, proposerIndex: validator } = header
+        const root = rootOfMessage({ type: 'payload', header, envelope: envelope as Envelope })
         chain.published.payloads.push({ kind: 'payload', validator, slot, root, signature })
       }),
     hasParentPayload: () => answer(() => false),
     gasLimit: () => answer(() => 60_000_000n),
     publishPreferences: () => answer(() => undefined),
-    signingRoots,
+    forkAt,
     attesterDuties: (epoch, indices) =>
       answer(() => ({
         dependentRoot: chain.dependentRoot(view, epoch - 1),
@@ -161,7 +160,7 @@ export function simBeacon(options: SimBeaconOptions): BeaconNode {
       answer(() => {
         const pool = plan.pools.find(({ proposals }) => proposals.includes(slot))
         if (pool === undefined) throw new Error(`no pool proposes in slot ${slot}`)
-        const root = signingRoots.randao(Math.floor(slot / SLOTS_PER_EPOCH) as Parameters<typeof signingRoots.randao>[0])
+        const root = rootOfMessage({ type: 'randao', epoch: Math.floor(slot / SLOTS_PER_EPOCH) as Epoch })
         if (!options.isReveal(pool.validatorIndex, root, reveal)) throw new Error(`wrong RANDAO reveal for slot ${slot}`)
         blocks += 1
         const facts = { slot, proposerIndex: pool.validatorIndex, parentRoot: view.head.root, nonce: `${view.index}/${blocks}` }
@@ -177,17 +176,25 @@ export function simBeacon(options: SimBeaconOptions): BeaconNode {
     subscribeToSyncCommittee: () => answer(() => undefined),
     publishSyncMessage: ({ slot, head, validatorIndex, signature }) =>
       answer(() => {
-        chain.published.syncMessages.push({ validator: validatorIndex, slot, head, root: signingRoots.syncMessage(slot, head), signature })
+        const root = rootOfMessage({ type: 'sync-message', slot, head })
+        chain.published.syncMessages.push({ validator: validatorIndex, slot, head, root, signature })
       }),
     contributions: aggregation('contribution'),
     aggregates: aggregation('aggregate'),
     publishAttestation: ({ data, duty, signature }) =>
       answer(() => {
-        chain.published.attestations.push({ validator: duty.validatorIndex, data, root: signingRoots.attestation(data), signature })
+        chain.published.attestations.push({ validator: duty.validatorIndex, data, root: rootOfAttestation(data), signature })
       }),
-    publishBlock: ({ slot, proposerIndex, blockRoot }, signature) =>
+    publishBlock: (header, signature) =>
       answer(() => {
-        chain.published.blocks.push({ validator: proposerIndex, slot, blockRoot, root: signingRoots.block(slot, blockRoot), signature })
+        const { slot, proposerIndex, blockRoot } = header
+        chain.published.blocks.push({
+          validator: proposerIndex,
+          slot,
+          blockRoot,
+          root: rootOfMessage({ type: 'block', header }),
+          signature,
+        })
       }),
     readBlock: async (block) => decodeBlock(block),
     isBidValid: () => answer(() => true),
@@ -240,6 +247,8 @@ function decodeBlock({ fork, blinded, ssz }: Pick<ProducedBlock, 'fork' | 'blind
     ...(relay && { bid: { relay, value: VALUE, parentHash: facts.parentRoot, timestamp: 0 } }),
     hasBlobs: false,
     blockRoot,
-    ...(fork === 'gloas' && { payloadRoot: sha('payload root', blockRoot) as Root }),
+    stateRoot: sha('state', blockRoot) as Root,
+    bodyRoot: sha('body', blockRoot) as Root,
+    ...(fork === 'gloas' && { envelope: { payloadRoot: sha('payload', blockRoot) as Root, requestsRoot: sha('requests') as Root } }),
   }
 }

@@ -5,7 +5,7 @@ import type { AttestationDataValue, BeaconNode, HeadEvent } from '../../../ether
 import type { MessageHandler } from '../../../operator/core/ports/network.ts'
 import { leaderOf } from '../../../operator/protocol/qbft/identity.ts'
 import { INSTANCE_CODES } from '../../../operator/protocol/qbft/types.ts'
-import { signingRoots } from './beacon.ts'
+import { forkAt, NEVER_SELECTED } from '../../support/duty-messages.ts'
 import { sha, startKeyless } from './keyless.ts'
 import { Random } from './random.ts'
 import { ProcessClock, Scheduler } from './scheduler.ts'
@@ -41,9 +41,9 @@ function beaconOf({ chain = 'valid', delayOf = () => 1_000, isMute }: Node, sche
   const nothing = async (): Promise<void> => {}
   return {
     spec: { ...benchSpec({ genesisTimeMs: 0, slotMs: SLOT_MS }), slotsPerEpoch: SLOTS },
-    ...{ signingRoots, hasSeparatePayloads: () => false, includedAttesters: async () => [] },
+    ...{ forkAt, hasSeparatePayloads: () => false, includedAttesters: async () => [] },
     ...{ prepareProposers: nothing, registerWithBuilders: nothing, subscribeToCommittees: nothing },
-    aggregates: { selectionRoot: () => sha('selection'), isSelected: () => false },
+    aggregates: NEVER_SELECTED,
     attesterDuties: async (epoch: number) => ({
       dependentRoot,
       duties: epoch === 10 ? [{ validatorIndex: 0, slot: dutySlot, ...committee }] : [],

@@ -18,6 +18,7 @@ import type { Network } from '../../../operator/core/ports/network.ts'
 import type { DutyMetrics } from '../../../operator/duties/metrics.ts'
 import { DutyService } from '../../../operator/duties/service.ts'
 import type { DutyPool } from '../../../operator/duties/types.ts'
+import { rootToSign } from '../../support/duty-messages.ts'
 import { POOLS } from './spec.ts'
 
 export const sha = (...parts: readonly (string | number)[]): Hex => `0x${hash('sha256', parts.join('|'))}`
@@ -68,8 +69,6 @@ export function startKeyless(
       ...{ validatorIndex: i as ValidatorIndex, feeRecipient: FEES },
     }
   })
-  const sign = ({ poolId, signingRoot }: { readonly poolId: number; readonly signingRoot: Root }) =>
-    partial(wide(48, 'group', poolId - 1), signingRoot)
   new DutyService({
     clock,
     stopwatch: () => clock.now(),
@@ -77,12 +76,9 @@ export function startKeyless(
     network,
     signer: {
       pools: () => [],
-      checkAttestation: nothing,
-      checkBlock: nothing,
-      signAttestation: sign,
-      signBlock: sign,
-      signRoot: sign,
-    } as never,
+      check: () => undefined,
+      sign: (request) => partial(wide(48, 'group', request.poolId - 1), rootToSign(request)),
+    },
     operatorKey: {
       address: operatorOf(self),
       signOnce: (_, digest) => said(operatorOf(self), digest),

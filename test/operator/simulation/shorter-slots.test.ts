@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { ProducerId, Slot } from '../../../client/ids.ts'
 import type { AttestationDataValue, BeaconNode, ChainSpec, ProducedBlock } from '../../../ethereum/core/ports/beacon.ts'
 import type { MessageHandler } from '../../../operator/core/ports/network.ts'
-import { signingRoots } from './beacon.ts'
+import { forkAt, NEVER_SELECTED, rootOfAttestation } from '../../support/duty-messages.ts'
 import { FEES, sha, startKeyless } from './keyless.ts'
 import { Random } from './random.ts'
 import { ProcessClock, Scheduler } from './scheduler.ts'
@@ -72,13 +72,14 @@ class Chain {
     const checkpoint = (epoch: number) => ({ epoch, root: this.#headers.findLast(({ slot }) => slot <= epoch * POOLS)?.root ?? sha('old') })
     const readBlock = async ({ ssz }: { readonly ssz: Uint8Array }) => {
       const text = Buffer.from(ssz).toString()
-      return { ...JSON.parse(text), fork: 'fulu', blinded: false, hasBlobs: false, feeRecipient: FEES, ssz, blockRoot: sha(text) }
+      const header = { ...JSON.parse(text), stateRoot: sha('state'), bodyRoot: sha('body', text) }
+      return { ...header, fork: 'fulu', blinded: false, hasBlobs: false, feeRecipient: FEES, ssz, blockRoot: sha(text) }
     }
     return {
-      ...{ spec, signingRoots, readBlock, attesterDuties: duties, proposerDuties: duties },
+      ...{ spec, forkAt, readBlock, attesterDuties: duties, proposerDuties: duties },
       ...{ prepareProposers: nothing, registerWithBuilders: nothing, subscribeToCommittees: nothing, expectBlock() {} },
       ...{ hasSeparatePayloads: () => false, includedAttesters: async () => [], gasLimit: async () => 60_000_000n },
-      aggregates: { selectionRoot: () => sha('selection'), isSelected: () => false },
+      aggregates: NEVER_SELECTED,
       syncPeriod: async (epoch: number) => ({ from: epoch, until: epoch, duties: [] }),
       header: async (id: string) => (id === 'head' ? this.#head : this.#headers.find(({ root }) => root === id)),
       follow: ({ onHead }: { readonly onHead: (head: object) => void }) => void this.#followers.push(onHead),
@@ -93,7 +94,7 @@ class Chain {
         return { slot, index: 0, beaconBlockRoot: this.#head.root, source: checkpoint(epoch - 1), target: checkpoint(epoch) }
       },
       publishAttestation: async ({ data }: { readonly data: AttestationDataValue }) =>
-        void this.attestations.push({ slot: data.slot, root: signingRoots.attestation(data), at: this.#scheduler.now }),
+        void this.attestations.push({ slot: data.slot, root: rootOfAttestation(data), at: this.#scheduler.now }),
     } as unknown as BeaconNode
   }
 }

@@ -1,6 +1,8 @@
 import type { Epoch, MemberIndex, PartialSignature, PoolId, Root } from '../../../client/ids.ts'
-import type { AttestationToSign, OperatorKey, RecordedMessage, ShareSigner } from '../../../operator/core/ports/signer.ts'
+import type { AttestationDataValue } from '../../../ethereum/core/ports/beacon.ts'
+import type { DutyToSign, OperatorKey, RecordedMessage, ShareSigner } from '../../../operator/core/ports/signer.ts'
 import type { Announced } from '../../../operator/signer/protection/announcements.ts'
+import { rootToSign } from '../../support/duty-messages.ts'
 import type { SimCrypto, SimPoolKeys } from './crypto.ts'
 import type { Attestation } from './invariants.ts'
 
@@ -117,7 +119,8 @@ export function protectedSigner(options: {
     else disk.unsynced.length = 0
   }
 
-  function checkAttestation({ poolId, sourceEpoch, targetEpoch, signingRoot }: AttestationToSign): string | undefined {
+  function checkAttestation(poolId: PoolId, data: AttestationDataValue, signingRoot: Root): string | undefined {
+    const [sourceEpoch, targetEpoch] = [data.source.epoch, data.target.epoch]
     if (sourceEpoch >= targetEpoch && sourceEpoch > 0) return 'source not before target'
     const isKnown = disk.attestations.get(poolId)?.some(({ root }) => root === signingRoot)
     if (!isKnown && (targetEpoch <= disk.lost.targetEpoch || sourceEpoch < disk.lost.sourceEpoch)) return 'may have been attested'
@@ -129,49 +132,45 @@ export function protectedSigner(options: {
     return undefined
   }
 
-  function checkBlock({ poolId, slot, signingRoot }: Parameters<ShareSigner['checkBlock']>[0]): string | undefined {
-    const known = disk.blocks.get(poolId)?.get(slot)
-    return known === undefined || known === signingRoot ? undefined : 'double proposal'
+  function check({ poolId, message }: DutyToSign, root: Root): string | undefined {
+    if (message.type === 'attestation') return checkAttestation(poolId, message.data, root)
+    const known = message.type === 'block' ? disk.blocks.get(poolId)?.get(message.header.slot) : undefined
+    return known === undefined || known === root ? undefined : 'double proposal'
   }
 
   return {
     pools: () => [],
-    checkAttestation,
-    checkBlock,
-    signAttestation(request) {
-      const broken = checkAttestation(request)
+    check: (request) => check(request, rootToSign(request)),
+    sign(request) {
+      const { poolId, message } = request
+      const root = rootToSign(request)
+      const broken = check(request, root)
       if (broken !== undefined) throw new Error(broken)
-      const { poolId, slot, sourceEpoch: source, targetEpoch: target, signingRoot: root } = request
-      const before = disk.attestations.get(poolId) ?? []
-      const { announced } = disk
-      keep(source <= announced.sourceEpoch && target <= announced.targetEpoch, () => disk.attestations.set(poolId, before))
-      disk.attestations.set(poolId, [...before, { source, target, root }])
-      return sign(poolId, `attestation/${slot}`, root, { source, target })
-    },
-    signBlock(request) {
-      const broken = checkBlock(request)
-      if (broken !== undefined) throw new Error(broken)
-      const blocks = disk.blocks.get(request.poolId) ?? new Map<number, Root>()
+      if (message.type === 'attestation') {
+        const [source, target] = [message.data.source.epoch, message.data.target.epoch]
+        const before = disk.attestations.get(poolId) ?? []
+        const { announced } = disk
+        keep(source <= announced.sourceEpoch && target <= announced.targetEpoch, () => disk.attestations.set(poolId, before))
+        disk.attestations.set(poolId, [...before, { source, target, root }])
+        return sign(poolId, `attestation/${message.data.slot}`, root, { source, target })
+      }
+      if (message.type !== 'block') return sign(poolId, 'randao', root)
+      const blocks = disk.blocks.get(poolId) ?? new Map<number, Root>()
       keep(false, () => {})
-      disk.blocks.set(request.poolId, blocks.set(request.slot, request.signingRoot))
-      return sign(request.poolId, `proposal/${request.slot}`, request.signingRoot)
+      disk.blocks.set(poolId, blocks.set(message.header.slot, root))
+      return sign(poolId, `proposal/${message.header.slot}`, root)
     },
-    signRoot: ({ poolId, signingRoot }) => sign(poolId, 'randao', signingRoot),
   }
 }
 
 /** Shares that sign anything, as a faulty member's do; `twist` may change what is signed. */
 export function recklessSigner(shareOf: (poolId: PoolId) => Share, twist: (root: Root) => Root): ShareSigner {
-  const sign = ({ poolId, signingRoot }: { readonly poolId: PoolId; readonly signingRoot: Root }): PartialSignature => {
-    const { keys, member } = shareOf(poolId)
-    return keys.sign(member, twist(signingRoot))
-  }
   return {
     pools: () => [],
-    checkAttestation: () => undefined,
-    checkBlock: () => undefined,
-    signAttestation: sign,
-    signBlock: sign,
-    signRoot: sign,
+    check: () => undefined,
+    sign(request) {
+      const { keys, member } = shareOf(request.poolId)
+      return keys.sign(member, twist(rootToSign(request)))
+    },
   }
 }

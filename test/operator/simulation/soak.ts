@@ -1,8 +1,10 @@
 // Runs a cluster of duty services in one process, on a simulated clock and network. It lives
 // through the given number of slots. Then it prints a JSON array of the memory in use. Needs
 // --expose-gc.
+
 import type { Epoch, ProducerId, Root, Slot, ValidatorIndex } from '../../../client/ids.ts'
 import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
+import { forkAt, NEVER_SELECTED } from '../../support/duty-messages.ts'
 import { sha, startKeyless, wide } from './keyless.ts'
 import { SimNetwork } from './network.ts'
 import { Random } from './random.ts'
@@ -38,17 +40,7 @@ function beaconOf(scheduler: Scheduler): BeaconNode {
   const answers: Partial<BeaconNode> = {
     spec,
     hasSeparatePayloads: () => false,
-    signingRoots: {
-      attestation: ({ slot }) => sha('attestation', slot) as Root,
-      block: (slot) => sha('block', slot) as Root,
-      payload: (slot) => sha('payload', slot) as Root,
-      preferences: ({ slot }) => sha('preferences', slot) as Root,
-      payloadAttestation: ({ slot }) => sha('payload attestation', slot) as Root,
-      randao: (epoch) => sha('randao', epoch) as Root,
-      syncMessage: (slot) => sha('sync message', slot) as Root,
-      registration: ({ timestamp }) => sha('registration', timestamp) as Root,
-      deposit: () => sha('deposit') as Root,
-    },
+    forkAt,
     attesterDuties: async (epoch, indices) => ({
       dependentRoot: sha('dependent', epoch) as Root,
       duties: indices.map((validatorIndex) => ({
@@ -59,9 +51,7 @@ function beaconOf(scheduler: Scheduler): BeaconNode {
     }),
     proposerDuties: async (epoch) => ({ dependentRoot: sha('dependent', epoch) as Root, duties: [] }),
     syncPeriod: async (epoch) => ({ from: epoch, until: epoch, duties: [] }),
-    aggregates: { selectionRoot: ({ slot }) => sha('selection', slot) as Root, isSelected: () => false } as Partial<
-      BeaconNode['aggregates']
-    > as BeaconNode['aggregates'],
+    aggregates: NEVER_SELECTED,
     prepareProposers: async () => {},
     registerWithBuilders: async () => {},
     gasLimit: async () => 60_000_000n,

@@ -1,7 +1,8 @@
 import type { SecretKey } from '@chainsafe/blst'
-import { bytesToHex, hexToBytes, toRoot, toSlot } from '../../../ethereum/core/parse.ts'
+import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '../../../ethereum/core/parse.ts'
 import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
 import { ssz } from '../../../ethereum/ssz.ts'
+import { rootAt } from '../duty-messages.ts'
 
 type Contradiction = { readonly index: number; readonly key: SecretKey; readonly slot: number }
 
@@ -13,8 +14,9 @@ export async function slashProposer(
   const signedHeader = (mark: number) => {
     const message = { ...ssz.phase0.BeaconBlockHeaderBigint.defaultValue(), slot: BigInt(slot), proposerIndex: index }
     message.stateRoot = new Uint8Array(32).fill(mark)
-    const root = toRoot(bytesToHex(ssz.phase0.BeaconBlockHeaderBigint.hashTreeRoot(message)))
-    return { message, signature: key.sign(hexToBytes(beacon.signingRoots.block(toSlot(slot), root))).toBytes() }
+    const [parentRoot, stateRoot] = [toRoot(bytesToHex(message.parentRoot)), toRoot(bytesToHex(message.stateRoot))]
+    const header = { slot: toSlot(slot), proposerIndex: toValidatorIndex(index), parentRoot, stateRoot, bodyRoot: parentRoot }
+    return { message, signature: key.sign(hexToBytes(rootAt(beacon, { type: 'block', header }))).toBytes() }
   }
   const slashing = ssz.phase0.ProposerSlashing.toJson({ signedHeader1: signedHeader(1), signedHeader2: signedHeader(2) })
   const answer = await fetch(`${beaconUrl}/eth/v1/beacon/pool/proposer_slashings`, {

@@ -1,9 +1,10 @@
 // A work process that signs in each slot, when it is its turn. It signs a random root, so that any
 // second signature for a slot contradicts the first.
-import { randomBytes } from 'node:crypto'
+
+import { randomBytes, randomInt } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { reasonOf } from '../../../client/errors.ts'
-import type { Epoch, PoolId, Slot } from '../../../client/ids.ts'
+import type { Root, Slot } from '../../../client/ids.ts'
 import { bytesToHex, toRoot } from '../../../ethereum/core/parse.ts'
 import { Heartbeats } from '../../../operator/adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../../operator/adapters/p2p/identity.ts'
@@ -14,6 +15,7 @@ import { live } from '../../../operator/app/node/lifecycle.ts'
 import { openSharedKeys } from '../../../operator/app/node/shared-keys.ts'
 import { deposited } from '../../operator/unit/signer/support.ts'
 import { registeredAt } from '../adapters/peers.ts'
+import { attestationRequest, blockRequest, rootToSign } from '../duty-messages.ts'
 import { NETWORK } from './signer-process.ts'
 
 export type Settings = {
@@ -51,21 +53,21 @@ await live(createLog('warn'), async ({ log, lifecycle }) => {
     await assertNoDoppelganger({ heartbeats, selves: [], peers, listen: '/ip4/127.0.0.1/tcp/0', log })
   }
   keys.shares.learn(deposited())
-  const pool = { poolId: 1 as PoolId, round: 0 }
   for (;;) {
     const slot = Math.floor((Date.now() - genesis) / slotMs) as Slot
-    const [target, sourceEpoch] = [slot as number as Epoch, 0 as Epoch]
-    const sign = (said: 'attestation' | 'block' | 'message', by: (root: ReturnType<typeof toRoot>) => string): void => {
-      const root = toRoot(bytesToHex(randomBytes(32)))
+    const sign = (said: 'attestation' | 'block' | 'message', root: Root, by: () => string): void => {
       try {
-        say({ said, slot, root, signature: by(root), at: Date.now() })
+        say({ said, slot, root, signature: by(), at: Date.now() })
       } catch (error) {
         say({ said: 'refused', reason: reasonOf(error) })
       }
     }
-    sign('message', (root) => keys.operatorKey.signOnce({ domain: 'Test', instance: '1', round: 0, type: 'prepare', slot }, root))
-    sign('attestation', (signingRoot) => keys.shares.signAttestation({ ...pool, slot, sourceEpoch, targetEpoch: target, signingRoot }))
-    sign('block', (signingRoot) => keys.shares.signBlock({ ...pool, slot, epoch: target, signingRoot }))
+    const digest = toRoot(bytesToHex(randomBytes(32)))
+    sign('message', digest, () => keys.operatorKey.signOnce({ domain: 'Test', instance: '1', round: 0, type: 'prepare', slot }, digest))
+    const mark = randomInt(2 ** 47)
+    const [attestation, block] = [attestationRequest(0, slot, { mark }), blockRequest(slot, { mark })]
+    sign('attestation', rootToSign(attestation), () => keys.shares.sign(attestation))
+    sign('block', rootToSign(block), () => keys.shares.sign(block))
     await sleep(Math.max(1, genesis + (slot + 1) * slotMs - Date.now()))
   }
 })

@@ -5,6 +5,7 @@ import type { BeaconNodeClient } from '../../../../ethereum/beacon/node.ts'
 import { bytesToHex, hexToBytes, toBlsSignature, toEpoch, toRoot, toSlot, toValidatorIndex } from '../../../../ethereum/core/parse.ts'
 import { sendJson } from '../../../support/adapters/http.ts'
 import { GENESIS, root, ServedNode, SPEC } from '../../../support/adapters/served-node.ts'
+import { rootAt } from '../../../support/duty-messages.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 /** The first slot of Gloas on the served chain. */
@@ -58,7 +59,11 @@ describe('payloads that come apart from blocks', () => {
     )
     const block = await node.produceBlock(SLOT, SIGNATURE)
     assert.equal(block.blockRoot, bytesToHex(ssz.gloas.BeaconBlock.hashTreeRoot(contents.block)))
-    assert.equal(block.payloadRoot, bytesToHex(ssz.gloas.ExecutionPayloadEnvelope.hashTreeRoot(contents.executionPayloadEnvelope)))
+    const { getExecutionPayloadEnvelopeSigningRoot } = await import('@lodestar/state-transition')
+    assert.equal(
+      rootAt(node, { type: 'payload', header: block, envelope: block.envelope ?? assert.fail() }),
+      bytesToHex(getExecutionPayloadEnvelopeSigningRoot(await configOf(), contents.executionPayloadEnvelope)),
+    )
     assert.equal(block.feeRecipient, `0x${'fe'.repeat(20)}`)
     assert.ok(block.hasBlobs && block.blobs !== undefined && block.ssz.length < block.blobs.length)
     // Another member reads the same from what the cluster agrees on.
@@ -132,7 +137,7 @@ describe('payloads that come apart from blocks', () => {
       sendJson(response, { version: 'gloas', execution_payload_included: false, data: ssz.gloas.BeaconBlock.toJson(message) })
     })
     const block = await node.produceBlock(SLOT, SIGNATURE, true)
-    assert.deepEqual([block.blinded, block.bid?.value, block.payloadRoot], [true, 2n * 10n ** 18n, undefined])
+    assert.deepEqual([block.blinded, block.bid?.value, block.envelope], [true, 2n * 10n ** 18n, undefined])
     assert.equal(block.feeRecipient, `0x${'fd'.repeat(20)}`)
     let published: unknown
     routes.set('POST /eth/v2/beacon/blocks', (response, body) => {
@@ -204,16 +209,11 @@ describe('payloads that come apart from blocks', () => {
   })
 
   it('are signed in domains of their own, as the state transition wants them', async () => {
-    const { getExecutionPayloadEnvelopeSigningRoot, getPayloadAttestationDataSigningRoot } = await import('@lodestar/state-transition')
+    const { getPayloadAttestationDataSigningRoot } = await import('@lodestar/state-transition')
     const config = await configOf()
-    const { executionPayloadEnvelope: envelope } = contentsOf()
-    assert.equal(
-      node.signingRoots.payload(SLOT, toRoot(bytesToHex(ssz.gloas.ExecutionPayloadEnvelope.hashTreeRoot(envelope)))),
-      bytesToHex(getExecutionPayloadEnvelopeSigningRoot(config, envelope)),
-    )
     const status = { slot: SLOT, payloadPresent: true, blobDataAvailable: true }
     assert.equal(
-      node.signingRoots.payloadAttestation({ ...status, beaconBlockRoot: toRoot(root('01')) }),
+      rootAt(node, { type: 'payload-attestation', status: { ...status, beaconBlockRoot: toRoot(root('01')) } }),
       bytesToHex(getPayloadAttestationDataSigningRoot(config, { ...status, beaconBlockRoot: hexToBytes(root('01')) })),
     )
   })

@@ -5,7 +5,7 @@ import type { Network } from '../../../../operator/core/ports/network.ts'
 import { encodeBidFrame, openDutyFrame } from '../../../../operator/protocol/messages/duty.ts'
 import { leaderOf } from '../../../../operator/protocol/qbft/identity.ts'
 import { INSTANCE_CODES } from '../../../../operator/protocol/qbft/types.ts'
-import { signingRoots } from '../beacon.ts'
+import { forkAt } from '../../../support/duty-messages.ts'
 import { FEES, RELAY, sha, startKeyless, wide } from '../keyless.ts'
 import { Random } from '../random.ts'
 import { ProcessClock, Scheduler } from '../scheduler.ts'
@@ -98,7 +98,8 @@ export async function propose({ size, slots, lines, seed = 1, hasBids, absent = 
     JSON.parse(Buffer.from(ssz.subarray(0, ssz.indexOf(0))).toString())
   function read(ssz: Uint8Array): ProducedBlock {
     const { slot, by, bid, age = 1 } = madeOf(ssz)
-    const facts = { fork: 'fulu', ssz, slot, proposerIndex: proposerOf(slot), parentRoot: blockOf(slot - age), blockRoot: root(slot, by) }
+    const header = { slot, proposerIndex: proposerOf(slot), parentRoot: blockOf(slot - age), stateRoot: root(by), bodyRoot: root(by) }
+    const facts = { fork: 'fulu', ssz, ...header, blockRoot: root(slot, by) }
     if (bid === undefined) return { ...facts, blinded: false, hasBlobs: true, feeRecipient: FEES }
     const signed = { relay: RELAY, value: BigInt(bid) * PRICE_PART, parentHash: root('payload'), timestamp: 0 }
     return { ...facts, blinded: true, hasBlobs: false, feeRecipient: wide(20, 'builder'), bid: signed }
@@ -123,7 +124,7 @@ export async function propose({ size, slots, lines, seed = 1, hasBids, absent = 
     const answers: Partial<BeaconNode> = {
       spec: benchSpec({ genesisTimeMs: 0, slotMs: SLOT_MS }),
       hasSeparatePayloads: () => false,
-      signingRoots,
+      forkAt,
       attesterDuties: async () => ({ dependentRoot, duties: [] }),
       async proposerDuties(epoch) {
         const all = Array.from({ length: POOLS }, (_, at) => (epoch * POOLS + at) as Slot)

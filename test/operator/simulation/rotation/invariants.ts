@@ -1,24 +1,15 @@
 import { thresholdOf } from '../../../../client/cluster.ts'
-import type { Epoch, ProducerId, Root, Slot } from '../../../../client/ids.ts'
-import type { AttestationToSign } from '../../../../operator/core/ports/signer.ts'
+import type { Epoch, ProducerId } from '../../../../client/ids.ts'
 import { termAt } from '../../../../operator/protocol/state/terms.ts'
-import { type Placed, POOL, SLOTS_PER_EPOCH } from '../../unit/keygen/support/chain.ts'
-import { sha } from '../crypto.ts'
+import { attestationRequest, rootToSign } from '../../../support/duty-messages.ts'
+import { type Placed, POOL } from '../../unit/keygen/support/chain.ts'
 import type { Node } from './node.ts'
 
 type Attestation = { readonly round: number; readonly source: number; readonly target: number; readonly signers: Set<ProducerId> }
 
 /** What a cluster is asked to sign in an epoch: each its own, so that two clusters signing for one epoch is a double vote. */
-export function attestationOf(round: number, target: number, source = target - 1): AttestationToSign {
-  return {
-    poolId: POOL,
-    round,
-    slot: (target * SLOTS_PER_EPOCH) as Slot,
-    sourceEpoch: source as Epoch,
-    targetEpoch: target as Epoch,
-    signingRoot: sha('attestation', round, target, source) as Root,
-  }
-}
+const attestationOf = (round: number, target: number, source = target - 1) =>
+  attestationRequest(source, target, { poolId: POOL, round, mark: round })
 
 /** Asks everybody to sign whatever could hurt, and writes down every rule that is broken. */
 export class RotationInvariants {
@@ -48,12 +39,12 @@ export class RotationInvariants {
       for (const { round } of shares.pools()) {
         const request = attestationOf(round, target, source)
         try {
-          shares.signAttestation(request)
+          shares.sign(request)
         } catch {
           continue
         }
-        const attestation = this.#attestations.get(request.signingRoot) ?? { round, source, target, signers: new Set() }
-        this.#attestations.set(request.signingRoot, attestation)
+        const attestation = this.#attestations.get(rootToSign(request)) ?? { round, source, target, signers: new Set() }
+        this.#attestations.set(rootToSign(request), attestation)
         attestation.signers.add(id)
       }
     }
@@ -66,7 +57,7 @@ export class RotationInvariants {
       this.violated('liveness', `no cluster has epoch ${target}`)
       return
     }
-    const attestation = this.#attestations.get(attestationOf(term.round, target).signingRoot)
+    const attestation = this.#attestations.get(rootToSign(attestationOf(term.round, target)))
     if (attestation === undefined || !this.#isComplete(attestation)) {
       this.violated(
         'liveness',

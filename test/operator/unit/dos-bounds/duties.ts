@@ -22,6 +22,7 @@ import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts
 import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
 import { encodePartialFrame, encodeQbftFrame } from '../../../../operator/protocol/messages/duty.ts'
 import { addressOf, signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { forkAt, rootOfMessage, rootToSign } from '../../../support/duty-messages.ts'
 import { attestationDuty, proposalDuty, recordingLog, recordingMetrics, recordingNetwork, root, TestClock } from '../duties/support.ts'
 import { faultyKey } from '../keygen/support/world.ts'
 import { scalarsOf } from '../protocol/resharing/support.ts'
@@ -81,9 +82,8 @@ export function openDuties() {
   const witness = { signed: () => {} }
   const partials = new Partials({ clock, network, scheme, witness, log, resendMs: 1_000, longestPauseMs: 1_000, graceMs: 1_000 })
   const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} }
-  const signingRoots = { syncMessage: (_: number, head: Root) => head }
-  const beacon = { spec, signingRoots, hasSeparatePayloads: () => false } as unknown as BeaconNode
-  const signer = { signRoot: ({ signingRoot }) => partialBy(SELF, signingRoot) } as Pick<ShareSigner, 'signRoot'> as ShareSigner
+  const beacon = { spec, forkAt, hasSeparatePayloads: () => false } as unknown as BeaconNode
+  const signer = { sign: (request) => partialBy(SELF, rootToSign(request)) } as Pick<ShareSigner, 'sign'> as ShareSigner
   const time = new SlotClock(clock, spec)
   const view = new BeaconView({ beacon, time })
   for (const head of HEADS) view.onHead({ slot: SLOT as SyncMessageDuty['slot'], block: head })
@@ -156,7 +156,7 @@ export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
     heads: (at) => {
       const head = HEADS[Math.floor(at / POOLS) % HEADS.length] ?? message
       return encodePartialFrame(instanceAt(at, DUTY_CODES['sync-message']), {
-        root: head,
+        root: rootOfMessage({ type: 'sync-message', slot: SLOT as SyncMessageDuty['slot'], head }),
         signature: partialBy(PEER, root(`${at}`)),
         wanted: true,
       })

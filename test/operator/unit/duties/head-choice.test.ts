@@ -11,6 +11,7 @@ import { DutyError } from '../../../../operator/duties/reasons.ts'
 import { deadline, SlotClock } from '../../../../operator/duties/time.ts'
 import type { SyncMessageDuty } from '../../../../operator/duties/types.ts'
 import { encodePartialFrame, openDutyFrame, readPartialBody } from '../../../../operator/protocol/messages/duty.ts'
+import { forkAt, rootOfMessage, rootToSign } from '../../../support/duty-messages.ts'
 import { Random } from '../../simulation/random.ts'
 import { crypto, member, recordingLog, root, slot, TestClock, testPool } from './support.ts'
 
@@ -30,9 +31,11 @@ const spec = { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32, val
 const beacon = {
   spec,
   hasSeparatePayloads: () => false,
-  signingRoots: { syncMessage: (_: number, head: Root) => root(`signing ${head}`) },
+  forkAt,
   header: async () => undefined,
 } as unknown as BeaconNode
+
+const signingRootFor = (head: Root): Root => rootOfMessage({ type: 'sync-message', slot: slot(SLOT), head })
 
 /** Members of one cluster that exchange their real messages, each with its own view of the chain. */
 function cluster(size: number, delayMs: (from: number, to: number) => number = () => 50) {
@@ -65,11 +68,11 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
     const partials = new Partials({ clock, network, scheme: crypto.scheme, witness: { signed() {} }, log: recordingLog().log, ...times })
     const view = new BeaconView({ beacon, time })
     const signer = {
-      signRoot({ signingRoot }) {
+      sign(request) {
         signatures.set(self, (signatures.get(self) ?? 0) + 1)
-        return keys.sign(member(self), signingRoot)
+        return keys.sign(member(self), rootToSign(request))
       },
-    } as Pick<ShareSigner, 'signRoot'> as ShareSigner
+    } as Pick<ShareSigner, 'sign'> as ShareSigner
     return { duty, heads: new HeadChoice({ beacon, signer, partials, view, time }), view }
   }
 
@@ -83,7 +86,7 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
     try {
       const signature = await node.heads.aggregate(node.duty, signal)
       const won = await node.heads.winner(node.duty)
-      assert.ok(crypto.scheme.verify(node.duty.pool.publicKey, beacon.signingRoots.syncMessage(slot(SLOT), won), signature))
+      assert.ok(crypto.scheme.verify(node.duty.pool.publicKey, signingRootFor(won), signature))
       return won
     } catch (failure) {
       assert.ok(failure instanceof DutyError && failure.code === 'TOO_FEW_PARTIALS', String(failure))
@@ -94,7 +97,7 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
   /** A signature as a liar sends it: good, but of whatever head it likes. */
   function lie(from: number, to: number, head: Block): void {
     const { pool, keys } = testPool(from, size)
-    const signingRoot = beacon.signingRoots.syncMessage(slot(SLOT), root(head))
+    const signingRoot = signingRootFor(root(head))
     const message = { root: signingRoot, signature: keys.sign(member(from), signingRoot), wanted: true }
     post(from, to, encodePartialFrame({ poolId: pool.poolId, height: SLOT, duty: 4, protocol: pool.protocol }, message))
   }

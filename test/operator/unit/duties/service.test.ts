@@ -4,7 +4,6 @@ import type { BlsSignature, Epoch, PoolId, ProducerId, Root, Slot, ValidatorInde
 import type {
   AttestationDataValue,
   BeaconNode,
-  BuilderRegistration,
   HeadEvent,
   PayloadStatus,
   ProducedBlock,
@@ -13,8 +12,12 @@ import type {
   SyncMessage,
 } from '../../../../ethereum/core/ports/beacon.ts'
 import { BeaconError } from '../../../../ethereum/core/ports/beacon.ts'
+import { signingRootOf } from '../../../../ethereum/core/signing-roots.ts'
+import { type DutyMessage, genesisFork } from '../../../../ethereum/core/validator-messages.ts'
 import type { SignedRegistration } from '../../../../operator/duties/builders.ts'
 import { DutyService } from '../../../../operator/duties/service.ts'
+import type { BlockWithPayload } from '../../../../operator/duties/types.ts'
+import { aggregatorMessage, FORK, forkAt, HEADER_ROOTS } from '../../../support/duty-messages.ts'
 import { gatedKey, newDisk, protectedSigner } from '../../simulation/signer.ts'
 import {
   attestationData,
@@ -31,6 +34,7 @@ import {
 } from './support.ts'
 
 const SLOT_MS = 12_000
+const GENESIS_VERSION = '0x10000000'
 const at = (number: number, part = 0): number => number * SLOT_MS + part
 
 /** A cluster of one: everything but other members' messages, which the simulation has. */
@@ -79,38 +83,34 @@ function setUp(
   const { attestAt, proposeAt, payloadAttestationAt } = options
   const block = (of: Slot): ProducedBlock => ({
     ...{ fork: 'fulu', blinded: false, slot: of, proposerIndex: pool.validatorIndex, parentRoot: root('parent'), ssz: new Uint8Array(10) },
-    ...{ hasBlobs: false, blockRoot: root(`block ${of}`), feeRecipient: FEE_RECIPIENT },
-    ...(payloadAttestationAt !== undefined && { payloadRoot: root(`payload ${of}`) }),
+    ...{ hasBlobs: false, ...HEADER_ROOTS, blockRoot: root(`block ${of}`), feeRecipient: FEE_RECIPIENT },
+    ...(payloadAttestationAt !== undefined && { envelope: { payloadRoot: root(`payload ${of}`), requestsRoot: root('requests') } }),
   })
+  const isSigned = (message: DutyMessage, signature: BlsSignature): boolean => {
+    const fork = message.type === 'registration' ? genesisFork(GENESIS_VERSION) : FORK
+    return crypto.scheme.verify(pool.publicKey, signingRootOf(message, fork), signature)
+  }
   /** The work of an aggregator. Its aggregate names the slot and the subject. */
-  const aggregation = (name: string) => ({
-    selectionRoot: ({ slot: of }: { slot: Slot }) => root(`${name} selection ${of}`),
-    isSelected: () => world.isSelected,
-    collect: async ({ slot: of }: { slot: Slot }, subject: unknown) => new TextEncoder().encode(`${of} ${JSON.stringify(subject)}`),
-    fits: () => true,
-    signingRoot: ({ slot: of }: { slot: Slot }, { aggregate, proof }: Selected) => {
-      assert.ok(crypto.scheme.verify(pool.publicKey, root(`${name} selection ${of}`), proof))
-      return root(`${name} ${new TextDecoder().decode(aggregate)}`)
-    },
-    publish: ({ slot: of }: { slot: Slot }, { aggregate, signature }: Selected & { signature: BlsSignature }) => {
-      assert.ok(crypto.scheme.verify(pool.publicKey, root(`${name} ${new TextDecoder().decode(aggregate)}`), signature))
-      world.aggregates.push(new TextDecoder().decode(aggregate))
-      return publish(`${name} ${of}`)
-    },
-  })
+  const aggregation = (name: string) => {
+    const selection = ({ slot: of }: { slot: Slot }): DutyMessage =>
+      name === 'aggregate' ? { type: 'selection', slot: of } : { type: 'sync-selection', slot: of, subcommitteeIndex: 0 }
+    const message = (task: { slot: Slot }, { aggregate, proof }: Selected): DutyMessage => {
+      assert.ok(isSigned(selection(task), proof))
+      return aggregatorMessage(pool.validatorIndex, task.slot, root(`${name} ${new TextDecoder().decode(aggregate)}`), proof)
+    }
+    return {
+      ...{ selection, message, isSelected: () => world.isSelected, fits: () => true },
+      collect: async ({ slot: of }: { slot: Slot }, subject: unknown) => new TextEncoder().encode(`${of} ${JSON.stringify(subject)}`),
+      publish: (task: { slot: Slot }, selected: Selected & { signature: BlsSignature }) => {
+        assert.ok(isSigned(message(task, selected), selected.signature))
+        world.aggregates.push(new TextDecoder().decode(selected.aggregate))
+        return publish(`${name} ${task.slot}`)
+      },
+    }
+  }
   const beacon = {
-    spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32, values: {} },
-    signingRoots: {
-      attestation: () => root('attestation'),
-      block: () => root('block'),
-      payload: (of: Slot, payloadRoot: Root) => root(`signing ${of} ${payloadRoot}`),
-      preferences: (preferences: ProposerPreferences) => root(`preferences ${preferences.slot} ${preferences.gasLimit}`),
-      payloadAttestation: (status: PayloadStatus) => root(JSON.stringify(status)),
-      randao: (of: Epoch) => root(`randao ${of}`),
-      syncMessage: (of: Slot, head: Root) => root(`sync ${of} ${head}`),
-      registration: ({ feeRecipient, timestamp, gasLimit }: BuilderRegistration) =>
-        root(`pay ${feeRecipient} from ${timestamp}, ${gasLimit}`),
-    },
+    spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32, genesisForkVersion: GENESIS_VERSION, values: {} },
+    forkAt,
     hasSeparatePayloads: () => payloadAttestationAt !== undefined,
     payloadCommitteeDuties: (epoch: Epoch) =>
       duties(
@@ -118,20 +118,20 @@ function setUp(
       ),
     payloadStatus: async (of: Slot) => ({ beaconBlockRoot: root(`block ${of}`), slot: of, payloadPresent: true, blobDataAvailable: false }),
     publishPayloadAttestation: ({ status, signature }: { status: PayloadStatus; signature: BlsSignature }) => {
-      assert.ok(crypto.scheme.verify(pool.publicKey, root(JSON.stringify(status)), signature))
+      assert.ok(isSigned({ type: 'payload-attestation', status }, signature))
       world.payloadAttestations.push(status)
       return publish('payload attestation')
     },
     gasLimit: async (block: Root) => (block === root('dependent') ? 85_000_000n : undefined),
     hasParentPayload: async () => true,
     publishPreferences: async (preferences: ProposerPreferences, signature: BlsSignature) => {
-      assert.ok(crypto.scheme.verify(pool.publicKey, root(`preferences ${preferences.slot} 85000000`), signature))
+      assert.ok(isSigned({ type: 'preferences', preferences: { ...preferences, gasLimit: 85_000_000n } }, signature))
       world.preferences.push(preferences)
       // Another member was first.
       throw new BeaconError('REFUSED', 'known already')
     },
-    publishPayload: ({ slot: of, payloadRoot }: ProducedBlock, signature: BlsSignature) => {
-      assert.ok(crypto.scheme.verify(pool.publicKey, root(`signing ${of} ${payloadRoot}`), signature))
+    publishPayload: ({ envelope, ...header }: BlockWithPayload, signature: BlsSignature) => {
+      assert.ok(isSigned({ type: 'payload', header, envelope }, signature))
       return publish('payload')
     },
     attesterDuties: (epoch: Epoch) =>
@@ -152,7 +152,7 @@ function setUp(
     contributions: aggregation('contribution'),
     aggregates: aggregation('aggregate'),
     publishSyncMessage: ({ slot: of, head, signature }: SyncMessage) => {
-      assert.ok(crypto.scheme.verify(pool.publicKey, root(`sync ${of} ${head}`), signature))
+      assert.ok(isSigned({ type: 'sync-message', slot: of, head }, signature))
       return publish(`sync message ${of}`)
     },
     includedSyncPositions: async () => world.syncPositions,
@@ -168,16 +168,17 @@ function setUp(
       return { justified, previousJustified, finalized: previousJustified, isOptimistic: false }
     },
     produceBlock: async (of: Slot, reveal: BlsSignature) => {
-      assert.ok(crypto.scheme.verify(pool.publicKey, root(`randao ${Math.floor(of / 32)}`), reveal))
+      assert.ok(isSigned({ type: 'randao', epoch: epochOf(of) as Epoch }, reveal))
       return block(of)
     },
     readBlock: async () => block(slot(proposeAt ?? 0)),
     expectBlock: () => {},
     prepareProposers: async () => {},
     registerWithBuilders: async (registrations: readonly SignedRegistration[]) => {
-      for (const { signature, publicKey, feeRecipient, timestamp, gasLimit } of registrations) {
+      for (const { signature, ...registration } of registrations) {
+        const { publicKey, feeRecipient, timestamp, gasLimit } = registration
         const signed = `pay ${feeRecipient} from ${timestamp}, ${gasLimit}`
-        assert.ok(publicKey === pool.publicKey && crypto.scheme.verify(pool.publicKey, root(signed), signature))
+        assert.ok(publicKey === pool.publicKey && isSigned({ type: 'registration', slot: slot(0), registration }, signature))
         world.registered.push(`${signed} at ${clock.now()}`)
       }
     },

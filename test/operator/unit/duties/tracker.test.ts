@@ -118,7 +118,7 @@ describe('a sync message', () => {
 
 describe('a separate payload', () => {
   const { pool } = testPool()
-  const block = { blockRoot: root('block 100'), payloadRoot: root('payload') } as BlockWithPayload
+  const block = { blockRoot: root('block 100') } as BlockWithPayload
   const duty = { type: 'payload', pool, slot: slot(100), block } as const
 
   it('is on the chain if the next block builds on it, whoever published it, and lost otherwise', async () => {

@@ -5,11 +5,11 @@ import { toAddress, toPoolId, toProducerId } from '../../../../ethereum/core/par
 import { NetworkStore } from '../../../../operator/adapters/chain/network-store.ts'
 import { openStore } from '../../../../operator/adapters/store/sqlite.ts'
 import { STATE_FILE } from '../../../../operator/app/config.ts'
-import type { AttestationToSign, BlockToSign } from '../../../../operator/core/ports/signer.ts'
 import { Attendance } from '../../../../operator/pay/attendance.ts'
 import { createSigner, type openSigner } from '../../../../operator/signer/open.ts'
 import { type NetworkState, NO_NETWORK } from '../../../../upkeep/core/network.ts'
 import { type PendingTransaction, PendingTransactions } from '../../../../upkeep/transactions/pending.ts'
+import { attestationRequest, blockRequest } from '../../../support/duty-messages.ts'
 import { producerWith } from '../../../support/network-state.ts'
 import { openDeposited, password, rootOf, scryptCost, withCode, withShare } from '../signer/support.ts'
 
@@ -24,13 +24,8 @@ const transaction: PendingTransaction = {
 const duty = { poolId: POOL, type: 'attestation', slot: 64 as Slot, members: [1, 2].map(toProducerId) } as const
 const term = { poolId: POOL, termStart: 0 as Epoch }
 
-const attestation = (source: number, target: number, root = 1): AttestationToSign => ({
-  ...{ poolId: POOL, round: 0, slot: (target * 32) as Slot, signingRoot: rootOf(root) },
-  ...{ sourceEpoch: source as Epoch, targetEpoch: target as Epoch },
-})
-const proposal = (slot: number, root = 1): BlockToSign => ({
-  ...{ poolId: POOL, round: 0, slot: slot as Slot, epoch: Math.floor(slot / 32) as Epoch, signingRoot: rootOf(root) },
-})
+const attestation = (source: number, target: number, mark = 1) => attestationRequest(source, target, { poolId: POOL, mark })
+const proposal = (slot: number, mark = 1) => blockRequest(slot, { poolId: POOL, mark })
 const said = { domain: 'KeyGeneration', instance: 'a ceremony', round: 0, type: 'join' } as const
 const rotation = {
   ...{ chainId: 7n, contract: address, poolId: POOL, round: 3, attempt: 1, size: 4, threshold: 3 },
@@ -45,8 +40,8 @@ export async function makeFolder(dataDir: string): Promise<void> {
   await createSigner({ dataDir, password, scryptCost })
   await withShare(dataDir)
   const signer = await openDeposited({ dataDir, password })
-  signer.shares.signAttestation(attestation(10, 20))
-  signer.shares.signBlock(proposal(700))
+  signer.shares.sign(attestation(10, 20))
+  signer.shares.sign(proposal(700))
   signer.operatorKey.signOnce(said, rootOf(1), Uint8Array.of(7))
   await signer.operatorKey.settled()
   await signer.rotation.begin(rotation)
@@ -70,11 +65,9 @@ export async function makeFolder(dataDir: string): Promise<void> {
 export async function assertKnown(dataDir: string): Promise<void> {
   const signer = await openDeposited({ dataDir, password })
   const { shares, operatorKey } = signer
-  const refusals = [attestation(10, 20, 2), attestation(9, 21), attestation(11, 19)].map(
-    (one) => shares.checkAttestation(one)?.split(':', 1)[0],
-  )
+  const refusals = [attestation(10, 20, 2), attestation(9, 21), attestation(11, 19)].map((one) => shares.check(one)?.split(':', 1)[0])
   assert.deepEqual(refusals, ['DOUBLE_VOTE', 'SURROUNDING_VOTE', 'SURROUNDED_VOTE'])
-  assert.match(shares.checkBlock(proposal(700, 2)) ?? '', /^DOUBLE_BLOCK/)
+  assert.match(shares.check(proposal(700, 2)) ?? '', /^DOUBLE_BLOCK/)
   assert.throws(() => operatorKey.signOnce(said, rootOf(2)), withCode('CONFLICTING_MESSAGE'))
   assert.deepEqual(
     operatorKey.recall(said).map(({ digest, body }) => [digest, [...body]]),
@@ -84,8 +77,8 @@ export async function assertKnown(dataDir: string): Promise<void> {
     signer.ceremony.begun().map(({ poolId, round, attempt }) => [poolId, round, attempt]),
     [[1, 3, 1]],
   )
-  shares.signAttestation(attestation(20, 21))
-  shares.signBlock(proposal(701))
+  shares.sign(attestation(20, 21))
+  shares.sign(proposal(701))
   signer.close()
 
   const store = openStore(join(dataDir, STATE_FILE))

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import type { Address, Epoch, Gwei, Hex, PoolId, Slot } from '../../../../client/ids.ts'
+import type { Address, Gwei, Hex, PoolId, Slot } from '../../../../client/ids.ts'
 import { boundDeposit } from '../../../../operator/protocol/bls/deposit.ts'
 import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
 import { openSigner } from '../../../../operator/signer/open.ts'
+import { attestationRequest, blockRequest, randaoRequest, rootToSign } from '../../../support/duty-messages.ts'
 import { DOMAIN } from '../../simulation/deposit/chain.ts'
 import { bound, deposited, newSigner, password, rootOf, withCode, withShare } from './support.ts'
 
@@ -12,11 +13,8 @@ const OTHER_TWEAK: Hex = `0x${'29'.repeat(32)}`
 const WAITING = { stage: 'requested', tweak: undefined } as const
 const CHAIN = { genesisValidatorsRoot: rootOf(9), slot: 9_000 as Slot, slotsPerEpoch: 32 }
 const deposit = { ...POOL, parentHash: rootOf(1), depositRoot: rootOf(2), amount: 2_048_000_000_000n as Gwei }
-const attestation = (root: number, target = 5) => ({
-  ...{ ...POOL, slot: (32 * target) as Slot, signingRoot: rootOf(root) },
-  ...{ sourceEpoch: 4 as Epoch, targetEpoch: target as Epoch },
-})
-const block = (root: number) => ({ ...POOL, slot: 160 as Slot, epoch: 5 as Epoch, signingRoot: rootOf(root) })
+const attestation = (mark: number, target = 5) => attestationRequest(4, target, { mark })
+const block = (mark: number) => blockRequest(160, { mark })
 
 /** Returns an open signer with the share of pool 1. It knows nothing of the chain yet. */
 async function member(test: TestContext) {
@@ -32,14 +30,14 @@ async function member(test: TestContext) {
 describe('a share and its tweak', () => {
   it('sign no duty before the deposit, and then for the bound key alone', async (test) => {
     const { shares, groupKey } = await member(test)
-    assert.throws(() => shares.signRoot(block(1)), withCode('NOT_DEPOSITED'))
+    assert.throws(() => shares.sign(randaoRequest(5)), withCode('NOT_DEPOSITED'))
     shares.learn(deposited(WAITING))
-    assert.match(shares.checkAttestation(attestation(1)) ?? '', /^NOT_DEPOSITED/)
-    assert.throws(() => shares.signBlock(block(2)), withCode('NOT_DEPOSITED'))
+    assert.match(shares.check(attestation(1)) ?? '', /^NOT_DEPOSITED/)
+    assert.throws(() => shares.sign(block(2)), withCode('NOT_DEPOSITED'))
     shares.learn(deposited())
-    for (const signature of [shares.signRoot(block(1)), shares.signBlock(block(1)), shares.signAttestation(attestation(1))]) {
+    for (const request of [randaoRequest(5), block(1), attestation(1)]) {
       assert.deepEqual(
-        [bound(groupKey), groupKey].map((key) => verifySignature(key, rootOf(1), signature)),
+        [bound(groupKey), groupKey].map((key) => verifySignature(key, rootToSign(request), shares.sign(request))),
         [true, false],
       )
     }
@@ -49,13 +47,13 @@ describe('a share and its tweak', () => {
   it('follow a reorganization of the deposit, and the records of the first tweak still count', async (test) => {
     const { shares, groupKey, interchange } = await member(test)
     shares.learn(deposited())
-    shares.signAttestation(attestation(1))
-    shares.signBlock(block(1))
+    shares.sign(attestation(1))
+    shares.sign(block(1))
     shares.learn(deposited({ tweak: OTHER_TWEAK }))
-    assert.throws(() => shares.signAttestation(attestation(2)), withCode('DOUBLE_VOTE'))
-    assert.throws(() => shares.signBlock(block(2)), withCode('DOUBLE_BLOCK'))
+    assert.throws(() => shares.sign(attestation(2)), withCode('DOUBLE_VOTE'))
+    assert.throws(() => shares.sign(block(2)), withCode('DOUBLE_BLOCK'))
     const key = bound(groupKey, OTHER_TWEAK)
-    assert.ok(verifySignature(key, rootOf(1), shares.signAttestation(attestation(1))))
+    assert.ok(verifySignature(key, rootToSign(attestation(1)), shares.sign(attestation(1))))
     assert.deepEqual(
       JSON.parse(interchange.export(rootOf(9))).data.map(({ pubkey }: { pubkey: string }) => pubkey),
       [key],
@@ -66,17 +64,17 @@ describe('a share and its tweak', () => {
     it(`obey records that name the validator, imported ${when} the signer has seen the deposit`, async (test) => {
       const [from, to] = [await member(test), await member(test)]
       from.shares.learn(deposited())
-      from.shares.signAttestation(attestation(1, 6))
-      from.shares.signBlock(block(1))
+      from.shares.sign(attestation(1, 6))
+      from.shares.sign(block(1))
       const file = from.interchange.export(rootOf(9))
       assert.ok(file.includes(bound(from.groupKey)) && !file.includes(from.groupKey))
 
       if (when === 'after') to.shares.learn(deposited())
       to.interchange.import(file, CHAIN)
       to.shares.learn(deposited())
-      assert.throws(() => to.shares.signAttestation(attestation(2, 6)), withCode('DOUBLE_VOTE'))
-      assert.throws(() => to.shares.signAttestation(attestation(2, 5)), withCode('TARGET_TOO_OLD'))
-      assert.throws(() => to.shares.signBlock(block(2)), withCode('DOUBLE_BLOCK'))
+      assert.throws(() => to.shares.sign(attestation(2, 6)), withCode('DOUBLE_VOTE'))
+      assert.throws(() => to.shares.sign(attestation(2, 5)), withCode('TARGET_TOO_OLD'))
+      assert.throws(() => to.shares.sign(block(2)), withCode('DOUBLE_BLOCK'))
       to.close()
       // The command that exports knows no chain.
       const offline = await openSigner({ dataDir: to.dataDir, password })

@@ -15,13 +15,11 @@ import { connectSigner, type RemoteSigner } from '../../../../../operator/adapte
 import type { ProducerKeys } from '../../../../../operator/core/ports/keys.ts'
 import { verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
 import { readAccessKey } from '../../../../../operator/signer/keys/access-key.ts'
+import { attestationRequest } from '../../../../support/duty-messages.ts'
 import { NETWORK, type SignerProcess, startSigner } from '../../../../support/processes/signer-process.ts'
 import { deposited, newSigner, rootOf, withCode } from '../../signer/support.ts'
 
-const attestation = (targetEpoch: number, byte: number) => ({
-  ...{ poolId: 1 as PoolId, round: 0, slot: (targetEpoch * 32) as Slot },
-  ...{ sourceEpoch: 0 as Epoch, targetEpoch: targetEpoch as Epoch, signingRoot: rootOf(byte) },
-})
+const attestation = (target: number, mark: number) => attestationRequest(0, target, { mark })
 const settle = () => new Promise((resolve) => setTimeout(resolve, 10))
 let lease = 14
 const isClaimed = (remote: RemoteSigner): boolean => {
@@ -78,7 +76,7 @@ describe('a signer process', { timeout: 300_000 }, () => {
   it('signs for the process with the newest lease only', async () => {
     const [first, second] = [await connectAs('first'), await connectAs('second')]
     assert.equal(keysOf(first).shares.pools()[0]?.poolId, 1)
-    assert.throws(() => keysOf(first).shares.signAttestation(attestation(1, 1)), withCode('FENCED'))
+    assert.throws(() => keysOf(first).shares.sign(attestation(1, 1)), withCode('FENCED'))
     // Its clock or its chain may be wrong, and everything up to now may count as signed for good.
     const upTo = { slot: 1_000_000 as Slot }
     assert.throws(() => keysOf(first).resume(upTo, { announced: 0, heartbeat: 0 }), withCode('FENCED'))
@@ -87,16 +85,16 @@ describe('a signer process', { timeout: 300_000 }, () => {
     // Pools of another network have the same numbers. Their terms would erase the shares.
     assert.throws(() => second.claim(11, { ...NETWORK, directory: `0x${'22'.repeat(20)}` }), withCode('OTHER_CHAIN'))
     keysOf(first).shares.learn(deposited())
-    const signature = keysOf(first).shares.signAttestation(attestation(1, 1))
+    const signature = keysOf(first).shares.sign(attestation(1, 1))
     assert.match(signature, /^0x[0-9a-f]{384}$/)
     assert.throws(() => keysOf(second).operatorKey.signOnce(word(1), rootOf(1)), withCode('FENCED'))
     assert.throws(() => second.claim(10, NETWORK), withCode('FENCED'))
     second.claim(11, NETWORK)
     // The slashing records know what the first process has signed.
-    assert.equal(keysOf(second).shares.signAttestation(attestation(1, 1)), signature)
-    assert.throws(() => keysOf(second).shares.signAttestation(attestation(1, 2)), withCode('DOUBLE_VOTE'))
-    assert.match(keysOf(second).shares.checkAttestation(attestation(1, 2)) ?? '', /^DOUBLE_VOTE/)
-    assert.throws(() => keysOf(first).shares.signAttestation(attestation(2, 1)), withCode('UNREACHABLE'))
+    assert.equal(keysOf(second).shares.sign(attestation(1, 1)), signature)
+    assert.throws(() => keysOf(second).shares.sign(attestation(1, 2)), withCode('DOUBLE_VOTE'))
+    assert.match(keysOf(second).shares.check(attestation(1, 2)) ?? '', /^DOUBLE_VOTE/)
+    assert.throws(() => keysOf(first).shares.sign(attestation(2, 1)), withCode('UNREACHABLE'))
     while (lost.length === 0) await settle()
     assert.deepEqual(lost, ['first'])
   })
@@ -128,7 +126,7 @@ describe('a signer process', { timeout: 300_000 }, () => {
     await assert.rejects(ceremony.reveal(context as never, []), { name: 'RemoteSignerError' })
     // A value of a wrong type is no failure of the disk.
     assert.throws(() => operatorKey.signOnce({ ...word(3), type: null as never }, rootOf(1)), withCode('BAD_SHAPE'))
-    assert.throws(() => keysOf(remote).shares.signAttestation(attestation(2 ** 53, 1)), withCode('BAD_SHAPE'))
+    assert.throws(() => keysOf(remote).shares.sign(attestation(2 ** 53, 1)), withCode('BAD_SHAPE'))
     assert.throws(() => operatorKey.announce({ slot: 'x' as never }), withCode('BAD_SHAPE'))
     assert.match(operatorKey.signOnce(word(3), rootOf(1)), /^0x/)
   })

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import type { Epoch, PoolId, Slot } from '../../../../../client/ids.ts'
 import { toAddress } from '../../../../../ethereum/core/parse.ts'
 import { DEFAULT_GAS_LIMITS } from '../../../../../operator/app/config.ts'
 import { startOperator } from '../../../../../operator/app/node/wiring.ts'
 import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
 import { createSigner } from '../../../../../operator/signer/open.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
-import { openDeposited, password, rootOf, scryptCost, withShare } from '../../signer/support.ts'
+import { attestationRequest } from '../../../../support/duty-messages.ts'
+import { openDeposited, password, scryptCost, withShare } from '../../signer/support.ts'
 import { startMainnet } from '../account/support.ts'
 
 it('does not go by the slots of a beacon node before it knows that this is the right chain', async (t) => {
@@ -48,6 +48,5 @@ it('does not go by the slots of a beacon node before it knows that this is the r
 
   const signer = await openDeposited({ dataDir, password })
   t.after(() => signer.close())
-  const attestation = { slot: 64 as Slot, sourceEpoch: 1 as Epoch, targetEpoch: 2 as Epoch, signingRoot: rootOf(1) }
-  assert.match(signer.shares.signAttestation({ poolId: 1 as PoolId, round: 0, ...attestation }), /^0x/)
+  assert.match(signer.shares.sign(attestationRequest(1, 2)), /^0x/)
 })

@@ -7,6 +7,7 @@ import type { AgreeQuestion } from '../../../../../operator/duties/consensus.ts'
 import { attestationStages, decodeAttestationData, encodeAttestationData } from '../../../../../operator/duties/stages/attestation.ts'
 import type { StagePorts } from '../../../../../operator/duties/stages/ports.ts'
 import { SlotClock } from '../../../../../operator/duties/time.ts'
+import { forkAt } from '../../../../support/duty-messages.ts'
 import { attestationData, attestationDuty, root, slot, TestClock, testPool } from '../support.ts'
 
 /** The question that the stage puts to consensus, with a view that supports `own` and a signer that refuses `slashable`. */
@@ -22,8 +23,8 @@ async function questionOf({
   const ports = {
     time,
     view: { supports: (data: AttestationDataValue) => JSON.stringify(data) === JSON.stringify(own), onChange: () => () => {} },
-    signer: { checkAttestation: () => (slashable ? 'double vote' : undefined) },
-    beacon: { signingRoots: { attestation: () => root('signing root') } },
+    signer: { check: () => (slashable ? 'double vote' : undefined) },
+    beacon: { spec: { slotsPerEpoch: 32 }, forkAt },
     splits: { watch: () => ({ hear: () => {}, end: () => undefined }) },
     consensus: {
       agree: async (question: AgreeQuestion) => {

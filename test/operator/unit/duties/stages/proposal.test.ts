@@ -11,6 +11,7 @@ import { SlotClock } from '../../../../../operator/duties/time.ts'
 import { decodeBlockValue, encodeBlock } from '../../../../../operator/protocol/messages/block.ts'
 import { openDutyFrame } from '../../../../../operator/protocol/messages/duty.ts'
 import type { QbftMessage } from '../../../../../operator/protocol/qbft/types.ts'
+import { forkAt, HEADER_ROOTS } from '../../../../support/duty-messages.ts'
 import { FEE_RECIPIENT, member, proposalDuty, recordingLog, recordingNetwork, root, settle, slot, TestClock, testPool } from '../support.ts'
 
 const { pool } = testPool()
@@ -42,7 +43,7 @@ function block(change: Partial<Facts> = {}): ProducedBlock {
   const { bid, ...facts } = { ...good, ...change }
   const ids = { slot: slot(facts.slot), proposerIndex: facts.proposerIndex as ValidatorIndex, blockRoot: root(text) }
   const promised = bid && { bid: { ...bid, value: BigInt(bid.wei) } as never }
-  return { ...facts, ...ids, ...promised, fork: 'fulu', blinded: bid !== undefined, ssz: Buffer.from(text) }
+  return { ...facts, ...ids, ...HEADER_ROOTS, ...promised, fork: 'fulu', blinded: bid !== undefined, ssz: Buffer.from(text) }
 }
 const factsOf = ({ ssz }: Pick<ProducedBlock, 'ssz'>): Facts => JSON.parse(Buffer.from(ssz).toString())
 const weiOf = (value: Uint8Array) => factsOf(decodeBlockValue(value)).bid?.wei
@@ -72,7 +73,7 @@ async function proposing({ bids = [], bought, slashable = false, decided = block
       return block(factsOf(encoded))
     },
     isBidValid: async (one: ProducedBlock) => !factsOf(one).bid?.isForged,
-    signingRoots: { block: () => root('signing root') },
+    forkAt,
     async publishBlock() {
       if (world.refusal !== undefined) throw new BeaconError('REFUSED', world.refusal)
       world.published++
@@ -96,7 +97,7 @@ async function proposing({ bids = [], bought, slashable = false, decided = block
   const stages = proposalStages({
     ...{ beacon, builders, auctions, time, view, consensus: { agree }, onSigned: () => {} },
     partials: { hurry: () => {}, aggregate: async () => '0x' },
-    signer: { checkBlock: () => (slashable ? 'double proposal' : undefined) },
+    signer: { check: () => (slashable ? 'double proposal' : undefined) },
   } as unknown as Parameters<typeof proposalStages>[0])
 
   const end = new AbortController()

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
 import { thresholdOf } from '../../../../../client/cluster.ts'
-import type { Epoch, Hex, MemberIndex, PublicKey, Root } from '../../../../../client/ids.ts'
+import type { Hex, MemberIndex, PublicKey, Root } from '../../../../../client/ids.ts'
 import { hexToBytes } from '../../../../../ethereum/core/parse.ts'
 import { verifySignature } from '../../../../../operator/protocol/bls/signatures.ts'
 import { combinePartials } from '../../../../../operator/protocol/bls/threshold.ts'
 import { resultDigest } from '../../../../../operator/protocol/messages/ceremony.ts'
+import { randaoRequest, rootToSign } from '../../../../support/duty-messages.ts'
 import { FIRST_ATTEMPT, POOL, SLOTS_PER_EPOCH } from './chain.ts'
 import type { Member } from './member.ts'
 import { join, type World } from './world.ts'
@@ -53,7 +54,8 @@ export function assertCompleted(
   const digest = resultDigest(context, { groupKey: publicKey, publicShares, transcriptRoot: result.transcriptRoot })
   assert.ok(holds(aggregate, digest, join(result.signature)), 'the aggregate of the participants holds')
 
-  const message = `0x${'5e'.repeat(32)}` as Root
+  const request = randaoRequest(0, { poolId: POOL, round })
+  const message = rootToSign(request)
   const partials = new Map(
     holders.map(({ id, signer }) => {
       assert.deepEqual(signer.shares.pools(), [
@@ -62,7 +64,7 @@ export function assertCompleted(
       // With a tweak of zero the validator's key is the group key.
       const known = new Map([[POOL, { ...world.chain.head.pool, tweak: ZERO }]])
       signer.shares.learn({ head: known, finalized: known, finalizedEpoch: world.chain.epoch, slotsPerEpoch: SLOTS_PER_EPOCH })
-      return [Number(id), signer.shares.signRoot({ poolId: POOL, round, epoch: 0 as Epoch, signingRoot: message })]
+      return [Number(id), signer.shares.sign(request)]
     }),
   )
   for (const subset of subsets([...partials.keys()], thresholdOf(size))) {

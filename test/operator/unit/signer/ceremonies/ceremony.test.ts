@@ -3,14 +3,14 @@ import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { thresholdOf } from '../../../../../client/cluster.ts'
-import type { Address, Epoch, Hex, MemberIndex, PublicKey, Slot } from '../../../../../client/ids.ts'
+import type { Address, Epoch, Hex, MemberIndex, PublicKey } from '../../../../../client/ids.ts'
 import { bytesToHex, hexToBytes, toAddress, toPoolId, toProducerId } from '../../../../../ethereum/core/parse.ts'
 import type { CeremonyContext, Dealing, Reveal } from '../../../../../operator/core/ports/ceremony.ts'
 import { proveDleq } from '../../../../../operator/protocol/bls/dleq.ts'
 import { G } from '../../../../../operator/protocol/bls/generators.ts'
 import { g1ToEip2537, multiply } from '../../../../../operator/protocol/bls/points.ts'
 import { scalarFromBigInt } from '../../../../../operator/protocol/bls/scalars.ts'
-import { aggregateSignatures, verifySignature } from '../../../../../operator/protocol/bls/signatures.ts'
+import { verifySignature } from '../../../../../operator/protocol/bls/signatures.ts'
 import { combinePartials } from '../../../../../operator/protocol/bls/threshold.ts'
 import { judgeComplaint } from '../../../../../operator/protocol/dkg/complaint.ts'
 import { possessionStatement } from '../../../../../operator/protocol/dkg/join.ts'
@@ -19,6 +19,7 @@ import { transcriptOf } from '../../../../../operator/protocol/dkg/transcript.ts
 import type { CeremonyResult } from '../../../../../operator/protocol/messages/ceremony.ts'
 import { publicSharesHash } from '../../../../../operator/protocol/messages/public-shares.ts'
 import { openSigner, type Signer } from '../../../../../operator/signer/open.ts'
+import { attestationRequest, blockRequest, rootToSign } from '../../../../support/duty-messages.ts'
 import { NobleG1, order } from '../../protocol/bls/support.ts'
 import { folderOf, newSigner, password, rootOf, withCode } from '../support.ts'
 import { terms } from './rotation-support.ts'
@@ -111,32 +112,18 @@ describe('a ceremony, behind its port', () => {
         member.signer.close()
         const again = await openSigner({ dataDir: member.dataDir, password })
         assert.deepEqual(again.shares.pools(), [info])
-        const request = {
-          poolId: toPoolId(3),
-          round: 0,
-          slot: 9 as Slot,
-          sourceEpoch: 1 as Epoch,
-          targetEpoch: 2 as Epoch,
-          signingRoot: root,
-        }
-        assert.throws(() => again.shares.signAttestation(request), withCode('NOT_DEPOSITED'))
+        const request = attestationRequest(1, 2, { poolId: 3 })
+        assert.throws(() => again.shares.sign(request), withCode('NOT_DEPOSITED'))
         const first = { round: 0, from: 0 as Epoch, publicSharesHash: publicSharesHash(result.publicShares) }
         const known = terms({ head: [first], finalizedEpoch: 1 })
         const pools = new Map([...known.head.values()].map((pool) => [request.poolId, pool]))
         again.shares.learn({ ...known, head: pools, finalized: pools })
-        const partial = again.shares.signAttestation(request)
-        // The same, in the other encoding.
-        assert.equal(aggregateSignatures([partial]), partials[member.context.self - 1]?.signature)
-        assert.match(again.shares.checkAttestation({ ...request, signingRoot: rootOf(2) }) ?? '', /^DOUBLE_VOTE/)
-        assert.throws(() => again.shares.signAttestation({ ...request, signingRoot: rootOf(2) }), withCode('DOUBLE_VOTE'))
-        assert.equal(
-          again.shares.checkBlock({ poolId: toPoolId(3), round: 0, epoch: 2 as Epoch, slot: 9 as Slot, signingRoot: root }),
-          undefined,
-        )
-        assert.throws(
-          () => again.shares.signBlock({ poolId: toPoolId(4), round: 0, epoch: 2 as Epoch, slot: 9 as Slot, signingRoot: root }),
-          withCode('UNKNOWN_POOL'),
-        )
+        const partial = again.shares.sign(request)
+        assert.ok(verifySignature(result.publicShares[member.context.self - 1] as PublicKey, rootToSign(request), partial))
+        assert.match(again.shares.check(attestationRequest(1, 2, { poolId: 3, mark: 2 })) ?? '', /^DOUBLE_VOTE/)
+        assert.throws(() => again.shares.sign(attestationRequest(1, 2, { poolId: 3, mark: 2 })), withCode('DOUBLE_VOTE'))
+        assert.equal(again.shares.check(blockRequest(9, { poolId: 3 })), undefined)
+        assert.throws(() => again.shares.sign(blockRequest(9, { poolId: 4 })), withCode('UNKNOWN_POOL'))
         await assert.rejects(again.ceremony.begin(member.context), withCode('CONFLICTING_STEP'))
         again.close()
       }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { thresholdOf } from '../../../../../client/cluster.ts'
-import type { Epoch, Hex, MemberIndex, PoolId, ProducerId, PublicKey, Root, Slot } from '../../../../../client/ids.ts'
+import type { Epoch, Hex, MemberIndex, PoolId, ProducerId, PublicKey, Root } from '../../../../../client/ids.ts'
 import { toAddress, toPoolId, toProducerId } from '../../../../../ethereum/core/parse.ts'
 import type { CeremonyContext, Dealing } from '../../../../../operator/core/ports/ceremony.ts'
 import type { RotationContext } from '../../../../../operator/core/ports/rotation.ts'
@@ -12,7 +12,8 @@ import { publicSharesHash } from '../../../../../operator/protocol/messages/publ
 import { rotationResult } from '../../../../../operator/protocol/resharing/transcript.ts'
 import { openSigner, type Signer } from '../../../../../operator/signer/open.ts'
 import type { Term } from '../../../../../upkeep/core/network.ts'
-import { newSigner, password, rootOf } from '../support.ts'
+import { attestationRequest, blockRequest } from '../../../../support/duty-messages.ts'
+import { newSigner, password } from '../support.ts'
 
 export const POOL: PoolId = toPoolId(3)
 export const SLOTS_PER_EPOCH = 4
@@ -154,23 +155,10 @@ export function terms({ head, finalized = head, finalizedEpoch, open, isRetired 
 }
 
 /** An attestation for an epoch, with the checkpoint before as its source. */
-export const attestationFor = (round: number, epoch: number, change: { readonly source?: number; readonly root?: number } = {}) => ({
-  poolId: POOL,
-  round,
-  slot: (epoch * SLOTS_PER_EPOCH) as Slot,
-  sourceEpoch: (change.source ?? epoch - 1) as Epoch,
-  targetEpoch: epoch as Epoch,
-  signingRoot: rootOf(change.root ?? epoch % 250),
-})
+export const attestationFor = (round: number, epoch: number, change: { readonly source?: number; readonly root?: number } = {}) =>
+  attestationRequest(change.source ?? epoch - 1, epoch, { poolId: POOL, round, mark: change.root ?? epoch })
 
 /** Returns why the node does not sign this attestation. Undefined if it signs. */
-export const refusalOf = (node: Node, request: ReturnType<typeof attestationFor>): string | undefined =>
-  node.signer.shares.checkAttestation(request)
+export const refusalOf = (node: Node, request: ReturnType<typeof attestationFor>): string | undefined => node.signer.shares.check(request)
 
-export const blockAt = (round: number, slot: number) => ({
-  poolId: POOL,
-  round,
-  slot: slot as Slot,
-  epoch: Math.floor(slot / SLOTS_PER_EPOCH) as Epoch,
-  signingRoot: rootOf(slot % 250),
-})
+export const blockAt = (round: number, slot: number) => blockRequest(slot, { poolId: POOL, round })

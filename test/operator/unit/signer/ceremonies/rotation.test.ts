@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { Keystore } from '@chainsafe/bls-keystore'
 import type { MemberIndex } from '../../../../../client/ids.ts'
-import { bytesToHex, toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { bytesToHex, toProducerId, toSlot } from '../../../../../ethereum/core/parse.ts'
 import { scalarFromBigInt, scalarToBytes } from '../../../../../operator/protocol/bls/scalars.ts'
 import { verifySignature } from '../../../../../operator/protocol/bls/signatures.ts'
 import { combinePartials } from '../../../../../operator/protocol/bls/threshold.ts'
@@ -12,6 +12,7 @@ import { judgeComplaint } from '../../../../../operator/protocol/dkg/complaint.t
 import { makeRotationDealing } from '../../../../../operator/protocol/resharing/resharing.ts'
 import { rotationResult } from '../../../../../operator/protocol/resharing/transcript.ts'
 import { openSigner } from '../../../../../operator/signer/open.ts'
+import { randaoRequest, requestFor, rootOfMessage } from '../../../../support/duty-messages.ts'
 import { field } from '../../protocol/bls/support.ts'
 import { rotationFrom } from '../../protocol/resharing/support.ts'
 import { password, rootOf, withCode } from '../support.ts'
@@ -28,6 +29,7 @@ import {
   restart,
   rotate,
   rotationOf,
+  SLOTS_PER_EPOCH,
   termOf,
   terms,
 } from './rotation-support.ts'
@@ -41,19 +43,16 @@ describe('a rotation, behind its port', () => {
     const old = await makeKey(nodes.slice(0, 4))
     // Nodes 3 and 4 are in both clusters.
     const young = await rotate(old, { round: 1, nodes: nodes.slice(2) })
-    const root = rootOf(7)
+    // The signing root of a sync message does not depend on its slot.
+    const messageIn = (epoch: number) => ({ type: 'sync-message', slot: toSlot(epoch * SLOTS_PER_EPOCH), head: rootOf(7) }) as const
+    const root = rootOfMessage(messageIn(0))
     const known = terms({ head: [termOf(old, 0), termOf(young, 20)], finalizedEpoch: 18 })
     const partial = (cluster: typeof old, place: number, epoch: number) => {
       const { signer } = cluster.nodes[place - 1] ?? assert.fail()
       signer.shares.learn(known)
       return {
         index: place,
-        signature: signer.shares.signRoot({
-          poolId: POOL,
-          round: cluster.round,
-          epoch: epoch as never,
-          signingRoot: root,
-        }),
+        signature: signer.shares.sign(requestFor(messageIn(epoch), { poolId: POOL, round: cluster.round })),
       }
     }
     const holds = (partials: readonly ReturnType<typeof partial>[]) =>
@@ -208,14 +207,11 @@ describe('the terms of shares', () => {
     learn(terms({ head: both, finalizedEpoch: 18 }))
     assert.deepEqual(states(19), [undefined, 'OTHER_TERM'])
     assert.deepEqual(states(20), ['OTHER_TERM', undefined])
-    assert.match(before.signer.shares.checkBlock(blockAt(0, 80)) ?? '', /^OTHER_TERM/)
-    assert.equal(after.signer.shares.checkBlock(blockAt(1, 80)), undefined)
-    assert.throws(() => before.signer.shares.signAttestation(attestationFor(0, 20)), withCode('OTHER_TERM'))
-    assert.throws(() => after.signer.shares.signBlock(blockAt(1, 79)), withCode('OTHER_TERM'))
-    assert.throws(
-      () => before.signer.shares.signRoot({ poolId: POOL, round: 0, epoch: 20 as never, signingRoot: rootOf(1) }),
-      withCode('OTHER_TERM'),
-    )
+    assert.match(before.signer.shares.check(blockAt(0, 80)) ?? '', /^OTHER_TERM/)
+    assert.equal(after.signer.shares.check(blockAt(1, 80)), undefined)
+    assert.throws(() => before.signer.shares.sign(attestationFor(0, 20)), withCode('OTHER_TERM'))
+    assert.throws(() => after.signer.shares.sign(blockAt(1, 79)), withCode('OTHER_TERM'))
+    assert.throws(() => before.signer.shares.sign(randaoRequest(20, { poolId: POOL })), withCode('OTHER_TERM'))
   })
 
   it('a member that has signed a result signs only for epochs that finality is close to, also after a restart, until the rotation is over', async (test) => {
@@ -261,7 +257,7 @@ describe('the terms of shares', () => {
     const young = await rotate(old, { round: 1, nodes: nodes.slice(2) })
     const [both, fresh] = [young.nodes[0] ?? assert.fail(), young.nodes[3] ?? assert.fail()]
     both.signer.shares.learn(terms({ head: [termOf(old, 0)], finalizedEpoch: 16 }))
-    both.signer.shares.signAttestation(attestationFor(0, 18))
+    both.signer.shares.sign(attestationFor(0, 18))
     const known = terms({ head: [termOf(old, 0), termOf(young, 20)], finalizedEpoch: 18 })
     for (const node of [both, fresh]) {
       node.signer.shares.learn(known)
@@ -271,18 +267,18 @@ describe('the terms of shares', () => {
     // The next cluster may sign 18 → 20, which would surround this one.
     const still = attestationFor(0, 19, { source: 19 })
     assert.match(refusalOf(both, still) ?? '', /^SOURCE_AFTER_TARGET/)
-    assert.throws(() => both.signer.shares.signAttestation(still), /expected a source before the target 19/)
+    assert.throws(() => both.signer.shares.sign(still), /expected a source before the target 19/)
     // In both clusters: the old term's last duty may come after the new one's first, and no rule is broken by it.
-    both.signer.shares.signAttestation(attestationFor(1, 20, { source: 19 }))
-    both.signer.shares.signAttestation(attestationFor(0, 19, { source: 18 }))
+    both.signer.shares.sign(attestationFor(1, 20, { source: 19 }))
+    both.signer.shares.sign(attestationFor(0, 19, { source: 18 }))
     assert.match(refusalOf(both, attestationFor(0, 19, { source: 17, root: 3 })) ?? '', /^DOUBLE_VOTE/)
     // Also by the database alone, whatever becomes of the share.
     await restart(fresh)
     fresh.signer.shares.learn(terms({ head: [{ ...termOf(young, 20), from: 1 as never }], finalizedEpoch: 18 }))
     assert.match(refusalOf(fresh, attestationFor(1, 20, { source: 17 })) ?? '', /^SOURCE_TOO_OLD/)
     assert.match(refusalOf(fresh, attestationFor(1, 19, { source: 18 })) ?? '', /^TARGET_TOO_OLD/)
-    assert.match(fresh.signer.shares.checkBlock(blockAt(1, 79)) ?? '', /^SLOT_TOO_OLD/)
-    assert.equal(fresh.signer.shares.checkBlock(blockAt(1, 80)), undefined)
+    assert.match(fresh.signer.shares.check(blockAt(1, 79)) ?? '', /^SLOT_TOO_OLD/)
+    assert.equal(fresh.signer.shares.check(blockAt(1, 80)), undefined)
   })
 
   it('an old share is erased when its end is final and past, a new one when its rotation has failed; what is left opens nothing of it', async (test) => {

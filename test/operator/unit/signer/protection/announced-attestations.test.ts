@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import type { Epoch, PoolId, PublicKey, Slot } from '../../../../../client/ids.ts'
+import type { Epoch, PublicKey, Slot } from '../../../../../client/ids.ts'
 import type { ClusterStage } from '../../../../../client/stages.ts'
 import { createOperatorKey, randomOperatorKey } from '../../../../../operator/signer/keys/operator-key.ts'
 import { openAnnouncements } from '../../../../../operator/signer/protection/announcements.ts'
 import type { ProtectionDatabase } from '../../../../../operator/signer/protection/database.ts'
 import { openGate } from '../../../../../operator/signer/protection/gate.ts'
 import { createSlashingProtection } from '../../../../../operator/signer/protection/slashing-protection.ts'
+import { attestationRequest, blockRequest, rootToSign } from '../../../../support/duty-messages.ts'
 import { bound, databaseOf, deposited, newSigner, openDeposited, password, rootOf, withCode, withShare } from '../support.ts'
 
 const vote = (source: number, target: number) => ({ sourceEpoch: source as Epoch, targetEpoch: target as Epoch })
@@ -52,18 +53,11 @@ describe('announced attestations', () => {
     const { shares, operatorKey, close } = await openDeposited({ dataDir, password, boot: 'first' })
     test.after(close)
     operatorKey.announce(upTo)
-    const blockOf = (slot: number) => ({
-      poolId: 1 as PoolId,
-      round: 0,
-      slot: slot as Slot,
-      epoch: 4 as Epoch,
-      signingRoot: rootOf(slot),
-    })
-    shares.signBlock(blockOf(38))
+    shares.sign(blockRequest(38))
     assert.equal(operatorKey.settled(), undefined)
-    operatorKey.together(() => shares.signBlock(blockOf(39)))
+    operatorKey.together(() => shares.sign(blockRequest(39)))
     assert.equal(operatorKey.settled(), undefined)
-    assert.throws(() => shares.signBlock({ ...blockOf(39), signingRoot: rootOf(1) }), withCode('DOUBLE_BLOCK'))
+    assert.throws(() => shares.sign(blockRequest(39, { mark: 2 })), withCode('DOUBLE_BLOCK'))
   })
 
   it('are all up to the present where the records came back from a backup, and blocks too', async (test) => {
@@ -74,13 +68,11 @@ describe('announced attestations', () => {
     const { shares, restoredIn, close } = await openDeposited({ dataDir, password })
     test.after(close)
     assert.equal(restoredIn, 40)
-    const pool = { poolId: 1 as PoolId, round: 0 }
     // The backup may lack the word that this member gave in a rotation. So finality has to be close.
     const learn = (finalizedEpoch: number) => shares.learn(deposited({}, { finalizedEpoch: finalizedEpoch as Epoch, slotsPerEpoch: 8 }))
     learn(2)
-    const sign = (slot: number, source: number, target: number) =>
-      shares.signAttestation({ ...pool, slot: slot as Slot, ...vote(source, target), signingRoot: rootOf(slot) })
-    const propose = (slot: number) => shares.signBlock({ ...pool, slot: slot as Slot, epoch: 5 as Epoch, signingRoot: rootOf(slot) })
+    const sign = (mark: number, source: number, target: number) => shares.sign(attestationRequest(source, target, { mark }))
+    const propose = (slot: number) => shares.sign(blockRequest(slot))
     assert.throws(() => sign(49, 4, 6), withCode('FINALITY_BEHIND'))
     learn(3)
     assert.throws(() => sign(41, 4, 5), withCode('TARGET_TOO_OLD'))
@@ -101,10 +93,9 @@ describe('announced attestations', () => {
     await withShare(dataDir)
     const { shares, close } = await openDeposited({ dataDir, password })
     test.after(close)
-    const poolId = 1 as PoolId
     const signAt = (headSlot: number, clusterStage: ClusterStage) => {
       shares.learn(deposited({ clusterStage }, { headSlot, finalizedEpoch: 1 as Epoch, slotsPerEpoch: 8 }))
-      return shares.signAttestation({ poolId, round: 0, slot: 49 as Slot, ...vote(4, 6), signingRoot: rootOf(49) })
+      return shares.sign(attestationRequest(4, 6))
     }
     assert.throws(() => signAt(40, 'serving'), withCode('FINALITY_BEHIND'), 'a client that still syncs')
     for (const stage of ['ceremony', 'retired'] as const) assert.throws(() => signAt(41, stage), withCode('FINALITY_BEHIND'))
@@ -117,10 +108,7 @@ describe('announced attestations', () => {
     await withShare(dataDir)
     const open = async () => {
       const signer = await openDeposited({ dataDir, password, boot: 'first' })
-      const vote = (target: number) => {
-        const request = { poolId: 1 as PoolId, round: 0, slot: 0 as Slot, sourceEpoch: 4 as Epoch, targetEpoch: target as Epoch }
-        return () => signer.shares.signAttestation({ ...request, signingRoot: rootOf(target) })
-      }
+      const vote = (target: number) => () => signer.shares.sign(attestationRequest(4, target))
       return { signer, vote }
     }
     // This run makes the copy, and the next goes on from it a minute later: nothing is lost.
@@ -134,9 +122,8 @@ describe('announced attestations', () => {
     const late = await open()
     assert.equal(late.signer.resume({ slot: 46 as Slot, vote: vote(4, 6) }, since(41)), true)
     assert.throws(late.vote(6), withCode('TARGET_TOO_OLD'))
-    const block = { poolId: 1 as PoolId, round: 0, epoch: 5 as Epoch, signingRoot: rootOf(1) }
-    assert.throws(() => late.signer.shares.signBlock({ ...block, slot: 46 as Slot }), withCode('SLOT_TOO_OLD'))
-    late.signer.shares.signBlock({ ...block, slot: 47 as Slot })
+    assert.throws(() => late.signer.shares.sign(blockRequest(46)), withCode('SLOT_TOO_OLD'))
+    late.signer.shares.sign(blockRequest(47))
     assert.equal(late.signer.restoredIn, undefined)
     // It holds for the runs after it too, whose last record is new.
     late.signer.operatorKey.announce({ slot: 51 as Slot })
@@ -179,8 +166,7 @@ describe('announced attestations', () => {
     await withShare(dataDir)
     const { shares, operatorKey, isClockJumpSettled, resume, close } = await openDeposited({ dataDir, password })
     test.after(close)
-    const sign = (target: number) =>
-      shares.signAttestation({ poolId: 1 as PoolId, round: 0, slot: 0 as Slot, ...vote(4, target), signingRoot: rootOf(target) })
+    const sign = (target: number) => shares.sign(attestationRequest(4, target))
     operatorKey.announce({ slot: 40 as Slot })
     resume({ slot: 40 as Slot }, since(35))
     sign(5)
@@ -200,27 +186,24 @@ describe('announced attestations', () => {
     first.close()
     const open = async (boot: string) => {
       const signer = await openDeposited({ dataDir, password, boot })
-      return { signer, pool: { poolId: 1 as PoolId, round: 0 } }
+      return { signer }
     }
     const groupKey = await withShare(dataDir)
-    const request = { slot: 39 as Slot, ...vote(4, 5), signingRoot: rootOf(1) }
+    const request = attestationRequest(4, 5)
     const before = await open('first')
     before.signer.operatorKey.announce({ ...upTo, vote: vote(4, 6) })
-    const signature = before.signer.shares.signAttestation({ ...before.pool, ...request })
+    const signature = before.signer.shares.sign(request)
     before.signer.close()
 
     const process = await open('first')
-    assert.equal(process.signer.shares.signAttestation({ ...process.pool, ...request }), signature)
-    assert.throws(
-      () => process.signer.shares.signAttestation({ ...process.pool, ...request, signingRoot: rootOf(2) }),
-      withCode('DOUBLE_VOTE'),
-    )
-    assert.equal(process.signer.shares.checkAttestation({ ...process.pool, ...request, ...vote(4, 6) }), undefined)
+    assert.equal(process.signer.shares.sign(request), signature)
+    assert.throws(() => process.signer.shares.sign(attestationRequest(4, 5, { mark: 2 })), withCode('DOUBLE_VOTE'))
+    assert.equal(process.signer.shares.check(attestationRequest(4, 6)), undefined)
     process.signer.close()
 
     for (const boot of ['second', 'third']) {
-      const { signer, pool } = await open(boot)
-      const sign = (source: number, target: number) => signer.shares.signAttestation({ ...pool, ...request, ...vote(source, target) })
+      const { signer } = await open(boot)
+      const sign = (source: number, target: number) => signer.shares.sign(attestationRequest(source, target))
       // One that would have been recorded, and lost.
       assert.throws(() => sign(4, 6), withCode('TARGET_TOO_OLD'))
       assert.throws(() => sign(3, 7), withCode('SURROUNDING_VOTE'))
@@ -228,7 +211,7 @@ describe('announced attestations', () => {
       assert.equal(entry.pubkey, bound(groupKey))
       assert.deepEqual(entry.signed_attestations, [
         { source_epoch: '4', target_epoch: '6' },
-        { source_epoch: '4', target_epoch: '5', signing_root: rootOf(1) },
+        { source_epoch: '4', target_epoch: '5', signing_root: rootToSign(request) },
       ])
       signer.close()
     }

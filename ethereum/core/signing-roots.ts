@@ -1,0 +1,167 @@
+import { hash } from 'node:crypto'
+import type { Gwei, Hex, PublicKey, Root } from '../../client/ids.ts'
+import { bytesToHex, hexToBytes, ParseError } from './parse.ts'
+import type { Aggregate, AttestationDataValue, BlockHeader, Checkpoint, Contribution, DutyMessage, Fork } from './validator-messages.ts'
+
+// The signer runs this file, so it uses no library (docs/decisions/0062-typed-requests.md). It has
+// the parts of SSZ's `hash_tree_root` that these messages need. Each leaf checks its own value.
+
+/** A DepositMessage. */
+export type DepositMessage = {
+  readonly type: 'deposit'
+  readonly publicKey: PublicKey
+  readonly withdrawalCredentials: Hex
+  readonly amount: Gwei
+}
+type Message = DutyMessage | DepositMessage
+type Chunk = Uint8Array
+
+/** The domain types of the consensus specification, and that of the builder specification. */
+const DOMAIN_TYPES: Readonly<Record<Message['type'], Hex>> = {
+  block: '0x00000000',
+  attestation: '0x01000000',
+  randao: '0x02000000',
+  deposit: '0x03000000',
+  selection: '0x05000000',
+  aggregate: '0x06000000',
+  'sync-message': '0x07000000',
+  'sync-selection': '0x08000000',
+  'sync-contribution': '0x09000000',
+  payload: '0x0b000000',
+  'payload-attestation': '0x0c000000',
+  preferences: '0x0d000000',
+  registration: '0x00000001',
+}
+
+const CHUNK_BYTES = 32
+const ZERO: Chunk = new Uint8Array(CHUNK_BYTES)
+const MOST_UINT64 = 2n ** 64n - 1n
+/** The builder index of a proposer that has built its own payload (EIP-7732). */
+const SELF_BUILD = MOST_UINT64
+
+const pair = (left: Chunk, right: Chunk): Chunk => hash('sha256', Buffer.concat([left, right]), 'buffer')
+
+/** Returns the root of a tree whose leaves are filled up with zeros, to `width` or a power of 2. */
+function container(leaves: readonly Chunk[], width = 2 ** Math.ceil(Math.log2(leaves.length))): Chunk {
+  if (width === 1) return leaves[0] ?? ZERO
+  return pair(container(leaves.slice(0, width / 2), width / 2), container(leaves.slice(width / 2), width / 2))
+}
+
+/** Returns the root of a ProgressiveContainer of 2 to 5 fields, all active (EIP-7495, EIP-7916). */
+function progressive([first, ...rest]: readonly [Chunk, Chunk, ...Chunk[]]): Chunk {
+  return pair(pair(first, pair(container(rest, 4), ZERO)), uint64(2 ** (rest.length + 1) - 1))
+}
+
+function uint64(value: number | bigint): Chunk {
+  if ((typeof value !== 'bigint' && !Number.isSafeInteger(value)) || value < 0 || value > MOST_UINT64) {
+    throw new ParseError('NOT_AN_ID', `expected a whole number of 64 bits, got ${String(value).slice(0, 80)}`)
+  }
+  const chunk = Buffer.alloc(CHUNK_BYTES)
+  chunk.writeBigUInt64LE(BigInt(value))
+  return chunk
+}
+
+const boolean = (value: boolean): Chunk => uint64(value ? 1 : 0)
+
+/** Returns the root of `least` to `most` bytes. A vector of bits has a length by the preset. */
+function bytes(hex: Hex, least: number, most = least): Chunk {
+  if (typeof hex !== 'string' || hex.length < 2 + 2 * least || hex.length > 2 + 2 * most) {
+    throw new ParseError('NOT_HEX', `expected ${least} to ${most} bytes as hex, got ${String(hex).slice(0, 80)}`)
+  }
+  const padded = new Uint8Array(Math.ceil(most / CHUNK_BYTES) * CHUNK_BYTES)
+  padded.set(hexToBytes(hex))
+  return container(
+    Array.from({ length: padded.length / CHUNK_BYTES }, (_, at) => padded.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES)),
+  )
+}
+
+const root = (hex: Hex): Chunk => bytes(hex, 32)
+const address = (hex: Hex): Chunk => bytes(hex, 20)
+const publicKey = (hex: Hex): Chunk => bytes(hex, 48)
+const signature = (hex: Hex): Chunk => bytes(hex, 96)
+const bits = (hex: Hex): Chunk => bytes(hex, 1, CHUNK_BYTES)
+
+const checkpoint = (one: Checkpoint): Chunk => container([uint64(one.epoch), root(one.root)])
+
+const attestationData = (data: AttestationDataValue): Chunk =>
+  container([uint64(data.slot), uint64(data.index), root(data.beaconBlockRoot), checkpoint(data.source), checkpoint(data.target)])
+
+const blockHeader = (header: BlockHeader): Chunk =>
+  container([uint64(header.slot), uint64(header.proposerIndex), root(header.parentRoot), root(header.stateRoot), root(header.bodyRoot)])
+
+function aggregate(one: Aggregate): Chunk {
+  const fields = [root(one.aggregationBitsRoot), attestationData(one.data), signature(one.signature), bits(one.committeeBits)] as const
+  return one.isProgressive ? progressive(fields) : container(fields)
+}
+
+const contribution = (one: Contribution): Chunk =>
+  container([
+    uint64(one.slot),
+    root(one.beaconBlockRoot),
+    uint64(one.subcommitteeIndex),
+    bits(one.aggregationBits),
+    signature(one.signature),
+  ])
+
+function objectRoot(message: Message): Chunk {
+  switch (message.type) {
+    case 'attestation':
+      return attestationData(message.data)
+    case 'block':
+      return blockHeader(message.header)
+    case 'randao':
+      return uint64(message.epoch)
+    case 'selection':
+      return uint64(message.slot)
+    case 'aggregate':
+      return container([uint64(message.aggregatorIndex), aggregate(message.aggregate), signature(message.selectionProof)])
+    case 'sync-message':
+      return root(message.head)
+    case 'sync-selection':
+      return container([uint64(message.slot), uint64(message.subcommitteeIndex)])
+    case 'sync-contribution':
+      return container([uint64(message.aggregatorIndex), contribution(message.contribution), signature(message.selectionProof)])
+    case 'payload': {
+      const { header, envelope } = message
+      return progressive([
+        root(envelope.payloadRoot),
+        root(envelope.requestsRoot),
+        uint64(SELF_BUILD),
+        blockHeader(header),
+        root(header.parentRoot),
+      ])
+    }
+    case 'payload-attestation': {
+      const { status } = message
+      return container([
+        root(status.beaconBlockRoot),
+        uint64(status.slot),
+        boolean(status.payloadPresent),
+        boolean(status.blobDataAvailable),
+      ])
+    }
+    case 'preferences': {
+      const { dependentRoot, slot, validatorIndex, feeRecipient, gasLimit } = message.preferences
+      return container([root(dependentRoot), uint64(slot), uint64(validatorIndex), address(feeRecipient), uint64(gasLimit)])
+    }
+    case 'registration': {
+      const { registration: one } = message
+      return container([address(one.feeRecipient), uint64(one.gasLimit), uint64(one.timestamp), publicKey(one.publicKey)])
+    }
+    case 'deposit':
+      return container([publicKey(message.publicKey), root(message.withdrawalCredentials), uint64(message.amount)])
+    default:
+      throw new ParseError('NOT_A_MESSAGE', 'expected the message of a duty or a deposit, got another type')
+  }
+}
+
+/**
+ * Returns `compute_signing_root` of the consensus specification. The message's type alone decides
+ * the domain type. Throws `ParseError` if a value does not fit its field.
+ */
+export function signingRootOf(message: Message, fork: Fork): Root {
+  const object = objectRoot(message)
+  const forkData = container([bytes(fork.version, 4), root(fork.genesisValidatorsRoot)])
+  const domain = Buffer.concat([hexToBytes(DOMAIN_TYPES[message.type]), forkData], CHUNK_BYTES)
+  return bytesToHex(pair(object, domain)) as Root
+}

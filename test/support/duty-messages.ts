@@ -1,0 +1,63 @@
+import type { BlsSignature, Epoch, Hex, PoolId, Root, Slot, ValidatorIndex } from '../../client/ids.ts'
+import type { AttestationDataValue, BeaconNode, BlockHeader } from '../../ethereum/core/ports/beacon.ts'
+import { signingRootOf } from '../../ethereum/core/signing-roots.ts'
+import { type DutyMessage, epochOfMessage, type Fork } from '../../ethereum/core/validator-messages.ts'
+import type { DutyToSign } from '../../operator/core/ports/signer.ts'
+
+const filled = (mark: number): Root => `0x${mark.toString(16).padStart(64, '0')}` as Root
+
+/** The one fork of chains that are only simulated. */
+export const FORK: Fork = { version: '0x06000000', genesisValidatorsRoot: filled(0xabcd) }
+export const forkAt = (): Fork => FORK
+
+/** Returns the signing root of a message on such a chain. */
+export const rootOfMessage = (message: DutyMessage): Root => signingRootOf(message, FORK)
+export const rootOfAttestation = (data: AttestationDataValue): Root => rootOfMessage({ type: 'attestation', data })
+/** Returns the signing root of a request. */
+export const rootToSign = ({ message, fork }: DutyToSign): Root => signingRootOf(message, fork)
+/** Returns the signing root of a message, by the fork schedule of a beacon node. */
+export const rootAt = (node: Pick<BeaconNode, 'spec' | 'forkAt'>, message: DutyMessage): Root =>
+  signingRootOf(message, node.forkAt(epochOfMessage(message, node.spec.slotsPerEpoch)))
+
+/** The fields of a block's header that most tests do not care for. */
+export const HEADER_ROOTS = { stateRoot: filled(1), bodyRoot: filled(2) }
+
+/** A pool and a round: pool 1 and round 0, unless they are named. Requests with another `mark` have another root. */
+type Asked = { readonly poolId?: number; readonly round?: number; readonly mark?: number }
+
+/** Returns a request to sign a message. */
+export const requestFor = (message: DutyMessage, { poolId = 1, round = 0 }: Asked = {}): DutyToSign => ({
+  poolId: poolId as PoolId,
+  round,
+  message,
+  fork: FORK,
+})
+
+export function attestationData(source: number, target: number, mark = 1): AttestationDataValue {
+  const checkpoint = (epoch: number) => ({ epoch: epoch as Epoch, root: filled(3) })
+  return { slot: 0 as Slot, index: 0, beaconBlockRoot: filled(mark), source: checkpoint(source), target: checkpoint(target) }
+}
+
+export function blockHeader(slot: number, mark = 1): BlockHeader {
+  return { slot: slot as Slot, proposerIndex: 7 as ValidatorIndex, parentRoot: filled(mark), ...HEADER_ROOTS }
+}
+
+export const attestationRequest = (source: number, target: number, asked: Asked = {}): DutyToSign =>
+  requestFor({ type: 'attestation', data: attestationData(source, target, asked.mark) }, asked)
+
+export const blockRequest = (slot: number, asked: Asked = {}): DutyToSign =>
+  requestFor({ type: 'block', header: blockHeader(slot, asked.mark) }, asked)
+
+export const randaoRequest = (epoch: number, asked: Asked = {}): DutyToSign => requestFor({ type: 'randao', epoch: epoch as Epoch }, asked)
+
+/** Returns the message of an aggregator, for a stand-in whose aggregates are no SSZ. `root` stands for the aggregate. */
+export function aggregatorMessage(validatorIndex: ValidatorIndex, slot: Slot, root: Root, selectionProof: BlsSignature): DutyMessage {
+  const contribution = { slot, beaconBlockRoot: root, subcommitteeIndex: 0, aggregationBits: '0x01' as Hex, signature: selectionProof }
+  return { type: 'sync-contribution', aggregatorIndex: validatorIndex, contribution, selectionProof }
+}
+
+/** The work of a validator that is never selected as an aggregator. */
+export const NEVER_SELECTED = {
+  selection: ({ slot }) => ({ type: 'selection', slot }),
+  isSelected: () => false,
+} as Partial<BeaconNode['aggregates']> as BeaconNode['aggregates']
