@@ -86,21 +86,26 @@ export type PackedPool = PoolState & {
   /** Serial numbers. 0 means: not yet. */
   readonly deposited: bigint
   readonly closed: bigint
+  /** The epoch from which a state has the penalty of its slashing. 0 if it is not slashed. */
+  readonly penaltyEpoch: number
 }
+
+/** Returns what the word of a pool says: `PackedPool` in contracts/types/Pool.sol. */
+export const unpackPool = (word: bigint, id: number): PackedPool => ({
+  id,
+  stage: stageOf(POOL_STAGES, BigInt.asUintN(8, word >> 240n)),
+  sent: BigInt.asUintN(48, word >> 32n) * WEI_PER_GWEI,
+  index: Number(BigInt.asUintN(32, word)),
+  deposited: BigInt.asUintN(32, word >> 80n),
+  closed: BigInt.asUintN(32, word >> 112n),
+  penaltyEpoch: Number(BigInt.asUintN(32, word >> 176n)),
+})
 
 /** Returns the word of each pool, in the order of ids. */
 export async function packedPools({ ask, askWords }: Moment): Promise<readonly PackedPool[]> {
   const pages = pagesOf(await ask<bigint>('pools', 'lastPoolId'), STATES_A_CALL)
   const words = await Promise.all(pages.map((page) => askWords('pools', 'pools', page[0], page.length)))
-  // The bits are those of `PackedPool` in contracts/types/Pool.sol.
-  return words.flat().map((word, place) => ({
-    id: place + 1,
-    stage: stageOf(POOL_STAGES, BigInt.asUintN(8, word >> 240n)),
-    sent: BigInt.asUintN(48, word >> 32n) * WEI_PER_GWEI,
-    index: Number(BigInt.asUintN(32, word)),
-    deposited: BigInt.asUintN(32, word >> 80n),
-    closed: BigInt.asUintN(32, word >> 112n),
-  }))
+  return words.flat().map((word, place) => unpackPool(word, place + 1))
 }
 
 /** Returns where the ETH of each pool is. That is much less to read than `life`. */

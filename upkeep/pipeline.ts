@@ -1,14 +1,16 @@
+import type { ProducerId } from '../client/ids.ts'
 import type { Backoff } from './backoff.ts'
-import type { Call, ChainView, TransactionOutcome } from './core/ports/chain.ts'
+import type { Call, ChainView, Registry, TransactionOutcome } from './core/ports/chain.ts'
 import type { SnapshotChoice } from './core/snapshots.ts'
 import type { Steadiness } from './core/steadiness.ts'
-import { rankOf, TURN_BLOCKS, takingTurns, untilTurn } from './core/turns.ts'
-import { affordable, type Moment, provableMoment, type Task, type UpkeepPorts, type Work } from './task.ts'
+import { claimantsOf, TURN_BLOCKS } from './core/turns.ts'
+import { openRegistry } from './registry.ts'
+import { affordable, provableMoment, type Task, type UpkeepPorts, type Work } from './task.ts'
 import { choreTasks } from './tasks/chores.ts'
 import { clusterTasks } from './tasks/clusters.ts'
 import { countTask } from './tasks/counts.ts'
 import { endingTask } from './tasks/ending.ts'
-import { poolTasks } from './tasks/pools.ts'
+import { laneTasks } from './tasks/lanes.ts'
 import { upkeepPayTask } from './tasks/upkeep-pay.ts'
 import { withdrawalTasks } from './tasks/withdrawals.ts'
 
@@ -17,13 +19,16 @@ import { withdrawalTasks } from './tasks/withdrawals.ts'
  */
 const SLOW_TURNS = 4
 
+/** The present turn of a task: whether this operator has it, and has sent its transaction. */
+export type Turn = { readonly number: number; readonly isOwn: boolean; hasSent: boolean }
+
 export type UpkeepRun = {
   readonly view: ChainView
   readonly backoff: Backoff
   readonly snapshots: SnapshotChoice
   readonly steadiness: Steadiness
-  /** The last turn in which each task has sent a transaction, by its id. */
-  readonly sentIn: Map<string, number>
+  /** By the ids of the tasks. */
+  readonly turns: Map<string, Turn>
   /** Runs a task, unless it still runs since an earlier block. Never rejects. */
   readonly run: (task: Task, work: Work) => Promise<void>
 }
@@ -34,40 +39,48 @@ export type UpkeepRun = {
  * transaction in a turn. Otherwise it would still be sending when the next operator begins.
  */
 export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signal: AbortSignal): Promise<void> {
-  const { view, backoff, snapshots, steadiness, sentIn, run } = upkeep
-  const moment = await provableMoment(ports.beacon, view.head, signal)
+  const { view, backoff, snapshots, steadiness, turns, run } = upkeep
+  const moment = await provableMoment(ports.beacon, signal)
   if (moment === undefined || signal.aborted) return
   const steadyEpochs = steadiness.note(moment)
-  const due = tasksAt(moment, ports).filter(turnsAt(ports, view))
-  const runWhenDue = async (task: Task): Promise<void> => {
-    const turn = Math.floor(view.headBlock / turnBlocksOf(task, ports))
-    const hasSent = (): boolean => sentIn.get(task.id) === turn
+  const registry = await openRegistry(ports.contracts, view.head)
+  const due: (readonly [Task, Turn])[] = []
+  for (const task of tasksOf(registry, ports)) {
+    const number = Math.floor(view.headBlock / turnBlocksOf(task, ports))
+    const isNew = (): boolean => (turns.get(task.id)?.number ?? -1) < number
+    if (isNew()) {
+      const isOwn = task.isOwn ?? (await isOwnTurn(claimantsOf(task.id, number, registry.last.producerId), ports, registry))
+      // The look at a later head may have been faster.
+      if (isNew()) turns.set(task.id, { number, isOwn, hasSent: false })
+    }
+    const turn = turns.get(task.id)
+    if (turn?.isOwn && !turn.hasSent) due.push([task, turn])
+  }
+  const runInTurn = ([task, turn]: (typeof due)[number]): Promise<void> => {
     const sendWhenDue = async (call: Call): Promise<TransactionOutcome> => {
       const outcome = await send(ports, { ...(task.urgency && { urgency: task.urgency }), ...call }, signal)
-      if (outcome.hash !== undefined) sentIn.set(task.id, turn)
+      turn.hasSent ||= outcome.hash !== undefined
       return outcome
     }
-    if (!hasSent()) await run(task, { ...ports, ...moment, backoff, snapshots, steadyEpochs, signal, hasSent, send: sendWhenDue })
+    const memory = { backoff, snapshots, steadyEpochs }
+    return run(task, { ...ports, ...moment, ...memory, registry, signal, hasSent: () => turn.hasSent, send: sendWhenDue })
   }
-  await Promise.all(due.map(runWhenDue))
+  await Promise.all(due.map(runInTurn))
 }
 
 /** Returns all that may be due now. The tasks themselves look whether it is. */
-function tasksAt(moment: Moment, { payer, contracts }: Pick<UpkeepPorts, 'payer' | 'contracts'>): readonly Task[] {
-  const ofPools = [...clusterTasks(moment, contracts.parameters), ...poolTasks(moment, contracts.parameters)]
-  return [...ofPools, countTask, ...withdrawalTasks, endingTask, ...choreTasks, upkeepPayTask(payer)]
+function tasksOf({ last }: Registry, { payer }: Pick<UpkeepPorts, 'payer'>): readonly Task[] {
+  return [...clusterTasks, ...laneTasks(last.poolId), countTask, ...withdrawalTasks, endingTask, ...choreTasks, upkeepPayTask(payer)]
 }
 
-/** Returns a function that tells whether it is this operator's turn with a task. */
-function turnsAt(ports: UpkeepPorts, { head, headBlock }: ChainView): (task: Task) => boolean {
-  const producers = takingTurns(head)
-  return (task) => {
-    if (task.isOwn) return true
-    const places = ports.selves.map((self) => ({ rank: rankOf({ taskId: task.id, self, producers }), count: producers.length }))
-    return places.some(
-      (place) => place.rank < place.count && untilTurn({ ...place, turnBlocks: turnBlocksOf(task, ports) }, headBlock) === 0,
-    )
+/** Returns whether the first claimant that is not gone is a producer of this operator. */
+async function isOwnTurn(claimants: readonly ProducerId[], { selves }: UpkeepPorts, registry: Registry): Promise<boolean> {
+  // Mostly none is, and nothing has to be read.
+  for (const id of claimants.slice(0, claimants.findLastIndex((one) => selves.includes(one)) + 1)) {
+    const [producer] = await registry.producers([id])
+    if (producer?.isGone === false) return selves.includes(id)
   }
+  return false
 }
 
 const turnBlocksOf = ({ isSlow }: Task, { beacon }: UpkeepPorts): number =>

@@ -1,14 +1,10 @@
 import { reasonOf } from '../client/errors.ts'
-import { BoundedMap } from '../ethereum/core/bounded-map.ts'
 import { Backoff } from './backoff.ts'
 import { type ChainView, isHeldBack } from './core/ports/chain.ts'
 import { SnapshotChoice } from './core/snapshots.ts'
 import { Steadiness } from './core/steadiness.ts'
-import { performUpkeep } from './pipeline.ts'
+import { performUpkeep, type Turn } from './pipeline.ts'
 import type { Task, UpkeepPorts, Work } from './task.ts'
-
-/** Tasks whose last transaction is remembered. Only the present turn matters. */
-const TASKS_KEPT = 1_000
 
 /**
  * Does what anybody may do for the network, in turns with all other operators. After each new head
@@ -19,7 +15,7 @@ export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
   const backoff = new Backoff()
   const snapshots = new SnapshotChoice()
   const steadiness = new Steadiness()
-  const sentIn = new BoundedMap<string, number>(TASKS_KEPT)
+  const turns = new Map<string, Turn>()
   const running = new Set<string>()
   /** Why a task failed the last time. Each reason is logged once. */
   const failures = new Map<string, string>()
@@ -45,7 +41,7 @@ export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
   }
 
   const onHead = (view: ChainView): void => {
-    performUpkeep(ports, { view, backoff, snapshots, steadiness, sentIn, run }, signal).then(
+    performUpkeep(ports, { view, backoff, snapshots, steadiness, turns, run }, signal).then(
       () => failures.delete('look'),
       (error: unknown) => fail('look', error),
     )

@@ -5,13 +5,14 @@ import type { BeaconNode } from '../ethereum/core/ports/beacon.ts'
 import type { Log } from '../ethereum/core/ports/log.ts'
 import { timeOfSlot } from '../ethereum/core/slots.ts'
 import type { Backoff } from './backoff.ts'
-import type { NetworkState } from './core/network.ts'
+import { idsUpTo, type Pool } from './core/network.ts'
 import {
   type Call,
   type ChainFollower,
   type ContractName,
   type Contracts,
   HAS_DEADLINE,
+  type Registry,
   type TransactionOutcome,
 } from './core/ports/chain.ts'
 import type { ProofCall, Proofs } from './core/ports/proofs.ts'
@@ -40,9 +41,8 @@ export type UpkeepPorts = {
   readonly onSent?: (label: string) => void
 }
 
-/** The network, and the newest beacon state that can be proven: its slot and epoch. */
+/** The newest beacon state that can be proven: its slot and epoch. */
 export type Moment = {
-  readonly network: NetworkState
   readonly slot: Slot
   readonly epoch: Epoch
   /** As the head has it. */
@@ -52,6 +52,7 @@ export type Moment = {
 /** What a task works with. */
 export type Work = Moment &
   Omit<UpkeepPorts, 'selves' | 'chain' | 'onSent'> & {
+    readonly registry: Registry
     readonly backoff: Backoff
     readonly snapshots: SnapshotChoice
     /** Epochs for which this node has followed a chain that finalizes (`Steadiness`). */
@@ -62,6 +63,9 @@ export type Work = Moment &
     /** Returns whether the task has sent the one transaction of its turn. A person has no turns. */
     readonly hasSent?: () => boolean
   }
+
+/** The same for a task that is about some pools. They are in the order of their ids. */
+export type PoolWork = Work & { readonly pools: readonly Pool[] }
 
 /** Something that anybody may do for the network. All operators know it by the same id. */
 export type Task = {
@@ -98,6 +102,15 @@ export const timeOf = (work: Pick<Work, 'beacon' | 'slot'>, slot: number = work.
   Math.floor(timeOfSlot(work.beacon.spec, slot) / 1_000)
 
 /**
+ * Returns up to `size` ids in a row, among those up to `last`. Each slot has the next row. So a
+ * task that is about all ids reads only a few at a time.
+ */
+export function rowAt<Id extends number>({ slot }: Pick<Work, 'slot'>, last: number, size: number): readonly Id[] {
+  const before = last === 0 ? 0 : (slot % Math.ceil(last / size)) * size
+  return idsUpTo<Id>(Math.min(last, before + size), before + 1)
+}
+
+/**
  * Returns whether others have had their time since the last outage or stall. Only then does this
  * node take a step that cannot be undone.
  */
@@ -105,7 +118,7 @@ export const hasWaited = ({ steadyEpochs, contracts }: Work): boolean =>
   steadyEpochs >= ATTEMPTS * 2 * contracts.parameters.ceremonyDeadline
 
 /** Returns the same work, whose calls must not wait until gas is cheap again. */
-export const urgently = (work: Work): Work => ({ ...work, send: (call) => work.send({ ...call, urgency: HAS_DEADLINE }) })
+export const urgently = <W extends Work>(work: W): W => ({ ...work, send: (call) => work.send({ ...call, urgency: HAS_DEADLINE }) })
 
 /**
  * Returns whether the end of the network was declared. Then pools exit, and nothing else is due.
@@ -116,14 +129,14 @@ export const isEnded = (work: Pick<Work, 'contracts'>): Promise<boolean> => read
  * Returns the newest state that can be proven. The contracts find a state by the block after it,
  * and that must not be the head: the execution client may not have it yet.
  */
-export async function provableMoment(beacon: BeaconNode, network: NetworkState, signal: AbortSignal): Promise<Moment | undefined> {
+export async function provableMoment(beacon: BeaconNode, signal: AbortSignal): Promise<Moment | undefined> {
   const head = await beacon.header('head', signal)
   const next = head && (await beacon.header(head.parentRoot, signal))
   const provable = next && (await beacon.header(next.parentRoot, signal))
   if (provable === undefined) return undefined
   const { slot } = provable
   const { finalized } = await beacon.finality(signal)
-  return { network, slot, epoch: toEpoch(Math.floor(slot / beacon.spec.slotsPerEpoch)), finalizedEpoch: finalized.epoch }
+  return { slot, epoch: toEpoch(Math.floor(slot / beacon.spec.slotsPerEpoch)), finalizedEpoch: finalized.epoch }
 }
 
 /** What measures the calls of an account. */

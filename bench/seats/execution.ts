@@ -61,6 +61,9 @@ export function benchExecution(
     'views.lastIds': () => [producers.length, pools.length],
     'views.producers': byIds(producers),
     'views.pools': byIds(views),
+    // The operator has a seat in each pool.
+    'views.poolsFor': (_: never, poolIds: readonly bigint[]) => [poolIds],
+    'producers.producerOf': (operator: string) => [peers.find((one) => one.operator === operator.toLowerCase())?.producer],
     'stakingPool.countedAt': () => [now()],
     'payroll.auctionFrom': () => [2n ** 39n],
     'clusters.oldestRequest': () => [2n ** 256n - 1n],

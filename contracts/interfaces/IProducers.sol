@@ -216,6 +216,19 @@ interface IProducers {
     /// @return found At most `walk.most`.
     /// @return walked The step after the last one that was needed.
     function eligible(Walk calldata walk) external view returns (ProducerId[] memory found, uint256 walked);
+    /// @notice Counts the producers that a draw should choose from, and those that it can take.
+    /// @dev One that has checked in after a gap is not eligible for any time before that.
+    /// @param from The time of the draw's request.
+    /// @param until The same or a later time, at which they have to be eligible too.
+    /// @param first The first id to look at.
+    /// @param count The number of ids to look at. Those above `lastId` count for nothing.
+    /// @return expected They were old enough at `from`, and had not left before.
+    /// @return present Those of them that are eligible at both times.
+    /// @return lastId The highest id.
+    function turnout(uint256 from, uint256 until, uint256 first, uint256 count)
+        external
+        view
+        returns (uint256 expected, uint256 present, uint256 lastId);
     /// @notice Returns the highest id. Ids start at 1 and have no gaps.
     function lastProducerId() external view returns (uint256);
 }

@@ -175,6 +175,22 @@ contract Producers is ProducerList, Bonds {
     }
 
     /// @inheritdoc IProducers
+    function turnout(uint256 from, uint256 until, uint256 first, uint256 count)
+        external
+        view
+        returns (uint256 expected, uint256 present, uint256 lastId)
+    {
+        lastId = _lastId;
+        uint256 end = Math.min(first + count, lastId + 1);
+        for (uint256 id = Math.max(first, 1); id < end; ++id) {
+            Record storage record = _records[ProducerId.wrap(uint32(id))];
+            if (record.registered + JOIN_AGE > from || (record.leftAt != 0 && record.leftAt < from)) continue;
+            ++expected;
+            if (record.eligibleFrom <= from && until < _eligibleUntil(record)) ++present;
+        }
+    }
+
+    /// @inheritdoc IProducers
     function producerOf(address operator) external view returns (ProducerId) {
         return _byOperator[operator];
     }

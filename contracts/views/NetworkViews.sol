@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
+import {Arrays} from "@openzeppelin/contracts/utils/Arrays.sol";
 import {IClusters} from "../interfaces/IClusters.sol";
 import {INetworkViews} from "../interfaces/INetworkViews.sol";
 import {IPools} from "../interfaces/IPools.sol";
 import {IProducers} from "../interfaces/IProducers.sol";
 import {PoolId, ProducerId} from "../types/Ids.sol";
 import {Addresses} from "../types/Parameters.sol";
+import {PoolStage} from "../types/Pool.sol";
 import {nonZero} from "../types/NonZero.sol";
 
 /// @title All producers and pools, many in one call
@@ -41,5 +43,30 @@ contract NetworkViews is INetworkViews {
             PoolId poolId = PoolId.wrap(uint32(poolIds[i]));
             found[i] = PoolView(poolId, POOLS.pool(poolId), POOLS.keys(poolId), CLUSTERS.cluster(poolId));
         }
+    }
+
+    /// @inheritdoc INetworkViews
+    function poolsFor(uint256[] memory producerIds, uint256[] calldata poolIds) external view returns (uint256[] memory found) {
+        found = new uint256[](poolIds.length);
+        uint256 count = 0;
+        for (uint256 i = 0; i < poolIds.length; ++i) {
+            PoolId poolId = PoolId.wrap(uint32(poolIds[i]));
+            IClusters.Cluster memory cluster = CLUSTERS.cluster(poolId);
+            bool hasSeat = _hasAny(cluster.members, producerIds) || _hasAny(cluster.next, producerIds);
+            if (hasSeat || POOLS.pool(poolId).stage == PoolStage.Requested) found[count++] = poolIds[i];
+        }
+        assembly ("memory-safe") {
+            // Only those that were found.
+            mstore(found, count)
+        }
+    }
+
+    function _hasAny(ProducerId[] memory members, uint256[] memory ascending) private pure returns (bool) {
+        for (uint256 i = 0; i < members.length; ++i) {
+            uint256 member = ProducerId.unwrap(members[i]);
+            uint256 place = Arrays.lowerBoundMemory(ascending, member);
+            if (place < ascending.length && ascending[place] == member) return true;
+        }
+        return false;
     }
 }

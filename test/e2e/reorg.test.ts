@@ -41,7 +41,10 @@ describe('the network through a reorganization', { timeout: 600_000 }, () => {
       signal,
     )
     const onNews = (look: () => void): void => beacon.follow({ onHead: look, onFinalized: look }, signal)
-    return startFollower({ ...connected, spec, store, finalPayload: createFinalPayload(beacon), pollMs: 300, onNews, log }, signal)
+    return startFollower(
+      { ...connected, spec, store, own: { operators: [] }, finalPayload: createFinalPayload(beacon), pollMs: 300, onNews, log },
+      signal,
+    )
   }
   const operatorsIn = ({ producers }: NetworkState): readonly string[] => [...producers.values()].map(({ operator }) => operator)
   const register = async (): Promise<string> => (await live.register()).operator.toLowerCase()

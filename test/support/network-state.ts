@@ -1,5 +1,5 @@
 import type { Address, Epoch, Gwei, PoolId, ProducerId, PublicKey } from '../../client/ids.ts'
-import type { Pool, Producer } from '../../upkeep/core/network.ts'
+import { isEligible, type NetworkState, type Pool, type Producer } from '../../upkeep/core/network.ts'
 
 /** Returns a pool that was just requested, with these changes. */
 export const poolWith = (changes: Partial<Pool> = {}): Pool => ({
@@ -36,3 +36,11 @@ export const producerWith = (changes: Partial<Producer> = {}): Producer => ({
   isGone: false,
   ...changes,
 })
+
+/** Answers as `Producers.turnout` does, for producers that are old enough and stay. */
+export function turnoutAmong(producers: NetworkState['producers'], args: readonly unknown[]) {
+  const [from = 0, until = 0, first = 0, count = 0] = args as readonly number[]
+  const page = [...producers.values()].filter(({ id }) => id >= first && id < first + count)
+  const present = page.filter((one) => isEligible(one, from) && isEligible(one, until))
+  return { expected: BigInt(page.length), present: BigInt(present.length), lastId: BigInt(producers.size) }
+}

@@ -29,18 +29,18 @@ describe('Gas for upkeep', () => {
     return world
   }
 
-  it('is one report in a turn for each of 16 groups of pools, and operators share them', async (t) => {
+  it('is one report in a turn for each lane of 64 pools, and operators share them', async (t) => {
     const world = withNews(t, { exitEpoch: 1_100 })
     await world.blocks(2 * 8 - 1)
-    assert.equal(world.sent.length, 2 * 16)
+    assert.equal(world.sent.length, 2 * 32)
     assert.ok(new Set(world.sent.map(({ by }) => by)).size > 16)
   })
 
-  it('is eight times as much for slashings: 128 in a turn, and `requestAge` has 40 turns', async (t) => {
+  it('is eight times as much for slashings: 256 in a turn, and `requestAge` has 40 turns', async (t) => {
     const world = withNews(t, { exitEpoch: 1_100, slashed: true })
     await world.blocks(2 * 8 - 1)
-    assert.equal(new Set(world.sent.map(({ call }) => JSON.stringify(call.args))).size, 2 * 128)
-    assert.equal(world.sent.length, 2 * 128)
+    assert.equal(new Set(world.sent.map(({ call }) => JSON.stringify(call.args))).size, 2 * 256)
+    assert.equal(world.sent.length, 2 * 256)
   })
 
   // A count of 300 pools takes 6.1 million gas (docs/gas.md), and is sent with a quarter more.

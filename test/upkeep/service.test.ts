@@ -54,6 +54,15 @@ describe('Upkeep', () => {
     assert.equal(world.sent.length, PRODUCERS + 1, 'the first block ends a turn, and the last begins one')
   })
 
+  it('passes the turns of producers that are gone to deputies, one for each turn', async () => {
+    const producers = Array.from({ length: 4 * PRODUCERS }, (_, at) => ({ ...producerOf(at + 1), isGone: at >= PRODUCERS }))
+    world = new UpkeepWorld(networkOf(producers)).start(...all, PRODUCERS + 1)
+    world.due.set('pools.requestPool', () => undefined)
+    await world.blocks(producers.length * TURN_BLOCKS - 1)
+    assert.ok(world.sent.length <= producers.length && world.sent.length >= producers.length - 2, `${world.sent.length} turns`)
+    assert.ok(world.sent.every(({ by }) => by <= PRODUCERS))
+  })
+
   it('goes on when clients fail, and logs each reason once', async () => {
     world = new UpkeepWorld(network, {
       'withdrawalQueue.finalize': () => {

@@ -1,16 +1,17 @@
 import type { Epoch, Hex } from '../../client/ids.ts'
+import { POOL_STAGES } from '../../client/stages.ts'
 import MAINNET from '../../deploy/parameters/mainnet.json' with { type: 'json' }
 import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toSlot, toValidatorIndex } from '../../ethereum/core/parse.ts'
 import type { ValidatorInfo } from '../../ethereum/core/ports/beacon.ts'
 import { Backoff } from '../../upkeep/backoff.ts'
 import type { NetworkState, Pool, Producer } from '../../upkeep/core/network.ts'
-import type { Call, ChainView, Contracts, TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
+import type { Call, ChainView, Contracts, Registry, TransactionOutcome } from '../../upkeep/core/ports/chain.ts'
 import { ProofsError } from '../../upkeep/core/ports/proofs.ts'
 import { SnapshotChoice } from '../../upkeep/core/snapshots.ts'
 import { startUpkeep } from '../../upkeep/service.ts'
 import type { Work } from '../../upkeep/task.ts'
 import { recordingLog } from '../support/adapters/log.ts'
-import { poolWith, producerWith } from '../support/network-state.ts'
+import { poolWith, producerWith, turnoutAmong } from '../support/network-state.ts'
 
 export const SLOTS_PER_EPOCH = 32
 export const ETHER = 10n ** 18n
@@ -52,6 +53,10 @@ export const validatorOf = (index: number, changes: Partial<ValidatorInfo> = {})
     withdrawableEpoch: Number.POSITIVE_INFINITY,
     ...changes,
   }) as ValidatorInfo
+
+/** Returns what counts read of a pool's word: its index, that it has deposited, and its stage. */
+const wordOf = ({ validatorIndex = 0 as never, publicKey, stage }: Pool): bigint =>
+  BigInt(validatorIndex) | (publicKey === undefined ? 0n : 1n << 80n) | (BigInt(POOL_STAGES.indexOf(stage)) << 240n)
 
 /** Answers of views by `contract.method`: a value, or a function of the arguments. */
 export type Answers = Record<string, unknown>
@@ -120,7 +125,12 @@ export class UpkeepWorld {
 
   constructor(network: NetworkState, answers: Answers = {}) {
     this.network = network
-    this.answers = { ...QUIET, ...answers }
+    const ofNetwork: Answers = {
+      'views.lastIds': () => ({ producerId: BigInt(this.network.producers.size), poolId: BigInt(this.network.pools.size) }),
+      'pools.pools': (first: number, count: number) => [...this.network.pools.values()].slice(first - 1, first - 1 + count).map(wordOf),
+      'producers.turnout': (...args: readonly unknown[]) => turnoutAmong(this.network.producers, args),
+    }
+    this.answers = { ...QUIET, ...ofNetwork, ...answers }
   }
 
   /** Starts an operator for each producer, or for several. It is known by the first. */
@@ -160,7 +170,7 @@ export class UpkeepWorld {
   /** Returns what a person works with, who has no turns. */
   person(): Work {
     const ports = this.#portsOf([0xff])
-    const moment = { network: this.network, epoch: this.epoch, slot: toSlot(this.epoch * SLOTS_PER_EPOCH + 1), finalizedEpoch: 0 }
+    const moment = { registry: {} as Registry, epoch: this.epoch, slot: toSlot(this.epoch * SLOTS_PER_EPOCH + 1), finalizedEpoch: 0 }
     const memory = { backoff: new Backoff(), snapshots: new SnapshotChoice(), steadyEpochs: 0 }
     return { ...ports, ...moment, ...memory, signal: this.#stop.signal, send: ports.contracts.send }
   }
@@ -184,6 +194,7 @@ export class UpkeepWorld {
         if (answer === undefined) throw new Error(`no answer for ${contract}.${method}`)
         return typeof answer === 'function' ? answer(...args) : answer
       },
+      simulate: async (call: Call) => (this.due.has(`${call.contract}.${call.method}`) ? undefined : 'NotDue'),
       send: async (call: Call) => {
         const label = `${call.contract}.${call.method}`
         const happen = this.due.get(label)

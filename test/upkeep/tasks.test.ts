@@ -93,7 +93,12 @@ describe('Tasks with proofs', () => {
   })
 
   it('show requests that nobody has shown, once they can be seen', async () => {
-    const asked = (id: number) => ({ amount: id === 1 ? 0n : 32n * GWEI, epoch: 1_001n, until: id === 2 ? 1_050n : 0n, isExit: false })
+    const asked = (id: number) => ({
+      amount: id === 1 || id === 4 ? 0n : 32n * GWEI,
+      epoch: 1_001n,
+      until: id === 2 ? 1_050n : 0n,
+      isExit: false,
+    })
     begin(
       [1, 2, 3, 4].map((id) => poolOf(id)),
       { 'poolWithdrawals.coming': 64n * ETHER, 'poolWithdrawals.asked': asked },

@@ -3,7 +3,7 @@ import { ChainError } from '../../client/rpc/errors.ts'
 import type { BlockId } from '../../ethereum/core/block-id.ts'
 import { toAddress, toProducerId } from '../../ethereum/core/parse.ts'
 import { publicKeyFromEip2537 } from '../../ethereum/keys/eip2537.ts'
-import type { NetworkState, Producer } from '../core/network.ts'
+import { type LastIds, MOST_IDS, type NetworkState, type Producer, pagesOf } from '../core/network.ts'
 import { poolOf } from '../core/pool-view.ts'
 import type { Contracts } from '../core/ports/chain.ts'
 
@@ -13,19 +13,34 @@ import type { Contracts } from '../core/ports/chain.ts'
  */
 const IDS_A_CALL = 10
 
-/** More producers or pools than any network has. Memory is set aside for so many. */
-const MOST_IDS = 10_000_000
+/** Pools that one call of `poolsFor` looks at. Each costs the client up to 70,000 gas. */
+export const POOLS_FILTERED = 250
 
 export type Ids = { readonly producers: readonly ProducerId[]; readonly pools: readonly PoolId[] }
 
 type Reader = Pick<Contracts, 'read'>
 
 /** Returns the highest ids at a block. Ids start at 1 and have no gaps. Throws `ChainError`. */
-export async function readLastIds({ read }: Reader, block: BlockId): Promise<{ readonly producerId: number; readonly poolId: number }> {
+export async function readLastIds({ read }: Reader, block: BlockId): Promise<LastIds> {
   const last = (await read({ contract: 'views', method: 'lastIds', args: [] }, block)) as Readonly<Record<'producerId' | 'poolId', bigint>>
   const ids = { producerId: Number(last.producerId), poolId: Number(last.poolId) }
   if (ids.producerId <= MOST_IDS && ids.poolId <= MOST_IDS) return ids
   throw new ChainError('MALFORMED', `views.lastIds: expected at most ${MOST_IDS}, got ${last.producerId} and ${last.poolId}`)
+}
+
+/**
+ * Returns those of the pools in which one of the producers has a present or next seat, and those
+ * that wait for their deposit. The execution client filters them. Throws `ChainError`.
+ */
+export async function readPoolsFor({ read }: Reader, { producers, pools }: Ids, block: BlockId): Promise<readonly PoolId[]> {
+  const ascending = producers.toSorted((a, b) => a - b)
+  const found: PoolId[] = []
+  for (const asked of pagesOf(pools, POOLS_FILTERED)) {
+    const ids = (await read({ contract: 'views', method: 'poolsFor', args: [ascending, asked] }, block)) as readonly bigint[]
+    const named = new Set(ids.map(Number))
+    found.push(...asked.filter((id) => named.has(id)))
+  }
+  return found
 }
 
 /**
@@ -35,8 +50,7 @@ export async function readLastIds({ read }: Reader, block: BlockId): Promise<{ r
 export async function readNetwork({ read }: Reader, ids: Ids, block: BlockId): Promise<NetworkState> {
   const page = async <T>(method: 'producers' | 'pools', some: readonly number[], parse: (raw: never, at: number) => T): Promise<T[]> => {
     const found: T[] = []
-    for (let from = 0; from < some.length; from += IDS_A_CALL) {
-      const asked = some.slice(from, from + IDS_A_CALL)
+    for (const asked of pagesOf(some, IDS_A_CALL)) {
       const raws = (await read({ contract: 'views', method, args: [asked] }, block)) as readonly never[]
       try {
         for (const [at, id] of asked.entries()) found.push(parse(raws[at] as never, id))

@@ -94,7 +94,21 @@ export type Pool = {
 /** Returns whether nothing of a pool is left on the beacon chain, or it never got there. */
 export const isClosed = ({ stage }: Pick<Pool, 'stage'>): boolean => stage === 'closed' || stage === 'lapsed'
 
-/** All producers and pools at one block. */
+/** More producers or pools than any network has. Memory is set aside for so many. */
+export const MOST_IDS = 10_000_000
+
+/** The highest ids. Ids start at 1 and have no gaps. */
+export type LastIds = { readonly producerId: number; readonly poolId: number }
+
+/** Returns the ids from `first` to `last`, with `step` between them. */
+export const idsUpTo = <Id extends number>(last: number, first = 1, step = 1): readonly Id[] =>
+  Array.from({ length: Math.floor((last - first) / step) + 1 }, (_, at) => (first + at * step) as Id)
+
+/** Returns a list in pieces of `size` items. The last may have fewer. */
+export const pagesOf = <T>(items: readonly T[], size: number): readonly (readonly T[])[] =>
+  Array.from({ length: Math.ceil(items.length / size) }, (_, page) => items.slice(page * size, (page + 1) * size))
+
+/** Some producers and pools at one block. */
 export type NetworkState = {
   readonly producers: ReadonlyMap<ProducerId, Producer>
   readonly pools: ReadonlyMap<PoolId, Pool>

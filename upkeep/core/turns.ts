@@ -1,10 +1,25 @@
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import type { ProducerId } from '../../client/ids.ts'
-import type { NetworkState } from './network.ts'
+import { toProducerId } from '../../ethereum/core/parse.ts'
 
-/** Returns the producers that take turns: those that may still run an operator. */
-export function takingTurns({ producers }: NetworkState): readonly ProducerId[] {
-  return [...producers.values()].filter(({ isGone }) => !isGone).map(({ id }) => id)
+/** The golden ratio less 1. Steps of this part of a circle spread most evenly over it. */
+const GOLDEN = (Math.sqrt(5) - 1) / 2
+
+const gcd = (a: number, b: number): number => (b === 0 ? a : gcd(b, a % b))
+
+/**
+ * Returns who may have a turn at a task, among the ids up to `last`. The first that is not gone has
+ * it. Each id is the first once in `last` turns, and neighbours are far apart: one owner often has
+ * a row of ids. 16 deputies follow at random.
+ */
+export function claimantsOf(taskId: string, turn: number, last: number): readonly ProducerId[] {
+  if (last === 0) return []
+  let step = Math.ceil(last * GOLDEN)
+  while (gcd(step, last) !== 1) step++
+  const first = hash('sha256', taskId, 'buffer').readUInt32BE() + (turn % last) * step
+  const digest = hash('sha512', `${taskId}/${turn}`, 'buffer')
+  const deputies = Array.from({ length: digest.length / 4 }, (_, at) => digest.readUInt32BE(4 * at))
+  return [...new Set([first, ...deputies].map((place) => toProducerId((place % last) + 1)))]
 }
 
 /**
@@ -26,7 +41,7 @@ export function inOrder<Id extends number>(taskId: string, ids: readonly Id[]): 
 }
 
 function placesFor(taskId: string): (id: number) => number {
-  const digest = createHash('sha256').update(taskId).digest()
+  const digest = hash('sha256', taskId, 'buffer')
   const [start = 0, first = 0, second = 0] = [0, 4, 8].map((at) => digest.readUInt32BE(at))
   // Each step is a permutation of 32-bit numbers. So no two ids have one place.
   return (id) => {

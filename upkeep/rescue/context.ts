@@ -1,3 +1,4 @@
+import type { PoolId } from '../../client/ids.ts'
 import { toAmount, toBytes } from '../../client/rpc/quantity.ts'
 import { isRevert } from '../../client/rpc/revert.ts'
 import { toAddress, toEpoch, toPoolId, toRoot, toSlot } from '../../ethereum/core/parse.ts'
@@ -7,10 +8,11 @@ import { Backoff } from '../backoff.ts'
 import { openClients } from '../clients.ts'
 import { createContracts } from '../contracts/contracts.ts'
 import { decodeRevert } from '../contracts/revert.ts'
-import { readLastIds, readNetwork } from '../contracts/views.ts'
-import type { TransactionOutcome } from '../core/ports/chain.ts'
+import { idsUpTo, NO_NETWORK, type Pool } from '../core/network.ts'
+import type { Contracts, TransactionOutcome } from '../core/ports/chain.ts'
 import { SnapshotChoice } from '../core/snapshots.ts'
-import { provableMoment, type Work } from '../task.ts'
+import { openRegistry } from '../registry.ts'
+import { type PoolWork, provableMoment } from '../task.ts'
 import type { TransactionSender } from '../transactions/sender.ts'
 import type { Account, Progress } from './account.ts'
 
@@ -30,7 +32,7 @@ const MOST_FEE = 10n ** 16n
  * wallet. Returns what looks at the network, at the head of that moment. Everything ends with the
  * signal.
  */
-export async function openContext(account: Account, { nodes, progress, signal }: ContextRequest): Promise<() => Promise<Work>> {
+export async function openContext(account: Account, { nodes, progress, signal }: ContextRequest): Promise<() => Promise<PoolWork>> {
   const clients = { rpcUrls: [nodes.rpcUrl], beaconUrls: [nodes.beaconUrl], directory: toAddress(account.network.addresses.directory) }
   const { rpc, deployment, beacon, proofs } = await openClients(clients, signal)
   const contracts = createContracts({ rpc, deployment, sender: senderOf(account, progress.onSent) })
@@ -48,13 +50,31 @@ export async function openContext(account: Account, { nodes, progress, signal }:
     signal,
     send: contracts.send,
   }
+  const look = poolReader(contracts)
   return async () => {
-    const { poolId } = await readLastIds(contracts, 'latest')
-    const pools = Array.from({ length: poolId }, (_, at) => toPoolId(at + 1))
-    const network = await readNetwork(contracts, { producers: [], pools }, 'latest')
+    const seen = await look()
     // A later epoch would make calls due that cannot be proven yet, and those would rest.
-    const moment = (await provableMoment(beacon, network, signal)) ?? { network, slot: toSlot(0), epoch: toEpoch(0), finalizedEpoch: 0 }
-    return { ...common, ...moment, maxExitFee: await exitFee(rpc) }
+    const moment = (await provableMoment(beacon, signal)) ?? { slot: toSlot(0), epoch: toEpoch(0), finalizedEpoch: 0 }
+    return { ...common, ...seen, ...moment, maxExitFee: await exitFee(rpc) }
+  }
+}
+
+/**
+ * Returns a function that reads all pools. It reads a pool with an index again only if its word has
+ * changed. So clusters may be out of date, but a rescue does not look at them.
+ */
+export function poolReader(contracts: Pick<Contracts, 'read'>): () => Promise<Pick<PoolWork, 'registry' | 'pools'>> {
+  const pools = new Map<PoolId, Pool>()
+  return async () => {
+    const registry = await openRegistry(contracts, { ...NO_NETWORK, pools })
+    for (const { id, stage, penaltyEpoch } of await registry.packed()) {
+      const known = pools.get(toPoolId(id))
+      const isSame = known?.stage === stage && known.isSlashed === (penaltyEpoch !== 0)
+      if (!isSame || stage === 'requested' || stage === 'deposited') pools.delete(toPoolId(id))
+    }
+    const all = await registry.pools(idsUpTo(registry.last.poolId))
+    for (const pool of all) pools.set(pool.id, pool)
+    return { registry, pools: all }
   }
 }
 

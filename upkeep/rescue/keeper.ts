@@ -3,11 +3,11 @@ import { EMPTY_BALANCE } from '../core/network.ts'
 import { secondsOf } from '../core/periods.ts'
 import type { Call, TransactionOutcome } from '../core/ports/chain.ts'
 import { standingOf } from '../core/validators.ts'
-import { read, timeOf, type Work } from '../task.ts'
+import { type PoolWork, read, timeOf } from '../task.ts'
 import { countAll, countedAt, type Need } from '../tasks/counts.ts'
 import { doubtEnd, isInDoubt } from '../tasks/doubt.ts'
 import { declareEnd, isUnpaid } from '../tasks/ending.ts'
-import { latePools, livePools, report, type Staked, withValidators } from '../tasks/pools.ts'
+import { lapsePools, livePools, report, type Staked, withValidators } from '../tasks/pools.ts'
 import { askedPools, canGive, etherAtHand, finalize, requestAt, show, withdraw } from '../tasks/withdrawals.ts'
 import { waitingReason } from './waiting-reason.ts'
 
@@ -34,7 +34,7 @@ export class Keeper {
    * Sends what is due now. Returns what the requests wait for, or undefined if the next step is
    * near. Throws `ProofsError`, and what the clients throw.
    */
-  async advance(work: Work, { first, last }: Requests): Promise<string | undefined> {
+  async advance(work: PoolWork, { first, last }: Requests): Promise<string | undefined> {
     if ((await read<bigint>(work, 'withdrawalQueue', 'nextRequestId')) > last) return undefined
     if ((await this.#freeAfter(work, last)) < 0n) await lapsePools(work)
     await finalize(work)
@@ -52,7 +52,7 @@ export class Keeper {
   }
 
   /** Returns the wei that are left when all requests up to this one are paid. May be negative. */
-  async #freeAfter(work: Work, request: bigint): Promise<bigint> {
+  async #freeAfter(work: PoolWork, request: bigint): Promise<bigint> {
     const free = await read<bigint>(work, 'stakingPool', 'freeEther')
     if (free >= 0n) return free
     const next = await read<bigint>(work, 'withdrawalQueue', 'nextRequestId')
@@ -67,7 +67,7 @@ export class Keeper {
     return left > free ? left : free
   }
 
-  async #askPools(work: Work, free: bigint, staked: readonly Staked[]): Promise<void> {
+  async #askPools(work: PoolWork, free: bigint, staked: readonly Staked[]): Promise<void> {
     await clearTheWay(work, free, staked)
     const send = async (call: Call): Promise<TransactionOutcome> => {
       const outcome = await work.send(call)
@@ -82,7 +82,7 @@ export class Keeper {
    * Returns undefined while no count would pay the request.
    * @param payableFrom The time (seconds) from which a snapshot covers all requests of the person.
    */
-  async #countNeeded(work: Work, request: bigint, payableFrom: number): Promise<Need | undefined> {
+  async #countNeeded(work: PoolWork, request: bigint, payableFrom: number): Promise<Need | undefined> {
     const { requestedAt, shares } = await requestAt(work, request)
     // Pools have lost ETH since the last count. The request is worth less, and a count shows it.
     if (this.#emptySince !== undefined && !(await isInDoubt(work))) return { since: Math.max(this.#emptySince, payableFrom) }
@@ -94,14 +94,9 @@ export class Keeper {
 }
 
 /** Returns whether no pool has ETH: set aside, in the entry queue, or in a validator. */
-function isAllEmpty(work: Work, staked: readonly Staked[]): boolean {
-  if ([...work.network.pools.values()].some(({ stage }) => stage === 'requested')) return false
+function isAllEmpty(work: PoolWork, staked: readonly Staked[]): boolean {
+  if (work.pools.some(({ stage }) => stage === 'requested')) return false
   return staked.length === livePools(work).length && staked.every(({ validator }) => validator.balance < EMPTY_BALANCE)
-}
-
-/** Frees the ETH that is set aside for pools which have not deposited in time. */
-async function lapsePools(work: Work): Promise<void> {
-  for (const { id } of latePools(work, work.contracts.parameters)) await work.send({ contract: 'pools', method: 'lapse', args: [id] })
 }
 
 /**
@@ -111,7 +106,7 @@ async function lapsePools(work: Work): Promise<void> {
  * - A pool at the front that exits. The contract offers it until it is reported.
  * - The index of a pool that can give ETH. A pool without an index is never asked.
  */
-async function clearTheWay(work: Work, free: bigint, staked: readonly Staked[]): Promise<void> {
+async function clearTheWay(work: PoolWork, free: bigint, staked: readonly Staked[]): Promise<void> {
   const byId = new Map(staked.map((one) => [one.pool.id, one]))
   const paid: Staked[] = []
   let lacking = -free - (await read<bigint>(work, 'poolWithdrawals', 'coming'))

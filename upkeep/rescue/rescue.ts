@@ -7,7 +7,7 @@ import { slotMsAt } from '../../ethereum/core/slots.ts'
 import { WalletError } from '../../ethereum/execution/provider.ts'
 import { explain } from '../contracts/revert.ts'
 import { ProofsError } from '../core/ports/proofs.ts'
-import { isEnded, type Work } from '../task.ts'
+import { isEnded, type PoolWork } from '../task.ts'
 import { declareEnd } from '../tasks/ending.ts'
 import { type Account, dryRun, type Progress, StakerError, throwRefusal } from './account.ts'
 import { type Nodes, openContext } from './context.ts'
@@ -104,7 +104,7 @@ type Serving = { readonly ids: ReadonlySet<bigint>; readonly keeper: Pick<Keeper
  * Does what is due for the requests with which the rescue began. Anybody can give an account
  * further ones, and each would cost it a count of all pools.
  */
-export async function advance(account: Account, work: Work, { ids, keeper, progress }: Serving): Promise<Round> {
+export async function advance(account: Account, work: PoolWork, { ids, keeper, progress }: Serving): Promise<Round> {
   const served = async () => (await holdingsOf(account)).open.filter(({ id }) => ids.has(id))
   const paid = await claimAll(account, await served(), progress)
   const open = await served()

@@ -3,7 +3,7 @@ import { span } from '../../client/text.ts'
 import { refusalSentence, timeText } from '../contracts/refusals.ts'
 import { EMPTY_BALANCE } from '../core/network.ts'
 import type { TransactionOutcome } from '../core/ports/chain.ts'
-import { read, timeOf, type Work } from '../task.ts'
+import { type PoolWork, read, timeOf } from '../task.ts'
 import { doubtEnd } from '../tasks/doubt.ts'
 import { unpaidFrom } from '../tasks/ending.ts'
 import { livePools, type Staked, withValidators } from '../tasks/pools.ts'
@@ -22,7 +22,7 @@ type Known = {
  * Says what open withdrawal requests wait for, and until when. Undefined if their ETH is there, and
  * a count of now pays them.
  */
-export async function waitingReason(work: Work, { free, payableFrom, refusal }: Known): Promise<string | undefined> {
+export async function waitingReason(work: PoolWork, { free, payableFrom, refusal }: Known): Promise<string | undefined> {
   const doubted = await doubtEnd(work)
   if (doubted !== undefined) {
     return `waiting: several pools were slashed, and no request is paid before their penalties are counted: ${inEpoch(work, doubted)}`
@@ -35,7 +35,7 @@ export async function waitingReason(work: Work, { free, payableFrom, refusal }: 
   return coming > 0n ? comingText(work, coming) : unaskedText(work, refusal)
 }
 
-async function comingText(work: Work, coming: bigint): Promise<string> {
+async function comingText(work: PoolWork, coming: bigint): Promise<string> {
   const epochs = (await askedPools(work)).flatMap(({ asked }) => (asked.until > 0n ? [Number(asked.until)] : []))
   const sum = ethText(coming)
   if (epochs.length === 0) return `waiting for the next epoch: it shows whether the beacon chain gives ${sum}`
@@ -43,7 +43,7 @@ async function comingText(work: Work, coming: bigint): Promise<string> {
 }
 
 /** Says why no ETH is on its way. */
-async function unaskedText(work: Work, refusal: Known['refusal']): Promise<string> {
+async function unaskedText(work: PoolWork, refusal: Known['refusal']): Promise<string> {
   const live = livePools(work)
   const staked = await withValidators(work, live)
   if (staked.some(({ validator }) => canGive(validator, work))) {
@@ -65,12 +65,12 @@ async function unaskedText(work: Work, refusal: Known['refusal']): Promise<strin
 }
 
 /** Names the first ETH that has a date. Undefined if none has. */
-function datedText(work: Work, staked: readonly Staked[]): string | undefined {
+function datedText(work: PoolWork, staked: readonly Staked[]): string | undefined {
   const { chain, parameters } = work.contracts
   const validators = staked.map(({ validator }) => validator)
   const staying = validators.filter(({ exitEpoch }) => !Number.isFinite(exitEpoch))
   const exiting = validators.filter(({ exitEpoch, balance }) => Number.isFinite(exitEpoch) && balance >= EMPTY_BALANCE)
-  const requested = [...work.network.pools.values()].filter(({ stage }) => stage === 'requested')
+  const requested = work.pools.filter(({ stage }) => stage === 'requested')
   const ofAge = Math.min(...staying.map(({ activationEpoch }) => activationEpoch + chain.shardCommitteePeriod))
   const paid = Math.min(...exiting.map(({ withdrawableEpoch }) => withdrawableEpoch))
   const lapsed = Math.min(...requested.map((pool) => pool.requested + parameters.deadline + 1))
@@ -82,16 +82,16 @@ function datedText(work: Work, staked: readonly Staked[]): string | undefined {
 }
 
 /** Names the latest date of a wait that has no other. */
-async function backstop(work: Work): Promise<string> {
+async function backstop(work: PoolWork): Promise<string> {
   const from = await unpaidFrom(work)
   if (from === undefined) return ''
   return `; if no ETH is on its way by ${timeText(from)}, this command ends the network, and takes your part of all that arrives`
 }
 
-const at = (work: Work, time: number): string => `in about ${span(time - timeOf(work))}, on ${timeText(time)}`
-const inEpoch = (work: Work, epoch: number): string => at(work, timeOf(work, epoch * work.beacon.spec.slotsPerEpoch))
+const at = (work: PoolWork, time: number): string => `in about ${span(time - timeOf(work))}, on ${timeText(time)}`
+const inEpoch = (work: PoolWork, epoch: number): string => at(work, timeOf(work, epoch * work.beacon.spec.slotsPerEpoch))
 
-function paidIn(work: Work, epoch: number): string {
+function paidIn(work: PoolWork, epoch: number): string {
   if (epoch > work.epoch) return inEpoch(work, epoch)
   return 'it may come with any block now; the beacon chain pays its validators in turn, which can take days'
 }

@@ -1,14 +1,13 @@
 import { secondsOf } from '../core/periods.ts'
-import { callTask, hasWaited, read, type Task, timeOf, type Work } from '../task.ts'
+import { callTask, hasWaited, type PoolWork, read, rowAt, type Task, timeOf, type Work } from '../task.ts'
 
-/** Pools that have stopped, to look at in an epoch. */
-const POOLS_AN_EPOCH = 16
+/** Producers to look at in a block. */
+const PRODUCERS_A_BLOCK = 50
 
 /** What keeps the contracts in order, and nobody waits for. */
 export const choreTasks: readonly Task[] = [
   callTask('producers', 'dropPlaces', 64n),
   { id: 'expel', run: expel },
-  { id: 'returnPay', run: returnPay },
   { id: 'adoptSlotNumber', run: adoptSlotNumber },
 ]
 
@@ -16,29 +15,24 @@ export const choreTasks: readonly Task[] = [
 async function expel(work: Work): Promise<void> {
   if (!hasWaited(work)) return
   const latest = timeOf(work) - secondsOf(work, 'bondWait')
-  const producers = [...work.network.producers.values()]
+  const producers = await work.registry.producers(rowAt(work, work.registry.last.producerId, PRODUCERS_A_BLOCK))
   const absent = producers.find(({ left, registered, checkedIn = registered }) => left === undefined && checkedIn <= latest)
   if (absent !== undefined) await work.send({ contract: 'producers', method: 'expel', args: [absent.id] })
 }
 
-/**
- * Gives the pay of a last term back to the fee, if its cluster has not shared it in time. Stopped
- * pools become ever more, so each epoch has its own few.
- */
-async function returnPay(work: Work): Promise<void> {
-  const { backoff, epoch, network, contracts } = work
-  if (!hasWaited(work) || backoff.isDelayed('returnPay', epoch)) return
-  backoff.begin('returnPay', epoch, 1)
-  const stopped = [...network.pools.values()].filter(({ stage }) => stage === 'stopped' || stage === 'closed')
-  const pages = Math.ceil(stopped.length / POOLS_AN_EPOCH)
-  for (const { id } of stopped.filter((_, at) => at % pages === epoch % pages)) {
+/** Gives the pay of a last term back to the fee, if its cluster has not shared it in time. */
+export async function returnPay(work: PoolWork): Promise<void> {
+  const { backoff, epoch, pools, contracts } = work
+  if (!hasWaited(work)) return
+  for (const { id } of pools.filter(({ stage }) => stage === 'stopped' || stage === 'closed')) {
     if (work.hasSent?.()) return
+    if (backoff.isDelayed(`returnPay/${id}`, epoch)) continue
+    backoff.begin(`returnPay/${id}`, epoch)
     const { shares } = await read<{ readonly shares: bigint }>(work, 'payroll', 'earned', id)
     if (shares === 0n) continue
     const baseline = await read<{ readonly stopped: bigint }>(work, 'payroll', 'baselineOf', id)
     const isLate = epoch > Number(baseline.stopped) + contracts.parameters.deadline
-    const outcome = isLate ? await work.send({ contract: 'payroll', method: 'returnPay', args: [id] }) : undefined
-    if (outcome?.status === 'included') backoff.end('returnPay')
+    if (isLate) await work.send({ contract: 'payroll', method: 'returnPay', args: [id] })
   }
 }
 

@@ -1,58 +1,46 @@
 import { toEpoch } from '../../ethereum/core/parse.ts'
-import { isEligible, type Pool } from '../core/network.ts'
+import type { Pool } from '../core/network.ts'
 import type { Parameters } from '../core/ports/chain.ts'
 import { isFinalizing } from '../core/steadiness.ts'
-import { hasWaited, isEnded, type Moment, proven, read, sendBatch, sendProven, type Task, timeOf, type Work } from '../task.ts'
-import { type LivePool, livePools, withValidators } from './pools.ts'
+import { readTurnout, type Turnout } from '../core/turnout.ts'
+import { hasWaited, isEnded, type PoolWork, proven, read, sendBatch, sendProven, type Task, timeOf, type Work } from '../task.ts'
+import { livePools, withValidators } from './pools.ts'
 import { askedOf, canGive, isOwed } from './withdrawals.ts'
-
-type Rules = Pick<Parameters, 'term' | 'deadline'>
 
 /** `Clusters.oldestRequest` while no draw is open. */
 const NONE_OPEN = 2n ** 256n - 1n
 /** The most places of the producers' list that one call of `draw` looks at. The next goes on. */
 const DRAWN_PLACES = 128
 
-/**
- * Returns what may be due for clusters: requests of draws, the draws, and the exit of pools that
- * get no next cluster.
- */
-export function clusterTasks(moment: Moment, rules: Rules): readonly Task[] {
-  const { epoch } = moment
-  const live = livePools(moment)
-  const over = live.filter((pool) => pool.clusterStage === 'serving' && epoch >= termEnd(pool, rules))
-  const isOverdue = ({ ceremony }: Pool): boolean => ceremony !== undefined && epoch > ceremony.since + rules.deadline
-  const failed = live.filter((pool) => pool.stage === 'indexed' && (pool.clusterStage === 'retired' || isOverdue(pool)))
-  return [
-    { id: 'requestPool', run: requestPool },
-    { id: 'draw', isSlow: true, run: draw },
-    ...(over.length === 0 ? [] : [{ id: 'requestDraw', run: (work: Work) => requestDraw(work, over) }]),
-    ...(failed.length === 0 ? [] : [{ id: 'exitPool', isSlow: true, run: (work: Work) => exitPools(work, failed) }]),
-  ]
-}
+/** The tasks of clusters that are about no pool that exists. */
+export const clusterTasks: readonly Task[] = [
+  { id: 'requestPool', run: requestPool },
+  { id: 'draw', isSlow: true, run: draw },
+]
 
-const termEnd = ({ termStart }: Pool, { term }: Rules): number => (termStart ?? Number.POSITIVE_INFINITY) + term
+const termEnd = ({ termStart }: Pool, { term }: Parameters): number => (termStart ?? Number.POSITIVE_INFINITY) + term
 
-/** Returns how many producers a draw can take that is requested now, or within an epoch. */
-function eligibleCount(work: Work): number {
-  const [now, soon] = [timeOf(work), timeOf(work, work.slot + work.beacon.spec.slotsPerEpoch)]
-  return [...work.network.producers.values()].filter((producer) => isEligible(producer, now) && isEligible(producer, soon)).length
-}
+/** Returns the turnout of a draw that is requested now, or within an epoch. */
+const turnoutOf = (work: Work): Promise<Turnout> =>
+  readTurnout(work.contracts, timeOf(work), timeOf(work, work.slot + work.beacon.spec.slotsPerEpoch))
 
 /**
  * Requests a pool, if its draw will succeed. A pool's deadline runs from its request, and a draw
  * needs finality. The contract tells whether enough ETH is free, and whether the price is current.
  */
 async function requestPool(work: Work): Promise<void> {
-  if (!isFinalizing(work) || eligibleCount(work) < work.contracts.parameters.minProducers) return
-  await work.send({ contract: 'pools', method: 'requestPool', args: [] })
+  const call = { contract: 'pools', method: 'requestPool', args: [] } as const
+  if (!isFinalizing(work) || (await work.contracts.simulate(call)) !== undefined) return
+  if ((await turnoutOf(work)).eligible >= work.contracts.parameters.minProducers) await work.send(call)
 }
 
 /** Requests the next cluster of the pool whose term has been over for the longest time. */
-async function requestDraw(work: Work, over: readonly LivePool[]): Promise<void> {
+export async function requestDraw(work: PoolWork): Promise<void> {
   const { parameters } = work.contracts
+  const over = livePools(work).filter((pool) => pool.clusterStage === 'serving' && work.epoch >= termEnd(pool, parameters))
+  if (over.length === 0) return
   const pool = over.reduce((first, other) => (termEnd(other, parameters) < termEnd(first, parameters) ? other : first))
-  if (!isFinalizing(work) || !isTimeToDraw(work, pool) || (await isEnded(work))) return
+  if (!isFinalizing(work) || (await isEnded(work)) || !(await isTimeToDraw(work, pool))) return
   await work.send({ contract: 'clusters', method: 'requestDraw', args: [pool.id] })
 }
 
@@ -60,12 +48,11 @@ async function requestDraw(work: Work, over: readonly LivePool[]): Promise<void>
  * Returns whether producers have had their time to check in. A draw that finds too few ends the
  * pool. A draw right after an outage would find only the first that are back.
  */
-function isTimeToDraw(work: Work, pool: Pool): boolean {
+async function isTimeToDraw(work: Work, pool: Pool): Promise<boolean> {
   const { parameters } = work.contracts
-  const eligible = eligibleCount(work)
+  const { expected, eligible } = await turnoutOf(work)
   if (eligible < parameters.clusterSize) return Math.min(work.steadyEpochs, work.epoch - termEnd(pool, parameters)) >= parameters.deadline
-  const staying = [...work.network.producers.values()].filter(({ left }) => left === undefined)
-  return 2 * eligible >= staying.length || hasWaited(work)
+  return 2 * eligible >= expected || hasWaited(work)
 }
 
 /** Proves the seed of the oldest open draw. The call carries out all draws of that seed. */
@@ -84,8 +71,11 @@ async function draw(work: Work): Promise<void> {
  * Asks pools to exit whose term is overdue, or that have no more draws. A late result counts until
  * then, so clusters get some attempts after an outage.
  */
-async function exitPools(work: Work, failed: readonly LivePool[]): Promise<void> {
-  const due = failed.filter(({ clusterStage }) => clusterStage === 'retired' || hasWaited(work))
+export async function exitPools(work: PoolWork): Promise<void> {
+  const isOverdue = ({ ceremony }: Pool): boolean =>
+    ceremony !== undefined && work.epoch > ceremony.since + work.contracts.parameters.deadline
+  const hasFailed = (pool: Pool): boolean => pool.clusterStage === 'retired' || (isOverdue(pool) && hasWaited(work))
+  const due = livePools(work).filter((pool) => pool.stage === 'indexed' && hasFailed(pool))
   if (due.length === 0 || (await isEnded(work))) return
   for (const { pool, validator } of await withValidators(work, due)) {
     if (work.hasSent?.()) return

@@ -8,7 +8,7 @@ import { ProofsError, type ProvenPool, type QueuedPool } from '../core/ports/pro
 import { SNAPSHOT_BLOCKS, type Snapshot, type SnapshotSource } from '../core/snapshots.ts'
 import { cut, isEnded, type Measurer, type Reader, read, type Task, timeOf, type Work } from '../task.ts'
 import { doubtEnd, isInDoubt } from './doubt.ts'
-import { livePools } from './pools.ts'
+import { allLive } from './pools.ts'
 import { etherAtHand, requestAt } from './withdrawals.ts'
 
 /** People who ask for ETH wait for this part of the count interval at most, or for `requestAge`. */
@@ -53,7 +53,7 @@ export const countTask: Task = {
     const isTurning = hasPaused && isDoubted !== ((await doubtEnd(work)) !== undefined)
     const need = isTurning ? { since: counted + 1 } : await needOf(work, { counted, isDoubted })
     if (need === undefined || need.since > timeOf(work)) return
-    await countAll(withUrgency(work, { age: timeOf(work) - counted, least: isTurning ? HAS_DEADLINE : 1 }), need)
+    await countAll(await withUrgency(work, { age: timeOf(work) - counted, least: isTurning ? HAS_DEADLINE : 1 }), need)
   },
 }
 
@@ -64,9 +64,9 @@ export const countedAt = async (work: Reader): Promise<number> => Number(await r
  * Lets a count pay more the older the last one is (seconds), because the network ends without
  * counts. The proofs of a snapshot have a deadline of their own (EIP-4788).
  */
-function withUrgency(work: Work, { age, least }: { readonly age: number; readonly least: number }): Work {
+async function withUrgency(work: Work, { age, least }: { readonly age: number; readonly least: number }): Promise<Work> {
   const urgency = Math.max(least, MOST_URGENT * Math.min(1, age / secondsOf(work, 'windDownAfter')) ** 2)
-  const gas = countGas(livePools(work).length)
+  const gas = countGas((await allLive(work)).length)
   // Other operators send the further calls of a large count.
   const proofs = { gas: gas < MOST_CALL_GAS ? gas : MOST_CALL_GAS, urgency: Math.max(urgency, HAS_DEADLINE) }
   return {
@@ -164,7 +164,7 @@ async function needOf(work: Work, { counted, isDoubted }: { readonly counted: nu
 }
 
 async function paysForGas(work: Work): Promise<boolean> {
-  const shares = await read<bigint>(work, 'payroll', 'priceAt', timeOf(work), livePools(work).length)
+  const shares = await read<bigint>(work, 'payroll', 'priceAt', timeOf(work), (await allLive(work)).length)
   const pay = await read<bigint>(work, 'stakingPool', 'getPooledEthByShares', shares)
   return pay > 0n && pay >= GAS_A_PART * (await work.gasPrice())
 }
@@ -177,7 +177,7 @@ async function needOfRequests(work: Work): Promise<Need | undefined> {
   const asked = atHand - (await read<bigint>(work, 'stakingPool', 'freeEther'))
   // After a loss, requests get less than their value. Nobody pays for a count that comes early.
   if (atHand < (value < asked ? value : asked)) return undefined
-  if (asked < WORTH * countGas(livePools(work).length) * (await work.gasPrice())) return undefined
+  if (asked < WORTH * countGas((await allLive(work)).length) * (await work.gasPrice())) return undefined
   return { since: Number(requestedAt) + secondsOf(work, 'requestAge') }
 }
 

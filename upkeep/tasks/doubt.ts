@@ -1,11 +1,16 @@
 import { WEI_PER_GWEI } from '../../client/amounts.ts'
+import type { PackedPool } from '../../client/pool-lifecycle.ts'
+import { toValidatorIndex } from '../../ethereum/core/parse.ts'
+import { pagesOf } from '../core/network.ts'
 import { read, type Work } from '../task.ts'
-import { livePools, withValidators } from './pools.ts'
+import { allLive } from './pools.ts'
 
 /** A price is in doubt while one of this many slashed pools waits for its penalty (`Counts`). */
 const MASS = 3
 /** They have to hold more than this part of all ETH. */
 const PART = 10n
+/** Validators in one question to the beacon node. */
+const VALIDATORS_A_CALL = 250
 
 /** What changes in an epoch: the slashed pools, their penalties that are due, and their gwei. */
 type Change = { readonly epoch: number; readonly pools: number; readonly due: number; readonly gwei: bigint }
@@ -15,16 +20,15 @@ type Change = { readonly epoch: number; readonly pools: number; readonly due: nu
  * count of now would not be in doubt.
  */
 export async function doubtEnd(work: Work): Promise<number | undefined> {
-  const live = livePools(work)
-  const slashed = live.filter(({ isSlashed }) => isSlashed)
+  const live = await allLive(work)
+  const slashed = live.filter(({ penaltyEpoch }) => penaltyEpoch !== 0)
   if (slashed.length < MASS) return undefined
-  const balances = new Map((await withValidators(work, live)).map(({ pool, validator }) => [pool.id, validator.balance]))
-  const inPools = live.reduce((sum, { id, amount }) => sum + (balances.get(id) ?? amount), 0n)
+  const balances = await balancesOf(work, live)
+  const inPools = live.reduce((sum, { id, sent }) => sum + (balances.get(id) ?? sent / WEI_PER_GWEI), 0n)
   const assets = inPools * WEI_PER_GWEI + (await work.contracts.balance(work.contracts.addresses.stakingPool))
   const changes: Change[] = []
-  for (const { id, amount } of slashed) {
-    const penalty = Number((await read<{ readonly penaltyEpoch: bigint }>(work, 'pools', 'pool', id)).penaltyEpoch)
-    const balance = balances.get(id) ?? 0n
+  for (const { id, sent, penaltyEpoch: penalty } of slashed) {
+    const [amount, balance] = [sent / WEI_PER_GWEI, balances.get(id) ?? 0n]
     // After its penalty a pool counts as what was sent, until it is withdrawable.
     changes.push(
       { epoch: work.epoch, pools: 1, due: 1, gwei: balance },
@@ -34,6 +38,16 @@ export async function doubtEnd(work: Work): Promise<number | undefined> {
   }
   const end = firstWithoutDoubt(changes, assets)
   return end === work.epoch ? undefined : end
+}
+
+/** Returns the gwei of the pools that have an index, by their ids. */
+async function balancesOf({ beacon, slot, signal }: Work, pools: readonly PackedPool[]): Promise<ReadonlyMap<number | undefined, bigint>> {
+  const idOf = new Map(pools.filter(({ stage }) => stage !== 'deposited').map(({ id, index }) => [toValidatorIndex(index), id]))
+  const balances = new Map<number | undefined, bigint>()
+  for (const page of pagesOf([...idOf.keys()], VALIDATORS_A_CALL)) {
+    for (const { index, balance } of await beacon.validators(page, String(slot), signal)) balances.set(idOf.get(index), balance)
+  }
+  return balances
 }
 
 /** Returns the first epoch whose changes leave no doubt. `assets` is all ETH, in wei. */

@@ -1,11 +1,13 @@
 import { secondsOf } from '../core/periods.ts'
 import type { Call } from '../core/ports/chain.ts'
-import { cut, hasWaited, isEnded, read, type Task, timeOf, urgently, type Work } from '../task.ts'
+import { cut, hasWaited, isEnded, type PoolWork, read, rowAt, type Task, timeOf, urgently, type Work } from '../task.ts'
 import { livePools, withValidators } from './pools.ts'
 import { canGive } from './withdrawals.ts'
 
 /** The most pools to ask at a time. Each request raises the fee of later ones (EIP-7002). */
 const MOST_ASKED = 32
+/** Pools to look at in a block. */
+const POOLS_A_BLOCK = 128
 
 /**
  * Ends a network that nobody can count any more, or that does not pay. Then asks all pools to exit.
@@ -14,7 +16,10 @@ const MOST_ASKED = 32
 export const endingTask: Task = {
   id: 'end',
   async run(work) {
-    if (await isEnded(work)) return exitAll(urgently(work))
+    if (await isEnded(work)) {
+      const pools = await work.registry.pools(rowAt(work, work.registry.last.poolId, POOLS_A_BLOCK))
+      return exitAll(urgently({ ...work, pools }))
+    }
     if (!hasWaited(work)) return
     const age = timeOf(work) - Number(await read<bigint>(work, 'stakingPool', 'countedAt'))
     if (age >= secondsOf(work, 'windDownAfter') || (await isUnpaid(work))) await declareEnd(work)
@@ -43,8 +48,8 @@ export async function declareEnd(work: Work): Promise<void> {
   await work.send({ contract: 'windDown', method: 'declare', args: [] })
 }
 
-/** Asks all pools to exit that can, after the end. A pool needs no index for that. */
-export async function exitAll(work: Work): Promise<void> {
+/** Asks the pools to exit that can, after the end. A pool needs no index for that. */
+export async function exitAll(work: PoolWork): Promise<void> {
   const staying = (await withValidators(work, livePools(work))).filter(({ validator }) => canGive(validator, work))
   const ids = staying.map(({ pool }) => pool.id)
   // The beacon chain needs a block or two for a request.

@@ -1,12 +1,10 @@
 import type { PublicKey } from '../../client/ids.ts'
+import type { PackedPool } from '../../client/pool-lifecycle.ts'
 import type { ValidatorInfo } from '../../ethereum/core/ports/beacon.ts'
 import { isClosed, type Pool } from '../core/network.ts'
-import { HAS_DEADLINE, type Parameters } from '../core/ports/chain.ts'
 import { isNews, standingOf } from '../core/validators.ts'
-import { callTask, type Moment, sendProven, type Task, urgently, type Work } from '../task.ts'
+import { type PoolWork, sendProven, urgently, type Work } from '../task.ts'
 
-/** Groups of pools. Each has its own turns, so several operators report at a time. */
-const LANES = 16
 /** The most slashings that an operator reports in a turn. It sends them side by side. */
 const SLASHINGS_A_TURN = 8
 
@@ -16,8 +14,12 @@ export type LivePool = Pool & { readonly publicKey: PublicKey }
 export type Staked = { readonly pool: LivePool; readonly validator: ValidatorInfo }
 
 /** Returns the pools that have deposited and are not closed, in the order of their ids. */
-export const livePools = ({ network }: Pick<Moment, 'network'>): readonly LivePool[] =>
-  [...network.pools.values()].filter((pool): pool is LivePool => pool.publicKey !== undefined && !isClosed(pool))
+export const livePools = ({ pools }: Pick<PoolWork, 'pools'>): readonly LivePool[] =>
+  pools.filter((pool): pool is LivePool => pool.publicKey !== undefined && !isClosed(pool))
+
+/** Returns the word of each pool that has deposited and is not closed. */
+export const allLive = async ({ registry }: Pick<Work, 'registry'>): Promise<readonly PackedPool[]> =>
+  (await registry.packed()).filter((pool) => pool.deposited !== 0n && !isClosed(pool))
 
 /**
  * Returns pools with their validators, as the newest state has them that can be proven. Leaves out
@@ -33,22 +35,17 @@ export async function withValidators({ beacon, slot, signal }: Work, pools: read
   })
 }
 
-/** Returns the pools that have not deposited in time. Their ETH is set aside until they lapse. */
-export const latePools = ({ network, epoch }: Moment, { deadline }: Pick<Parameters, 'deadline'>): readonly Pool[] =>
-  [...network.pools.values()].filter(({ stage, requested }) => stage === 'requested' && epoch > requested + deadline)
-
-/** Returns what may be due in the life of pools after their request: lapses and reports. */
-export function poolTasks(moment: Moment, rules: Pick<Parameters, 'deadline'>): readonly Task[] {
-  const lanes = Map.groupBy(livePools(moment), ({ id }) => id % LANES)
-  return [
-    ...latePools(moment, rules).map(({ id }) => ({ ...callTask('pools', 'lapse', id), urgency: HAS_DEADLINE })),
-    ...[...lanes].map(([lane, pools]) => ({ id: `report/${lane}`, isSlow: true, run: (work: Work) => reportNews(work, pools) })),
-  ]
+/** Frees the ETH that is set aside for pools which have not deposited in time. */
+export async function lapsePools({ pools, epoch, contracts, send, hasSent }: PoolWork): Promise<void> {
+  for (const { id, stage, requested } of pools) {
+    const isLate = stage === 'requested' && epoch > requested + contracts.parameters.deadline
+    if (isLate && !hasSent?.()) await send({ contract: 'pools', method: 'lapse', args: [id] })
+  }
 }
 
-/** Reports what the beacon chain shows of these pools, and the contracts do not know. */
-async function reportNews(work: Work, pools: readonly LivePool[]): Promise<void> {
-  const staked = await withValidators(work, pools)
+/** Reports what the beacon chain shows of the pools, and the contracts do not know. */
+export async function reportNews(work: PoolWork): Promise<void> {
+  const staked = await withValidators(work, livePools(work))
   // A request of now can be paid in `requestAge`. The contracts have to know by then.
   const slashed = staked.filter((one) => one.validator.slashed && !one.pool.isSlashed && !isResting(work, one))
   const atOnce = { ...work, hasSent: () => false }

@@ -3,7 +3,7 @@ import type { PoolId } from '../../client/ids.ts'
 import { toEpoch, toPoolId } from '../../ethereum/core/parse.ts'
 import type { ValidatorInfo } from '../../ethereum/core/ports/beacon.ts'
 import { HAS_DEADLINE } from '../core/ports/chain.ts'
-import { isEnded, proven, type Reader, read, sendBatch, sendProven, type Task, type Work } from '../task.ts'
+import { isEnded, type PoolWork, proven, type Reader, read, sendBatch, sendProven, type Task, type Work } from '../task.ts'
 import { type LivePool, livePools, withValidators } from './pools.ts'
 
 /** A pool gives at least this much (wei), or all it has. */
@@ -19,7 +19,6 @@ export const withdrawalTasks: readonly Task[] = [
     urgency: HAS_DEADLINE,
     run: async (work) => withdraw(work, await read(work, 'stakingPool', 'freeEther')),
   },
-  { id: 'show', isSlow: true, urgency: HAS_DEADLINE, run: show },
   { id: 'finalize', urgency: HAS_DEADLINE, run: finalize },
 ]
 
@@ -50,13 +49,11 @@ export async function withdraw(work: Work, free: bigint): Promise<void> {
   // Some of them cannot give anything yet.
   const atMost = Math.min(MOST_ASKED, Number(lacking / LEAST_GIVEN) + 8)
   const ids = (await read<readonly bigint[]>(work, 'poolWithdrawals', 'candidates', atMost)).map(toPoolId)
-  const candidates = ids.flatMap((id) => work.network.pools.get(id)?.validatorIndex ?? [])
+  const pools = await work.registry.pools(ids)
+  const candidates = pools.flatMap(({ validatorIndex }) => validatorIndex ?? [])
   // A pool got its index after this operator has read them.
   if (candidates.length < ids.length || ids.length === 0) return
-  const staked = await withValidators(
-    work,
-    livePools(work).filter(({ id }) => ids.includes(id)),
-  )
+  const staked = await withValidators(work, livePools({ pools }))
   if (!staked.some(({ validator }) => canGive(validator, work))) return
   const { shardCommitteePeriod } = work.contracts.chain
   const about = { kind: 'withdraw', lacking, shardCommitteePeriod } as const
@@ -79,7 +76,7 @@ export function isOwed({ amount, epoch, until, isExit }: Asked, work: Work): boo
 }
 
 /** Returns the pools whose ETH is on its way, with what they were asked for. */
-export async function askedPools(work: Work): Promise<readonly { readonly pool: LivePool; readonly asked: Asked }[]> {
+export async function askedPools(work: PoolWork): Promise<readonly { readonly pool: LivePool; readonly asked: Asked }[]> {
   const found = []
   let coming = await read<bigint>(work, 'poolWithdrawals', 'coming')
   // Pools are asked in the order of their ids, so the search mostly ends early.
@@ -98,7 +95,7 @@ export async function askedPools(work: Work): Promise<readonly { readonly pool: 
  * Shows the parts that the beacon chain has taken on. What nobody shows in time is asked for again.
  * An exit is shown by its report.
  */
-export async function show(work: Work): Promise<void> {
+export async function show(work: PoolWork): Promise<void> {
   for (const { pool, asked } of await askedPools(work)) {
     const { id, validatorIndex: validator } = pool
     // The contract wants a state that is younger than the request.

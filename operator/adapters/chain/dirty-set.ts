@@ -1,10 +1,12 @@
-import type { Address, Root } from '../../../client/ids.ts'
+import type { Address, ProducerId, Root } from '../../../client/ids.ts'
 import { toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
 import type { ServedLog } from '../../../ethereum/execution/blocks.ts'
 import type { Wanted } from '../../../ethereum/execution/logs.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import type { Ids } from '../../../upkeep/contracts/views.ts'
+import type { NetworkState } from '../../../upkeep/core/network.ts'
 import type { ContractAddresses, ContractName } from '../../../upkeep/core/ports/chain.ts'
+import type { Marks } from './concerns.ts'
 
 /**
  * The contracts whose events change a `NetworkState`. Each such event names its producer or pool.
@@ -43,40 +45,63 @@ export function wantedOf(addresses: ContractAddresses): Wanted {
   )
 }
 
+const REGISTERED = INTERFACES.producers.getEvent('ProducerRegistered')?.topicHash
+
+/** Returns the producer or pool that an event names. */
+function namedBy({ topics }: ServedLog): { readonly kind: keyof Ids; readonly id: number } | undefined {
+  const place = PLACES.get(topics[0] ?? '')
+  const topic = place && topics[place.topic]
+  return place && topic ? { kind: place.kind, id: Number(topic) } : undefined
+}
+
+/**
+ * Returns whether an event may change a state. Most are check-ins of producers that it does not
+ * have.
+ */
+export function mayChange({ producers }: NetworkState, log: ServedLog): boolean {
+  const named = namedBy(log)
+  return named !== undefined && (named.kind === 'pools' || log.topics[0] === REGISTERED || producers.has(named.id as ProducerId))
+}
+
 /** Remembers which producers and pools events name, with the last block of each. */
 export class DirtySet {
-  readonly #blocks = { producers: new Map<number, number>(), pools: new Map<number, number>() }
+  readonly #blocks = { producers: new Map<number, number>(), pools: new Map<number, number>(), newcomers: new Map<number, number>() }
 
-  /** Marks what these logs name. Returns whether anything is new. */
-  add(logs: readonly ServedLog[]): boolean {
-    let isNew = false
-    for (const { topics, blockNumber } of logs) {
-      const place = PLACES.get(topics[0] ?? '')
-      const topic = place && topics[place.topic]
-      if (place === undefined || topic === undefined) continue
-      const [blocks, id] = [this.#blocks[place.kind], Number(topic)]
-      if ((blocks.get(id) ?? -1) >= blockNumber) continue
-      blocks.set(id, blockNumber)
-      isNew = true
-    }
-    return isNew
+  /** Marks what a log names. Returns whether that is new. */
+  add(log: ServedLog): boolean {
+    const named = namedBy(log)
+    if (named === undefined) return false
+    const isNewcomer = log.topics[0] === REGISTERED && this.#mark('newcomers', named.id, log.blockNumber)
+    return this.#mark(named.kind, named.id, log.blockNumber) || isNewcomer
   }
 
   /** Marks producers and pools as if an event of this block had told of them. */
-  addAll(ids: Ids, block: number): void {
-    for (const kind of ['producers', 'pools'] as const) {
-      const blocks = this.#blocks[kind]
-      for (const id of ids[kind]) blocks.set(id, Math.max(block, blocks.get(id) ?? 0))
-    }
+  addAll(marks: Partial<Marks>, block: number): void {
+    for (const kind of ['producers', 'pools', 'newcomers'] as const) for (const id of marks[kind] ?? []) this.#mark(kind, id, block)
+  }
+
+  #mark(kind: keyof Marks, id: number, block: number): boolean {
+    const isNew = (this.#blocks[kind].get(id) ?? -1) < block
+    if (isNew) this.#blocks[kind].set(id, block)
+    return isNew
   }
 
   get size(): number {
     return this.#blocks.producers.size + this.#blocks.pools.size
   }
 
-  /** Returns all that is marked. */
-  get ids(): Ids {
-    return { producers: [...this.#blocks.producers.keys()].map(toProducerId), pools: [...this.#blocks.pools.keys()].map(toPoolId) }
+  get marks(): Marks {
+    const { producers, pools, newcomers } = this.#blocks
+    return {
+      producers: [...producers.keys()].map(toProducerId),
+      pools: [...pools.keys()].map(toPoolId),
+      newcomers: [...newcomers.keys()].map(toProducerId),
+    }
+  }
+
+  /** Forgets all newcomers but these. So a wave of them is not read again with each block. */
+  keepNewcomers(ids: readonly number[]): void {
+    for (const id of this.#blocks.newcomers.keys()) if (!ids.includes(id)) this.#blocks.newcomers.delete(id)
   }
 
   /** Forgets what changed in blocks up to this one. */

@@ -33,8 +33,8 @@ export type FollowerOptions = Omit<FeedOptions, 'reader' | 'store'> & {
 }
 
 /**
- * Follows all producers and pools of a deployment until the signal aborts. Resolves when it has
- * read them once, or has enough from an earlier run. Throws `ChainError` if that fails.
+ * Follows what concerns this node in a deployment until the signal aborts. Resolves when it has
+ * read that once, or has enough from an earlier run. Throws `ChainError` if that fails.
  */
 export async function startFollower(options: FollowerOptions, signal: AbortSignal): Promise<ChainFollower> {
   const { rpc, deployment, log, isEnough } = options

@@ -1,7 +1,7 @@
 import type { PoolId } from '../../../client/ids.ts'
 import { ChainError } from '../../../client/rpc/errors.ts'
 import { isRevert } from '../../../client/rpc/revert.ts'
-import { toEpoch, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
+import { toEpoch } from '../../../ethereum/core/parse.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { epochAt, type SlotSchedule } from '../../../ethereum/core/slots.ts'
 import type { BlockRef } from '../../../ethereum/execution/blocks.ts'
@@ -9,12 +9,12 @@ import { type FinalPayload, finalBlock } from '../../../ethereum/execution/final
 import { filterOf, LogRanges, logsOfBlock } from '../../../ethereum/execution/logs.ts'
 import { orPruned, type Rpc } from '../../../ethereum/execution/rpc.ts'
 import type { Deployment } from '../../../upkeep/contracts/deployment.ts'
-import { type Ids, readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
 import type { NetworkState } from '../../../upkeep/core/network.ts'
 import { NO_NETWORK } from '../../../upkeep/core/network.ts'
 import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
 import { finalizedStateOf } from '../../protocol/state/finalized-state.ts'
-import { DirtySet, wantedOf } from './dirty-set.ts'
+import { Concerns, type Own } from './concerns.ts'
+import { DirtySet, mayChange, wantedOf } from './dirty-set.ts'
 import type { FinalBlock, FinalNetwork, NetworkStore } from './network-store.ts'
 
 /** Blocks that are followed one by one. Events of earlier blocks are read in ranges. */
@@ -24,6 +24,11 @@ const WALK_BLOCKS = 128
  * events.
  */
 const SAVE_EVERY = 2_048
+/**
+ * Final blocks for which a pool is kept when it no longer concerns this node. So the workflows see
+ * how their part in it has ended.
+ */
+export const IDLE_FINALS = 16
 
 export type FeedOptions = {
   readonly rpc: Rpc
@@ -32,16 +37,12 @@ export type FeedOptions = {
   readonly spec: SlotSchedule
   readonly finalPayload: FinalPayload
   readonly store: NetworkStore
-  /**
-   * Returns the pools of which this node holds a share. They are read at each final block, whatever
-   * events tell.
-   */
-  readonly held?: () => readonly PoolId[]
+  readonly own: Own
   readonly log: Log
 }
 
 /**
- * Keeps all producers and pools as the contracts have them at the head and at the last final block.
+ * Keeps what concerns this node as the contracts have it at the head and at the last final block.
  * Events only tell what to ask the contracts for again. So a reorganization, or an event that a
  * client serves late, leaves nothing wrong behind.
  */
@@ -49,7 +50,10 @@ export class NetworkFeed {
   readonly #options: FeedOptions
   readonly #ranges: LogRanges
   readonly #wanted: ReturnType<typeof wantedOf>
+  readonly #concerns: Concerns
   readonly #dirty = new DirtySet()
+  /** For how many final blocks each pool has not concerned this node. */
+  #idle = new Map<PoolId, number>()
   /** Blocks whose events were read, by hash. */
   readonly #read = new Map<string, number>()
   #final: FinalNetwork = { block: { number: 0, hash: '0x' as FinalBlock['hash'], timestamp: 0 }, state: NO_NETWORK }
@@ -64,6 +68,7 @@ export class NetworkFeed {
 
   constructor(options: FeedOptions) {
     this.#options = options
+    this.#concerns = new Concerns(options.reader, options.own)
     this.#ranges = new LogRanges(options.rpc)
     this.#wanted = wantedOf(options.deployment.addresses)
   }
@@ -76,17 +81,20 @@ export class NetworkFeed {
     return this.#final
   }
 
-  /** Reads everything at the last final block. Call it first. Throws `ChainError`. */
+  /** Reads the state at the last final block. Call it first. Throws `ChainError`. */
   async begin(signal?: AbortSignal): Promise<void> {
     const block = await finalBlock(this.#options, signal)
     const saved = this.#options.store.read()
     if (saved !== undefined && saved.block.number > 0) await this.#assertServed(saved.block, signal)
-    if (block === undefined || (saved !== undefined && saved.block.number >= block.number)) {
+    // The data folder may have got producers that the saved state lacks.
+    const lacksKeys = saved !== undefined && !this.#concerns.hasAllKeys(saved.state)
+    if (block === undefined || (saved !== undefined && saved.block.number >= block.number + Number(lacksKeys))) {
       this.#final = saved ?? { ...this.#final, block: { ...this.#final.block, timestamp: this.#options.deployment.chain.genesisTime } }
       this.#save(true)
+      if (lacksKeys) await this.#markAll(this.#final.block.number + 1)
     } else {
       try {
-        this.#final = await this.#readAll(block)
+        this.#final = await this.#readAll(block, saved?.state ?? NO_NETWORK)
         this.#save(true)
       } catch (error) {
         if (!isGone(error)) throw error
@@ -115,15 +123,23 @@ export class NetworkFeed {
    */
   async #beginAtHead({ number, hash, timestamp }: FinalBlock, earlier: NetworkState, signal?: AbortSignal): Promise<void> {
     const epoch = toEpoch(Math.max(0, epochAt(this.#options.spec, timestamp * 1_000)))
-    const { state } = await this.#readAll(await this.#required('latest', signal))
+    const { state } = await this.#readAll(await this.#required('latest', signal), earlier)
     this.#final = { block: { number, hash, timestamp }, state: finalizedStateOf(state, { epoch, timestamp }, earlier) }
     // The head and the next final block are read as a whole.
-    await this.#markAll(number + 1)
+    this.#mark(state, number + 1)
     this.#options.log.warn('the execution client has forgotten the state of the final block', { block: number })
   }
 
+  /** Marks all that concerns this node now, or did at the final block. */
   async #markAll(block: number): Promise<void> {
-    this.#dirty.addAll(idsUpTo(await readLastIds(this.#options.reader, 'latest')), block)
+    this.#mark(await this.#concerns.readAll(this.#final.state, 'latest'), block)
+  }
+
+  #mark(state: NetworkState, block: number): void {
+    this.#dirty.addAll(
+      { producers: [...state.producers.keys()], pools: [...state.pools.keys()], newcomers: this.#concerns.selvesIn(state) },
+      block,
+    )
     this.#isStale = true
   }
 
@@ -138,6 +154,7 @@ export class NetworkFeed {
     await this.#finalize(signal)
     if (this.#isStale) this.#headState = await this.#readMarked(head)
     this.#isStale = false
+    this.#dirty.keepNewcomers(this.#concerns.selvesIn(this.#headState))
     this.#head = { number: head.number, hash: head.hash, timestamp: head.timestamp }
     return true
   }
@@ -162,8 +179,10 @@ export class NetworkFeed {
     if (first !== undefined && !isKnown(parent)) await this.#readRange(base.number + 1, first.number - 1, signal)
     for (const block of fresh.toReversed()) {
       const logs = await logsOfBlock(this.#options.rpc, { wanted: this.#wanted, block, isHead: block === head }, signal)
-      this.#dirty.add(logs)
-      if (logs.length > 0) this.#isStale = true
+      for (const log of logs) {
+        this.#dirty.add(log)
+        this.#isStale ||= mayChange(this.#headState, log)
+      }
       this.#read.set(block.hash, block.number)
     }
   }
@@ -176,14 +195,13 @@ export class NetworkFeed {
     // These events are read a second time, because some clients name a head before its events can
     // be read.
     await this.#readRange(before.number + 1, block.number, signal)
-    const isChanged = this.#dirty.size > 0
     // Clients have lost events for good. A share must not sign on when another cluster has taken
     // over the pool.
-    this.#dirty.addAll({ producers: [], pools: this.#options.held?.() ?? [] }, block.number)
-    this.#isStale ||= this.#dirty.size > 0
+    this.#dirty.addAll({ pools: this.#concerns.heldPools() }, block.number)
+    const earlier = this.#final.state
     try {
       const { number, hash, timestamp } = block
-      this.#final = { block: { number, hash, timestamp }, state: await this.#readMarked(block) }
+      this.#final = { block: { number, hash, timestamp }, state: this.#forget(await this.#readMarked(block)) }
     } catch (error) {
       if (!isGone(error)) throw error
       // The chain finalizes again after a long time. The next final block is younger.
@@ -193,14 +211,27 @@ export class NetworkFeed {
     }
     this.#dirty.prune(block.number)
     for (const [hash, number] of this.#read) if (number < block.number) this.#read.delete(hash)
+    const isChanged = this.#final.state.producers !== earlier.producers || this.#final.state.pools !== earlier.pools
+    this.#isStale ||= isChanged
     this.#save(isChanged)
+  }
+
+  /** Returns a final state without what has not concerned this node for some time. */
+  #forget(state: NetworkState): NetworkState {
+    this.#idle = new Map(this.#concerns.idleIn(state).map((id) => [id, (this.#idle.get(id) ?? 0) + 1]))
+    return this.#concerns.without(
+      state,
+      [...this.#idle].flatMap(([id, finals]) => (finals > IDLE_FINALS ? id : [])),
+    )
   }
 
   async #readRange(from: number, to: number, signal?: AbortSignal): Promise<void> {
     const since = Math.max(from, this.#options.deployment.deploymentBlock)
     if (since > to) return
     try {
-      if (this.#dirty.add(await this.#ranges.read({ ...filterOf(this.#wanted), from: since, to }, signal))) this.#isStale = true
+      for (const log of await this.#ranges.read({ ...filterOf(this.#wanted), from: since, to }, signal)) {
+        if (this.#dirty.add(log) && mayChange(this.#headState, log)) this.#isStale = true
+      }
     } catch (error) {
       if (!isGone(error)) throw error
       // The client has pruned these events, or has no index of them. So anything may have changed.
@@ -208,11 +239,10 @@ export class NetworkFeed {
     }
   }
 
-  async #readAll({ number, hash, timestamp }: FinalBlock): Promise<FinalNetwork> {
-    const { reader, deployment } = this.#options
+  async #readAll({ number, hash, timestamp }: FinalBlock, known: NetworkState): Promise<FinalNetwork> {
     const block = { number, hash, timestamp }
-    if (number < deployment.deploymentBlock) return { block, state: NO_NETWORK }
-    return { block, state: await readNetwork(reader, idsUpTo(await readLastIds(reader, block)), block) }
+    if (number < this.#options.deployment.deploymentBlock) return { block, state: NO_NETWORK }
+    return { block, state: await this.#concerns.readAll(known, block) }
   }
 
   /**
@@ -220,22 +250,9 @@ export class NetworkFeed {
    * since.
    */
   async #readMarked({ number, hash }: Pick<BlockRef, 'number' | 'hash'>): Promise<NetworkState> {
-    const { reader, deployment } = this.#options
     const { state } = this.#final
-    if (number < deployment.deploymentBlock || this.#dirty.size === 0) return state
-    const marked = this.#dirty.ids
-    // An abandoned branch may have had more producers and pools.
-    const last = await readLastIds(reader, { number, hash })
-    const ids = {
-      producers: marked.producers.filter((id) => id <= last.producerId),
-      pools: marked.pools.filter((id) => id <= last.poolId),
-    }
-    const { producers, pools } = await readNetwork(reader, ids, { number, hash })
-    return {
-      // Listeners compare these objects to find changes.
-      producers: producers.size === 0 ? state.producers : new Map([...state.producers, ...producers]),
-      pools: pools.size === 0 ? state.pools : new Map([...state.pools, ...pools]),
-    }
+    if (number < this.#options.deployment.deploymentBlock || this.#dirty.size === 0) return state
+    return this.#concerns.read(state, this.#dirty.marks, { number, hash })
   }
 
   #save(isChanged: boolean): void {
@@ -250,11 +267,6 @@ export class NetworkFeed {
     if (block === undefined) throw new ChainError('BEHIND', `expected the client to have block ${id}, it has not`, { id })
     return block
   }
-}
-
-function idsUpTo(last: { readonly producerId: number; readonly poolId: number }): Ids {
-  const upTo = (id: number): readonly number[] => Array.from({ length: id }, (_, at) => at + 1)
-  return { producers: upTo(last.producerId).map(toProducerId), pools: upTo(last.poolId).map(toPoolId) }
 }
 
 /**

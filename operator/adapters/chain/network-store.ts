@@ -10,7 +10,7 @@ const AMOUNTS: ReadonlySet<string> = new Set<keyof Producer | keyof Pool>(['char
 
 /** A final block. The timestamp is in seconds since 1970. */
 export type FinalBlock = { readonly number: number; readonly hash: Root; readonly timestamp: number }
-/** All producers and pools at a final block. */
+/** What concerns this node at a final block. */
 export type FinalNetwork = { readonly block: FinalBlock; readonly state: NetworkState }
 
 /** The network that a data folder belongs to. */

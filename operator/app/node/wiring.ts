@@ -1,4 +1,5 @@
 import type { RequestListener } from 'node:http'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Slot } from '../../../client/ids.ts'
 import { toAmount } from '../../../client/rpc/quantity.ts'
 import { createRelay } from '../../../ethereum/beacon/blocks/relay.ts'
@@ -92,7 +93,7 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   const present = { what: 'the present of the chain', board, log }
   await waitFor(present, () => readChainTime(beacon, clock.now(), signal), signal)
 
-  // Reads the deployment, and all producers and pools. An earlier run has stored them, in case no
+  // Reads the deployment, and what concerns this node. An earlier run has stored both, in case no
   // execution client answers.
   const connect = () => connectExecution({ urls: rpcUrls, directory, spec, store, log }, signal)
   const { rpc, deployment } = await waitFor({ what: 'the execution client', board, log }, connect, signal)
@@ -102,9 +103,10 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   board.add({ execution: rpc, balance })
   const onNews = (look: () => void): void => beacon.follow({ onHead: look, onFinalized: look }, signal)
   const finalPayload = createFinalPayload(beacon)
-  const held = () => [...new Set(keys.flatMap(({ signer }) => signer.shares.pools().map(({ poolId }) => poolId)))]
+  const held = () => keys.flatMap(({ signer }) => signer.shares.pools())
+  const own = { operators: keys.map((one) => one.operator), peerId: peerIdFromPrivateKey(await privateKeyFromSeed(seed)).toString(), held }
   const isEnough = (stored: NetworkState) => findRegistered(keys, stored).length === keys.length
-  const following = { rpc, store, deployment, spec, finalPayload, held, isEnough, pollMs: slotsInMs({ clock, beacon }, 0.6), onNews, log }
+  const following = { rpc, store, deployment, spec, finalPayload, own, isEnough, pollMs: slotsInMs({ clock, beacon }, 0.6), onNews, log }
   const chain = await waitFor({ what: 'the producers and pools', board, log }, () => startFollower(following, signal), signal)
   board.add({ chain })
   const recognise = () => unlessSyncing(rpc, () => registeredOf(keys, chain.view().head), signal)

@@ -3,7 +3,9 @@ import { aggregatePublicKeys, PublicKey } from '@chainsafe/blst'
 import { expect } from 'chai'
 import { parseEther, ZeroAddress } from 'ethers'
 import { network } from 'hardhat'
+import { TURNOUT_PAGE } from '../../../upkeep/core/turnout.ts'
 import { at } from '../../support/at.ts'
+import { withinGas } from '../../support/contracts/gas-bounds.ts'
 import { aggregateG1, g1, newKey, operatorSignature, proofOfPossession } from '../../support/contracts/signatures.ts'
 import { type Member, type Network, NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
 import { newProducer, signCheckIn } from '../../support/network/signing.ts'
@@ -107,6 +109,29 @@ describe('Producers', () => {
       const sent = net.producers.register(keys.owner, keys.operator, registration[2], g1(rogue), registration[4], ADDRESS, BOND)
       await refuses(sent, 'InvalidProofOfPossession')
     })
+  })
+
+  it('are counted for a draw: those that were old enough and had not left, and the eligible among them', async () => {
+    const turnout = async (from: bigint, until = from, first = 1, count = 100) =>
+      (await net.producers.turnout(from, until, first, count)).map(Number)
+    const { eligibleFrom, eligibleUntil } = await net.producers.producer(1)
+    await leave(net.memberOf(2))
+    await net.register(1, { checksIn: false })
+    const [{ leftAt }, { eligibleFrom: ofAge }] = [await net.producers.producer(2), await net.producers.producer(8)]
+    assert.deepEqual([...(await turnout(leftAt))], [7, 7, 8])
+    assert.deepEqual([...(await turnout(leftAt, leftAt + 1n))], [7, 6, 8])
+    assert.deepEqual([...(await turnout(ofAge - 1n))], [6, 6, 8])
+    assert.deepEqual([...(await turnout(ofAge))], [7, 6, 8])
+    assert.deepEqual([...(await turnout(leftAt, leftAt, 0, 3))], [2, 2, 8])
+    assert.deepEqual([...(await turnout(eligibleFrom, eligibleUntil - 1n, 1, 1))], [1, 1, 8])
+    assert.deepEqual([...(await turnout(eligibleFrom, eligibleUntil, 1, 1))], [1, 0, 8])
+    // The chain does not keep when a gap began.
+    await nextAt(eligibleUntil + 24n)
+    await checkIn([first])
+    assert.deepEqual([...(await turnout(leftAt, leftAt, 1, 1))], [1, 0, 8])
+    const eight =
+      (await net.producers.turnout.estimateGas(leftAt, leftAt, 1, 8)) - (await net.producers.turnout.estimateGas(leftAt, leftAt, 1, 0))
+    withinGas((eight * BigInt(TURNOUT_PAGE)) / 8n, 25_000_000n, 'turnout')
   })
 
   it('sum their keys, and no key of a producer that does not exist', async () => {

@@ -1,11 +1,12 @@
 import type { NetworkConnection } from 'hardhat/types/network'
-import type { Hex, PoolId } from '../../../client/ids.ts'
+import type { Address, Hex } from '../../../client/ids.ts'
 import { ChainError } from '../../../client/rpc/errors.ts'
 import type { BlockId } from '../../../ethereum/core/block-id.ts'
 import { toAddress, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
 import type { Store } from '../../../ethereum/core/ports/store.ts'
 import { type BlockRef, parseBlock } from '../../../ethereum/execution/blocks.ts'
 import type { ChainRpc } from '../../../ethereum/execution/rpc.ts'
+import type { Own } from '../../../operator/adapters/chain/concerns.ts'
 import { NetworkFeed } from '../../../operator/adapters/chain/network-feed.ts'
 import { NetworkStore } from '../../../operator/adapters/chain/network-store.ts'
 import { createReader } from '../../../upkeep/contracts/contracts.ts'
@@ -29,7 +30,10 @@ export class SimulatedChain {
   /** Requests so far, by method. */
   readonly asked = new Map<string, number>()
   /** Pools of which the operator holds a share. */
-  held: readonly PoolId[] = []
+  held: ReturnType<NonNullable<Own['held']>> = []
+  /** The operator keys of the node. */
+  readonly operators: Address[] = []
+  readonly own = { operators: this.operators, peerId: 'PeerOfTheNode', held: () => this.held }
   /** The number of the last final block. Undefined: none is. */
   final: number | undefined
   /** Answers in the place of the client where it returns something. */
@@ -71,7 +75,7 @@ export class SimulatedChain {
       ...{ rpc, deployment, log: this.log, reader: createReader({ rpc, deployment }) },
       store: new NetworkStore({ store, identity: rpc.identity, directory: deployment.addresses.directory }),
       spec: scheduleOf(deployment),
-      held: () => this.held,
+      own: this.own,
       finalPayload: async () => {
         const block = this.final === undefined ? undefined : await rpc.block(this.final)
         return block && { number: block.number, hash: block.hash }

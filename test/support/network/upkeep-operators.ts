@@ -59,7 +59,7 @@ export async function startOperators(
   const hub = createBeaconHub({ node: beacon, log }, signal)
   const onNews = (look: () => void): void => hub.follow({ onHead: look, onFinalized: look }, signal)
   const chain = await startFollower(
-    { rpc, store: common, deployment, spec, finalPayload: createFinalPayload(hub), pollMs, onNews, log },
+    { rpc, store: common, deployment, spec, own: { operators: [] }, finalPayload: createFinalPayload(hub), pollMs, onNews, log },
     signal,
   )
   const proofs = createProofs({ beacon, ask: proveInThread({ urls: [beaconUrl], spec }, signal) })

@@ -4,7 +4,7 @@ import { MOST_CALL_GAS } from '../../../client/batch.ts'
 import type { Hex, PublicKey } from '../../../client/ids.ts'
 import { ChainError } from '../../../client/rpc/errors.ts'
 import { toQuantity } from '../../../client/rpc/quantity.ts'
-import { toAddress, toPoolId, toProducerId, toRoot } from '../../../ethereum/core/parse.ts'
+import { toAddress, toRoot } from '../../../ethereum/core/parse.ts'
 import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
 import { silentLog } from '../../../ethereum/core/ports/log.ts'
 import type { Rpc } from '../../../ethereum/execution/rpc.ts'
@@ -13,14 +13,16 @@ import { Backoff } from '../../../upkeep/backoff.ts'
 import { createContracts } from '../../../upkeep/contracts/contracts.ts'
 import { readDeployment } from '../../../upkeep/contracts/deployment.ts'
 import { decodeRevert } from '../../../upkeep/contracts/revert.ts'
-import { readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
+import { readLastIds } from '../../../upkeep/contracts/views.ts'
+import { idsUpTo, NO_NETWORK } from '../../../upkeep/core/network.ts'
 import type { ChainView, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
 import type { ProofCall } from '../../../upkeep/core/ports/proofs.ts'
 import { SnapshotChoice } from '../../../upkeep/core/snapshots.ts'
 import { Steadiness } from '../../../upkeep/core/steadiness.ts'
-import { performUpkeep } from '../../../upkeep/pipeline.ts'
+import { performUpkeep, type Turn } from '../../../upkeep/pipeline.ts'
 import { callWith } from '../../../upkeep/proofs/calls.ts'
-import { provableMoment, type Task, type UpkeepPorts, type Work } from '../../../upkeep/task.ts'
+import { poolReader } from '../../../upkeep/rescue/context.ts'
+import { type PoolWork, provableMoment, type Task, type UpkeepPorts, type Work } from '../../../upkeep/task.ts'
 import type { TransactionRequest } from '../../../upkeep/transactions/pending.ts'
 import { at } from '../at.ts'
 import { NEVER } from '../ethereum/beacon-rules.ts'
@@ -38,8 +40,6 @@ const GAS_PRICE = 10n ** 9n
 export type Sent = { readonly method: string; readonly bytes: number; readonly gas: bigint }
 export type Upkeep = Awaited<ReturnType<typeof upkeepOn>>
 
-const upTo = (last: number) => Array.from({ length: last }, (_, place) => place + 1)
-
 /**
  * Lets the shipped upkeep work on the real contracts. One operator has the turns of all producers.
  * A transaction fails the test if a client would not take it, or if it reverts.
@@ -48,7 +48,7 @@ export async function upkeepOn(net: Network) {
   const { ethereum, beacon } = net
   const { signal } = new AbortController()
   const sent: Sent[] = []
-  const [backoff, snapshots, sentIn] = [new Backoff(), new SnapshotChoice(), new Map<string, number>()]
+  const [backoff, snapshots, turns] = [new Backoff(), new SnapshotChoice(), new Map<string, Turn>()]
   let [steadiness, noted, headBlock] = [new Steadiness(), beacon.epoch, 0]
   /** The newest state that the operator can prove. */
   let newest = await ethereum.stateAt()
@@ -66,25 +66,25 @@ export async function upkeepOn(net: Network) {
     log: silentLog,
   }
 
-  /** Makes two blocks, so that the state has what the last transaction asked for. Returns all pools, and the producers if they are wanted. */
-  async function look(hasProducers: boolean) {
+  /** Makes two blocks, so that the state has what the last transaction asked for. */
+  async function look(): Promise<void> {
     await ethereum.mine()
     await ethereum.mine()
     newest = await ethereum.stateAt()
-    const last = await readLastIds(ports.contracts, 'latest')
-    const ids = { producers: upTo(hasProducers ? last.producerId : 0).map(toProducerId), pools: upTo(last.poolId).map(toPoolId) }
-    return readNetwork(ports.contracts, ids, 'latest')
   }
 
+  const readPools = poolReader(ports.contracts)
+
   /** Returns what a person works with, as `openpools rescue` does. */
-  async function work(): Promise<Work> {
-    const moment = (await provableMoment(ports.beacon, await look(false), signal)) ?? assert.fail('expected a state')
-    return { ...ports, ...moment, backoff, snapshots, signal, steadyEpochs: 0, send: ports.contracts.send }
+  async function work(): Promise<PoolWork> {
+    await look()
+    const moment = (await provableMoment(ports.beacon, signal)) ?? assert.fail('expected a state')
+    return { ...ports, ...moment, ...(await readPools()), backoff, snapshots, signal, steadyEpochs: 0, send: ports.contracts.send }
   }
 
   /** Gives each task one turn. The operator has followed the chain since the last turn. */
   async function turn(): Promise<void> {
-    const head = await look(true)
+    await look()
     for (; noted < beacon.epoch; noted++) steadiness.note({ epoch: noted, finalizedEpoch: beacon.finalizedEpoch })
     headBlock += TURN
     let line: Promise<unknown> = Promise.resolve()
@@ -92,8 +92,12 @@ export async function upkeepOn(net: Network) {
       line = line.then(() => task.run(given))
       await line
     }
-    const operator = { ...ports, selves: [...head.producers.keys()] } as unknown as UpkeepPorts
-    await performUpkeep(operator, { view: { head, headBlock } as ChainView, backoff, snapshots, steadiness, sentIn, run }, signal)
+    const operator = { ...ports, selves: idsUpTo((await readLastIds(ports.contracts, 'latest')).producerId) } as unknown as UpkeepPorts
+    await performUpkeep(
+      operator,
+      { view: { head: NO_NETWORK, headBlock } as ChainView, backoff, snapshots, steadiness, turns, run },
+      signal,
+    )
   }
 
   /** Gives turns until nothing more is sent. Returns the methods that were called. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { toProducerId } from '../../../ethereum/core/parse.ts'
-import { rankOf, TURN_BLOCKS, untilTurn } from '../../../upkeep/core/turns.ts'
+import { claimantsOf, rankOf, TURN_BLOCKS, untilTurn } from '../../../upkeep/core/turns.ts'
 
 const producers = Array.from({ length: 50 }, (_, at) => toProducerId(at + 1))
 const orderOf = (taskId: string) => producers.map((self) => rankOf({ taskId, self, producers }))
@@ -22,6 +22,28 @@ describe('The order in which operators try a task', () => {
 
   it('has no place for a producer that takes no turns', () => {
     assert.equal(rankOf({ taskId: 'draw', self: toProducerId(51), producers }), producers.length)
+  })
+})
+
+describe('Turns at upkeep', () => {
+  const firstsOf = (last: number) => Array.from({ length: last }, (_, turn) => claimantsOf('count', 1_000 + turn, last)[0] ?? 0)
+
+  it('come to each producer once in a round', () => {
+    for (const last of [1, 2, 6, 32, 210, 1_000]) {
+      assert.deepEqual(
+        firstsOf(last).toSorted((a, b) => a - b),
+        Array.from({ length: last }, (_, at) => at + 1),
+      )
+    }
+    assert.deepEqual(claimantsOf('count', 1, 0), [])
+  })
+
+  it('leave an owner of nine tenths of the ids in a row no more than 13 turns in a row', () => {
+    const runs = firstsOf(1_000)
+      .map((id) => (id <= 900 ? 'x' : ' '))
+      .join('')
+      .split(' ')
+    assert.ok(Math.max(...runs.map(({ length }) => length)) <= 13)
   })
 })
 

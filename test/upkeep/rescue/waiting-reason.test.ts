@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { ValidatorInfo } from '../../../ethereum/core/ports/beacon.ts'
 import { waitingReason } from '../../../upkeep/rescue/waiting-reason.ts'
-import type { Work } from '../../../upkeep/task.ts'
-import { ETHER, networkOf, poolOf, RULES, validatorOf } from '../support.ts'
+import type { PoolWork } from '../../../upkeep/task.ts'
+import { ETHER, poolOf, RULES, validatorOf } from '../support.ts'
 
 const EPOCH = 1_000
 
@@ -11,7 +11,7 @@ const EPOCH = 1_000
 type Seen = { readonly until?: number; readonly validator?: Partial<ValidatorInfo> }
 
 /** A network on mainnet with one pool, in epoch 1,000. Its genesis was in 1970. */
-function workWith({ until, validator }: Seen): Work {
+function workWith({ until, validator }: Seen): PoolWork {
   const answers: Readonly<Record<string, unknown>> = {
     coming: until === undefined ? 0n : 40n * ETHER,
     asked: { amount: 40n * 10n ** 9n, epoch: BigInt(EPOCH), until: BigInt(until ?? 0), isExit: false },
@@ -21,14 +21,15 @@ function workWith({ until, validator }: Seen): Work {
   return {
     epoch: EPOCH,
     slot: 32 * EPOCH,
-    network: networkOf([], [poolOf(1)]),
+    pools: [poolOf(1)],
+    registry: { packed: async () => [] },
     contracts: {
       parameters: RULES,
       chain: { shardCommitteePeriod: 256, slotsPerEpoch: 32, secondsPerSlot: 12 },
       read: async ({ method }: { readonly method: string }) => answers[method],
     },
     beacon: { spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 }, validators: async () => [validatorOf(1, validator)] },
-  } as unknown as Work
+  } as unknown as PoolWork
 }
 
 // test/contracts/rescue.test.ts has the other reasons.

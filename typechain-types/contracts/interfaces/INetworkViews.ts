@@ -47,16 +47,18 @@ export declare namespace IProducers {
     }
 
   export interface INetworkViewsInterface extends Interface {
-    getFunction(nameOrSignature: "lastIds" | "pools" | "producers"): FunctionFragment;
+    getFunction(nameOrSignature: "lastIds" | "pools" | "poolsFor" | "producers"): FunctionFragment;
 
     
 
     encodeFunctionData(functionFragment: 'lastIds', values?: undefined): string;
 encodeFunctionData(functionFragment: 'pools', values: [BigNumberish[]]): string;
+encodeFunctionData(functionFragment: 'poolsFor', values: [BigNumberish[], BigNumberish[]]): string;
 encodeFunctionData(functionFragment: 'producers', values: [BigNumberish[]]): string;
 
     decodeFunctionResult(functionFragment: 'lastIds', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'pools', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'poolsFor', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'producers', data: BytesLike): Result;
   }
 
@@ -112,6 +114,14 @@ decodeFunctionResult(functionFragment: 'producers', data: BytesLike): Result;
     
 
     
+    poolsFor: TypedContractMethod<
+      [producerIds: BigNumberish[], poolIds: BigNumberish[], ],
+      [bigint[]],
+      'view'
+    >
+    
+
+    
     producers: TypedContractMethod<
       [producerIds: BigNumberish[], ],
       [IProducers.ProducerStructOutput[]],
@@ -130,6 +140,11 @@ decodeFunctionResult(functionFragment: 'producers', data: BytesLike): Result;
 getFunction(nameOrSignature: 'pools'): TypedContractMethod<
       [poolIds: BigNumberish[], ],
       [INetworkViews.PoolViewStructOutput[]],
+      'view'
+    >;
+getFunction(nameOrSignature: 'poolsFor'): TypedContractMethod<
+      [producerIds: BigNumberish[], poolIds: BigNumberish[], ],
+      [bigint[]],
       'view'
     >;
 getFunction(nameOrSignature: 'producers'): TypedContractMethod<

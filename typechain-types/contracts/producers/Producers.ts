@@ -48,7 +48,7 @@ export declare namespace IProducers {
     }
 
   export interface ProducersInterface extends Interface {
-    getFunction(nameOrSignature: "acceptOwner" | "addBond" | "allBonds" | "bearLoss" | "charge" | "chargeReported" | "checkIn" | "dropPlaces" | "eligible" | "expel" | "lastProducerId" | "leaveNetwork" | "listed" | "mayHaveEligible" | "offerOwner" | "producer" | "producerOf" | "register" | "setPeerAddress" | "stayingBonds" | "sumOfKeys" | "takeBond"): FunctionFragment;
+    getFunction(nameOrSignature: "acceptOwner" | "addBond" | "allBonds" | "bearLoss" | "charge" | "chargeReported" | "checkIn" | "dropPlaces" | "eligible" | "expel" | "lastProducerId" | "leaveNetwork" | "listed" | "mayHaveEligible" | "offerOwner" | "producer" | "producerOf" | "register" | "setPeerAddress" | "stayingBonds" | "sumOfKeys" | "takeBond" | "turnout"): FunctionFragment;
 
     getEvent(nameOrSignatureOrTopic: "BondAdded" | "BondCharged" | "BondTaken" | "CheckedIn" | "LossBorne" | "OwnerChanged" | "OwnerOffered" | "PeerAddressChanged" | "ProducerLeft" | "ProducerRegistered"): EventFragment;
 
@@ -74,6 +74,7 @@ encodeFunctionData(functionFragment: 'setPeerAddress', values: [BigNumberish, st
 encodeFunctionData(functionFragment: 'stayingBonds', values?: undefined): string;
 encodeFunctionData(functionFragment: 'sumOfKeys', values: [BigNumberish[]]): string;
 encodeFunctionData(functionFragment: 'takeBond', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'turnout', values: [BigNumberish, BigNumberish, BigNumberish, BigNumberish]): string;
 
     decodeFunctionResult(functionFragment: 'acceptOwner', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'addBond', data: BytesLike): Result;
@@ -97,6 +98,7 @@ decodeFunctionResult(functionFragment: 'setPeerAddress', data: BytesLike): Resul
 decodeFunctionResult(functionFragment: 'stayingBonds', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'sumOfKeys', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'takeBond', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'turnout', data: BytesLike): Result;
   }
 
   
@@ -429,6 +431,14 @@ decodeFunctionResult(functionFragment: 'takeBond', data: BytesLike): Result;
     >
     
 
+    
+    turnout: TypedContractMethod<
+      [from: BigNumberish, until: BigNumberish, first: BigNumberish, count: BigNumberish, ],
+      [[bigint, bigint, bigint] & {expected: bigint, present: bigint, lastId: bigint }],
+      'view'
+    >
+    
+
 
     getFunction<T extends ContractMethod = ContractMethod>(key: string | FunctionFragment): T;
 
@@ -541,6 +551,11 @@ getFunction(nameOrSignature: 'takeBond'): TypedContractMethod<
       [producerId: BigNumberish, ],
       [bigint],
       'nonpayable'
+    >;
+getFunction(nameOrSignature: 'turnout'): TypedContractMethod<
+      [from: BigNumberish, until: BigNumberish, first: BigNumberish, count: BigNumberish, ],
+      [[bigint, bigint, bigint] & {expected: bigint, present: bigint, lastId: bigint }],
+      'view'
     >;
 
     getEvent(key: 'BondAdded'): TypedContractEvent<BondAddedEvent.InputTuple, BondAddedEvent.OutputTuple, BondAddedEvent.OutputObject>;

@@ -1,7 +1,8 @@
-import type { Address, Hex, Milliseconds, Root } from '../../../client/ids.ts'
+import type { Address, Hex, Milliseconds, PoolId, ProducerId, Root } from '../../../client/ids.ts'
+import type { PackedPool } from '../../../client/pool-lifecycle.ts'
 import { ChainError } from '../../../client/rpc/errors.ts'
 import type { BlockId } from '../../../ethereum/core/block-id.ts'
-import type { NetworkState } from '../network.ts'
+import type { LastIds, NetworkState, Pool, Producer } from '../network.ts'
 
 /** Returns whether a call waits for cheaper gas. The log and the status have told of it. */
 export const isHeldBack = (error: unknown): boolean => error instanceof ChainError && error.code === 'HELD_BACK'
@@ -88,7 +89,19 @@ export type Parameters = {
   readonly nominalPools: number
 }
 
-/** What the contracts say at the head, and at the last finalized block. */
+/** Reads any producers and pools on demand, in the order of the given ids. Throws `ChainError`. */
+export type Registry = {
+  readonly last: LastIds
+  producers(ids: readonly ProducerId[]): Promise<readonly Producer[]>
+  pools(ids: readonly PoolId[]): Promise<readonly Pool[]>
+  /** Returns one word of each pool. Only counts need that. */
+  packed(): Promise<readonly PackedPool[]>
+}
+
+/**
+ * What the contracts say at the head, and at the last finalized block. It has only the producers
+ * and pools that concern this node (operator/adapters/chain/concerns.ts).
+ */
 export type ChainView = {
   readonly head: NetworkState
   readonly finalized: NetworkState

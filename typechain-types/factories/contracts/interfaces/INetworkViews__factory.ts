@@ -192,6 +192,30 @@
         "internalType": "uint256[]",
         "name": "producerIds",
         "type": "uint256[]"
+      },
+      {
+        "internalType": "uint256[]",
+        "name": "poolIds",
+        "type": "uint256[]"
+      }
+    ],
+    "name": "poolsFor",
+    "outputs": [
+      {
+        "internalType": "uint256[]",
+        "name": "",
+        "type": "uint256[]"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256[]",
+        "name": "producerIds",
+        "type": "uint256[]"
       }
     ],
     "name": "producers",

@@ -29,6 +29,7 @@ test('the chain is followed through outages, and past a listener that fails', as
   const options = {
     ...{ rpc: chain.rpc, deployment: await chain.deployment(), store, log: chain.log, finalPayload: async () => undefined },
     spec: scheduleOf(await chain.deployment()),
+    own: chain.own,
     pollMs: 5,
     onNews(wake: () => void) {
       look = wake

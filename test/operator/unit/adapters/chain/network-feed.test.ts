@@ -44,6 +44,7 @@ test('events tell of every change: in each step of producers and pools, the feed
   const { world, chain, store, helpers } = await begin(t)
   const { producers, clusters, pools, parameters } = world
   await world.launch({ producers: 17 })
+  chain.operators.push(...world.members.map(({ operator }) => toAddress(operator)))
   chain.final = await helpers.time.latestBlock()
   const feed = await chain.follow(store)
   /** Takes a step, and makes it final. So the next step's events are the only ones that count. */
@@ -173,10 +174,11 @@ test('events that the client did not serve with their block are found when it is
 test('a client that loses events hides no change of a pool whose share this node holds', async (t) => {
   const { world, chain, helpers } = await begin(t)
   await world.launch({ pools: 1 })
+  chain.operators.push(...world.members.map(({ operator }) => toAddress(operator)))
   chain.final = await helpers.time.latestBlock()
   const feed = await chain.follow(newStore(t))
   chain.answer = (method) => (method === 'eth_getLogs' ? [] : undefined)
-  chain.held = [toPoolId(1)]
+  chain.held = [{ poolId: toPoolId(1) }]
   world.beacon.exit(await world.pools.publicKey(1))
   await helpers.mine(2)
   await world.report(1)
@@ -254,6 +256,7 @@ test('a final block in the middle of the deployment stops neither a start nor th
 test('on a new disk, a pool has its duties although the client lacks the final state', async (t) => {
   const { world, chain, helpers } = await begin(t)
   await world.launch({ pools: 1 })
+  chain.operators.push(...world.members.map(({ operator }) => toAddress(operator)))
   chain.final = await helpers.time.latestBlock()
   await helpers.mine(2)
   const head = await chain.rpc.block('latest')

@@ -19,7 +19,7 @@ import type {
   TransactionOutcome,
 } from '../../../../../upkeep/core/ports/chain.ts'
 import { CONTRACTS } from '../../../../../upkeep/core/ports/chain.ts'
-import { poolWith, producerWith } from '../../../../support/network-state.ts'
+import { poolWith, producerWith, turnoutAmong } from '../../../../support/network-state.ts'
 import { ChainListeners } from '../../../simulation/listeners.ts'
 import type { Random } from '../../../simulation/random.ts'
 import type { Scheduler } from '../../../simulation/scheduler.ts'
@@ -204,7 +204,7 @@ export class CeremonyChain {
     const { scheduler, periods } = this.#options
     const chain = { slotsPerEpoch: SLOTS_PER_EPOCH, secondsPerSlot: SLOT_MS / 1000 } as ChainFacts
     const read = async ({ method, args }: Call) =>
-      method === 'drawOf' ? { timestamp: BigInt(this.#requests.get(args[0]) ?? 0) } : unused()
+      method === 'drawOf' ? { timestamp: BigInt(this.#requests.get(args[0]) ?? 0) } : turnoutAmong(this.#producers, args)
     const unused = (): never => {
       throw new Error('ceremonies do not ask this')
     }

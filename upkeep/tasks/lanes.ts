@@ -1,0 +1,33 @@
+import type { PoolId } from '../../client/ids.ts'
+import { idsUpTo } from '../core/network.ts'
+import { type Task, urgently, type Work } from '../task.ts'
+import { returnPay } from './chores.ts'
+import { exitPools, requestDraw } from './clusters.ts'
+import { lapsePools, reportNews } from './pools.ts'
+import { show } from './withdrawals.ts'
+
+/** Lanes of a small network. So several operators report at a time. */
+const LEAST_LANES = 16
+/** The most pools in a lane. An operator reads them all in each block of its turn. */
+export const POOLS_A_LANE = 64
+
+/**
+ * Returns the tasks that look after single pools. Pools are dealt out to lanes by their ids, and
+ * each lane has turns of its own.
+ */
+export function laneTasks(lastPoolId: number): readonly Task[] {
+  const lanes = Math.max(LEAST_LANES, Math.ceil(lastPoolId / POOLS_A_LANE))
+  return idsUpTo(Math.min(lanes, lastPoolId)).map((lane) => ({
+    id: `pools/${lane}`,
+    isSlow: true,
+    run: (work) => lookAfter(work, idsUpTo(lastPoolId, lane, lanes)),
+  }))
+}
+
+/** Takes all steps side by side. So a step that fails, or is held back, stops no other. */
+async function lookAfter(given: Work, ids: readonly PoolId[]): Promise<void> {
+  const work = { ...given, pools: await given.registry.pools(ids) }
+  const steps = [reportNews(work), show(urgently(work)), lapsePools(urgently(work)), requestDraw(work), exitPools(work), returnPay(work)]
+  await Promise.allSettled(steps)
+  await Promise.all(steps)
+}
