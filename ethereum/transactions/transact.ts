@@ -13,6 +13,8 @@ type Waiting = {
   /** Milliseconds between two looks at the fee. */
   readonly patienceMs?: number
   readonly tell?: (sentence: string) => void
+  /** A person waits at a terminal, and is told at once that the transaction was sent. */
+  readonly isWatched?: boolean
 }
 
 /**
@@ -26,12 +28,13 @@ type Waiting = {
 export async function transact(
   wallet: BaseWallet,
   request: TransactionRequest,
-  { patienceMs = PATIENCE_MS, tell = console.error }: Waiting = {},
+  { patienceMs = PATIENCE_MS, tell = console.error, isWatched = process.stderr.isTTY }: Waiting = {},
 ): Promise<TransactionReceipt> {
   const provider = wallet.provider as JsonRpcProvider
   let signed = await prepare(wallet, request)
   let hash = await broadcast(provider, signed)
   let sentAt = Date.now()
+  if (isWatched) tell(`transaction ${hash} is sent: waiting for a block`)
   const hashes = new Set([hash])
   const { nonce } = Transaction.from(signed)
   const raiseFee = async (): Promise<void> => {

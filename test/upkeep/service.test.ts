@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
-import { TURN_BLOCKS } from '../../upkeep/core/turns.ts'
+import { idsUpTo } from '../../upkeep/core/network.ts'
+import { claimantsOf, TURN_BLOCKS } from '../../upkeep/core/turns.ts'
+import { laneTasks, POOLS_A_LANE } from '../../upkeep/tasks/lanes.ts'
 import { networkOf, producerOf, UpkeepWorld } from './support.ts'
 
 const PRODUCERS = 9
@@ -61,6 +63,34 @@ describe('Upkeep', () => {
     await world.blocks(producers.length * TURN_BLOCKS - 1)
     assert.ok(world.sent.length <= producers.length && world.sent.length >= producers.length - 2, `${world.sent.length} turns`)
     assert.ok(world.sent.every(({ by }) => by <= PRODUCERS))
+  })
+
+  it('costs an operator among 95,000 producers one call in a block, and a lane of pools in its turn', async () => {
+    const [producerId, poolId, asked] = [95_000, 19_000, [] as string[]]
+    const [self = 0] = claimantsOf('pools/5', 2, producerId)
+    const noting = (answer: unknown) => (ids?: readonly number[]) => {
+      asked.push(ids === undefined ? 'last ids' : `${ids[0]} to ${ids.at(-1)}`)
+      return answer
+    }
+    world = new UpkeepWorld(networkOf([producerOf(self)]), {
+      'views.lastIds': noting({ producerId, poolId }),
+      'views.producers': noting([]),
+      'views.pools': noting([]),
+    }).start(self)
+    await world.blocks(15)
+    assert.deepEqual(asked.splice(0), Array(15).fill('last ids'))
+    await world.blocks(1)
+    assert.deepEqual(asked, ['last ids', `5 to ${5 + 9 * Math.ceil(poolId / POOLS_A_LANE)}`])
+  })
+
+  it('has each pool in one lane of at most 64', async () => {
+    for (const last of [0, 3, 1_024, 1_025, 19_000]) {
+      const lanes: (readonly number[])[] = []
+      const pools = async (ids: readonly number[]) => Promise.reject(lanes.push(ids))
+      await Promise.allSettled(laneTasks(last).map(({ run }) => run({ registry: { pools } } as never)))
+      assert.ok(lanes.every(({ length }) => length <= POOLS_A_LANE))
+      assert.deepEqual(lanes.flat().sort((a, b) => a - b), idsUpTo(last))
+    }
   })
 
   it('goes on when clients fail, and logs each reason once', async () => {

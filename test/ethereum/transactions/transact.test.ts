@@ -91,4 +91,12 @@ describe('a person’s transaction on a real execution client, over a bad line',
     })
     await mine()
   })
+
+  it('is named to a person at a terminal before a block has it', async () => {
+    const told = Promise.withResolvers<string>()
+    const sending = transact(wallet, { to: wallet.address, value }, { isWatched: true, tell: told.resolve })
+    const sentence = await told.promise
+    await mine()
+    assert.equal(sentence, `transaction ${(await sending).hash} is sent: waiting for a block`)
+  })
 })

@@ -1,0 +1,149 @@
+import assert from 'node:assert/strict'
+import { after, before, beforeEach, describe, it } from 'node:test'
+import { toBeHex, ZeroHash } from 'ethers'
+import { network } from 'hardhat'
+import type { NetworkConnection } from 'hardhat/types/network'
+import { toAddress, toPoolId, toProducerId } from '../../../../../ethereum/core/parse.ts'
+import type { Store } from '../../../../../ethereum/core/ports/store.ts'
+import { ACQUAINTANCES, acquaintancesOf } from '../../../../../operator/adapters/chain/concerns.ts'
+import { IDLE_FINALS, type NetworkFeed } from '../../../../../operator/adapters/chain/network-feed.ts'
+import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
+import { idsUpTo } from '../../../../../upkeep/core/network.ts'
+import { SimulatedChain } from '../../../../support/adapters/simulated-chain.ts'
+import { type Network, startNetwork } from '../../../../support/network/network.ts'
+import { plantPools, plantProducers } from '../../../../support/network/planted.ts'
+import { newProducer } from '../../../../support/network/signing.ts'
+
+const [PRODUCERS, POOLS] = [320, 20]
+/** A member of pool 7, whose next cluster is that of pool 9. */
+const SELF = 100
+const operatorOf = (id: number) => toAddress(toBeHex(0x1000 + id, 20))
+const clusterOf = (pool: number) => idsUpTo<number>(16 * pool, 16 * pool - 15)
+const sorted = (ids: Iterable<number>) => [...new Set(ids)].sort((a, b) => a - b)
+const others = acquaintancesOf(operatorOf(SELF), PRODUCERS)
+
+describe('A node among many producers', () => {
+  let connection: NetworkConnection
+  let net: Network
+  let restore: () => Promise<void>
+  let chain: SimulatedChain
+  let feed: NetworkFeed
+  let store: Store
+  /** The views that were called, each with the number of ids that it got last. */
+  let calls: string[]
+
+  before(async () => {
+    connection = await network.create()
+    net = await startNetwork(connection)
+    const producers = idsUpTo<number>(PRODUCERS).map((id) => ({ id, operator: operatorOf(id), peerAddress: '' }))
+    await plantProducers(net, producers, PRODUCERS)
+    const nextOf: Readonly<Record<number, readonly number[]>> = { 3: clusterOf(4), 7: clusterOf(9) }
+    const pools = idsUpTo<number>(POOLS).map((id) => ({ id, members: clusterOf(id), validator: id, termStart: 0, ...(nextOf[id] && { next: nextOf[id] }) }))
+    await plantPools(net, pools, POOLS)
+    await net.ethereum.mine(100)
+    restore = await net.save()
+  })
+  after(() => connection.close())
+  beforeEach(async () => {
+    await restore()
+    const rows = new Map<string, string>()
+    store = { get: (_: string, key: string) => rows.get(key), put: (_: string, key: string, text: string) => rows.set(key, text) } as never
+    chain = new SimulatedChain(connection, net.addresses.directory)
+    chain.operators.push(operatorOf(SELF))
+    chain.final = await net.networkHelpers.time.latestBlock()
+    calls = []
+    chain.answer = (method, [call]) => {
+      const parsed = method === 'eth_call' ? INTERFACES.views.parseTransaction(call as { readonly data: string }) : null
+      if (parsed !== null && parsed.args.length > 0) calls.push(`${parsed.name} ${parsed.args.at(-1).length}`)
+    }
+    feed = await chain.follow(store)
+  })
+
+  /** Returns the calls that a step makes the feed send. */
+  async function callsAfter(step: () => Promise<unknown>): Promise<readonly string[]> {
+    await step()
+    calls = []
+    await feed.poll()
+    return calls
+  }
+  const move = async (id: number) => net.producers.connect(await net.as(operatorOf(id))).setPeerAddress(id, 'elsewhere')
+  const endTerm = async (pool: number) => net.clusters.connect(await net.as(net.addresses.ceremonies)).beginTerm(pool, ZeroHash)
+  async function finalize(): Promise<void> {
+    chain.final = await net.networkHelpers.time.latestBlock()
+    await net.ethereum.mine()
+    await feed.poll()
+  }
+  const known = () => [feed.head, feed.final].map(({ state }) => [[...state.pools.keys()], [...state.producers.keys()]])
+  const both = (pools: readonly number[], producers: readonly number[]) => Array(2).fill([pools, sorted([...producers, ...others])])
+
+  it('reads its pools, their members and a few others at its start, and the client filters the rest', () => {
+    assert.deepEqual(known(), both([7], [...clusterOf(7), ...clusterOf(9)]))
+    const read = (name: string) => calls.reduce((sum, call) => sum + (call.startsWith(`${name} `) ? Number(call.split(' ')[1]) : 0), 0)
+    assert.deepEqual([read('pools'), read('poolsFor')], [1, POOLS])
+    assert.ok(read('producers') <= 1 + 32 + ACQUAINTANCES)
+  })
+
+  it('asks nothing after the event of a stranger, and keeps the same state after that of another pool', async () => {
+    const { state } = feed.head
+    const stranger = clusterOf(1).find((id) => !state.producers.has(toProducerId(id))) ?? assert.fail()
+    assert.deepEqual(await callsAfter(() => move(stranger)), [])
+    assert.deepEqual(await callsAfter(() => endTerm(3)), ['poolsFor 1'])
+    assert.ok(feed.head.state.pools === state.pools && feed.head.state.producers === state.producers)
+    await finalize()
+    assert.deepEqual(await callsAfter(() => move(SELF + 1)), ['producers 1'])
+    assert.equal(feed.head.state.producers.get(toProducerId(SELF + 1))?.peerAddress, 'elsewhere')
+  })
+
+  it('learns of a new seat by the pool’s event, with all members', async () => {
+    await plantPools(net, [{ id: 3, members: clusterOf(3), next: clusterOf(7), validator: 3, termStart: 0 }], POOLS)
+    await net.ethereum.mine(200)
+    await callsAfter(() => endTerm(3))
+    await finalize()
+    assert.deepEqual(known(), both([3, 7], [...clusterOf(7), ...clusterOf(9)]))
+  })
+
+  it('keeps a pool and its former members while it holds a share, and forgets them later', async () => {
+    chain.held = [{ poolId: toPoolId(7), members: clusterOf(7).map(toProducerId) }]
+    await endTerm(7)
+    await finalize()
+    assert.deepEqual(known(), both([7], clusterOf(7)))
+    chain.held = []
+    for (let finals = 0; finals < IDLE_FINALS; finals++) await finalize()
+    assert.deepEqual(known(), both([7], [SELF]))
+    await finalize()
+    assert.deepEqual(known(), both([], [SELF]))
+  })
+
+  it('finds the seats of a producer that was added to its folder, also if nothing has become final since', async () => {
+    chain.operators.push(operatorOf(1))
+    feed = await chain.follow(store)
+    assert.deepEqual(known(), both([1, 7], [1, 7, 9].flatMap(clusterOf)))
+  })
+
+  it('reads a newcomer once, and follows it only if it has the peer id of this node', async () => {
+    const register = (address: string) => {
+      const [owner, operator, signature, key, proof] = newProducer(net.judge(net.producers), net.stranger.address).registration
+      return net.producers.register(owner, operator, signature, key, proof, address, { value: net.parameters.bond })
+    }
+    assert.deepEqual(await callsAfter(() => register('a stranger')), ['producers 1'])
+    assert.deepEqual(await callsAfter(() => endTerm(3)), ['poolsFor 1'])
+    await register(`/p2p/${chain.own.peerId}`)
+    await finalize()
+    assert.deepEqual(known(), both([7], [...clusterOf(7), ...clusterOf(9), PRODUCERS + 2]))
+  })
+})
+
+describe('The acquaintances of a node', () => {
+  it('are all producers of a small network', () => {
+    for (const last of [0, 1, ACQUAINTANCES]) assert.deepEqual(acquaintancesOf('a', last), idsUpTo(last))
+  })
+
+  it('are spread over a large one, differ from node to node, and mostly stay when it grows', () => {
+    const drawn = acquaintancesOf('a', 95_000)
+    const shared = (ids: readonly number[]) => drawn.filter((id) => ids.includes(id)).length
+    assert.equal(new Set(drawn).size, ACQUAINTANCES)
+    assert.ok(drawn.some((id) => id < 20_000) && drawn.some((id) => id > 75_000) && drawn.every((id) => id <= 95_000))
+    assert.deepEqual([shared(acquaintancesOf('b', 95_000)), shared(acquaintancesOf('a', 96_000)) >= 30], [0, true])
+    assert.deepEqual(acquaintancesOf('a', Math.max(...drawn)), drawn)
+  })
+})
