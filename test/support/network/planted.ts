@@ -107,5 +107,5 @@ export async function plantPools(soil: Soil, pools: readonly PlantedPool[], last
   await store(soil, soil.addresses.clusters, pools.flatMap(clusterOf))
   const { id, members, keys = SOME_KEYS } = pools.at(-1) ?? assert.fail('expected a pool')
   const [found] = await viewsOf(soil).pools([id])
-  assert.deepEqual([String(found?.cluster.members), found?.keys.publicKey], [String(members), keys.publicKey])
+  assert.deepEqual([String(found?.cluster.members), found?.[2].publicKey], [String(members), keys.publicKey])
 }
