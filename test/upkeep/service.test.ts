@@ -89,7 +89,10 @@ describe('Upkeep', () => {
       const pools = async (ids: readonly number[]) => Promise.reject(lanes.push(ids))
       await Promise.allSettled(laneTasks(last).map(({ run }) => run({ registry: { pools } } as never)))
       assert.ok(lanes.every(({ length }) => length <= POOLS_A_LANE))
-      assert.deepEqual(lanes.flat().sort((a, b) => a - b), idsUpTo(last))
+      assert.deepEqual(
+        lanes.flat().sort((a, b) => a - b),
+        idsUpTo(last),
+      )
     }
   })
 

@@ -100,7 +100,10 @@ export async function plantPools(soil: Soil, pools: readonly PlantedPool[], last
   const clusterOf = ({ id, members, next, termStart, keys = SOME_KEYS }: PlantedPool): readonly Pair[] => {
     const [first, stage] = [slotOf(id, 4), CLUSTER_STAGES.indexOf(next === undefined ? 'serving' : 'ceremony')]
     return [
-      ...row(first, [packed([1, 0], [termStart, 128], [next === undefined ? 1 : 2, 160], [termStart, 192], [stage, 224]), ...roster(members)]),
+      ...row(first, [
+        packed([1, 0], [termStart, 128], [next === undefined ? 1 : 2, 160], [termStart, 192], [stage, 224]),
+        ...roster(members),
+      ]),
       ...row(first + 5n, [BigInt(keys.publicSharesHash), ...roster(next ?? [])]),
     ]
   }

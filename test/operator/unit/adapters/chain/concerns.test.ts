@@ -38,7 +38,13 @@ describe('A node among many producers', () => {
     const producers = idsUpTo<number>(PRODUCERS).map((id) => ({ id, operator: operatorOf(id), peerAddress: '' }))
     await plantProducers(net, producers, PRODUCERS)
     const nextOf: Readonly<Record<number, readonly number[]>> = { 3: clusterOf(4), 7: clusterOf(9) }
-    const pools = idsUpTo<number>(POOLS).map((id) => ({ id, members: clusterOf(id), validator: id, termStart: 0, ...(nextOf[id] && { next: nextOf[id] }) }))
+    const pools = idsUpTo<number>(POOLS).map((id) => ({
+      id,
+      members: clusterOf(id),
+      validator: id,
+      termStart: 0,
+      ...(nextOf[id] && { next: nextOf[id] }),
+    }))
     await plantPools(net, pools, POOLS)
     await net.ethereum.mine(100)
     restore = await net.save()
