@@ -1,3 +1,4 @@
+import { trafficOf } from '../network/homes.ts'
 import { type OperatorStatus, statusOf } from '../operators.ts'
 import { fellBehind, verdictOn } from '../verdict.ts'
 import { until } from '../wait.ts'
@@ -36,7 +37,16 @@ export async function readOutcome(world: AfterBond, signal: AbortSignal): Promis
   const consensus = merged(statuses, ({ consensusMs }) => consensusMs)
   memory.sample()
   const held = await Promise.all(world.stakers.map(({ address }) => contracts.stakingPool.balanceOf(address, { blockTag: block })))
+  const { shape, operators } = world
   const outcome = {
+    shape: {
+      clusterSize: Number(shape.parameters.clusterSize),
+      producers: operators.flatMap(({ producerIds }) => producerIds).length,
+      operators: operators.length,
+      withoutOpenPort: operators.filter(({ home }) => home.publicHost === undefined).length,
+      slotSeconds: world.slotSeconds,
+    },
+    traffic: trafficOf(world.site),
     validatorPubkeys: pools.map(({ publicKey }) => publicKey),
     validatorIndices: pools.map(({ validatorIndex }) => validatorIndex),
     dkgMs: Math.round(quantile(dkg, 0.5)),
@@ -67,7 +77,12 @@ export async function readOutcome(world: AfterBond, signal: AbortSignal): Promis
     stakersStillHold: held.reduce((sum, balance) => sum + balance, 0n).toString(),
     slots: head,
     seconds: Math.round((Date.now() - world.startedAt) / 1000),
-    peakRssMb: { execution: memory.peak('execution'), beacon: memory.peak('beacon'), operator: memory.peak('operator') },
+    peakRssMb: {
+      execution: memory.peak('execution'),
+      beacon: memory.peak('beacon'),
+      operator: memory.peak('operator'),
+      signer: memory.peak('signer'),
+    },
     /** From all pools active to the end: the mean of the operators that lived through it. */
     operatorRssMb: memory.growth('operator', Math.floor(head / world.slotsPerEpoch)),
     block,

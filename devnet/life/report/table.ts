@@ -1,11 +1,21 @@
 import { formatEther } from 'ethers'
+import type { Traffic } from '../network/homes.ts'
+import { LINES } from '../network/lines.ts'
 import type { MemoryGrowth } from '../watch/memory.ts'
 import { type ExplainedMiss, missedText } from '../watch/missed.ts'
 import type { Outcome } from './outcome.ts'
 
+const linesText = ({ packets, lost, bytes }: Traffic): string =>
+  [
+    `round trips of ${LINES.shortestRoundTrip} to ${LINES.longestRoundTrip} ms, uplinks of ${LINES.uplinkMbit} Mbit/s`,
+    `${Math.round(bytes / 1e6)} MB in ${packets} packets, ${lost} of them lost`,
+  ].join('; ')
+
 /** The short table at the end. */
 export function tableOf(outcome: Outcome): string {
   const {
+    shape,
+    traffic,
     attestations,
     proposals,
     syncMessages,
@@ -15,6 +25,8 @@ export function tableOf(outcome: Outcome): string {
     peakRssMb,
     operatorRssMb,
   } = outcome as {
+    readonly shape: Readonly<Record<'clusterSize' | 'producers' | 'operators' | 'withoutOpenPort', number>>
+    readonly traffic: Traffic | undefined
     readonly attestations: { readonly due: number; readonly included: number }
     readonly proposals: { readonly due: number; readonly included: number }
     readonly syncMessages: { readonly due: number; readonly included: number }
@@ -31,6 +43,11 @@ export function tableOf(outcome: Outcome): string {
   const peaks = Object.entries(peakRssMb).flatMap(([name, mb]) => (mb > 0 ? [`${name} ${mb} MB`] : []))
   const rotated = [...new Set(outcome.rotations as readonly number[])].map((id) => `pool ${id}`)
   const rows: readonly (readonly [string, string])[] = [
+    [
+      'clusters',
+      `${shape.clusterSize} of ${shape.producers} producers; ${shape.withoutOpenPort} of ${shape.operators} operators have no open port`,
+    ],
+    ...(traffic === undefined ? [] : [['lines', linesText(traffic)] as const]),
     ['deposited by stakers', eth(outcome.deposited)],
     ['claimed back', eth(outcome.claimed)],
     ['still held as bETH', eth(outcome.stakersStillHold)],

@@ -128,6 +128,15 @@ export function ticksOfAllCores(): Ticks {
   }
 }
 
+/** Returns the ids of a process's children. Empty if it has ended, or if this is not Linux. */
+export function childrenOf(pid: number): readonly number[] {
+  try {
+    return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number)
+  } catch {
+    return []
+  }
+}
+
 /** Reads the kernel's counters of the threads of some processes, by thread id (proc(5)). */
 export function usageOf(pids: Iterable<number>): ReadonlyMap<number, Usage> {
   const found = new Map<number, Usage>()

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { childrenOf } from './machine.ts'
 
 /**
  * Returns the highest resident memory of a process so far, MB, or 0 if the system does not tell it.
@@ -45,6 +46,9 @@ export class MemoryWatch {
   }
 
   sample(): void {
+    // An operator starts its signer by itself.
+    const children = this.#watched.flatMap(({ group, pid }) => (group === 'operator' ? childrenOf(pid) : []))
+    for (const pid of children) if (!this.pids.includes(pid)) this.watch('signer', pid)
     for (const { group, pid } of this.#watched) this.#peaks.set(group, Math.max(this.#peaks.get(group) ?? 0, peakMb(pid)))
   }
 
