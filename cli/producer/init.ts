@@ -34,7 +34,7 @@ export function initCommand(): Command {
     flags: [
       ...[dataDir(), passwordFile(), rpcUrls(), beaconUrls()].map((option) => option.makeOptionMandatory(false)),
       publishedDirectory(),
-      setting('--address <host>', 'where other operators reach this one').argParser(parseReachable),
+      setting('--address <host>', 'where others can dial this operator, if it has an open port; "none": they relay for it').argParser(parseReachable),
       owner(),
       ...ownerWallet(),
       setting('--backup-dir <folder>', 'where "backup" copies to: a folder on another disk').argParser(parsePath),
@@ -51,7 +51,7 @@ export function initCommand(): Command {
     example: [
       'openpools init',
       'openpools init --yes --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 --directory 0x… \\',
-      '  --address /ip4/203.0.113.7/tcp/8640 --owner 0x…',
+      '  --owner 0x…',
       'openpools init --recover',
     ],
   }).action(async (flags: InitFlags, called: Command) => {

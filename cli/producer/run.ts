@@ -79,8 +79,8 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
         'a relay, or mev-boost, for blocks of builders; also give your beacon node this operator’s HTTP address as its builder',
       ).argParser(parseRelayUrl),
       directory(),
-      setting('--listen <multiaddr>', 'where to listen for other operators').argParser(parseMultiaddr).default('/ip4/0.0.0.0/tcp/8640'),
-      setting('--address <host>', 'where others reach it from now on, if that is not what was registered').argParser(parseReachable),
+      setting('--listen <multiaddr>', 'where to listen for other operators, by TCP and QUIC; otherwise at the registered port, if there is one').argParser(parseMultiaddr),
+      setting('--address <host>', 'where others reach it from now on, if that is not what was registered; "none": through relays').argParser(parseReachable),
       setting('--http-host <address>', 'address of the HTTP server').argParser(parseHost).default('127.0.0.1'),
       httpPort(),
       setting(
@@ -106,7 +106,7 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
     example: [
       'openpools run',
       'openpools run --data-dir ~/.openpools --password-file ~/.openpools-password --directory 0x… \\',
-      '  --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 --listen /ip4/0.0.0.0/tcp/8640',
+      '  --rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052',
     ],
   }).action(async ({ rpcUrl, beaconUrl, passwordFile: own, signer, signerKeyFile, redisUrl, ...flags }: Flags) => {
     const keys = keysBy({ passwordFile: own, signer, signerKeyFile, redisUrl })

@@ -130,15 +130,19 @@ export function parseDialable(text: string): string {
   )
 }
 
-/** The TCP port at which operators reach each other, unless an address names another. */
+/** Stands for the address of an operator without an open port. */
+export const NO_ADDRESS = 'none'
+
+/** The port, of TCP and UDP, at which operators reach each other, unless an address names another. */
 export const DEFAULT_PORT = 8640
 
-/** Reads a multiaddress, or a host with or without a port. */
+/** Reads a multiaddress, or a host with or without a port. Returns an empty text for "none". */
 export function parseReachable(text: string): string {
+  if (text === NO_ADDRESS) return ''
   if (text.startsWith('/')) return parseDialable(text)
   const [, named = text, port = DEFAULT_PORT] = /^(\[.*\]|[^:]*)(?::(\d+))?$/.exec(text) ?? []
   const host = named.replace(/^\[|\]$/g, '')
-  return parseDialable(`/${isIPv4(host) ? 'ip4' : isIPv6(host) ? 'ip6' : 'dns4'}/${host}/tcp/${port}`)
+  return parseDialable(`/${isIPv4(host) ? 'ip4' : isIPv6(host) ? 'ip6' : 'dns'}/${host}/tcp/${port}`)
 }
 
 /** Reads an amount of ETH. Returns wei. */
@@ -190,10 +194,6 @@ export const setting = (flags: string, description: string): Option => withVaria
 /** Returns the environment variable of a flag such as --rpc-url. */
 export const variableOf = (long: string): string => `OPENPOOLS_${long.slice(2).replaceAll('-', '_').toUpperCase()}`
 const withVariable = (option: Option): Option => option.env(variableOf(option.long ?? ''))
-
-/** Returns the address to listen on: all interfaces, at the port that others dial. */
-export const listenAddress = (address: string): string =>
-  address.replace(/^.*(\/tcp\/\d+)$/, /^\/(ip|dns)6\//.test(address) ? '/ip6/::$1' : '/ip4/0.0.0.0$1')
 
 const KEY_FILE = 'an encrypted file, as geth and most wallets write it, or for tests a bare private key in hex'
 const KEY_PASSWORD = 'file with its password, if it is encrypted'

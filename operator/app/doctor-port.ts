@@ -9,14 +9,15 @@ import { createReader } from '../../upkeep/contracts/contracts.ts'
 import { readDeployment } from '../../upkeep/contracts/deployment.ts'
 import { readLastIds, readNetwork } from '../../upkeep/contracts/views.ts'
 import type { Contracts } from '../../upkeep/core/ports/chain.ts'
-import { placeOf } from '../adapters/p2p/identity.ts'
+import { hasPlace, placeOf } from '../adapters/p2p/identity.ts'
 import { askForDial, DIAL_MS } from '../adapters/p2p/port-check.ts'
 import { Dialable } from '../adapters/p2p/reachability.ts'
 import { callTo } from './node/execution.ts'
 import { portFinding } from './status/table.ts'
 
-/** Producers that are drawn. Some have left, and some share a node. */
-const DRAWN = 10
+/** Producers that are drawn, and nodes that are asked. Many producers have no address. */
+const DRAWN = 100
+const ASKED = 10
 
 /** Returns the addresses of some registered nodes, drawn at random. Throws `ChainError`. */
 export async function drawNodes(reader: Pick<Contracts, 'read'>): Promise<readonly Multiaddr[]> {
@@ -25,7 +26,7 @@ export async function drawNodes(reader: Pick<Contracts, 'read'>): Promise<readon
   while (ids.size < Math.min(DRAWN, last)) ids.add(1 + randomInt(last))
   const { producers } = await readNetwork(reader, { producers: [...ids].map(toProducerId), pools: [] }, 'latest')
   const places = [...producers.values()].filter(({ isGone }) => !isGone).flatMap(placeOf)
-  return [...new Map(places.map(({ peerId, address }) => [peerId, address])).values()]
+  return [...new Map(places.filter(hasPlace).map(({ peerId, address }) => [peerId, address])).values()].slice(0, ASKED)
 }
 
 /** Does the same as `drawNodes`, by the URL of an execution client. */

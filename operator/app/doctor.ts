@@ -23,7 +23,7 @@ import { checkPort, drawNodes } from './doctor-port.ts'
 import { callTo, readNetwork } from './node/execution.ts'
 import { relaysOf } from './relays.ts'
 import { freeBytes } from './status/disk-space.ts'
-import { LOW_BALANCE, portFinding, readStatus } from './status/table.ts'
+import { LOW_BALANCE, NO_PORT, portFinding, readStatus } from './status/table.ts'
 import type { OperatorStatus, ProducerStatus } from './status.ts'
 
 export type Checkup = {
@@ -55,7 +55,7 @@ const GIB = 2 ** 30
  */
 export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
   const { address, relayUrl, directory } = checkup
-  const { reached = null, notReady = [], producers = [] } = (await statusOf(checkup)) ?? {}
+  const { reached = null, hasAddress, notReady = [], producers = [] } = (await statusOf(checkup)) ?? {}
   const signal = AbortSignal.timeout(60_000)
   const beacons = named('beacon node', checkup.beaconUrls, (url) => loadBeaconSpec(url, signal))
   const clients = named('execution client', checkup.rpcUrls, (url) => ChainRpc.connect({ url }, signal))
@@ -72,9 +72,10 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
     ...(relayUrl === undefined ? [] : [['relay', () => relayFinding(relayUrl, clients)] as const]),
     ['gas', async () => gasFinding(await firstOf(clients), checkup.dataDir)],
     ...(reached === null ? [] : [['port', () => ({ what: 'port', ...portFinding(reached) })] as const]),
-    ...(reached !== null || address === undefined
+    ...(reached !== null || !address
       ? []
       : [['port', () => dialFinding(address, nodesOf(checkup.directory, clients, signal))] as const]),
+    ...(!address && hasAddress === false ? [['port', () => ({ what: 'port', found: NO_PORT })] as const] : []),
     ...notReady.map(({ reason }) => ['operator', () => ({ what: 'operator', found: 'is not ready', advice: reason })] as const),
     ...producers.filter(({ bondFreeAt }) => bondFreeAt === null).map((one) => ['check-in', () => checkInFinding(one)] as const),
     ['disk', () => diskFinding(checkup.dataDir)],

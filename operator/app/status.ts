@@ -96,8 +96,16 @@ export interface OperatorStatus extends OperatorSummary {
   /** Wei that this account has for gas, as a decimal number. */
   readonly balance: string | null
   readonly gas: GasStatus | null
+  /** Nodes of the members of its clusters, and the few that keep its heartbeats. */
   readonly peersConnected: number
   readonly peersKnown: number
+  /** Those of the connected ones that are reached through a relay. */
+  readonly peersRelayed: number
+  /** All connections, also those of guests and relays, and the circuits that it relays for others. */
+  readonly connections: number
+  readonly circuits: number
+  /** Whether it has registered an address. Null before the network has started. */
+  readonly hasAddress: boolean | null
   /** What others say of the port. They are asked every few minutes. */
   readonly reached: Reached | null
   readonly head: { readonly slot: Slot | null; readonly block: number | null }

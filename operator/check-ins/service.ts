@@ -29,7 +29,7 @@ export type CheckInPorts = {
   readonly contracts: Pick<Contracts, 'chainId' | 'addresses' | 'chain' | 'parameters' | 'read' | 'send'>
   /** Returns whether this operator could do its part in a ceremony or a duty now. */
   readonly isReady: () => boolean
-  /** Returns whether a peer has dialed this node at its registered address. */
+  /** Returns whether a peer has dialed this node at its address, or a relay is connected. */
   readonly isReached: () => boolean
   readonly log: Log
 }

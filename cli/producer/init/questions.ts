@@ -162,9 +162,10 @@ export async function askAll(flags: InitFlags & { readonly dataDir: string }, ca
   const { chainId, ...network } = await askNetwork(flags, called, mayAsk)
   const address = await answerTo(
     {
-      text: `Public IP address or DNS name of this machine (add :port if it is not ${DEFAULT_PORT})`,
+      text: `If port ${DEFAULT_PORT} is open: this machine’s public IP address or DNS name (Enter: other operators relay for it)`,
       read: parseReachable,
       async check(value) {
+        if (value === '') return 'ok address: none. Other operators relay for this one'
         // Loaded only when needed, because libp2p is large.
         const { assertReachable } = await import('../../../operator/app/account/register.ts')
         const { checkPort, drawNodesAt } = await import('../../../operator/app/doctor-port.ts')

@@ -18,14 +18,14 @@ import { newPhrase, type RecoveryPhrase, readPhrase } from '../../../operator/si
 import { hasRecords } from '../../../operator/signer/open.ts'
 import { quoted } from '../../support/arguments.ts'
 import { ask } from '../../support/ask.ts'
-import { listenAddress, variableOf } from '../../support/flags.ts'
+import { NO_ADDRESS, variableOf } from '../../support/flags.ts'
 import { print } from '../../support/print.ts'
 import { changedSettings, defaultDataDir, defaultPasswordFile, isGiven, settingsFile } from '../../support/settings.ts'
 import { answerTo, askAll, tell } from './questions.ts'
 import type { InitFlags } from './types.ts'
 
 /** What `register` and `run` need. */
-const NEEDED = ['rpcUrl', 'beaconUrl', 'directory', 'address', 'owner'] as const
+const NEEDED = ['rpcUrl', 'beaconUrl', 'directory', 'owner'] as const
 
 const longOf = (name: string): string => `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
 
@@ -80,11 +80,9 @@ export async function setUp(flags: InitFlags, called: Command): Promise<void> {
   const answers = await askAll({ ...flags, dataDir }, called, mayAsk)
   const { address, directory, rpcUrl: [rpcUrl] = [] } = answers
   const file = settingsFile(dataDir)
-  // A person may have chosen another port to listen on. It stays as long as the address does.
-  const hasMoved = changedSettings(file, new Map([[variableOf('--address'), address]])) !== changedSettings(file, new Map())
   const changes = {
     ...answers,
-    ...(address !== undefined && hasMoved && { listen: listenAddress(address) }),
+    address: address === '' ? NO_ADDRESS : address,
     ...(isGiven(called, 'httpPort') && { httpPort: flags.httpPort }),
     passwordFile: passwordFile === defaultPasswordFile(dataDir) ? undefined : passwordFile,
   }

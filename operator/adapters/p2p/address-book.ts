@@ -1,83 +1,181 @@
+import { hash } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { reasonOf } from '../../../client/errors.ts'
 import type { Address, ProducerId } from '../../../client/ids.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { type PeerAddress, parsePeerAddress, placeOf } from './identity.ts'
+import { hasPlace, type PeerAddress, parsePeerAddress, placeOf } from './identity.ts'
 
 /** A registered producer, its operator, and the address that it registered. */
 export type RegisteredPeer = { readonly producer: ProducerId; readonly operator: Address; readonly address: string }
 
+/** Asks the chain about producers that this node does not follow. Both throw if it cannot. */
+export type Registry = {
+  /** Returns the number of the last producer. */
+  last(): Promise<number>
+  /** Returns those of these producers that are registered, and have not taken their bonds. */
+  read(producers: readonly ProducerId[]): Promise<readonly RegisteredPeer[]>
+}
+
 /** Another node, and the producers that it serves. */
 export type PeerNode = {
   readonly peerId: string
-  /** The producers that have registered this peer id, in the order of their numbers. */
+  /** Producers that have registered this peer id. */
   readonly producers: readonly ProducerId[]
-  /** Where they say that the node is. It is one place, except while the node moves. */
+  /** Where they say that the node is: one place, or two while it moves, or none. */
   readonly places: readonly Multiaddr[]
 }
 
 /** Places of one node that are dialed. */
 const MOST_PLACES = 4
+/** Milliseconds for which the registry's answer about a producer holds. */
+const READ_MS = 600_000
+/** Milliseconds in which the producers that strangers name are collected for one question. */
+const COLLECT_MS = 100
+/** Producers that a draw reads at a time, and at most. */
+const DRAW_PAGE = 32
+const DRAW_READS = 1_024
 
 type Owner = {
   /** The producers that this node serves. */
   readonly selves: readonly ProducerId[]
   /** The peer id of this node. */
   readonly peerId: string
+  readonly registry?: Registry | undefined
   readonly log: Log
 }
 
-/**
- * Reads the addresses that producers have registered. Remembers them, because only few change at a
- * time.
- */
+/** Reads the addresses that producers have registered: only those that are needed, and each once. */
 export class AddressBook {
   readonly #owner: Owner
-  /** The addresses, by operator and registered text. */
-  #read: ReadonlyMap<string, PeerAddress> = new Map()
-  #refused: ReadonlyMap<ProducerId, string> = new Map()
+  readonly #read = new Map<ProducerId, { readonly text: string; readonly found: PeerAddress | undefined }>()
+  /** The producers that this node follows, and what the registry has said about others. */
+  #followed: ReadonlyMap<ProducerId, RegisteredPeer> = new Map()
+  readonly #asked = new Map<ProducerId, { readonly card: RegisteredPeer | undefined; readonly at: number }>()
+  #collecting: { readonly producers: Set<ProducerId>; readonly done: Promise<unknown> } | undefined
 
   constructor(owner: Owner) {
     this.#owner = owner
   }
 
+  /** Sets the producers that this node follows. The registry is asked about those that are left. */
+  follow(registered: readonly RegisteredPeer[]): void {
+    if (this.#owner.registry !== undefined) for (const [producer, card] of this.#followed) this.#asked.set(producer, { card, at: 0 })
+    this.#followed = new Map(registered.map((card) => [card.producer, card]))
+    for (const producer of this.#followed.keys()) this.#asked.delete(producer)
+  }
+
   /**
-   * Returns the other nodes by peer id. Unusable addresses are left out. Each address proves that
-   * the node's key has agreed to serve this producer.
+   * Returns the other nodes of these producers by peer id. Unknown producers and unusable addresses
+   * are left out. Each address proves that the node's key has agreed to serve this producer.
    */
-  update(registered: readonly RegisteredPeer[]): ReadonlyMap<string, PeerNode> {
-    const { selves, peerId: own, log } = this.#owner
-    const read = new Map<string, PeerAddress>()
-    const refused = new Map<ProducerId, string>()
+  nodesOf(producers: readonly ProducerId[]): Map<string, PeerNode> {
     const nodes = new Map<string, PeerNode>()
-    for (const { producer, operator, address: text } of registered.toSorted((a, b) => a.producer - b.producer)) {
-      if (selves.includes(producer)) continue
-      try {
-        const found = this.#read.get(operator + text) ?? parsePeerAddress(text, operator)
-        read.set(operator + text, found)
-        if (found.peerId === own) throw new Error('its peer id is that of this node, which does not serve it')
-        nodes.set(found.peerId, withProducer(nodes.get(found.peerId), producer, found))
-      } catch (error) {
-        const reason = reasonOf(error)
-        refused.set(producer, reason)
-        if (this.#refused.get(producer) !== reason) log.warn('peer address not usable', { producer, reason })
+    for (const producer of [...new Set(producers)].sort((a, b) => a - b)) {
+      const card = this.#cardOf(producer)
+      const found = card && this.#addressOf(card)
+      if (found !== undefined) nodes.set(found.peerId, withProducer(nodes.get(found.peerId), producer, found))
+    }
+    return nodes
+  }
+
+  /** Returns the node with this peer id, as far as these producers have registered it. */
+  nodeOf(peerId: string, producers: readonly ProducerId[]): PeerNode | undefined {
+    return this.nodesOf(producers.filter((producer) => this.#cardOf(producer)?.address.includes(peerId))).get(peerId)
+  }
+
+  /** Returns the node with this peer id if it serves this producer. Asks the registry if need be. */
+  async find(peerId: string, producer: ProducerId): Promise<PeerNode | undefined> {
+    if (!this.#followed.has(producer) && this.nodeOf(peerId, [producer]) === undefined) {
+      const producers = this.#collecting?.producers ?? new Set<ProducerId>()
+      producers.add(producer)
+      const ask = (): Promise<void> => {
+        this.#collecting = undefined
+        return this.#ask([...producers])
+      }
+      this.#collecting ??= { producers, done: sleep(COLLECT_MS, undefined, { ref: false }).then(ask) }
+      await this.#collecting.done
+    }
+    return this.nodeOf(peerId, [producer])
+  }
+
+  /**
+   * Returns up to `count` other nodes that have an address, in an order that follows from the seed.
+   * New producers hardly change it, except when their number passes a power of two. Never throws.
+   */
+  async draw(seed: Uint8Array, count: number): Promise<readonly PeerNode[]> {
+    const last = Math.max((await this.#owner.registry?.last().catch(() => 0)) ?? 0, ...this.#followed.keys())
+    const size = 2 ** Math.ceil(Math.log2(last + 1))
+    const random = hash('sha256', seed, 'buffer')
+    // An odd step meets each number below a power of two once.
+    const [first, step] = [random.readUInt32BE(0) % size, ((random.readUInt32BE(4) | 1) >>> 0) % size]
+    const drawn = new Map<string, PeerNode>()
+    const take = (producers: readonly ProducerId[]): void => {
+      for (const producer of producers) {
+        if (drawn.size >= count || this.#cardOf(producer)?.address.startsWith('/p2p/') !== false) continue
+        for (const [peerId, node] of this.nodesOf([producer])) if (!drawn.has(peerId)) drawn.set(peerId, node)
       }
     }
-    this.#read = read
-    this.#refused = refused
-    return nodes
+    for (let [at, seen] = [0, 0]; at < size && seen < DRAW_READS && drawn.size < count; seen += DRAW_PAGE) {
+      const page: ProducerId[] = []
+      for (; at < size && page.length < DRAW_PAGE; at++) {
+        const id = (first + at * step) % size
+        if (id >= 1 && id <= last) page.push(id as ProducerId)
+      }
+      await this.#ask(page.filter((producer) => !this.#followed.has(producer) && !this.#asked.has(producer)))
+      take(page)
+    }
+    // These help out while the registry does not answer.
+    take([...this.#followed.keys()])
+    return [...drawn.values()]
+  }
+
+  /** Forgets old answers of the registry, and asks again about the producers that are in use. */
+  async refresh(used: ReadonlySet<ProducerId>, now: number): Promise<void> {
+    const old = [...this.#asked].filter(([, { at }]) => now - at > READ_MS).map(([producer]) => producer)
+    for (const producer of old) if (!used.has(producer)) this.#asked.delete(producer)
+    for (const producer of this.#read.keys()) if (this.#cardOf(producer) === undefined) this.#read.delete(producer)
+    await this.#ask(old.filter((producer) => used.has(producer)))
+  }
+
+  async #ask(producers: readonly ProducerId[]): Promise<void> {
+    const cards = producers.length === 0 ? undefined : await this.#owner.registry?.read(producers).catch(() => undefined)
+    if (cards === undefined) return
+    const at = Date.now()
+    for (const producer of producers) this.#asked.set(producer, { card: cards.find((card) => card.producer === producer), at })
+  }
+
+  #cardOf(producer: ProducerId): RegisteredPeer | undefined {
+    return this.#followed.get(producer) ?? this.#asked.get(producer)?.card
+  }
+
+  #addressOf({ producer, operator, address: text }: RegisteredPeer): PeerAddress | undefined {
+    const { selves, peerId, log } = this.#owner
+    if (selves.includes(producer)) return undefined
+    const known = this.#read.get(producer)
+    if (known?.text === text) return known.found
+    let found: PeerAddress | undefined
+    try {
+      const parsed = parsePeerAddress(text, operator)
+      if (parsed.peerId === peerId) throw new Error('its peer id is that of this node, which does not serve it')
+      found = parsed
+    } catch (error) {
+      log.warn('peer address not usable', { producer, reason: reasonOf(error) })
+    }
+    this.#read.set(producer, { text, found })
+    return found
   }
 }
 
-/** Returns the usable addresses that the producers of this node have registered, each once. */
+/** Returns the places that the producers of this node have registered, each once. */
 export function ownPlacesOf(selves: readonly ProducerId[], registered: readonly RegisteredPeer[]): readonly PeerAddress[] {
   const mine = registered.filter(({ producer }) => selves.includes(producer))
-  const places = mine.flatMap(({ operator, address }) => placeOf({ operator, peerAddress: address }))
+  const places = mine.flatMap(({ operator, address }) => placeOf({ operator, peerAddress: address })).filter(hasPlace)
   return [...new Map(places.map((place) => [place.address.toString(), place])).values()]
 }
 
-function withProducer(node: PeerNode | undefined, producer: ProducerId, { peerId, address }: PeerAddress): PeerNode {
+function withProducer(node: PeerNode | undefined, producer: ProducerId, found: PeerAddress): PeerNode {
   const { producers, places } = node ?? { producers: [], places: [] }
-  const isKnown = places.length >= MOST_PLACES || places.some((place) => place.equals(address))
-  return { peerId, producers: [...producers, producer], places: isKnown ? places : [...places, address] }
+  const isKnown = !hasPlace(found) || places.length >= MOST_PLACES || places.some((place) => place.equals(found.address))
+  return { peerId: found.peerId, producers: [...producers, producer], places: isKnown ? places : [...places, found.address] }
 }

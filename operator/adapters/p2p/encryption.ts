@@ -1,5 +1,6 @@
 import { noise } from '@libp2p/noise'
 import { FloodError } from './inbox.ts'
+import { SMALL_PACKET } from './limits.ts'
 import { readLengths } from './noise-lengths.ts'
 import { PeerBudget } from './peer-budget.ts'
 import { holdWindowUpdates } from './window-updates.ts'
@@ -11,10 +12,11 @@ export type MessageStream = Parameters<Encrypter['secureOutbound']>[0]
 /** Bytes in which a new connection must name its encryption, and then finish the handshake. */
 const GREETING_BYTES = 256
 const HANDSHAKE_BYTES = 2_048
-/** Bytes below which a packet counts as small. Large messages fill their packets. */
-const SMALL_PACKET = 512
 
 const budgets = new WeakMap<object, PeerBudget>()
+
+/** Returns whether a connection comes through a relay. */
+export const isRelayed = (socket: object): boolean => 'remoteAddr' in socket && String(socket.remoteAddr).includes('/p2p-circuit')
 
 /** Returns the budget of the peer behind a decrypted connection. */
 export const budgetOf = (connection: object): PeerBudget => budgets.get(connection) ?? new PeerBudget()
@@ -37,9 +39,11 @@ export function meteredNoise(find?: (peerId: string) => PeerBudget | undefined):
         if (result.streamMuxer === undefined) throw new Error('expected the name of a stream multiplexer in the handshake')
         const budget = find?.(result.remotePeer.toString()) ?? new PeerBudget()
         budgets.set(result.connection, budget)
+        const isCircuit = isRelayed(socket)
         meter(socket, budget, (bytes) => {
           budget.spend('bytes', bytes)
-          if (bytes < SMALL_PACKET) budget.spend('packets')
+          // A relay could cut the bytes into small pieces, to have the peer refused.
+          if (bytes < SMALL_PACKET && !isCircuit) budget.spend('packets')
         })
         holdWindowUpdates(result.connection)
         readLengths(result.connection, () => {

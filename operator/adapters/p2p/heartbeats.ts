@@ -158,7 +158,7 @@ async function reply(stream: Stream, answer: Buffer): Promise<void> {
  * Returns the bytes of a stream. Throws if it ends before, or if the signal aborts. Aborts the
  * stream if more bytes come, also later.
  */
-async function receive(stream: Stream, length: number, signal: AbortSignal): Promise<Buffer> {
+export async function receive(stream: Stream, length: number, signal: AbortSignal): Promise<Buffer> {
   const bytes = Buffer.alloc(length)
   let filled = 0
   const whole = new Promise<void>((resolve) => {

@@ -10,8 +10,14 @@ import type { Address } from '../../../client/ids.ts'
  */
 export class PeerAddressError extends OpenPoolsError<'NOT_A_PEER_ADDRESS'> {}
 
-/** A registered address, such as /ip4/203.0.113.7/tcp/8640/p2p/12D3Koo…. Its proof is checked. */
+/**
+ * A registered address, such as /ip4/203.0.113.7/tcp/8640/p2p/12D3Koo…. Its proof is checked. A
+ * node without an open port registers /p2p/12D3Koo… alone.
+ */
 export type PeerAddress = { readonly peerId: string; readonly address: Multiaddr }
+
+/** Returns whether a registered address says where to dial. */
+export const hasPlace = ({ address }: PeerAddress): boolean => address.getComponents().length > 1
 
 // The contract takes any text. Honest addresses are far shorter.
 const MAX_ADDRESS_LENGTH = 300
@@ -32,7 +38,7 @@ export async function addressToRegister({
   seed,
   operator,
 }: {
-  /** A multiaddress without a peer id. */
+  /** A multiaddress without a peer id. Empty for a node without an open port. */
   readonly address: string
   readonly seed: Uint8Array
   readonly operator: Address
@@ -43,8 +49,8 @@ export async function addressToRegister({
 }
 
 /**
- * Reads a registered address. Throws `PeerAddressError` if it is no TCP address with a peer id and
- * its proof.
+ * Reads a registered address. Throws `PeerAddressError` unless it is a peer id with its proof,
+ * alone or behind a TCP address.
  */
 export function parsePeerAddress(text: string, operator: Address): PeerAddress {
   try {
@@ -53,7 +59,8 @@ export function parsePeerAddress(text: string, operator: Address): PeerAddress {
     const address = multiaddr(place)
     const names = address.getComponents().map(({ name }) => name)
     const id = address.getComponents().at(-1)
-    if (names.length !== 3 || names[1] !== 'tcp' || id?.name !== 'p2p' || id.value === undefined) throw new Error('of another shape')
+    const hasShape = names.length === 1 || (names.length === 3 && names[1] === 'tcp')
+    if (!hasShape || id?.name !== 'p2p' || id.value === undefined) throw new Error('of another shape')
     const peerId = peerIdFromString(id.value)
     if (peerId.type !== 'Ed25519') throw new Error('its peer id is of no ed25519 key')
     if (peerId.publicKey.verify(possession(operator), Buffer.from(proof, 'base64url')) !== true) {

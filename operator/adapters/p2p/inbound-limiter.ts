@@ -1,6 +1,8 @@
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import type { Libp2pOptions } from 'libp2p'
+import { isRelayed, limitBytes } from './encryption.ts'
 
-/** Milliseconds in which a new connection must prove whose it is. */
+/** Milliseconds in which a connection from an unknown address must prove whose it is. */
 export const HANDSHAKE_MS = 2_000
 /** Handshakes at a time from the address of a registered producer. Many nodes may share one. */
 const PLACES_OF_KNOWN = 64
@@ -50,12 +52,17 @@ export class InboundLimiter {
     this.#sourcesOf.delete(peerId)
   }
 
+  /** Returns whether a connection comes from the address of a peer. */
+  knows({ remoteAddr }: Arrival): boolean {
+    const source = sourceOf(remoteAddr) ?? ''
+    return [...this.#sourcesOf.values()].some((sources) => sources.has(source))
+  }
+
   /** Returns whether a connection may begin its handshake, and takes its place. */
   admits(arrival: Arrival, now: number): boolean {
     const source = sourceOf(arrival.remoteAddr)
     if (source === undefined) return false
-    const isKnown = [...this.#sourcesOf.values()].some((sources) => sources.has(source))
-    if (!isKnown) return this.#admitsStranger(source, now)
+    if (!this.knows(arrival)) return this.admitsStranger(arrival, now)
     const unfinished = this.#unfinished.get(source) ?? new Set<Arrival>()
     this.#unfinished.set(source, unfinished)
     const [oldest] = unfinished
@@ -76,12 +83,45 @@ export class InboundLimiter {
     if (unfinished?.size === 0) this.#unfinished.delete(source)
   }
 
-  #admitsStranger(source: string, now: number): boolean {
+  /** Returns whether a connection gets one of the places of strangers, and takes it. */
+  admitsStranger({ remoteAddr }: Arrival, now: number): boolean {
+    const source = sourceOf(remoteAddr) ?? ''
     while (this.#strangers[0] !== undefined && this.#strangers[0].at <= now - HANDSHAKE_MS) this.#strangers.shift()
     const ofSource = this.#strangers.filter((taken) => taken.source === source).length
     if (ofSource >= PLACES_OF_STRANGER || this.#strangers.length >= PLACES_OF_STRANGERS) return false
     this.#strangers.push({ source, at: now })
     return true
+  }
+}
+
+/**
+ * Returns what decides for libp2p which connections are made. `mayConnect` returns undefined for an
+ * unknown node. That gets as far as the `Lobby`, but never through a relay.
+ */
+export function gaterOf(arrivals: InboundLimiter, mayConnect: (peerId: string) => boolean | undefined): NonNullable<Libp2pOptions['connectionGater']> {
+  const limits = new WeakMap<object, NodeJS.Timeout>()
+  return {
+    denyOutboundEncryptedConnection: (id) => mayConnect(id.toString()) !== true,
+    denyInboundRelayedConnection: (_, id) => mayConnect(id.toString()) !== true,
+    denyInboundConnection(arrival) {
+      const [, transport, , id] = arrival.remoteAddr.getComponents()
+      // QUIC has made its handshake by now.
+      if (!isRelayed(arrival) && transport?.name === 'udp') {
+        return mayConnect(id?.value ?? '') === undefined && !arrivals.admitsStranger(arrival, Date.now())
+      }
+      limitBytes(arrival)
+      // A relay's streams and requests are limited, and it must not use up the places of its address.
+      if (isRelayed(arrival)) return false
+      if (!arrivals.admits(arrival, Date.now())) return true
+      // A source that is known may be far away, and lose a packet.
+      if (!arrivals.knows(arrival)) limits.set(arrival, setTimeout(() => arrival.abort(new Error('no handshake in time')), HANDSHAKE_MS).unref())
+      return false
+    },
+    denyInboundEncryptedConnection(id, arrival) {
+      clearTimeout(limits.get(arrival))
+      arrivals.identified(arrival)
+      return !(mayConnect(id.toString()) ?? !isRelayed(arrival))
+    },
   }
 }
 

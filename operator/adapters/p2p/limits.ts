@@ -68,12 +68,48 @@ export const CHANNEL_LIMITS: Readonly<Record<Channel, ChannelLimits>> = {
  * - packets: small reads from the socket
  * - records: messages of Noise
  * - frames: frames of yamux, of any type
- * - requests: what this node has to answer. An honest peer keeps one stream for each channel open
+ * - requests: what this node has to answer: new streams, such as heartbeats and circuits
  */
 export const CONNECTION_LIMITS = {
   bytes: { code: 'TOO_MANY_BYTES', name: 'bytes', burst: 96 * MIB, perSecond: 12 * MIB },
   packets: { code: 'TOO_MANY_FRAMES', name: 'small packets', burst: 12_000, perSecond: 2_000 },
   records: { code: 'TOO_MANY_FRAMES', name: 'encrypted messages', burst: 12_000, perSecond: 2_000 },
   frames: { code: 'TOO_MANY_FRAMES', name: 'yamux frames', burst: 12_000, perSecond: 2_000 },
-  requests: { code: 'TOO_MANY_STREAMS', name: 'connections, streams and pings', burst: 128, perSecond: 2 },
+  requests: { code: 'TOO_MANY_STREAMS', name: 'connections, streams and pings', burst: 256, perSecond: 8 },
 } as const
+
+/** The limits of a node of which the chain has not said yet whose it is. */
+export const STRANGER_LIMITS = {
+  bytes: { ...CONNECTION_LIMITS.bytes, burst: 8 * KIB, perSecond: 0 },
+  packets: { ...CONNECTION_LIMITS.packets, burst: 64, perSecond: 0 },
+  records: { ...CONNECTION_LIMITS.records, burst: 64, perSecond: 0 },
+  frames: { ...CONNECTION_LIMITS.frames, burst: 64, perSecond: 0 },
+  requests: { ...CONNECTION_LIMITS.requests, burst: 8, perSecond: 0 },
+}
+
+/** Bytes below which a packet counts as small. Large messages fill their packets. */
+export const SMALL_PACKET = 512
+
+/**
+ * The limits of a relay. What it passes on to a peer stays below `CONNECTION_LIMITS`. So nobody can
+ * make a peer refuse its relay.
+ */
+export const RELAY_LIMITS = {
+  /** Circuits in all. Half of them are only for members of the relay's own clusters. */
+  circuits: 256,
+  /** Circuits to one peer, and as many from it. A third of the first are only for members. */
+  circuitsOfPeer: 24,
+  /** Requests for a circuit: that a node sends to one relay, and from one peer to another. */
+  ownRequests: { burst: 32, perSecond: 2 },
+  requestsOfPair: { burst: 4, perSecond: 0.2 },
+  /** What goes one way through a circuit, and what goes to one peer through all. */
+  ofCircuit: { bytes: { burst: 24 * MIB, perSecond: 2 * MIB }, pieces: { burst: 2_000, perSecond: 300 } },
+  toPeer: {
+    bytes: { burst: 48 * MIB, perSecond: 6 * MIB },
+    pieces: { burst: 6_000, perSecond: 1_000 },
+    requests: { burst: 64, perSecond: 3 },
+  },
+  /** Bytes that wait for a slow receiver: in one circuit, and in all. */
+  waitingOfCircuit: 4 * MIB,
+  waiting: 64 * MIB,
+}

@@ -2,6 +2,8 @@ import { yamux } from '@libp2p/yamux'
 import { budgetOf } from './encryption.ts'
 import { FloodError } from './inbox.ts'
 import type { PeerBudget } from './peer-budget.ts'
+import { isCircuit } from './relay.ts'
+import type { Stream } from './types.ts'
 
 // Bytes of a yamux header: version (0), type, flags (2), stream (4), length (4), big-endian.
 const HEADER_BYTES = 12
@@ -9,9 +11,9 @@ const [DATA, GO_AWAY] = [0, 3]
 const [SYN, ACK] = [1, 2]
 
 /** Streams of a connection at a time, in each direction. */
-const MAX_STREAMS = 32
+export const MAX_STREAMS = 64
 /** Bytes of the largest window that the library grants. No frame can be larger. */
-const MAX_WINDOW = 16 << 20
+const MAX_WINDOW = 1 << 20
 /**
  * Bytes that a peer may send on a stream before it has a protocol, and on a stream that this node
  * has opened. The library would keep megabytes there, or answer each line of multistream-select.
@@ -54,7 +56,7 @@ class YamuxFrames {
   readonly #muxer: Muxer
   readonly #budget: PeerBudget
   readonly #pass: Muxer['onData']
-  readonly #answered = new WeakMap<object, number>()
+  readonly #answers = new StreamAnswers()
   readonly #header = Buffer.alloc(HEADER_BYTES)
   #filled = 0
   /** Bytes of the present frame's data that have not come yet. */
@@ -113,10 +115,19 @@ class YamuxFrames {
 
     const id = String(header.readUInt32BE(4))
     const stream = this.#muxer.streams.find((one) => one.id === id)
-    if (stream === undefined || (stream.direction === 'inbound' && stream.protocol !== '')) return
-    const bytes = (this.#answered.get(stream) ?? 0) + piece.byteLength
-    if (bytes > ANSWER_BYTES)
-      throw new FloodError('TOO_MANY_BYTES', `expected at most ${ANSWER_BYTES} bytes on a stream that is no channel`)
-    this.#answered.set(stream, bytes)
+    if (stream !== undefined) this.#answers.count(stream, piece.byteLength)
+  }
+}
+
+/** Counts the bytes on streams that are no channel and no circuit. */
+export class StreamAnswers {
+  readonly #bytes = new WeakMap<Stream, number>()
+
+  /** Throws `FloodError`. */
+  count(stream: Stream, more: number): void {
+    if (isCircuit(stream) || (stream.direction === 'inbound' && stream.protocol !== '')) return
+    const bytes = (this.#bytes.get(stream) ?? 0) + more
+    if (bytes > ANSWER_BYTES) throw new FloodError('TOO_MANY_BYTES', `expected at most ${ANSWER_BYTES} bytes on a stream that is no channel`)
+    this.#bytes.set(stream, bytes)
   }
 }

@@ -1,34 +1,31 @@
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import { tcp } from '@libp2p/tcp'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { createLibp2p, type Libp2p } from 'libp2p'
 import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
-import type { ProducerId, Slot } from '../../../client/ids.ts'
+import type { PoolId, ProducerId, Slot } from '../../../client/ids.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { listenFailure } from '../../core/listen-failure.ts'
-import { CHANNELS, type Channel, type MessageHandler, type Network, type Reached } from '../../core/ports/network.ts'
-import { AddressBook, ownPlacesOf, type PeerNode, type RegisteredPeer } from './address-book.ts'
+import type { Channel, MessageHandler, Network, Reached } from '../../core/ports/network.ts'
+import { AddressBook, ownPlacesOf, type PeerNode, type RegisteredPeer, type Registry } from './address-book.ts'
 import { DIAL_BACK, DialBack } from './dial-back.ts'
-import { limitBytes, meteredNoise } from './encryption.ts'
-import { type Envelope, protocolOf } from './envelopes.ts'
+import { type Envelope, LANES, protocolOf } from './envelopes.ts'
 import { FrameMemory } from './frame-memory.ts'
 import { answerHeartbeat, CHALLENGE, HEARTBEAT, type HeartbeatReport, type Heartbeats } from './heartbeats.ts'
+import { CONNECT_MS, createHost, type Host, quicOf } from './host.ts'
 import { privateKeyFromSeed } from './identity.ts'
-import { HANDSHAKE_MS, InboundLimiter } from './inbound-limiter.ts'
+import { gaterOf, InboundLimiter } from './inbound-limiter.ts'
+import { PING, TICK_MS } from './link.ts'
+import { HELLO, Lobby, sayHello, speakerOf } from './lobby.ts'
 import { MessageScheduler } from './message-scheduler.ts'
-import { boundedYamux } from './muxer.ts'
-import { Peer, type PeerStatus } from './peer.ts'
+import type { Dialer } from './paths.ts'
+import type { Peer, PeerShell, PeerStatus } from './peer.ts'
+import { type Peers, PeerSet } from './peer-set.ts'
 import { servePortChecks } from './port-check.ts'
-import { Dialable } from './reachability.ts'
-import type { Connection, Stream } from './types.ts'
+import { Dialable, NEARBY } from './reachability.ts'
+import { circuits, Relay } from './relay.ts'
+import type { Components, Connection, Stream } from './types.ts'
 
-const SWEEP_MS = 5_000
-/**
- * Milliseconds that the peer with the greater id waits. So two nodes make one connection, not two.
- */
-const SECOND_DIALER_MS = 1_000
-/** Peers that get the heartbeats of this node. */
-const TOLD = 8
+/** Members that get the heartbeats of this node, beside its witnesses. */
+const MEMBERS_TOLD = 4
 
 /**
  * Says why the peer network cannot start.
@@ -41,8 +38,14 @@ export type NetworkOptions = {
   readonly selves: readonly ProducerId[]
   /** The 32-byte ed25519 seed of the node's peer id. */
   readonly seed: Uint8Array
-  /** Multiaddresses to listen on, such as /ip4/0.0.0.0/tcp/8640. */
+  /**
+   * Multiaddresses to listen on, such as /ip4/0.0.0.0/tcp/8640. Without any, the node listens at
+   * the port of its registered address, if it has one.
+   */
   readonly listen: readonly string[]
+  /** Whether the chain is no public one. Then a node without an address dials internal ones too. */
+  readonly isLocalChain?: boolean
+  readonly registry?: Registry
   readonly heartbeats?: Heartbeats
   readonly log: Log
 }
@@ -50,76 +53,40 @@ export type NetworkOptions = {
 export type P2pNetwork = Awaited<ReturnType<typeof startNetwork>>
 
 /**
- * Starts the libp2p host of all producers of this node, with a stream to each other node for each
+ * Starts the libp2p host of all producers of this node, with a stream to each peer for each
  * channel. Throws `NetworkError` if it cannot listen.
  */
-export async function startNetwork({ selves, seed, listen, heartbeats, log }: NetworkOptions) {
+export async function startNetwork({ selves, seed, listen, isLocalChain, registry, heartbeats, log }: NetworkOptions) {
   const privateKey = await privateKeyFromSeed(seed)
   const peerId = peerIdFromPrivateKey(privateKey).toString()
-  const peers = new Map<string, Peer>()
-  const peerOf = new Map<ProducerId, Peer>()
   const handlers = new Map(selves.map((self) => [self, new Map<Channel, MessageHandler>()]))
   const turns = new MessageScheduler()
-  const book = new AddressBook({ selves, peerId, log })
-
   const arrivals = new InboundLimiter()
   let ownPlaces: readonly Multiaddr[] = []
-  const own = (): readonly Multiaddr[] => [...listen.map((text) => multiaddr(text)), ...ownPlaces]
-
-  const stranger = (id: { toString(): string }): boolean => peers.get(id.toString())?.refused ?? true
-  const node = await createLibp2p({
-    privateKey,
-    addresses: { listen: [...listen] },
-    transports: [tcp()],
-    connectionEncrypters: [meteredNoise((id) => peers.get(id)?.budget), servePortChecks(own)],
-    streamMuxers: [boundedYamux()],
-    connectionGater: {
-      denyDialPeer: stranger,
-      denyOutboundEncryptedConnection: stranger,
-      denyInboundConnection: (arrival) => {
-        limitBytes(arrival)
-        return !arrivals.admits(arrival, Date.now())
-      },
-      denyInboundEncryptedConnection: (id, arrival) => {
-        arrivals.identified(arrival)
-        return stranger(id)
-      },
-    },
-    // Only registered producers get in, so their number has no limit. `InboundLimiter` limits who
-    // may try.
-    connectionManager: {
-      ...{ maxConnections: 2 ** 16, maxIncomingPendingConnections: 2 ** 16 },
-      ...{ inboundConnectionThreshold: 50, inboundUpgradeTimeout: HANDSHAKE_MS, reconnectRetries: 0 },
-      // Hundreds of producers may have addresses that never answer. The others must not wait for
-      // them.
-      ...{ maxParallelDials: 1_024, maxDialQueueLength: 2 ** 16 },
-    },
-    // Finds peers that have vanished. It asks all of them at a time, which takes a third of a
-    // second for a thousand. So it does that rarely.
-    connectionMonitor: { pingInterval: 60_000, pingTimeout: { minTimeout: 10_000, maxTimeout: 15_000 } },
-  }).catch((cause: unknown) => {
-    throw new NetworkError(
-      'CANNOT_LISTEN',
-      `cannot listen for other operators on ${listen.join(', ')}: ${listenFailure(cause)}`,
-      { listen },
-      { cause },
-    )
-  })
+  let speaker = speakerOf(selves, [], peerId)
+  const own = (): readonly Multiaddr[] => [
+    ...listen.map((text) => multiaddr(text)),
+    ...(ownPlaces.length === 0 && isLocalChain ? NEARBY : ownPlaces),
+  ]
 
   const dialable = new Dialable()
   const told = new WeakSet<Multiaddr>()
-  const shell = {
+  const dialer: Dialer = {
+    peerId,
+    hasPlace: () => ownPlaces.length > 0,
     async dial({ peerId: id, places }: PeerNode): Promise<unknown> {
-      const found = await Promise.all(places.map((place) => dialable.targets(place, own())))
-      const targets = found.flat()
-      if (peers.has(id)) arrivals.know(id, targets)
-      if (targets.length > 0) return node.dial(targets)
+      const targets = (await Promise.all(places.map((place) => dialable.targets(place, own())))).flat()
+      if (peers.get(id) !== undefined) arrivals.know(id, targets)
+      if (targets.length > 0) return host.dialFirst(targets, AbortSignal.timeout(CONNECT_MS))
       for (const place of places) {
         if (!told.has(place)) log.warn('peer not dialed: its address is internal or does not resolve', { address: place.toString() })
         told.add(place)
       }
       throw new Error('nothing to dial')
     },
+    dialThrough: (via, to) => host.dial(multiaddr(`${via.direct?.remoteAddr}/p2p-circuit/p2p/${to.peerId}`), AbortSignal.timeout(CONNECT_MS)),
+  }
+  const shell: PeerShell = {
     onEnvelope(channel: Channel, { from, to, bytes }: Envelope): void {
       turns.do(() => {
         try {
@@ -130,55 +97,130 @@ export async function startNetwork({ selves, seed, listen, heartbeats, log }: Ne
       })
     },
     memory: new FrameMemory(),
-    onOffence: ({ producers: from }: PeerNode, reason: Error): void =>
-      log.warn('peer refused for a while', { from, reason: reason.message }),
+    onOffence: ({ producers: from }, reason) => log.warn('peer refused for a while', { from, reason: reason.message }),
+    serves: (peer, producer) => peers.adopt(peer, producer),
+    onKnown: (node) => arrivals.know(node.peerId, node.places),
+    onForgotten: (id) => arrivals.forget(id),
   }
+  const peers: PeerSet = new PeerSet({ book: new AddressBook({ selves, peerId, registry, log }), shell, dialer, secret: privateKey.raw })
+  const lobby = new Lobby((id, producer) => peers.admit(id, producer))
+  const mayConnect = (id: string): boolean | undefined => {
+    const peer = peers.get(id)
+    return peer && peers.hasRoomFor(peer)
+  }
+
+  const relay = new Relay((id) => peers.get(id))
+  const host: Host = await createHost(
+    {
+      privateKey,
+      transports: [circuits((id) => peers.get(id))],
+      services: { relay: (components: Components) => relay.service(components) },
+      connectionEncrypters: [servePortChecks(own)],
+      connectionGater: gaterOf(arrivals, mayConnect),
+      // `PeerSet` limits who gets in, and `InboundLimiter` who may try.
+      connectionManager: {
+        ...{ maxConnections: 2 ** 16, maxIncomingPendingConnections: 2 ** 16 },
+        ...{ inboundConnectionThreshold: 2 ** 16, inboundUpgradeTimeout: CONNECT_MS },
+      },
+    },
+    (id) => peers.get(id)?.budget ?? lobby.budgetOf(id),
+  )
+  const { node } = host
 
   node.addEventListener('connection:open', ({ detail }) => {
     const id = detail.remotePeer.toString()
     const peer = peers.get(id)
-    if (peer === undefined) detail.abort(new Error('not a registered producer'))
-    else {
-      arrivals.know(id, [detail.remoteAddr])
-      peer.opened(detail)
-    }
+    if (detail.direction === 'inbound' && lobby.opened(detail)) return
+    if (peer === undefined) return detail.abort(new Error('not a registered producer'))
+    if (detail.direct) arrivals.know(id, [detail.remoteAddr])
+    if (detail.direct && detail.direction === 'outbound') sayHello(detail, speaker).catch(() => undefined)
+    peer.opened(detail)
   })
   node.addEventListener('connection:close', ({ detail }) => peers.get(detail.remotePeer.toString())?.ended(detail))
-  await serveChannels(node, peers)
   const dialBack = new DialBack()
-  const serve = (protocol: string, answer: (stream: Stream, from: Connection, peer: Peer) => Promise<void>): Promise<void> =>
-    node.handle(protocol, (stream, from) => {
-      const peer = peers.get(from.remotePeer.toString())
-      if (peer?.admits(stream)) answer(stream, from, peer).catch((error: Error) => stream.abort(error))
-    })
+  const serve = (protocol: string, answer: (stream: Stream, from: Connection, peer: Peer) => Promise<void> | void): Promise<void> =>
+    node.handle(
+      protocol,
+      async (stream, from) => {
+        const peer = await (lobby.outcomeOf(from) ?? peers.get(from.remotePeer.toString()))
+        if (peer === undefined) stream.abort(new Error('not a registered producer'))
+        else if (peer.admits(stream)) await answer(stream, from, peer)
+      },
+      // A new stream can open before the old one is gone.
+      { maxInboundStreams: 8, maxOutboundStreams: 8 },
+    )
+  await node.handle(HELLO, (stream, from) => lobby.hear(stream, from))
+  for (const lane of LANES) await serve(protocolOf(lane), (stream, from, peer) => peer.receiveFrom(from, stream, lane))
+  await serve(PING, (stream, from, peer) => peer.receiveFrom(from, stream))
   await serve(DIAL_BACK, (stream, _, peer) => dialBack.answer(stream, peer.node, own()))
   await serve(HEARTBEAT, answerHeartbeat)
   if (heartbeats !== undefined) await serve(CHALLENGE, (stream) => heartbeats.prove(stream))
-  const sweep = setInterval(() => {
-    for (const peer of peers.values()) peer.checkProgress(Date.now())
-    dialBack.ask(node.getConnections(), Date.now()).catch(() => undefined)
-  }, SWEEP_MS)
-  sweep.unref()
+  try {
+    for (const text of listen) await listenOn(host, multiaddr(text), log)
+  } catch (error) {
+    await node.stop()
+    throw error
+  }
+
+  const ports = new Set<string>()
+  /** Listens at the ports that this node has registered, unless it was told where. */
+  const listenAsRegistered = (): void => {
+    for (const port of listen.length > 0 ? [] : ownPlaces.flatMap((place) => place.getComponents()[1]?.value ?? [])) {
+      if (ports.has(port)) continue
+      ports.add(port)
+      const failed = (error: unknown) => log.error('others reach this operator only through relays', { reason: reasonOf(error) })
+      listenOn(host, multiaddr(`/ip4/0.0.0.0/tcp/${port}`), log).catch(failed)
+    }
+  }
+
+  const directs = (): readonly Connection[] => peers.all.flatMap(({ direct }) => direct ?? [])
+  const ticks = setInterval(() => {
+    const now = Date.now()
+    for (const peer of peers.all) peer.tick(now)
+    peers.advance(now)
+    dialBack.ask(ownPlaces.length > 0 ? directs() : [], now).catch(() => undefined)
+  }, TICK_MS)
+  ticks.unref()
 
   const send = (envelope: Envelope, channel: Channel): void => {
     // A producer of this node needs no connection. The message comes after all that goes on now.
     if (handlers.has(envelope.to)) setImmediate(() => shell.onEnvelope(channel, envelope))
-    else peerOf.get(envelope.to)?.send(channel, envelope)
+    else peers.toSend(envelope.to, Date.now())?.send(channel, envelope)
+  }
+
+  /** Takes in what the chain says now. */
+  const follow = (chain: Peers): void => {
+    ownPlaces = ownPlacesOf(selves, chain.registered).map(({ address }) => address)
+    speaker = speakerOf(selves, chain.registered, peerId)
+    listenAsRegistered()
+    peers.update(chain, Date.now())
   }
 
   return {
     peerId,
-    /** The addresses on which this node listens, with its peer id. */
-    addresses: (): readonly string[] => node.getMultiaddrs().map(String),
-    status: (): readonly PeerStatus[] => [...peers.values()].map(({ status }) => status),
+    /** The addresses on which this node listens, with its peer id. Those of TCP come first. */
+    addresses: (): readonly string[] => {
+      const all = node.getMultiaddrs().map(String)
+      return [...all.filter((text) => text.includes('/tcp/')), ...all.filter((text) => !text.includes('/tcp/'))]
+    },
+    /** The members of this node's clusters, and its witnesses. */
+    status: (): readonly PeerStatus[] => peers.all.filter((peer) => peer.isMember || peers.witnesses.includes(peer)).map(({ status }) => status),
+    /** What this node has in all, and does for others. */
+    load: () => ({ connections: node.getConnections().length, circuits: relay.circuits }),
+    /** Whether this node has registered an address. */
+    hasPlace: dialer.hasPlace,
+    /** Whether a node is connected through which others can reach this one. */
+    hasRelay: (): boolean => peers.all.some((peer) => peer.direct !== undefined && peer.node.places.length > 0),
 
     /** What other nodes say of this one's port. Undefined if none has told. */
     reached: (): Reached | undefined => dialBack.reached,
 
-    /** Leaves a heartbeat with some connected peers, and returns what they prove. */
+    /** Leaves a heartbeat with the witnesses and some members, and returns what they prove. */
     async beat(slot: Slot, signal: AbortSignal): Promise<HeartbeatReport | undefined> {
-      const connected = [...peers].flatMap(([id, { connections }]) => connections.slice(-1).map((newest) => [id, newest] as const))
-      return heartbeats?.ask(heartbeats.choose(new Map(connected), TOLD), signal, slot)
+      const members = peers.all.filter(({ isMember, used }) => isMember && used !== undefined)
+      const chosen = heartbeats?.choose(new Map(members.map((peer) => [peer.node.peerId, peer])), MEMBERS_TOLD) ?? []
+      const connections = [...new Set([...peers.witnesses, ...chosen])].flatMap(({ used }) => used ?? [])
+      return heartbeats?.ask(connections, signal, slot)
     },
 
     /** Returns the network as one of this node's producers sees it. */
@@ -193,49 +235,47 @@ export async function startNetwork({ selves, seed, listen, heartbeats, log }: Ne
       },
     }),
 
-    /** Sets the producers to talk to. Disconnects all others. Those of this node are left out. */
-    setPeers(registered: readonly RegisteredPeer[]): void {
-      ownPlaces = ownPlacesOf(selves, registered).map(({ address }) => address)
-      const nodes = book.update(registered)
-      for (const [id, peer] of peers) {
-        if (nodes.has(id)) continue
-        peers.delete(id)
-        arrivals.forget(id)
-        peer.close()
-      }
-      peerOf.clear()
-      for (const [id, found] of nodes) {
-        const known = peers.get(id)
-        const peer = known ?? new Peer(found, shell)
-        peers.set(id, peer)
-        for (const producer of found.producers) peerOf.set(producer, peer)
-        arrivals.know(id, found.places)
-        if (known === undefined) peer.connect(peerId < id ? 0 : SECOND_DIALER_MS)
-        else known.learn(found)
-      }
-    },
+    follow,
+    /** Does the same as `follow`, for a network whose producers are all in one cluster. */
+    setPeers: (registered: readonly RegisteredPeer[]): void => follow(oneCluster(registered)),
 
     async close(): Promise<void> {
-      clearInterval(sweep)
-      for (const peer of peers.values()) peer.close()
-      peers.clear()
-      peerOf.clear()
+      clearInterval(ticks)
+      peers.close()
       await node.stop()
     },
   }
 }
 
-async function serveChannels(node: Libp2p, peers: ReadonlyMap<string, Peer>): Promise<void> {
-  for (const channel of CHANNELS) {
-    await node.handle(
-      protocolOf(channel),
-      (stream, connection) => {
-        const peer = peers.get(connection.remotePeer.toString())
-        if (peer === undefined) stream.abort(new Error('not a registered producer'))
-        else peer.receiveFrom(channel, stream)
-      },
-      // A new stream can open before the old one is gone.
-      { maxInboundStreams: 4, maxOutboundStreams: 4 },
+/** Returns a network whose producers are all in one cluster. */
+export const oneCluster = (registered: readonly RegisteredPeer[]): Peers => ({
+  clusters: [{ pool: 1 as PoolId, members: registered.map(({ producer }) => producer) }],
+  registered,
+})
+
+/**
+ * Listens by TCP, and by QUIC at the same port. "All addresses" includes those of IPv6. Throws
+ * `NetworkError` only for the address that was given: a machine may lack the others.
+ */
+async function listenOn(host: Host, given: Multiaddr, log: Log): Promise<void> {
+  await host.listen(given).catch((cause: unknown) => {
+    const message = `cannot listen for other operators on ${given}: ${listenFailure(cause)}`
+    throw new NetworkError('CANNOT_LISTEN', message, { listen: [given.toString()] }, { cause })
+  })
+  const [ip, { value: wished } = { value: '0' }] = given.getComponents()
+  const port = wished === '0' ? /\/tcp\/(\d+)/.exec(host.node.getMultiaddrs().join())?.[1] : wished
+  const isAll = ip?.value === '0.0.0.0' || ip?.value === '::'
+  const places = (isAll ? ['/ip6/::', '/ip4/0.0.0.0'] : [`/${ip?.name}/${ip?.value}`]).map((at) => multiaddr(`${at}/tcp/${port}`))
+  const listens = (address: Multiaddr): Promise<boolean> =>
+    host.listen(address).then(
+      () => true,
+      () => false,
     )
+  let hasQuic = false
+  for (const place of places) {
+    if (place.getComponents()[0]?.name !== ip?.name) await listens(place)
+    // Where a socket of IPv6 takes IPv4 too, the second one is refused.
+    hasQuic = (await listens(quicOf(place))) || hasQuic
   }
+  if (!hasQuic) log.warn('cannot listen for QUIC: its UDP port is taken. Others connect by TCP', { port })
 }

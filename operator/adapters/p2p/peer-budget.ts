@@ -1,8 +1,9 @@
 import { TokenBucket } from '../../core/token-bucket.ts'
 import { FloodError } from './inbox.ts'
-import { CONNECTION_LIMITS } from './limits.ts'
+import { CONNECTION_LIMITS, type STRANGER_LIMITS } from './limits.ts'
 
-type Cost = keyof typeof CONNECTION_LIMITS
+type Limits = typeof STRANGER_LIMITS
+type Cost = keyof Limits
 
 /**
  * Limits what one peer sends below the channels. All its connections share one budget, so a new
@@ -10,15 +11,20 @@ type Cost = keyof typeof CONNECTION_LIMITS
  */
 export class PeerBudget {
   readonly #buckets = new Map<Cost, TokenBucket>()
-  readonly onOffence: (reason: Error) => void
+  readonly #onOffence: (reason: Error) => void
+  readonly #limits: Limits
+  /** The budget that is charged in place of this one, once it is known whose connection it is. */
+  heir: PeerBudget | undefined
 
-  constructor(onOffence: (reason: Error) => void = () => {}) {
-    this.onOffence = onOffence
+  constructor(onOffence: (reason: Error) => void = () => {}, limits: Limits = CONNECTION_LIMITS) {
+    this.#onOffence = onOffence
+    this.#limits = limits
   }
 
   /** Takes from the budget. Throws `FloodError` if it is used up. */
   spend(cost: Cost, count = 1): void {
-    const [limit, now] = [CONNECTION_LIMITS[cost], Date.now()]
+    if (this.heir !== undefined) return this.heir.spend(cost, count)
+    const [limit, now] = [this.#limits[cost], Date.now()]
     const bucket = this.#buckets.get(cost) ?? new TokenBucket(limit, now)
     this.#buckets.set(cost, bucket)
     if (bucket.take(count, now)) return
@@ -31,7 +37,8 @@ export class PeerBudget {
       work()
     } catch (error) {
       if (!(error instanceof FloodError)) throw error
-      this.onOffence(error)
+      const charged = this.heir ?? this
+      charged.#onOffence(error)
       connection.abort(error)
     }
   }

@@ -4,15 +4,18 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import type { ProducerId } from '../../../client/ids.ts'
 import { silentLog } from '../../../ethereum/core/ports/log.ts'
-import { AddressBook, ownPlacesOf, type RegisteredPeer } from './address-book.ts'
+import { AddressBook, ownPlacesOf, type Registry } from './address-book.ts'
 import { meteredNoise } from './encryption.ts'
 import type { HeartbeatReport, Heartbeats } from './heartbeats.ts'
+import { createHost } from './host.ts'
 import type { PeerAddress } from './identity.ts'
+import { sayHello, speakerOf } from './lobby.ts'
 import { boundedYamux } from './muxer.ts'
-import { Dialable } from './reachability.ts'
+import { type Peers, WITNESSES } from './peer-set.ts'
+import { Dialable, NEARBY } from './reachability.ts'
 
-/** Peers that are asked before a start. Those that got heartbeats come first, if they are up. */
-const ASKED = 24
+/** Members that are asked before a start, beside the witnesses. */
+const MEMBERS_ASKED = 12
 
 /** Returns what may be dialed, or nothing when the signal aborts. A name can be slow to resolve. */
 async function targetsOf(places: readonly Multiaddr[], own: readonly Multiaddr[], signal: AbortSignal): Promise<Multiaddr[]> {
@@ -50,31 +53,37 @@ export async function probePeer({ peerId, address }: PeerAddress, timeoutMs: num
 export type Question = {
   readonly heartbeats: Heartbeats
   readonly selves: readonly ProducerId[]
-  /** All registered producers, also those of this node. */
-  readonly peers: readonly RegisteredPeer[]
-  /** The multiaddress on which this node will listen. */
-  readonly listen: string
+  readonly peers: Peers
+  readonly registry?: Registry
+  /** The multiaddresses on which this node will listen. */
+  readonly listen: readonly string[]
+  readonly isLocalChain?: boolean
 }
 
 /**
  * Asks peers about this node, before it listens. Uses connections of its own, which carry no
  * messages. Returns what has come after `timeoutMs`. Dials the same addresses as `probePeer`.
  */
-export async function askPeers({ heartbeats, selves, peers, listen }: Question, timeoutMs: number): Promise<HeartbeatReport> {
+export async function askPeers(question: Question, timeoutMs: number): Promise<HeartbeatReport> {
+  const { heartbeats, selves, peers, registry, listen, isLocalChain } = question
   const privateKey = heartbeats.owner.key
-  const asking = await createLibp2p({
-    privateKey,
-    transports: [tcp()],
-    connectionEncrypters: [meteredNoise()],
-    streamMuxers: [boundedYamux()],
-  })
-  const own = [multiaddr(listen), ...ownPlacesOf(selves, peers).map(({ address }) => address)]
+  const asking = await createHost({ privateKey })
+  const ownPlaces = ownPlacesOf(selves, peers.registered).map(({ address }) => address)
+  const own = [...listen.map((text) => multiaddr(text)), ...(ownPlaces.length === 0 && isLocalChain ? NEARBY : ownPlaces)]
   // The network tells of unusable addresses later.
-  const nodes = new AddressBook({ selves, peerId: asking.peerId.toString(), log: silentLog }).update(peers)
+  const book = new AddressBook({ selves, peerId: asking.node.peerId.toString(), registry, log: silentLog })
+  book.follow(peers.registered)
+  const seated = book.nodesOf(peers.clusters.flatMap(({ members }) => members))
+  const members = heartbeats.choose(new Map([...seated].filter(([, { places }]) => places.length > 0)), MEMBERS_ASKED)
+  const nodes = new Map([...(await book.draw(privateKey.raw, WITNESSES.drawn / 2)), ...members].map((node) => [node.peerId, node]))
   const signal = AbortSignal.timeout(timeoutMs)
   setMaxListeners(0, signal)
-  const dials = heartbeats.choose(nodes, ASKED).map(async ({ places }) => asking.dial(await targetsOf(places, own, signal), { signal }))
+  const dials = [...nodes.values()].map(async ({ places }) => {
+    const connection = await asking.dialFirst(await targetsOf(places, own, signal), signal)
+    await sayHello(connection, speakerOf(selves, peers.registered, asking.node.peerId.toString()))
+    return connection
+  })
   const heard = await heartbeats.ask(dials, signal)
-  await asking.stop()
+  await asking.node.stop()
   return heard
 }

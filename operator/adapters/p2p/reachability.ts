@@ -40,6 +40,9 @@ export function reachOf(ip: string): Reach {
   return LISTS.find(([, list]) => list.check(ip, family === 6 ? 'ipv6' : 'ipv4'))?.[0] ?? 'public'
 }
 
+/** Stands for the addresses of a node that has none, on a chain of one machine or one building. */
+export const NEARBY = [multiaddr('/ip4/127.0.0.1'), multiaddr('/ip4/10.0.0.1')]
+
 /** Returns the IP addresses of a host. None if its name does not resolve. */
 export type Resolve = (host: string) => Promise<readonly string[]>
 

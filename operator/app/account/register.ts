@@ -43,8 +43,8 @@ type Place = {
   readonly passwordFile: string
   readonly rpcUrl: string
   readonly directory: Address
-  /** A multiaddress without the peer id. */
-  readonly address: string
+  /** A multiaddress without the peer id. Empty or undefined: other operators relay for this one. */
+  readonly address?: string | undefined
 }
 export type RegisterRequest = Place & {
   readonly wallet: KeyFiles
@@ -126,7 +126,7 @@ export async function register(
     await wallet.call({ ...calls[0]?.call }).catch(refused)
     const [bonds, gas] = [BigInt(count) * bond, BigInt(count) * REGISTRATION_GAS * (gasPrice ?? 0n)]
     await approve([
-      `Register ${count === 1 ? '1 producer' : `${count} producers`} at ${request.address}, in the network ${request.directory} of chain ${ground.chainId}.`,
+      `Register ${count === 1 ? '1 producer' : `${count} producers`} ${request.address ? `at ${request.address}` : 'without an address'}, in the network ${request.directory} of chain ${ground.chainId}.`,
       `  bond     ${ethText(bonds)}, locked until ${span(bondWait * chain.slotsPerEpoch * chain.secondsPerSlot)} after you have left`,
       '           Charges can take it, and it bears a loss of any pool before stakers do',
       ...(funding > 0n ? [`  operator ${ethText(funding)} to ${payer}, for its gas`] : []),
@@ -153,7 +153,7 @@ export function registrations(
   request: Place & Pick<RegisterRequest, 'fundOperator'> & { readonly owner: Address },
 ): Promise<readonly UnsentTransaction[]> {
   return prepared(request, async (ground) => {
-    const moves = await movesOf(ground)
+    const moves = request.address === undefined ? [] : await movesOf(ground)
     if (moves.length === 0) assertMissing(ground)
     const { fundOperator: value = 0n, dataDir } = request
     const transfer = { chainId: ground.chainId, to: publicKeysOf(dataDir).operatorAddress, data: '0x', value } as const
@@ -174,7 +174,7 @@ async function prepared<T>(request: Place, work: (ground: Ground) => Promise<T>)
     const operators = await operatorsIn(request.dataDir, chain)
     const missing = operators.filter(({ producer }) => producer === undefined)
     const addressOf: Ground['addressOf'] = async (operator) => {
-      const address = await addressToRegister({ address: request.address, seed, operator })
+      const address = await addressToRegister({ address: request.address ?? '', seed, operator })
       parsePeerAddress(address, operator)
       return address
     }
@@ -193,15 +193,15 @@ async function prepared<T>(request: Place, work: (ground: Ground) => Promise<T>)
     return work({ ...chain, operators, missing, each, addressOf })
   }
   return onDeployment(request, prepare, async (client) => {
-    assertReachable(request.address, client.chainId)
+    assertReachable(request.address ?? '', client.chainId)
     await assertOwnFolder(request, client)
   })
 }
 
 /** Throws `AppError` OUT_OF_REACH for an address that no other operator can dial. */
 export function assertReachable(address: string, chainId: bigint): void {
-  if (!isPublicChain(chainId) || dialersOf(address) === 'everybody') return
-  const message = `${address} can be dialed only from its own network, and operators of chain ${chainId} are elsewhere: give --address the public IP address or the DNS name of this machine`
+  if (address === '' || !isPublicChain(chainId) || dialersOf(address) === 'everybody') return
+  const message = `${address} can be dialed only from its own network, and operators of chain ${chainId} are elsewhere: give --address the public IP address or the DNS name of this machine, or "none"`
   throw new AppError('OUT_OF_REACH', message, { address, chainId })
 }
 

@@ -29,11 +29,11 @@ const WHY = 'as two at once can get validators slashed'
  * its peers. Returns the latest slot in which they heard this node, or −1. Throws `AppError`
  * DOPPELGANGER.
  */
-export async function assertNoDoppelganger({ heartbeats, selves, peers, listen, log }: Question & { readonly log: Log }): Promise<number> {
-  const places = ownPlacesOf(selves, peers)
+export async function assertNoDoppelganger({ log, ...question }: Question & { readonly log: Log }): Promise<number> {
+  const places = ownPlacesOf(question.selves, question.peers.registered)
   const look = async () => {
     const [heard, ...answers] = await Promise.all([
-      askPeers({ heartbeats, selves, peers, listen }, PATIENCE_MS),
+      askPeers(question, PATIENCE_MS),
       ...places.map((place) => probePeer(place, PATIENCE_MS, [place.address])),
     ])
     const address = places.find((_, at) => answers[at])?.address.toString()

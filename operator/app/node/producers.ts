@@ -1,7 +1,10 @@
 import type { Address, ProducerId } from '../../../client/ids.ts'
 import type { Store } from '../../../ethereum/core/ports/store.ts'
-import { isAround, type NetworkState } from '../../../upkeep/core/network.ts'
-import type { RegisteredPeer } from '../../adapters/p2p/address-book.ts'
+import { readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
+import { isAround, type NetworkState, type Producer, poolsOf } from '../../../upkeep/core/network.ts'
+import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
+import type { RegisteredPeer, Registry } from '../../adapters/p2p/address-book.ts'
+import type { Peers } from '../../adapters/p2p/peer-set.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
 import { addressIn } from '../../protocol/state/protocols.ts'
 import { AppError } from '../errors.ts'
@@ -29,9 +32,27 @@ export function registeredOf<K extends Pick<OwnKeys, 'operator'>>(keys: readonly
   throw new AppError('NOT_REGISTERED', message, { operator })
 }
 
-/** Returns all producers to talk to. */
-export function peersOf(state: NetworkState): readonly RegisteredPeer[] {
-  return [...state.producers.values()]
-    .filter((producer) => isAround(state, producer))
-    .map(({ id, operator, peerAddress }) => ({ producer: id, operator, address: addressIn(peerAddress) }))
+const cardOf = ({ id, operator, peerAddress }: Producer): RegisteredPeer => ({ producer: id, operator, address: addressIn(peerAddress) })
+
+/** Returns the clusters in which these producers have a seat, and the producers that a state has. */
+export function peersOf(state: NetworkState, selves: readonly ProducerId[]): Peers {
+  const pools = new Set(selves.flatMap((self) => poolsOf(state, self)))
+  return {
+    clusters: [...pools].map(({ id, members, ceremony }) => ({ pool: id, members: [...members, ...(ceremony?.members ?? [])] })),
+    registered: [...state.producers.values()].filter((producer) => isAround(state, producer)).map(cardOf),
+  }
+}
+
+/** Returns what reads any producer from the latest block. */
+export function registryAt(reader: Pick<Contracts, 'read'>): Registry {
+  const last = async (): Promise<number> => (await readLastIds(reader, 'latest')).producerId
+  return {
+    last,
+    async read(asked) {
+      // Strangers name any number, and the contract refuses a whole call for one.
+      const most = await last()
+      const { producers } = await readNetwork(reader, { producers: asked.filter((id) => id >= 1 && id <= most), pools: [] }, 'latest')
+      return [...producers.values()].filter(({ isGone }) => !isGone).map(cardOf)
+    },
+  }
 }

@@ -5,7 +5,9 @@ import { toAmount } from '../../../client/rpc/quantity.ts'
 import { createRelay } from '../../../ethereum/beacon/blocks/relay.ts'
 import { loadFirstSpec, openBeaconNodes } from '../../../ethereum/beacon/connect.ts'
 import { logged } from '../../../ethereum/core/background.ts'
+import { isPublicChain } from '../../../ethereum/core/public-chains.ts'
 import { slotsInMs } from '../../../ethereum/core/slots.ts'
+import { createReader } from '../../../upkeep/contracts/contracts.ts'
 import type { NetworkState } from '../../../upkeep/core/network.ts'
 import { startFollower } from '../../adapters/chain/follower.ts'
 import { systemClock as clock } from '../../adapters/clock.ts'
@@ -34,7 +36,7 @@ import { watchForks } from './forks.ts'
 import { openKeys } from './keys.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import { createPayer } from './payer.ts'
-import { findRegistered, peersOf, registeredOf } from './producers.ts'
+import { findRegistered, peersOf, registeredOf, registryAt } from './producers.ts'
 import { waitFor } from './retry.ts'
 import { assumeSigned, readChainTime, resume, resumeAfterJumps } from './sync-status.ts'
 import { watchVersions } from './versions.ts'
@@ -137,20 +139,23 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   // A signer process answers only the process that works.
   const assertWorking = () => first.signer.isClockJumpSettled()
   const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: networkName, since: clock.now(), assertWorking })
-  const heard = await assertNoDoppelganger({ heartbeats, selves, peers: peersOf(chain.view().head), listen: config.listen, log })
+  const listen = config.listen === undefined ? [] : [config.listen]
+  const registry = registryAt(createReader({ rpc, deployment }))
+  const node = { heartbeats, selves, listen, registry, isLocalChain: !isPublicChain(rpc.identity.chainId), log }
+  const heard = await assertNoDoppelganger({ ...node, peers: peersOf(chain.view().head, selves) })
   // Everything up to now may count as signed for good. So it must be certain which chain this is.
   const records = { signers: keys.map(({ signer }) => signer), beacon, clock, log }
   await waitFor(present, () => resume(records, signal, heard), signal)
   resumeAfterJumps(records, signal).catch(logged(log, 'watching the clock', signal))
   board.enter('starting its services')
 
-  // Connects to the other producers.
-  const network = await startNetwork({ selves, seed, listen: [config.listen], heartbeats, log })
+  // Connects to the members of its clusters.
+  const network = await startNetwork({ ...node, seed })
   onStop('network', () => network.close())
   let met: unknown
   const meet = (): void => {
     const { head } = chain.view()
-    if (head !== met) network.setPeers(peersOf(head))
+    if (head !== met) network.follow(peersOf(head, selves))
     met = head
   }
   meet()

@@ -73,7 +73,7 @@ export function startWork(resources: NodeResources, producers: readonly OwnProdu
   const upkeep = { clock, beacon, chain, contracts, proofs, gasPrice, log, maxExitFee: config.maxExitFee, onSent: metrics.upkeepSent }
   startUpkeep({ ...upkeep, selves: producers.map(({ self }) => self), payer: payer.address }, signal)
   const checking = producers.map(({ self, store, signer: { operatorKey, shares } }) => ({ self, store, operatorKey, shares }))
-  const isReached = (): boolean => (network.reached()?.by ?? 0) > 0
+  const isReached = (): boolean => (network.reached()?.by ?? 0) > 0 || network.hasRelay()
   const obstacleOf = startCheckIns({ producers: checking, chain, contracts, isReady, isReached, log }, signal)
   return working.map((sources) => ({ ...sources, checkInObstacle: () => obstacleOf(sources.self) }))
 }

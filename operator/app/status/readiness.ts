@@ -27,7 +27,7 @@ export type ObstacleCode =
   | 'HEAD_OLD'
   | 'CLOCK'
   | 'NO_NEW_BLOCK'
-  | 'NOT_LISTENING'
+  | 'NO_RELAY'
   | 'DISK_FULL'
   | 'DISK'
 
@@ -58,6 +58,8 @@ const CLOCK_DISPARITY_MS = 500
 const HEADS_TIMED = 8
 /** The shortest delay that counts as late, in milliseconds. */
 const LATE_MS = 12_000
+const NO_RELAY =
+  'no operator with an open port answers, so no member can reach this one: check the line. If there is none, open a port and give --address'
 const LOOK_MS = 5_000
 const FULL: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
 
@@ -150,8 +152,8 @@ export class Readiness {
     obstacles.push(...checkObstacles('the beacon node', this.healthOf('beacon'), faults?.beacon))
     obstacles.push(...checkObstacles('the execution client', this.healthOf('execution'), faults?.execution))
     if (beacon !== undefined) obstacles.push(...this.#timeObstacles(beacon))
-    if (this.#state === RUNNING && (network === undefined || network.addresses().length === 0)) {
-      obstacles.push({ code: 'NOT_LISTENING', reason: 'the network is not listening' })
+    if (this.#state === RUNNING && network !== undefined && !network.hasPlace() && !network.hasRelay()) {
+      obstacles.push({ code: 'NO_RELAY', reason: NO_RELAY })
     }
     return obstacles
   }

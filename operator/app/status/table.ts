@@ -69,6 +69,19 @@ export function portFinding({ by, of }: Reached): { readonly found: string; read
   return 2 * by < of ? { found, advice: 'open it in the firewall, forward it in the router, and check the address' } : { found }
 }
 
+/** What is said of the port of an operator that has registered no address. */
+export const NO_PORT = 'none needed: other operators relay for this one'
+
+function portText({ hasAddress, reached }: OperatorStatus): string {
+  if (hasAddress === false) return NO_PORT
+  return reached === null ? '–' : Object.values(portFinding(reached)).join(': ')
+}
+
+function peersText({ peersConnected, peersKnown, peersRelayed, circuits }: OperatorStatus): string {
+  const relayed = peersRelayed > 0 ? `, ${peersRelayed} through relays` : ''
+  return `${peersConnected} of ${peersKnown} connected${relayed}${circuits > 0 ? `. Circuits for others: ${circuits}` : ''}`
+}
+
 const STATES = { unknown: 'no answer', down: 'down', behind: 'behind', otherChain: 'on another chain' } as const
 
 /** Returns the state of a server. Adds the reason if the lines above do not say it. */
@@ -145,8 +158,8 @@ export function statusTable(status: OperatorStatus, now = Date.now()): readonly 
     ['for gas', balanceText(status)],
     ...gasLines(status.gas, now),
     ['backup', backupText(status, now)],
-    ['peers', `${status.peersConnected} of ${status.peersKnown} connected`],
-    ['port', status.reached === null ? '–' : Object.values(portFinding(status.reached)).join(': ')],
+    ['peers', peersText(status)],
+    ['port', portText(status)],
     ...endpoints('beacon node', status.endpoints.beacon, obstacles.has('BEACON_NODE')),
     ...endpoints('execution', status.endpoints.execution, obstacles.has('EXECUTION_CLIENT')),
     ['head', `slot ${orDash(status.head.slot)}, block ${orDash(status.head.block)}`],

@@ -8,16 +8,20 @@ import { operatorOf, peerIdOf, registeredAt, seedOf } from '../../../../support/
 describe('the address book', async () => {
   const [selves, peerId] = [[toProducerId(1)], await peerIdOf(seedOf(1))]
   const [one, two, three] = [await registeredAt(1), await registeredAt(2), await registeredAt(3)]
+  const nodesOf = (book: AddressBook, registered: readonly (typeof one)[]) => {
+    book.follow(registered)
+    return [...book.nodesOf(registered.map(({ producer }) => producer)).values()]
+  }
   const shown = (book: AddressBook, registered: readonly (typeof one)[]) =>
-    [...book.update(registered).values()].map(({ producers, places }) => ({
+    nodesOf(book, registered).map(({ producers, places }) => ({
       producers,
       ports: places.map((place) => Number(place.getComponents()[1]?.value)),
     }))
 
   it('reads an address again only when another is registered', async () => {
     const book = new AddressBook({ selves, peerId, log: recordingLog() })
-    const [two1, three1] = [...book.update([one, two, three]).values()]
-    const [two2, three2] = [...book.update([one, two, await registeredAt(3, '/ip4/127.0.0.1/tcp/2')]).values()]
+    const [two1, three1] = nodesOf(book, [one, two, three])
+    const [two2, three2] = nodesOf(book, [one, two, await registeredAt(3, '/ip4/127.0.0.1/tcp/2')])
     assert.equal(two1?.places[0], two2?.places[0])
     assert.notEqual(three1?.places[0], three2?.places[0])
     assert.match(String(three2?.places), /^\/ip4\/127\.0\.0\.1\/tcp\/2\/p2p\/12D3Koo\w+$/)

@@ -20,6 +20,7 @@ import { PeerBudget } from '../../../../../operator/adapters/p2p/peer-budget.ts'
 import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { recordingLog } from '../../duties/support.ts'
+import { answerPings } from './test-nodes.ts'
 
 const [DATA, WINDOW_UPDATE, PING] = [0, 1, 2]
 const [SYN, FIN, RST] = [1, 4, 8]
@@ -101,7 +102,7 @@ const FLOODS: readonly (readonly [string, RegExp, (link: Link) => unknown])[] = 
   [
     'data for no stream',
     /\d bytes at once/,
-    ({ decrypted }) => decrypted.send(Buffer.concat([header(DATA, 0, 99, 4 << 20), Buffer.alloc(4 << 20)])),
+    ({ decrypted }) => decrypted.send(times(4, () => Buffer.concat([header(DATA, 0, 99, 1 << 20), Buffer.alloc(1 << 20)]))),
   ],
   [
     'lines of multistream-select',
@@ -132,6 +133,7 @@ describe('the limits below the channels', () => {
   it('refuse a peer that sends on a stream that this node has opened, where nobody reads', async (test) => {
     const { dial, refusals, node, rogue } = await setUp(test)
     await rogue.handle(protocolOf('duty'), (stream) => void stream.send(Buffer.alloc(100_000)))
+    await answerPings(rogue)
     await dial()
     await until('connected', () => node.status()[0]?.connected === true)
     node.of(ONE).send(TWO, 'duty', Uint8Array.of(1))
@@ -161,7 +163,7 @@ describe('the limits below the channels', () => {
     stopClock(test)
     for (let dials = 0; dials < 3 && refusals().length === 0; dials++) {
       const { connection, decrypted } = await dial()
-      decrypted.send(times(60, () => header(PING, SYN, 0, 7)))
+      decrypted.send(times(120, () => header(PING, SYN, 0, 7)))
       // The answer to this shows that the pings were read.
       await connection.newStream('/unknown').catch(() => undefined)
       connection.abort(new Error('and again'))

@@ -11,6 +11,7 @@ import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
+import { answerPings } from './test-nodes.ts'
 
 const placeOf = (address: unknown): string => String(address).replace(/\/p2p\/.*/, '')
 
@@ -49,6 +50,7 @@ describe('DialBack', () => {
       connectionGater: { denyInboundConnection: () => ++dials < 0 },
     })
     t.after(() => peer.stop())
+    await answerPings(peer)
     node.setPeers([await registeredAt(2, placeOf(peer.getMultiaddrs()[0]))])
     await until('connected', () => peer.getConnections().length === 1)
     const [connection] = peer.getConnections()
@@ -67,7 +69,7 @@ describe('DialBack', () => {
     assert.deepEqual(await ask(), [1])
     for (let again = 0; again < 5; again++) assert.deepEqual(await ask(), [])
     assert.equal(dials - before, 1)
-    for (let more = 0; more < 200 && connection.status === 'open'; more++) await ask().catch(() => undefined)
+    for (let more = 0; more < 1_000 && connection.status === 'open'; more++) await ask().catch(() => undefined)
     assert.ok((node.status()[0]?.refusedUntil ?? 0) > Date.now())
     assert.equal(dials - before, 1)
   })

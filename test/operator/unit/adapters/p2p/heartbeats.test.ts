@@ -17,6 +17,7 @@ import type { Connection } from '../../../../../operator/adapters/p2p/types.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
+import { answerPings } from './test-nodes.ts'
 
 const [ONE, TWO] = [toProducerId(1), toProducerId(2)]
 const NOBODY = { answers: 1, slot: -1, doppelgangerSince: undefined }
@@ -91,6 +92,7 @@ describe('heartbeats', { concurrency: true }, () => {
     }
     type Lie = (asked: Buffer, connection: Connection) => Promise<Buffer | undefined>
     let lie: Lie
+    await answerPings(liar)
     let before: Buffer = Buffer.alloc(0)
     await liar.handle(HEARTBEAT, async (stream, connection) => {
       const asked = Buffer.from((await once(stream, 'message'))[0].data.subarray())
@@ -124,6 +126,7 @@ describe('heartbeats', { concurrency: true }, () => {
 
   it('cost a node little: it ends streams that are silent or too long, and refuses a flood', async (t) => {
     const [peer, asker] = await Promise.all([honestPeer(t), bare(t, 1)])
+    await answerPings(asker)
     const connection = await asker.dial(multiaddr(peer.addresses()[0]))
     const ask = async (protocol: string, length: number): Promise<void> => {
       const stream = await connection.newStream(protocol)
@@ -132,7 +135,7 @@ describe('heartbeats', { concurrency: true }, () => {
     }
     await Promise.all([HEARTBEAT, CHALLENGE].flatMap((protocol) => [0, 1, 32, 104, 1 << 20].map((length) => ask(protocol, length))))
     assert.equal(peer.status()[0]?.refusedUntil, 0)
-    for (let more = 0; more < 200 && connection.status === 'open'; more++) await ask(HEARTBEAT, 105).catch(() => undefined)
+    for (let more = 0; more < 1_000 && connection.status === 'open'; more++) await ask(HEARTBEAT, 105).catch(() => undefined)
     assert.ok((peer.status()[0]?.refusedUntil ?? 0) > Date.now())
   })
 
@@ -167,7 +170,9 @@ describe('a connection that only asks', { concurrency: true }, () => {
   it('does not leave messages waiting for a paused process, when the next one connects', async (t) => {
     const [peer, paused, next] = await Promise.all([honestPeer(t), bare(t, 1), start(t, 1)])
     const heard = heardBy(next)
+    await answerPings(paused)
     const connection = await paused.dial(multiaddr(peer.addresses()[0]))
+    await until('connected', () => peer.status()[0]?.connected === true)
     await paused.handle(protocolOf('duty'), () => {})
     // From now on it reads nothing.
     ;(connection as unknown as { readonly maConn: { pause(): void } }).maConn.pause()

@@ -15,7 +15,7 @@ import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identit
 import type { Network } from '../../../../../operator/core/ports/network.ts'
 import { operatorOf, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
-import { placeOf, testNodes } from './test-nodes.ts'
+import { answerPings, placeOf, testNodes } from './test-nodes.ts'
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 const bytes = (message: string): Uint8Array => new Uint8Array(Buffer.from(message))
@@ -57,7 +57,6 @@ describe('Network over libp2p', () => {
       assert.ok(node.status()[0]?.connected)
       return node.status()[1]?.connected === false
     }
-    // The regular ping comes only after a minute.
     await until('the end of the connection', isEnded, 50_000)
   })
 
@@ -258,7 +257,7 @@ describe('Network over libp2p', () => {
       stream.abort(new Error('and another'))
       opened += 1
     }
-    assert.ok(opened > 60 && opened < 200, `${opened} streams`)
+    assert.ok(opened > 200 && opened < 600, `${opened} streams`)
     assert.ok((a.status().find(({ producers }) => producers[0] === 3)?.refusedUntil ?? 0) > Date.now() + 50_000)
   })
 
@@ -273,7 +272,8 @@ describe('Network over libp2p', () => {
       streamMuxers: [yamux()],
     })
     raw.add(deaf)
-    await deaf.handle('/open-pools/duty/2', (stream) => stream.pause())
+    await answerPings(deaf)
+    await deaf.handle('/open-pools/block/2', (stream) => stream.pause())
     a.setPeers([await addressOf(b), await registeredAt(3, String(deaf.getMultiaddrs()[0]).replace(/\/p2p\/.*/, ''))])
     await until('connected', () => a.status().every(({ connected }) => connected))
     const before = process.memoryUsage().rss

@@ -7,6 +7,7 @@ import { createLibp2p, type Libp2p } from 'libp2p'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import type { RegisteredPeer } from '../../../../../operator/adapters/p2p/address-book.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
+import { PING } from '../../../../../operator/adapters/p2p/link.ts'
 import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import type { Network } from '../../../../../operator/core/ports/network.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
@@ -18,6 +19,13 @@ export type TestNode = P2pNetwork & Network
 
 /** Where a node listens, without its peer id. */
 export const placeOf = (network: P2pNetwork): string => (network.addresses()[0] ?? '').replace(/\/p2p\/.*/, '')
+
+/** Lets a host without the operator's code answer pings. Only then a node sends messages to it. */
+export const answerPings = (host: Libp2p): Promise<void> =>
+  host.handle(PING, async (asking, connection) => {
+    const answering = await connection.newStream(PING)
+    asking.addEventListener('message', () => answering.writeStatus === 'writable' && answering.send(Uint8Array.of(1)))
+  })
 
 /** Returns what starts nodes for the tests of one `describe`. They are stopped after each test. */
 export function testNodes() {
@@ -55,6 +63,7 @@ export function testNodes() {
       streamMuxers: [yamux()],
     })
     raw.add(node)
+    await answerPings(node)
     return node
   }
 

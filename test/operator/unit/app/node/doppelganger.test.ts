@@ -3,7 +3,7 @@ import { describe, it, type TestContext } from 'node:test'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { type HeartbeatReport, Heartbeats } from '../../../../../operator/adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
+import { oneCluster, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import { assertNoDoppelganger, HEARTBEAT_MS, watchDoppelgangers } from '../../../../../operator/app/node/doppelganger.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
@@ -22,8 +22,8 @@ async function start(t: TestContext, producer: number) {
 }
 
 describe('an operator that starts', { concurrency: true }, () => {
-  const look = async (peers: Parameters<typeof assertNoDoppelganger>[0]['peers']) =>
-    assertNoDoppelganger({ heartbeats: await heartbeatsOf(1, 1), selves: [toProducerId(1)], peers, listen: LISTEN, log: recordingLog() })
+  const look = async (all: Parameters<typeof oneCluster>[0]) =>
+    assertNoDoppelganger({ heartbeats: await heartbeatsOf(1, 1), selves: [toProducerId(1)], peers: oneCluster(all), listen: [LISTEN], log: recordingLog() })
 
   it('finds a doppelganger at its registered address, without any peer', async (t) => {
     const { node, card } = await start(t, 1)

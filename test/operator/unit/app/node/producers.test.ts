@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Address, ProducerId } from '../../../../../client/ids.ts'
+import type { Address, Epoch, PoolId, ProducerId } from '../../../../../client/ids.ts'
 import type { ChainSpec } from '../../../../../ethereum/core/ports/beacon.ts'
 import { assertSameChain, assertSameClock } from '../../../../../operator/app/node/execution.ts'
 import { findRegistered, peersOf, registeredOf } from '../../../../../operator/app/node/producers.ts'
@@ -23,8 +23,8 @@ describe('registration', () => {
     assert.throws(() => registeredOf(keys.slice(1, 2), state), { code: 'NOT_REGISTERED', message: /openpools register/ })
   })
 
-  it('meets everybody but producers that have taken their bonds', () => {
-    const peers = peersOf(state)
+  it('knows everybody but producers that have taken their bonds', () => {
+    const peers = peersOf(state, []).registered
     assert.deepEqual(
       peers.map(({ producer }) => producer),
       [1, 2, 3],
@@ -32,10 +32,18 @@ describe('registration', () => {
     assert.deepEqual(peers[0], { producer: 1, operator: operator(1), address: '/ip4/127.0.0.1/tcp/1' })
   })
 
-  it('meets a producer whose seat outlasts its bond, until its pool is closed', () => {
+  it('meets only the members of its present and next clusters', () => {
+    const [one, two, three] = [1, 2, 3] as [ProducerId, ProducerId, ProducerId]
+    const ceremony = { round: 2, isRotation: true, members: [one, two], since: 0 as Epoch }
+    const pools = [poolWith({ id: 1 as PoolId, members: [three], ceremony }), poolWith({ id: 2 as PoolId, members: [two, three] })]
+    const { clusters } = peersOf({ ...state, pools: new Map(pools.map((pool) => [pool.id, pool])) }, [one])
+    assert.deepEqual(clusters, [{ pool: 1, members: [3, 1, 2] }])
+  })
+
+  it('knows a producer whose seat outlasts its bond, until its pool is closed', () => {
     const peersAt = (stage: 'exiting' | 'closed') => {
       const pool = poolWith({ stage, members: [4 as ProducerId] })
-      return peersOf({ ...state, pools: new Map([[pool.id, pool]]) }).length
+      return peersOf({ ...state, pools: new Map([[pool.id, pool]]) }, []).registered.length
     }
     assert.deepEqual([peersAt('exiting'), peersAt('closed')], [4, 3])
   })

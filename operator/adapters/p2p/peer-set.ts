@@ -1,0 +1,226 @@
+// Decides to which nodes this one is connected (docs/decisions/0066-peers-by-cluster.md).
+import type { PoolId, ProducerId } from '../../../client/ids.ts'
+import type { AddressBook, PeerNode, RegisteredPeer } from './address-book.ts'
+import { type Dialer, Paths } from './paths.ts'
+import { Peer, type PeerShell } from './peer.ts'
+
+/** The producers of a pool in which this node has a seat: its present and its next cluster. */
+export type Cluster = { readonly pool: PoolId; readonly members: readonly ProducerId[] }
+
+/** The clusters of this node, and the producers that it follows: its own, the members, a few more. */
+export type Peers = { readonly clusters: readonly Cluster[]; readonly registered: readonly RegisteredPeer[] }
+
+/** Connections above which no guest is let in, and the most guests. */
+export const MOST_CONNECTIONS = 200
+export const MOST_GUESTS = 128
+/** Nodes that keep the heartbeats of this node, and of how many they are the first that answer. */
+export const WITNESSES = { wanted: 4, drawn: 24 }
+/** Spare relays of a cluster. There are more when a member has been out of reach for a while. */
+const SPARES = { wanted: 3, atMost: 8, drawn: 24, moreAfterMs: 10_000 }
+/** Milliseconds for which a producer stays a member after its seat, or after a message to it. */
+const MEMBER_MS = 600_000
+/** Milliseconds for which an unwanted node is kept: its connections, its budget and its offences. */
+const KEEP_MS = 60_000
+/** Milliseconds after which nodes are drawn again. Mostly the same come out. */
+const DRAW_MS = 30_000
+/** Dials that begin in one tick. So their handshakes do not stall the event loop. */
+const DIALS_A_TICK = 8
+
+type Entry = {
+  readonly peer: Peer
+  readonly paths: Paths
+  /** Until when it counts as a member, and when this node last needed it as anything. */
+  memberUntil: number
+  wantedAt: number
+  /** When it was last wanted or connected. */
+  seenAt: number
+}
+type Options = { readonly book: AddressBook; readonly shell: PeerShell; readonly dialer: Dialer; readonly secret: Uint8Array }
+
+/**
+ * Keeps the peers. Members share a cluster with this node. Witnesses and spare relays are drawn
+ * from the nodes that have an address. Guests are registered nodes that need this one.
+ */
+export class PeerSet {
+  readonly #options: Options
+  readonly #entries = new Map<string, Entry>()
+  readonly #entryOf = new Map<ProducerId, Entry>()
+  #clusters: readonly { readonly pool: PoolId; readonly entries: readonly Entry[] }[] = []
+  readonly #drawn = new Map<PoolId | 'witnesses', { nodes: readonly PeerNode[]; at: number; isDrawing: boolean }>()
+  #refreshedAt = 0
+  #isClosed = false
+  #peers: Peers = { clusters: [], registered: [] }
+  /** The witnesses that are connected. */
+  witnesses: readonly Peer[] = []
+
+  constructor(options: Options) {
+    this.#options = options
+  }
+
+  get all(): readonly Peer[] {
+    return [...this.#entries.values()].map(({ peer }) => peer)
+  }
+
+  get(peerId: string): Peer | undefined {
+    return this.#entries.get(peerId)?.peer
+  }
+
+  /** Takes in what the chain says now. Drops the nodes that no producer has registered any more. */
+  update(peers: Peers, now: number): void {
+    this.#peers = peers
+    this.#options.book.follow(peers.registered)
+    for (const drawn of this.#drawn.values()) drawn.at = 0
+    this.#read(now)
+  }
+
+  #read(now: number): void {
+    if (this.#isClosed) return
+    const [{ book }, { clusters }] = [this.#options, this.#peers]
+    const seated = book.nodesOf(clusters.flatMap(({ members }) => members))
+    this.#entryOf.clear()
+    for (const [id, entry] of this.#entries) {
+      const node = book.nodeOf(id, [...entry.peer.node.producers, ...(seated.get(id)?.producers ?? [])])
+      if (node === undefined) this.#drop(entry)
+      else this.#learn(entry, node)
+    }
+    for (const node of seated.values()) this.#entry(node, now)
+    const entriesOf = (members: readonly ProducerId[]) => [...new Set(members.flatMap((member) => this.#entryOf.get(member) ?? []))]
+    this.#clusters = clusters.map(({ pool, members }) => ({ pool, entries: entriesOf(members) }))
+    for (const key of this.#drawn.keys()) if (key !== 'witnesses' && !clusters.some(({ pool }) => pool === key)) this.#drawn.delete(key)
+    this.advance(now)
+  }
+
+  /** Returns whether a known peer may connect now. Guests get only the room that is left. */
+  hasRoomFor(peer: Peer): boolean {
+    if (peer.refused) return false
+    if (peer.isWanted || peer.links.length > 0) return true
+    const { all } = this
+    const guests = all.filter(({ isWanted, links }) => !isWanted && links.length > 0).length
+    return guests < MOST_GUESTS && all.reduce((sum, { links }) => sum + links.length, 0) < MOST_CONNECTIONS
+  }
+
+  /** Returns the peer that says it serves a producer. Undefined if that is false, or it has no room. */
+  async admit(peerId: string, producer: ProducerId): Promise<Peer | undefined> {
+    const node = await this.#options.book.find(peerId, producer)
+    const peer = node && this.#entry(node, Date.now()).peer
+    return peer !== undefined && this.hasRoomFor(peer) ? peer : undefined
+  }
+
+  /** Returns whether a peer serves a producer that it was not known to serve, and notes that. */
+  adopt({ node: { peerId, producers } }: Peer, producer: ProducerId): boolean {
+    const [entry, { book }] = [this.#entries.get(peerId), this.#options]
+    const node = book.nodeOf(peerId, [producer]) && book.nodeOf(peerId, [...producers, producer])
+    if (entry !== undefined && node !== undefined) this.#learn(entry, node)
+    return node !== undefined
+  }
+
+  /**
+   * Returns the peer of a producer that gets a message. It is a member for a while: the chain no
+   * longer names the last cluster, whose shares still sign.
+   */
+  toSend(producer: ProducerId, now: number): Peer | undefined {
+    const { book } = this.#options
+    if (!this.#entryOf.has(producer)) {
+      const [node] = book.nodesOf([producer]).values()
+      if (node !== undefined) this.adopt(this.#entry(node, now).peer, producer)
+    }
+    const entry = this.#entryOf.get(producer)
+    if (entry !== undefined) entry.memberUntil = now + MEMBER_MS
+    return entry?.peer
+  }
+
+  /** Decides who is wanted now, starts the dials that are due, and forgets the others. */
+  advance(now: number): void {
+    if (now - this.#refreshedAt > DRAW_MS) {
+      this.#refreshedAt = now
+      const refreshed = this.#options.book.refresh(new Set(this.#entryOf.keys()), now)
+      refreshed.then(() => this.#read(Date.now())).catch(() => undefined)
+    }
+    for (const entry of this.#clusters.flatMap(({ entries }) => entries)) entry.memberUntil = now + MEMBER_MS
+    const members = [...this.#entries.values()].filter(({ memberUntil }) => memberUntil > now)
+    const witnesses = this.#firstWorking('witnesses', WITNESSES.wanted, now)
+    const spares = this.#clusters.map(({ pool, entries }) => ({ entries, relays: this.#sparesOf(pool, entries, now) }))
+    const wanted = new Set([...members, ...witnesses, ...spares.flatMap(({ relays }) => relays)])
+    this.witnesses = witnesses.map(({ peer }) => peer).filter(({ direct }) => direct !== undefined)
+
+    for (const entry of this.#entries.values()) {
+      const { peer } = entry
+      peer.isMember = entry.memberUntil > now
+      if (wanted.has(entry)) entry.wantedAt = now
+      peer.isWanted = wanted.has(entry)
+      if (now - entry.wantedAt > KEEP_MS) peer.hangUp()
+      if (peer.isWanted || peer.refused || peer.links.length > 0) entry.seenAt = now
+      else if (now - entry.seenAt > KEEP_MS) this.#drop(entry)
+    }
+    let left = DIALS_A_TICK
+    for (const entry of wanted) {
+      const relays = (): readonly Peer[] => {
+        const shared = spares.filter(({ entries }) => entries.includes(entry))
+        const near = (shared.length > 0 ? shared : spares).flatMap((cluster) => [...cluster.entries, ...cluster.relays])
+        const all = shared.length > 0 ? near : [...near, ...members, ...witnesses]
+        return [...new Set(all)].map(({ peer }) => peer).filter((peer) => peer !== entry.peer && peer.node.places.length > 0)
+      }
+      if (left > 0 && entry.paths.advance(now, relays)) left--
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const entry of this.#entries.values()) this.#drop(entry)
+  }
+
+  /** Returns the spare relays that a cluster needs. Two nodes that miss each other draw the same. */
+  #sparesOf(pool: PoolId, members: readonly Entry[], now: number): readonly Entry[] {
+    const apart = members.filter(({ paths }) => paths.needsRelay(now))
+    if (apart.length === 0) return []
+    const isLost = apart.some(({ paths }) => now - (paths.aloneSince ?? now) > SPARES.moreAfterMs)
+    const spares = this.#firstWorking(pool, isLost ? SPARES.atMost : SPARES.wanted, now)
+    // A spare that carries a circuit stays, although the first ones may work again.
+    const used = new Set(apart.flatMap(({ peer }) => peer.relays))
+    return [...spares, ...[...used].flatMap((id) => this.#entries.get(id) ?? [])]
+  }
+
+  /** Returns drawn nodes, up to the last of `count` that work. Those that do not are tried again. */
+  #firstWorking(key: PoolId | 'witnesses', count: number, now: number): readonly Entry[] {
+    const { book, secret } = this.#options
+    const drawn = this.#drawn.get(key) ?? { nodes: [], at: 0, isDrawing: false }
+    this.#drawn.set(key, drawn)
+    if (!drawn.isDrawing && now - drawn.at > DRAW_MS) {
+      Object.assign(drawn, { at: now, isDrawing: true })
+      const drawing = key === 'witnesses' ? book.draw(secret, WITNESSES.drawn) : book.draw(Buffer.from(`relays of pool ${key}`), SPARES.drawn)
+      drawing.then((nodes) => Object.assign(drawn, { nodes, isDrawing: false })).catch(() => undefined)
+    }
+    const found: Entry[] = []
+    for (const { peerId, producers } of drawn.nodes) {
+      if (found.filter(({ paths }) => !paths.hasFailed).length >= count) break
+      const node = this.get(peerId)?.node ?? book.nodeOf(peerId, producers)
+      if (node !== undefined) found.push(this.#entry(node, now))
+    }
+    return found
+  }
+
+  #entry(node: PeerNode, now: number): Entry {
+    const known = this.#entries.get(node.peerId)
+    if (known !== undefined) return known
+    const peer = new Peer(node, this.#options.shell)
+    const entry = { peer, paths: new Paths(peer, this.#options.dialer), memberUntil: 0, wantedAt: 0, seenAt: now }
+    this.#entries.set(node.peerId, entry)
+    this.#learn(entry, node)
+    return entry
+  }
+
+  #learn(entry: Entry, node: PeerNode): void {
+    if (node.places.some((place) => !entry.peer.node.places.some((known) => known.equals(place)))) entry.paths.hurry()
+    entry.peer.node = node
+    for (const producer of node.producers) this.#entryOf.set(producer, entry)
+    this.#options.shell.onKnown(node)
+  }
+
+  #drop({ peer }: Entry): void {
+    const { peerId, producers } = peer.node
+    this.#entries.delete(peerId)
+    for (const producer of producers) if (this.#entryOf.get(producer)?.peer === peer) this.#entryOf.delete(producer)
+    peer.close()
+    this.#options.shell.onForgotten(peerId)
+  }
+}

@@ -1,0 +1,89 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { quic } from '@chainsafe/libp2p-quic'
+import { SMALL_PACKET } from './limits.ts'
+import { MAX_STREAMS, StreamAnswers } from './muxer.ts'
+import { PeerBudget } from './peer-budget.ts'
+import { beforeData, type Components, type PeerId, type Stream, withMembers } from './types.ts'
+
+/** Bytes that may be on their way: on a stream, and on a connection. A node keeps no more. */
+const STREAM_WINDOW = 1 << 20
+const CONNECTION_WINDOW = 3 << 20
+/** Handshakes at a time, and milliseconds of rest after each. They run outside of the event loop. */
+const HANDSHAKES = 16
+const REST_MS = 200
+
+type Transport = ReturnType<ReturnType<typeof quic>>
+type Upgrader = Components['upgrader']
+type Socket = Parameters<Upgrader['upgradeInbound']>[0]
+type Upgrade = Parameters<Upgrader['upgradeInbound']>[1] & { readonly remotePeer: PeerId }
+type Muxers = NonNullable<Upgrade['muxerFactory']>
+type Muxer = ReturnType<Muxers['createStreamMuxer']>
+type Listening = { awaitInboundConnections(): Promise<void>; readonly state: { readonly listener: { inboundConnection(): Promise<unknown> } } }
+
+/**
+ * Returns libp2p's QUIC, which reads only what the peer's budget allows. `find` returns that of a
+ * known peer.
+ */
+export function boundedQuic(find?: (peerId: string) => PeerBudget | undefined): (components: Components) => Transport {
+  const make = quic({
+    ...{ maxConcurrentStreamLimit: MAX_STREAMS, maxStreamData: STREAM_WINDOW, maxConnectionData: CONNECTION_WINDOW },
+    ...{ maxIdleTimeout: 15_000, keepAliveInterval: 5_000, shutdownTimeout: 100 },
+  })
+  const metered = (upgrader: Upgrader): Upgrader => {
+    const meteredBy = (socket: Socket, options: Upgrade) => {
+      const { protocol, createStreamMuxer } = options.muxerFactory as Muxers
+      const create: Muxers['createStreamMuxer'] = (connection) =>
+        meteredMuxer(createStreamMuxer.call(options.muxerFactory, connection), socket, find?.(options.remotePeer.toString()) ?? new PeerBudget())
+      return { ...options, muxerFactory: { protocol, createStreamMuxer: create } }
+    }
+    return withMembers(upgrader, {
+      upgradeInbound: (socket: Socket, options: Upgrade) => upgrader.upgradeInbound(socket, meteredBy(socket, options)),
+      upgradeOutbound: (socket: Socket, options: Upgrade) => upgrader.upgradeOutbound(socket, meteredBy(socket, options)),
+    })
+  }
+  return (components) => {
+    const transport = make(components)
+    const [dial, createListener] = [transport.dial.bind(transport), transport.createListener.bind(transport)]
+    transport.dial = (address, options) => dial(address, { ...options, upgrader: metered(options.upgrader) })
+    transport.createListener = (options) => acceptingSeveral(createListener({ ...options, upgrader: metered(options.upgrader) }))
+    return transport
+  }
+}
+
+/** Lets a listener accept several handshakes at a time. Otherwise a silent one holds up all. */
+function acceptingSeveral<L extends object>(listener: L): L {
+  const listening = listener as Listening
+  const accept = listening.awaitInboundConnections.bind(listener)
+  listening.awaitInboundConnections = async () => {
+    const server = listening.state.listener
+    const next = server.inboundConnection.bind(server)
+    let first = HANDSHAKES
+    server.inboundConnection = () => (first-- > 0 ? next() : sleep(REST_MS, undefined, { ref: false }).then(next))
+    await Promise.all(Array.from({ length: HANDSHAKES }, accept))
+  }
+  return listener
+}
+
+function meteredMuxer(muxer: Muxer, socket: Socket, budget: PeerBudget): Muxer {
+  const answers = new StreamAnswers()
+  const meter = (stream: Stream): Stream => {
+    beforeData(stream, (bytes) => {
+      budget.guard(socket, () => {
+        budget.spend('bytes', bytes)
+        if (bytes < SMALL_PACKET) budget.spend('packets')
+        answers.count(stream, bytes)
+      })
+      return socket.status === 'open'
+    })
+    // The library takes a reset for the end of the data, and would keep the stream open.
+    stream.addEventListener('end', () => setImmediate(() => stream.abort(new Error('the peer has ended the stream'))))
+    return stream
+  }
+  const create = muxer.createStream.bind(muxer)
+  muxer.createStream = async (options) => meter(await create(options))
+  muxer.addEventListener('stream', ({ detail }) => {
+    meter(detail)
+    budget.guard(socket, () => budget.spend('requests'))
+  })
+  return muxer
+}

@@ -1,0 +1,181 @@
+// Lets two nodes meet that cannot dial each other, by libp2p's circuit relay v2
+// (docs/decisions/0067-no-open-port.md). A relay sees only encrypted bytes.
+import { circuitRelayServer, circuitRelayTransport, RELAY_V2_HOP_CODEC, RELAY_V2_STOP_CODEC } from '@libp2p/circuit-relay-v2'
+import { TokenBucket } from '../../core/token-bucket.ts'
+import { RELAY_LIMITS } from './limits.ts'
+import { beforeData, type Components, type Connection, type PeerId, type Stream, withMembers } from './types.ts'
+
+/** Milliseconds in which a circuit must be made. */
+const HOP_MS = 4_000
+/** Bytes that a peer may send on the stream of a circuit before that carries anything. */
+const REQUEST_BYTES = 1_024
+
+export const isCircuit = ({ protocol }: Stream): boolean => protocol === RELAY_V2_HOP_CODEC || protocol === RELAY_V2_STOP_CODEC
+
+/** What a relay needs to know of a peer. */
+export type RelayedPeer = {
+  /** The best connection that is not relayed itself. */
+  readonly direct: Connection | undefined
+  readonly isMember: boolean
+}
+type Find = (peerId: string) => RelayedPeer | undefined
+type Handler = Parameters<Components['registrar']['handle']>
+
+/**
+ * Returns the parts of a host for libp2p's relay and its transport. Those get the best connection
+ * of a peer, not its oldest. `watch` sees each of their streams first, and may refuse it.
+ */
+function partsFor(components: Components, find: Find, watch: (stream: Stream, peer: PeerId) => boolean): Components {
+  const watched = (connection: Connection): Connection =>
+    withMembers(connection, {
+      async newStream(...args: Parameters<Connection['newStream']>) {
+        const stream = await connection.newStream(...args)
+        watch(stream, connection.remotePeer)
+        return stream
+      },
+    })
+  const handle = (...[protocol, handler, options]: Handler) =>
+    components.registrar.handle(
+      protocol,
+      (stream, from) => (from.direct && watch(stream, from.remotePeer) ? handler(stream, from) : stream.abort(new Error('no circuit here'))),
+      options,
+    )
+  return withMembers(components, {
+    registrar: withMembers(components.registrar, { handle }),
+    connectionManager: {
+      getConnections: (id: PeerId) => [find(id.toString())?.direct ?? []].flat().map(watched),
+      openConnection: () => Promise.reject(new Error('the relay is not connected')),
+    },
+    // A connection to a relay is a reservation, so there is nothing to listen on.
+    transportManager: { listen: () => Promise.resolve() },
+  })
+}
+
+/** Returns the transport that dials and accepts connections through the relays that are connected. */
+export function circuits(find: Find) {
+  const make = circuitRelayTransport()
+  const watch = (stream: Stream): boolean => {
+    stream.addEventListener('remoteCloseWrite', () => stream.abort(new Error('the relay has ended the circuit')))
+    boundRequest(stream, stream.direction === 'inbound' ? 1 : 2)
+    return true
+  }
+  // The chain names the relays. So the library needs no protocol that discovers them.
+  return (components: Components) =>
+    Object.defineProperty(make(partsFor(components, find, watch)), Symbol.for('@libp2p/service-dependencies'), { value: [] })
+}
+
+/** Ends a stream that gets many bytes before this node has written to it `writes` times. */
+function boundRequest(stream: Stream, writes: number): void {
+  let [written, read] = [0, 0]
+  const send = stream.send.bind(stream)
+  stream.send = (data) => {
+    written++
+    return send(data)
+  }
+  beforeData(stream, (bytes) => {
+    read += bytes
+    if (written < writes && read > REQUEST_BYTES) stream.abort(new Error(`expected a request of at most ${REQUEST_BYTES} bytes`))
+    return true
+  })
+}
+
+type Rates = Readonly<Record<'bytes' | 'pieces', TokenBucket>>
+const ratesOf = ({ bytes, pieces }: (typeof RELAY_LIMITS)['toPeer' | 'ofCircuit']): Rates => ({
+  bytes: new TokenBucket(bytes, Date.now()),
+  pieces: new TokenBucket(pieces, Date.now()),
+})
+
+/** What a relay has passed on to a peer. It stays below what the peer allows the relay itself. */
+type Account = { readonly rates: Rates; readonly requests: TokenBucket; readonly requestsBy: WeakMap<RelayedPeer, TokenBucket> }
+
+/** Relays between the peers that are connected to this node, within `RELAY_LIMITS`. */
+export class Relay {
+  readonly #find: Find
+  readonly #accounts = new WeakMap<RelayedPeer, Account>()
+  /** Both ends of all circuits. */
+  readonly #ends = new Map<Stream, RelayedPeer>()
+  readonly #limits: typeof RELAY_LIMITS
+
+  constructor(find: Find, limits = RELAY_LIMITS) {
+    this.#find = find
+    this.#limits = limits
+  }
+
+  /** The number of circuits that pass through this node. */
+  get circuits(): number {
+    return [...this.#ends.keys()].filter(({ direction }) => direction === 'outbound').length
+  }
+
+  /** Returns the service for libp2p. A peer has a reservation while it is connected. */
+  service(components: Components): object {
+    const streams = { maxInboundHopStreams: this.#limits.circuitsOfPeer, maxOutboundStopStreams: this.#limits.circuitsOfPeer }
+    const server = circuitRelayServer({ hopTimeout: HOP_MS, ...streams })(
+      withMembers(
+        partsFor(components, this.#find, (stream, id) => this.#watch(stream, id)),
+        {
+          connectionGater: {
+            denyInboundRelayReservation: () => true,
+            denyOutboundRelayedConnection: (from: PeerId, to: PeerId) => !this.#admits(from, to),
+          },
+        },
+      ),
+    )
+    const reservation = (id: PeerId) => this.#find(id.toString())?.direct && { signal: new AbortController().signal }
+    Object.assign(server.reservations, { get: reservation })
+    return server
+  }
+
+  #admits(fromId: PeerId, toId: PeerId): boolean {
+    const [from, to, now] = [this.#find(fromId.toString()), this.#find(toId.toString()), Date.now()]
+    if (from === undefined || to === undefined || from === to) return false
+    const { circuits: most, circuitsOfPeer, requestsOfPair } = this.#limits
+    // Guests cannot use up what the clusters of this node need.
+    if (this.circuits >= (from.isMember && to.isMember ? most : most / 2)) return false
+    const ends = [...this.#ends.values()]
+    if (ends.filter((peer) => peer === to).length >= (from.isMember ? circuitsOfPeer : (circuitsOfPeer * 2) / 3)) return false
+    const { requests, requestsBy } = this.#accountOf(to)
+    const ofPair = requestsBy.get(from) ?? new TokenBucket(requestsOfPair, now)
+    requestsBy.set(from, ofPair)
+    return ofPair.take(1, now) && requests.take(1, now)
+  }
+
+  #accountOf(peer: RelayedPeer): Account {
+    const { toPeer } = this.#limits
+    const account = this.#accounts.get(peer) ?? {
+      ...{ rates: ratesOf(toPeer), requests: new TokenBucket(toPeer.requests, Date.now()) },
+      requestsBy: new WeakMap(),
+    }
+    this.#accounts.set(peer, account)
+    return account
+  }
+
+  /** Bounds what is sent on one end of a circuit, and what waits there. */
+  #watch(stream: Stream, id: PeerId): boolean {
+    const peer = this.#find(id.toString())
+    if (peer === undefined || stream.status !== 'open') return false
+    this.#ends.set(stream, peer)
+    stream.addEventListener('close', () => this.#ends.delete(stream))
+    const all = [ratesOf(this.#limits.ofCircuit), this.#accountOf(peer).rates]
+    const send = stream.send.bind(stream)
+    stream.maxWriteBufferLength = this.#limits.waitingOfCircuit
+    stream.send = (data) => {
+      const now = Date.now()
+      if (!all.every(({ bytes, pieces }) => bytes.take(data.byteLength, now) && pieces.take(1, now))) {
+        stream.abort(new Error('the circuit carries too much'))
+      }
+      send(data)
+      if (stream.writeBufferLength > 0) this.#boundWaiting()
+      // Otherwise the library would wait, and keep without any limit what comes meanwhile.
+      return true
+    }
+    boundRequest(stream, 2)
+    return true
+  }
+
+  #boundWaiting(): void {
+    const ends = [...this.#ends.keys()]
+    if (ends.reduce((sum, { writeBufferLength }) => sum + writeBufferLength, 0) <= this.#limits.waiting) return
+    const fullest = ends.reduce((a, b) => (a.writeBufferLength < b.writeBufferLength ? b : a))
+    fullest.abort(new Error('too many bytes wait at this relay'))
+  }
+}

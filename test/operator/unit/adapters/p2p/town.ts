@@ -1,0 +1,67 @@
+import type { TestContext } from 'node:test'
+import type { PoolId } from '../../../../../client/ids.ts'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
+import type { RegisteredPeer, Registry } from '../../../../../operator/adapters/p2p/address-book.ts'
+import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
+import type { PeerStatus } from '../../../../../operator/adapters/p2p/peer.ts'
+import type { Peers } from '../../../../../operator/adapters/p2p/peer-set.ts'
+import type { Network } from '../../../../../operator/core/ports/network.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { until } from '../../../../support/adapters/wait.ts'
+import { placeOf } from './test-nodes.ts'
+
+/** `closed`: nobody listens at the address that it has registered. */
+export type Kind = 'open' | 'hidden' | 'closed'
+export type Home = Network & { readonly node: P2pNetwork; readonly log: ReturnType<typeof recordingLog>; readonly cards: RegisteredPeer[] }
+
+export const registryOf = (cards: readonly RegisteredPeer[]): Registry => ({
+  last: async () => Math.max(...cards.map(({ producer }) => producer)),
+  read: async (producers) => cards.filter(({ producer }) => producers.includes(producer)),
+})
+
+/** Returns what a producer follows of the chain: itself and its clusters, and nobody more. */
+export function viewOf(self: number, cards: readonly RegisteredPeer[], clusters: readonly (readonly number[])[]): Peers {
+  const own = clusters.flatMap((members, at) => (members.includes(self) ? [{ pool: (at + 1) as PoolId, members: members.map(toProducerId) }] : []))
+  const followed = [self, ...own.flatMap(({ members }) => members)]
+  return { clusters: own, registered: cards.filter(({ producer }) => followed.includes(producer)) }
+}
+
+/**
+ * Starts a node for each of the producers 1, 2 and so on, which ends with the test. `front` may
+ * put something between a node and its registered address.
+ */
+export async function town<const Kinds extends readonly Kind[]>(
+  t: TestContext,
+  kinds: Kinds,
+  clusters: readonly (readonly number[])[],
+  front: (place: string, self: number) => Promise<string> | string = (place) => place,
+): Promise<{ readonly [At in keyof Kinds]: Home }> {
+  const cards: RegisteredPeer[] = []
+  const homes: Home[] = []
+  for (const [at, kind] of kinds.entries()) {
+    const [self, log] = [toProducerId(at + 1), recordingLog()]
+    const listen = kind === 'hidden' ? [] : ['/ip4/127.0.0.1/tcp/0']
+    const node = await startNetwork({ selves: [self], seed: seedOf(self), listen, isLocalChain: true, registry: registryOf(cards), log })
+    t.after(() => node.close())
+    cards.push(await registeredAt(self, kind === 'open' ? await front(placeOf(node), self) : kind === 'hidden' ? '' : undefined))
+    homes.push({ ...node.of(self), node, log, cards })
+  }
+  for (const { node, self } of homes) node.follow(viewOf(self, cards, clusters))
+  return homes as never
+}
+
+export const statusOf = (from: Home, to: Home): PeerStatus | undefined => from.node.status().find(({ peerId }) => peerId === to.node.peerId)
+
+/** Waits until a message has arrived. Small ones are repeated, as all senders do. */
+export async function arrives(from: Home, to: Home, large?: Uint8Array): Promise<void> {
+  const message = Buffer.from(large ?? String(Math.random()))
+  let isThere = false
+  to.onMessage('duty', (sender, bytes) => {
+    isThere ||= sender === from.self && message.equals(bytes)
+  })
+  const send = (): void => from.send(to.self, 'duty', message)
+  send()
+  const repeats = setInterval(send, large === undefined ? 100 : 20_000)
+  await until('the message', () => isThere, 60_000).finally(() => clearInterval(repeats))
+}
