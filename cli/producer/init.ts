@@ -34,7 +34,9 @@ export function initCommand(): Command {
     flags: [
       ...[dataDir(), passwordFile(), rpcUrls(), beaconUrls()].map((option) => option.makeOptionMandatory(false)),
       publishedDirectory(),
-      setting('--address <host>', 'where others can dial this operator, if it has an open port; "none": they relay for it').argParser(parseReachable),
+      setting('--address <host>', 'where others can dial this operator, if it has an open port; "none": they relay for it').argParser(
+        parseReachable,
+      ),
       owner(),
       ...ownerWallet(),
       setting('--backup-dir <folder>', 'where "backup" copies to: a folder on another disk').argParser(parsePath),

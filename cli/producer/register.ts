@@ -78,7 +78,9 @@ export function registerCommand(): Command {
       directory(),
       ...ownerWallet(),
       flag('--fund-operator <eth>', 'ETH to send to the first operator key for gas').argParser(parseAmountOrZero),
-      setting('--address <host>', 'where others can dial this operator, if it has an open port; without it they relay for it').argParser(parseReachable),
+      setting('--address <host>', 'where others can dial this operator, if it has an open port; without it they relay for it').argParser(
+        parseReachable,
+      ),
       owner(),
       printOnly(),
       yes(),

@@ -79,8 +79,14 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
         'a relay, or mev-boost, for blocks of builders; also give your beacon node this operator’s HTTP address as its builder',
       ).argParser(parseRelayUrl),
       directory(),
-      setting('--listen <multiaddr>', 'where to listen for other operators, by TCP and QUIC; otherwise at the registered port, if there is one').argParser(parseMultiaddr),
-      setting('--address <host>', 'where others reach it from now on, if that is not what was registered; "none": through relays').argParser(parseReachable),
+      setting(
+        '--listen <multiaddr>',
+        'where to listen for other operators, by TCP and QUIC; otherwise at the registered port, if there is one',
+      ).argParser(parseMultiaddr),
+      setting(
+        '--address <host>',
+        'where others reach it from now on, if that is not what was registered; "none": through relays',
+      ).argParser(parseReachable),
       setting('--http-host <address>', 'address of the HTTP server').argParser(parseHost).default('127.0.0.1'),
       httpPort(),
       setting(

@@ -72,9 +72,7 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
     ...(relayUrl === undefined ? [] : [['relay', () => relayFinding(relayUrl, clients)] as const]),
     ['gas', async () => gasFinding(await firstOf(clients), checkup.dataDir)],
     ...(reached === null ? [] : [['port', () => ({ what: 'port', ...portFinding(reached) })] as const]),
-    ...(reached !== null || !address
-      ? []
-      : [['port', () => dialFinding(address, nodesOf(checkup.directory, clients, signal))] as const]),
+    ...(reached !== null || !address ? [] : [['port', () => dialFinding(address, nodesOf(checkup.directory, clients, signal))] as const]),
     ...(!address && hasAddress === false ? [['port', () => ({ what: 'port', found: NO_PORT })] as const] : []),
     ...notReady.map(({ reason }) => ['operator', () => ({ what: 'operator', found: 'is not ready', advice: reason })] as const),
     ...producers.filter(({ bondFreeAt }) => bondFreeAt === null).map((one) => ['check-in', () => checkInFinding(one)] as const),

@@ -51,7 +51,7 @@ describe('openpools init', () => {
     const rest = ['--address', `/ip4/127.0.0.1/tcp/${port}`, '--owner-key-file', keyFile, '--backup-dir', backup]
     made = await done('init', ...network, ...rest, '--count', '2', '--light-kdf')
     for (const file of ['settings.env', 'password']) assert.equal(statSync(join(dataDir, file)).mode & 0o777, 0o600)
-    assert.match(readFileSync(join(dataDir, 'settings.env'), 'utf8'), new RegExp(`^OPENPOOLS_LISTEN=/ip4/0.0.0.0/tcp/${port}$`, 'm'))
+    assert.match(readFileSync(join(dataDir, 'settings.env'), 'utf8'), new RegExp(`^OPENPOOLS_ADDRESS=/ip4/127.0.0.1/tcp/${port}$`, 'm'))
     const unasked = await atHome(['register'])
     assert.match(unasked.stderr, /^Register 2 producers at .*\n {2}bond +8 ETH.*\n.*bears a loss.*\n {2}operator 0\.1 ETH[\s\S]*add --yes/)
     const { producers } = await done('register', '--yes')
@@ -137,11 +137,12 @@ describe('openpools init', () => {
   })
 
   it('takes an address as people write it', () => {
-    assert.deepEqual(['203.0.113.7', 'node.example.org:9', '2001:db8::1', '[2001:db8::1]:9'].map(parseReachable), [
+    assert.deepEqual(['203.0.113.7', 'node.example.org:9', '2001:db8::1', '[2001:db8::1]:9', 'none'].map(parseReachable), [
       '/ip4/203.0.113.7/tcp/8640',
-      '/dns4/node.example.org/tcp/9',
+      '/dns/node.example.org/tcp/9',
       '/ip6/2001:db8::1/tcp/8640',
       '/ip6/2001:db8::1/tcp/9',
+      '',
     ])
     for (const wrong of ['0.0.0.0', '1.2.3', 'http://a.example']) assert.throws(() => parseReachable(wrong))
   })

@@ -123,11 +123,11 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     ;[first, second] = [run('first', 1), run('second', 2)]
     const [one, two] = await Promise.all([first, second].map((each) => each.until('ready', ({ ready }) => ready)))
     assert.deepEqual(new Set([one, two].map((status) => status?.producers[0]?.producerId)), new Set([1, 2]))
-    await first.until('the other connected', ({ peersConnected, peersKnown }) => peersConnected === 1 && peersKnown === 2)
+    await first.until('the other connected', ({ peersConnected, peersKnown }) => peersConnected === 1 && peersKnown === 1)
     const status = (await first.status()) ?? assert.fail('no status')
     const { title, lead, facts } = operatorFacts(status)
     assert.deepEqual([title, lead], ['All is well', `Operator of producer ${status.producers[0]?.producerId}: running`])
-    assert.equal(facts['Other operators'], '1 of 2 connected')
+    assert.equal(facts['Other operators'], '1 of 1 connected')
     assert.match(facts['Beacon node'] ?? '', /^local-chain\//)
     assert.match(facts['Execution client'] ?? '', /ethereumjs/i)
     assert.equal(facts['Pools that it serves'], 'none yet')
@@ -146,7 +146,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
       page.setDefaultTimeout(60_000)
       await page.goto(`${first.url}/#operator`)
       await page.getByText('All is well').waitFor()
-      await page.getByText('1 of 2 connected').waitFor()
+      await page.getByText('1 of 1 connected').waitFor()
       await page.getByText('No duty was missed since this operator started.').waitFor()
     } finally {
       await browser.close()

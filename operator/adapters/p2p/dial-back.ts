@@ -2,13 +2,17 @@ import { once } from 'node:events'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Reached } from '../../core/ports/network.ts'
 import type { PeerNode } from './address-book.ts'
+import { MOST_TARGETS } from './host.ts'
 import { probePeer } from './probe.ts'
+import { Dialable } from './reachability.ts'
 import type { Connection, Stream } from './types.ts'
 
 /** A stream of this protocol asks for a dial. One byte answers: 1 if the node was there. */
 export const DIAL_BACK = '/open-pools/dial-back/1'
 /** Peers that are asked at a time. Some may lie. */
 const ASKED = 3
+/** Milliseconds until the first question. By then more peers are there, and the start is over. */
+const FIRST_ASK_MS = 3_000
 const ASK_EVERY_MS = 180_000
 const DIAL_MS = 5_000
 const ANSWER_MS = 10_000
@@ -18,28 +22,43 @@ const MOST_PEERS = 20
 
 /** Asks other nodes to dial this one at its registered address, and does the same for them. */
 export class DialBack {
-  /** The last answers. Undefined if there were none. */
-  reached: Reached | undefined
-  #askAt = 0
+  /** The last answers, by peer id. */
+  #answers: ReadonlyMap<string, boolean> = new Map()
+  #askAt: number | undefined
   /** When this node dialed for which peer. */
   readonly #dialed = new Map<string, number>()
 
+  /**
+   * Returns what is known of the port. A peer whose own dial has made one of these connections has
+   * reached it, whatever it says. Undefined if nothing is known.
+   */
+  reached(connections: readonly Connection[]): Reached | undefined {
+    const dialers = connections.filter(({ direct, direction }) => direct && direction === 'inbound')
+    const all = [...new Map([...this.#answers, ...dialers.map(({ remotePeer }) => [remotePeer.toString(), true] as const)]).values()]
+    return all.length === 0 ? undefined : { by: all.filter(Boolean).length, of: all.length }
+  }
+
   /** Asks some of the connected peers, if it is time. */
   async ask(connections: readonly Connection[], now: number): Promise<void> {
-    if (connections.length === 0) this.reached = undefined
-    if (connections.length === 0 || now < this.#askAt) return
+    if (connections.length === 0) this.#answers = new Map()
+    if (connections.length === 0) return
+    this.#askAt ??= now + FIRST_ASK_MS
+    if (now < this.#askAt) return
     this.#askAt = now + ASK_EVERY_MS
     const ofPeer = new Map(connections.map((connection) => [connection.remotePeer.toString(), connection]))
-    const asked = [...ofPeer.values()].toSorted(() => Math.random() - 0.5).slice(0, ASKED)
-    const answers = (await Promise.allSettled(asked.map(answerOf))).flatMap((end) => (end.status === 'fulfilled' ? [end.value] : []))
-    this.reached = answers.length === 0 ? undefined : { by: answers.filter(Boolean).length, of: answers.length }
+    const asked = [...ofPeer].toSorted(() => Math.random() - 0.5).slice(0, ASKED)
+    const ends = await Promise.allSettled(asked.map(async ([id, connection]) => [id, await answerOf(connection)] as const))
+    this.#answers = new Map(ends.flatMap((end) => (end.status === 'fulfilled' ? [end.value] : [])))
   }
 
   /** Dials the peer that asks, only where it has registered, and tells it the outcome. */
   async answer(stream: Stream, { peerId, places }: PeerNode, own: readonly Multiaddr[]): Promise<void> {
     if (!this.admits(peerId, Date.now())) throw new Error('asked too often')
     stream.addEventListener('message', () => stream.abort(new Error('expected no bytes')))
-    const answers = await Promise.all(places.map((address) => probePeer({ peerId, address }, DIAL_MS, own)))
+    const targets = (await Promise.all(places.map((place) => new Dialable().targets(place, own)))).flat()
+    // A dial that this node may not make says nothing about the port.
+    if (targets.length === 0) throw new Error('nothing to dial')
+    const answers = await Promise.all(targets.slice(0, MOST_TARGETS).map((address) => probePeer({ peerId, address }, DIAL_MS, own)))
     stream.send(Uint8Array.of(answers.includes(true) ? 1 : 0))
     await stream.close()
   }

@@ -13,7 +13,8 @@ export const LANES = [...CHANNELS, 'block'] as const
 export type Lane = (typeof LANES)[number]
 const BLOCK_BYTES = 16 << 10
 
-export const laneOf = (channel: Channel, { bytes }: Envelope): Lane => (channel === 'duty' && bytes.byteLength > BLOCK_BYTES ? 'block' : channel)
+export const laneOf = (channel: Channel, { bytes }: Envelope): Lane =>
+  channel === 'duty' && bytes.byteLength > BLOCK_BYTES ? 'block' : channel
 export const channelOf = (lane: Lane): Channel => (lane === 'block' ? 'duty' : lane)
 
 /** Returns the protocol of the streams of a lane. Their frames are envelopes. */

@@ -12,7 +12,7 @@ import type { Components, Connection } from './types.ts'
 /** Milliseconds from one way to dial a node to the next, unless it fails before (RFC 8305). */
 const NEXT_WAY_MS = 500
 /** IP addresses of one node that are dialed. */
-const MOST_TARGETS = 4
+export const MOST_TARGETS = 4
 /** Milliseconds in which a connection must be made. Through a relay that takes five round trips. */
 export const CONNECT_MS = 8_000
 

@@ -98,7 +98,10 @@ export class InboundLimiter {
  * Returns what decides for libp2p which connections are made. `mayConnect` returns undefined for an
  * unknown node. That gets as far as the `Lobby`, but never through a relay.
  */
-export function gaterOf(arrivals: InboundLimiter, mayConnect: (peerId: string) => boolean | undefined): NonNullable<Libp2pOptions['connectionGater']> {
+export function gaterOf(
+  arrivals: InboundLimiter,
+  mayConnect: (peerId: string) => boolean | undefined,
+): NonNullable<Libp2pOptions['connectionGater']> {
   const limits = new WeakMap<object, NodeJS.Timeout>()
   return {
     denyOutboundEncryptedConnection: (id) => mayConnect(id.toString()) !== true,
@@ -114,7 +117,8 @@ export function gaterOf(arrivals: InboundLimiter, mayConnect: (peerId: string) =
       if (isRelayed(arrival)) return false
       if (!arrivals.admits(arrival, Date.now())) return true
       // A source that is known may be far away, and lose a packet.
-      if (!arrivals.knows(arrival)) limits.set(arrival, setTimeout(() => arrival.abort(new Error('no handshake in time')), HANDSHAKE_MS).unref())
+      if (!arrivals.knows(arrival))
+        limits.set(arrival, setTimeout(() => arrival.abort(new Error('no handshake in time')), HANDSHAKE_MS).unref())
       return false
     },
     denyInboundEncryptedConnection(id, arrival) {

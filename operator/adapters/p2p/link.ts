@@ -63,7 +63,6 @@ export class Link {
     stream.addEventListener('message', ({ data }) => {
       // Each side has one ping open at a time.
       if (data.byteLength > 2) return this.connection.abort(new Error('expected one ping at a time'))
-      this.heard()
       const bytes = data.subarray()
       if (bytes.includes(ANSWER) && this.#stream !== undefined) this.#answered()
       if (!bytes.includes(ASK)) return
@@ -102,3 +101,7 @@ export class Link {
     if (this.#stream.writeBufferLength < 8) this.#stream.send(Uint8Array.of(byte))
   }
 }
+
+/** Returns the peer id of the relay through which a connection goes. Undefined for a direct one. */
+export const relayOf = ({ direct, remoteAddr }: Connection): string | undefined =>
+  direct ? undefined : remoteAddr.getComponents().find(({ name }) => name === 'p2p')?.value

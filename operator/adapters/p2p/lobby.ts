@@ -17,7 +17,9 @@ export const MOST_WAITING = 64
 
 /** Returns the producer in whose name this node says hello: one that has registered its peer id. */
 export const speakerOf = (selves: readonly ProducerId[], registered: readonly RegisteredPeer[], peerId: string): ProducerId =>
-  registered.find(({ producer, address }) => selves.includes(producer) && address.includes(peerId))?.producer ?? selves[0] ?? (0 as ProducerId)
+  registered.find(({ producer, address }) => selves.includes(producer) && address.includes(peerId))?.producer ??
+  selves[0] ??
+  (0 as ProducerId)
 
 /** Tells the other side of a new connection whom this node serves. Never throws. */
 export async function sayHello(connection: Connection, self: ProducerId): Promise<void> {

@@ -24,7 +24,10 @@ const UNREAD_BYTES = 24 << 20
 
 type Factory = ReturnType<ReturnType<typeof yamux>>
 type Decrypted = Parameters<Factory['createStreamMuxer']>[0]
-type Muxer = ReturnType<Factory['createStreamMuxer']> & { onData(bytes: { subarray(): Uint8Array }): void }
+type Muxer = ReturnType<Factory['createStreamMuxer']> & {
+  onData(bytes: { subarray(): Uint8Array }): void
+  onRemoteStream(stream: Stream): void
+}
 
 /** Returns libp2p's yamux, which reads only what the peer's budget allows. Needs `meteredNoise`. */
 export function boundedYamux(): () => Factory {
@@ -41,6 +44,8 @@ export function boundedYamux(): () => Factory {
         const budget = budgetOf(connection)
         const frames = new YamuxFrames({ connection, muxer, budget })
         muxer.onData = (bytes) => budget.guard(connection, () => frames.read(bytes.subarray()))
+        const onStream = muxer.onRemoteStream.bind(muxer)
+        muxer.onRemoteStream = (stream) => onStream(negotiatingAtOnce(stream))
         return muxer
       },
     }
@@ -119,6 +124,16 @@ class YamuxFrames {
   }
 }
 
+/**
+ * Lets a stream of the peer get its protocol without waiting until the answer has left. Otherwise
+ * the peer's first message could come before, and count as part of the negotiation.
+ */
+export function negotiatingAtOnce(stream: Stream): Stream {
+  const send = stream.send.bind(stream)
+  stream.send = (data) => send(data) || stream.protocol === ''
+  return stream
+}
+
 /** Counts the bytes on streams that are no channel and no circuit. */
 export class StreamAnswers {
   readonly #bytes = new WeakMap<Stream, number>()
@@ -127,7 +142,8 @@ export class StreamAnswers {
   count(stream: Stream, more: number): void {
     if (isCircuit(stream) || (stream.direction === 'inbound' && stream.protocol !== '')) return
     const bytes = (this.#bytes.get(stream) ?? 0) + more
-    if (bytes > ANSWER_BYTES) throw new FloodError('TOO_MANY_BYTES', `expected at most ${ANSWER_BYTES} bytes on a stream that is no channel`)
+    if (bytes > ANSWER_BYTES)
+      throw new FloodError('TOO_MANY_BYTES', `expected at most ${ANSWER_BYTES} bytes on a stream that is no channel`)
     this.#bytes.set(stream, bytes)
   }
 }

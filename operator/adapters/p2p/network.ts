@@ -18,7 +18,7 @@ import { HELLO, Lobby, sayHello, speakerOf } from './lobby.ts'
 import { MessageScheduler } from './message-scheduler.ts'
 import type { Dialer } from './paths.ts'
 import type { Peer, PeerShell, PeerStatus } from './peer.ts'
-import { type Peers, PeerSet } from './peer-set.ts'
+import { PeerSet, type Peers } from './peer-set.ts'
 import { servePortChecks } from './port-check.ts'
 import { Dialable, NEARBY } from './reachability.ts'
 import { circuits, Relay } from './relay.ts'
@@ -84,7 +84,8 @@ export async function startNetwork({ selves, seed, listen, isLocalChain, registr
       }
       throw new Error('nothing to dial')
     },
-    dialThrough: (via, to) => host.dial(multiaddr(`${via.direct?.remoteAddr}/p2p-circuit/p2p/${to.peerId}`), AbortSignal.timeout(CONNECT_MS)),
+    dialThrough: (via, to) =>
+      host.dial(multiaddr(`${via.direct?.remoteAddr}/p2p-circuit/p2p/${to.peerId}`), AbortSignal.timeout(CONNECT_MS)),
   }
   const shell: PeerShell = {
     onEnvelope(channel: Channel, { from, to, bytes }: Envelope): void {
@@ -204,7 +205,8 @@ export async function startNetwork({ selves, seed, listen, isLocalChain, registr
       return [...all.filter((text) => text.includes('/tcp/')), ...all.filter((text) => !text.includes('/tcp/'))]
     },
     /** The members of this node's clusters, and its witnesses. */
-    status: (): readonly PeerStatus[] => peers.all.filter((peer) => peer.isMember || peers.witnesses.includes(peer)).map(({ status }) => status),
+    status: (): readonly PeerStatus[] =>
+      peers.all.filter((peer) => peer.isMember || peers.witnesses.includes(peer)).map(({ status }) => status),
     /** What this node has in all, and does for others. */
     load: () => ({ connections: node.getConnections().length, circuits: relay.circuits }),
     /** Whether this node has registered an address. */
@@ -213,7 +215,8 @@ export async function startNetwork({ selves, seed, listen, isLocalChain, registr
     hasRelay: (): boolean => peers.all.some((peer) => peer.direct !== undefined && peer.node.places.length > 0),
 
     /** What other nodes say of this one's port. Undefined if none has told. */
-    reached: (): Reached | undefined => dialBack.reached,
+    reached: (): Reached | undefined =>
+      ownPlaces.length > 0 ? dialBack.reached(peers.all.flatMap(({ connections }) => connections)) : undefined,
 
     /** Leaves a heartbeat with the witnesses and some members, and returns what they prove. */
     async beat(slot: Slot, signal: AbortSignal): Promise<HeartbeatReport | undefined> {

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { TokenBucket } from '../../core/token-bucket.ts'
 import type { PeerNode } from './address-book.ts'
 import { RELAY_LIMITS } from './limits.ts'
+import { relayOf } from './link.ts'
 import type { Peer } from './peer.ts'
 import type { Connection } from './types.ts'
 
@@ -135,7 +136,3 @@ export class Paths {
     return undefined
   }
 }
-
-/** Returns the peer id of the relay through which a connection goes. Undefined for a direct one. */
-export const relayOf = ({ direct, remoteAddr }: Connection): string | undefined =>
-  direct ? undefined : remoteAddr.getComponents().find(({ name }) => name === 'p2p')?.value

@@ -23,10 +23,10 @@ export class PeerBudget {
 
   /** Takes from the budget. Throws `FloodError` if it is used up. */
   spend(cost: Cost, count = 1): void {
-    if (this.heir !== undefined) return this.heir.spend(cost, count)
-    const [limit, now] = [this.#limits[cost], Date.now()]
-    const bucket = this.#buckets.get(cost) ?? new TokenBucket(limit, now)
-    this.#buckets.set(cost, bucket)
+    const charged = this.heir ?? this
+    const [limit, now] = [charged.#limits[cost], Date.now()]
+    const bucket = charged.#buckets.get(cost) ?? new TokenBucket(limit, now)
+    charged.#buckets.set(cost, bucket)
     if (bucket.take(count, now)) return
     throw new FloodError(limit.code, `expected at most ${limit.burst} ${limit.name} at once, and ${limit.perSecond} a second`)
   }

@@ -187,7 +187,8 @@ export class PeerSet {
     this.#drawn.set(key, drawn)
     if (!drawn.isDrawing && now - drawn.at > DRAW_MS) {
       Object.assign(drawn, { at: now, isDrawing: true })
-      const drawing = key === 'witnesses' ? book.draw(secret, WITNESSES.drawn) : book.draw(Buffer.from(`relays of pool ${key}`), SPARES.drawn)
+      const drawing =
+        key === 'witnesses' ? book.draw(secret, WITNESSES.drawn) : book.draw(Buffer.from(`relays of pool ${key}`), SPARES.drawn)
       drawing.then((nodes) => Object.assign(drawn, { nodes, isDrawing: false })).catch(() => undefined)
     }
     const found: Entry[] = []

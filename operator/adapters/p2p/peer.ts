@@ -5,9 +5,8 @@ import { channelOf, type Envelope, LANES, type Lane, laneOf, protocolOf, readEnv
 import type { FrameMemory } from './frame-memory.ts'
 import { Inbox } from './inbox.ts'
 import { CHANNEL_LIMITS } from './limits.ts'
-import { Link } from './link.ts'
+import { Link, relayOf } from './link.ts'
 import { Outbox } from './outbox.ts'
-import { relayOf } from './paths.ts'
 import { PeerBudget } from './peer-budget.ts'
 import type { Connection, Stream } from './types.ts'
 
@@ -148,8 +147,8 @@ export class Peer {
   receiveFrom(from: Connection, stream: Stream, lane?: Lane): void {
     if (!this.admits(stream)) return
     const link = this.links.find(({ connection }) => connection === from)
-    if (lane === undefined) return link?.attach(stream)
-    this.#inboxes.get(lane)?.attach(stream)
+    const reader = lane === undefined ? link : this.#inboxes.get(lane)
+    reader?.attach(stream)
     stream.addEventListener('message', () => link?.heard())
   }
 

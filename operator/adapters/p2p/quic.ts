@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { quic } from '@chainsafe/libp2p-quic'
 import { SMALL_PACKET } from './limits.ts'
-import { MAX_STREAMS, StreamAnswers } from './muxer.ts'
+import { MAX_STREAMS, negotiatingAtOnce, StreamAnswers } from './muxer.ts'
 import { PeerBudget } from './peer-budget.ts'
 import { beforeData, type Components, type PeerId, type Stream, withMembers } from './types.ts'
 
@@ -18,7 +18,10 @@ type Socket = Parameters<Upgrader['upgradeInbound']>[0]
 type Upgrade = Parameters<Upgrader['upgradeInbound']>[1] & { readonly remotePeer: PeerId }
 type Muxers = NonNullable<Upgrade['muxerFactory']>
 type Muxer = ReturnType<Muxers['createStreamMuxer']>
-type Listening = { awaitInboundConnections(): Promise<void>; readonly state: { readonly listener: { inboundConnection(): Promise<unknown> } } }
+type Listening = {
+  awaitInboundConnections(): Promise<void>
+  readonly state: { readonly listener: { inboundConnection(): Promise<unknown> } }
+}
 
 /**
  * Returns libp2p's QUIC, which reads only what the peer's budget allows. `find` returns that of a
@@ -33,7 +36,11 @@ export function boundedQuic(find?: (peerId: string) => PeerBudget | undefined): 
     const meteredBy = (socket: Socket, options: Upgrade) => {
       const { protocol, createStreamMuxer } = options.muxerFactory as Muxers
       const create: Muxers['createStreamMuxer'] = (connection) =>
-        meteredMuxer(createStreamMuxer.call(options.muxerFactory, connection), socket, find?.(options.remotePeer.toString()) ?? new PeerBudget())
+        meteredMuxer(
+          createStreamMuxer.call(options.muxerFactory, connection),
+          socket,
+          find?.(options.remotePeer.toString()) ?? new PeerBudget(),
+        )
       return { ...options, muxerFactory: { protocol, createStreamMuxer: create } }
     }
     return withMembers(upgrader, {
@@ -82,7 +89,7 @@ function meteredMuxer(muxer: Muxer, socket: Socket, budget: PeerBudget): Muxer {
   const create = muxer.createStream.bind(muxer)
   muxer.createStream = async (options) => meter(await create(options))
   muxer.addEventListener('stream', ({ detail }) => {
-    meter(detail)
+    meter(negotiatingAtOnce(detail))
     budget.guard(socket, () => budget.spend('requests'))
   })
   return muxer

@@ -37,7 +37,8 @@ function partsFor(components: Components, find: Find, watch: (stream: Stream, pe
   const handle = (...[protocol, handler, options]: Handler) =>
     components.registrar.handle(
       protocol,
-      (stream, from) => (from.direct && watch(stream, from.remotePeer) ? handler(stream, from) : stream.abort(new Error('no circuit here'))),
+      (stream, from) =>
+        from.direct && watch(stream, from.remotePeer) ? handler(stream, from) : stream.abort(new Error('no circuit here')),
       options,
     )
   return withMembers(components, {

@@ -8,6 +8,7 @@ import type { Root, Slot } from '../../../client/ids.ts'
 import { bytesToHex, toRoot } from '../../../ethereum/core/parse.ts'
 import { Heartbeats } from '../../../operator/adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../../operator/adapters/p2p/identity.ts'
+import { oneCluster } from '../../../operator/adapters/p2p/network.ts'
 import type { SignerPlace } from '../../../operator/app/config.ts'
 import { createLog } from '../../../operator/app/log.ts'
 import { assertNoDoppelganger } from '../../../operator/app/node/doppelganger.ts'
@@ -49,8 +50,8 @@ await live(createLog('warn'), async ({ log, lifecycle }) => {
   await takeOver({ network: NETWORK, canWork: () => true, enter: () => {} })
   if (silentPort !== undefined) {
     const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: 'test', since: Date.now() })
-    const peers = [await registeredAt(2, `/ip4/127.0.0.1/tcp/${silentPort}`)]
-    await assertNoDoppelganger({ heartbeats, selves: [], peers, listen: '/ip4/127.0.0.1/tcp/0', log })
+    const peers = oneCluster([await registeredAt(2, `/ip4/127.0.0.1/tcp/${silentPort}`)])
+    await assertNoDoppelganger({ heartbeats, selves: [], peers, listen: ['/ip4/127.0.0.1/tcp/0'], log })
   }
   keys.shares.learn(deposited())
   for (;;) {

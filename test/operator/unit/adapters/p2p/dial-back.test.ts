@@ -32,7 +32,7 @@ describe('DialBack', () => {
       registeredAt(3),
     ])
     for (const node of [open, other, closed]) node.setPeers(registered)
-    await until('answers', () => open.reached() !== undefined && closed.reached() !== undefined, 20_000)
+    await until('answers', () => open.reached()?.of === 2 && closed.reached() !== undefined, 20_000)
     const [well, badly] = [open.reached(), closed.reached()]
     assert.ok(well !== undefined && well.of > 0 && well.by === well.of, JSON.stringify(well))
     assert.ok(badly !== undefined && badly.of > 0 && badly.by === 0, JSON.stringify(badly))

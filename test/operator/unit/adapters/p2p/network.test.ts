@@ -219,7 +219,7 @@ describe('Network over libp2p', () => {
       frame: Buffer.concat(Array.from({ length: 2000 }, () => Buffer.from([...[0, 0, 0, 9], ...[0, 0, 0, 3], ...[0, 0, 0, 1], 7]))),
     },
   ]) {
-    it(`drops a registered peer that sends ${name}, while another peer is served`, async () => {
+    it(`drops a registered peer that sends ${name}, while another peer is served`, async (test) => {
       const [a, b] = await pair()
       const bad = await rogue(3)
       a.setPeers([await addressOf(b), await registeredAt(3)])
@@ -230,6 +230,8 @@ describe('Network over libp2p', () => {
         else fromGood++
       })
       const stream = await bad.dialProtocol(multiaddr(a.addresses()[0] ?? ''), '/open-pools/duty/2')
+      // No budget grows any more. So the speed of the machine does not matter.
+      test.mock.timers.enable({ apis: ['Date'], now: Date.now() })
       const before = process.memoryUsage().rss
       let sent = 0
       while (stream.status === 'open' && sent < 400 << 20) {
@@ -238,7 +240,7 @@ describe('Network over libp2p', () => {
         b.send(a.self, 'duty', bytes('good'))
         await delay(1)
       }
-      await until('dropped', () => bad.getConnections().length === 0)
+      await until('dropped', () => bad.getConnections().length === 0, 60_000)
       await until('good messages', () => fromGood > 0)
       assert.ok(fromBad <= 12_000)
       assert.ok(process.memoryUsage().rss - before < 300 << 20)

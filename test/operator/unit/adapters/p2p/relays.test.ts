@@ -6,7 +6,11 @@ import { arrives, type Home, statusOf, town } from './town.ts'
 
 const SLOW_MS = 60_000
 const meet = (a: Home, b: Home, circuits = 1): Promise<void> =>
-  until('circuits', () => [statusOf(a, b), statusOf(b, a)].every((status) => status?.by === 'relay' && status.relays.length >= circuits), SLOW_MS)
+  until(
+    'circuits',
+    () => [statusOf(a, b), statusOf(b, a)].every((status) => status?.by === 'relay' && status.relays.length >= circuits),
+    SLOW_MS,
+  )
 
 describe('nodes without an open port', { concurrency: true }, () => {
   it('meet through two members that have one, and send a block', async (t) => {

@@ -22,7 +22,9 @@ export const registryOf = (cards: readonly RegisteredPeer[]): Registry => ({
 
 /** Returns what a producer follows of the chain: itself and its clusters, and nobody more. */
 export function viewOf(self: number, cards: readonly RegisteredPeer[], clusters: readonly (readonly number[])[]): Peers {
-  const own = clusters.flatMap((members, at) => (members.includes(self) ? [{ pool: (at + 1) as PoolId, members: members.map(toProducerId) }] : []))
+  const own = clusters.flatMap((members, at) =>
+    members.includes(self) ? [{ pool: (at + 1) as PoolId, members: members.map(toProducerId) }] : [],
+  )
   const followed = [self, ...own.flatMap(({ members }) => members)]
   return { clusters: own, registered: cards.filter(({ producer }) => followed.includes(producer)) }
 }

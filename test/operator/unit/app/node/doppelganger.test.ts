@@ -23,7 +23,13 @@ async function start(t: TestContext, producer: number) {
 
 describe('an operator that starts', { concurrency: true }, () => {
   const look = async (all: Parameters<typeof oneCluster>[0]) =>
-    assertNoDoppelganger({ heartbeats: await heartbeatsOf(1, 1), selves: [toProducerId(1)], peers: oneCluster(all), listen: [LISTEN], log: recordingLog() })
+    assertNoDoppelganger({
+      heartbeats: await heartbeatsOf(1, 1),
+      selves: [toProducerId(1)],
+      peers: oneCluster(all),
+      listen: [LISTEN],
+      log: recordingLog(),
+    })
 
   it('finds a doppelganger at its registered address, without any peer', async (t) => {
     const { node, card } = await start(t, 1)

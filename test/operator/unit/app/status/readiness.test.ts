@@ -43,7 +43,7 @@ describe('readiness', () => {
         moved = listener
       },
     }
-    const parts = { beacon, chain, execution: { health: () => [up] }, network: { addresses: () => ['/ip4/127.0.0.1/tcp/1'] } }
+    const parts = { beacon, chain, execution: { health: () => [up] }, network: { hasPlace: () => true } }
     readiness.add(parts as unknown as Partial<ReadinessSources>)
     readiness.enter(RUNNING)
     /** A head comes two seconds into its slot, by the beacon node's clock. */
@@ -80,7 +80,7 @@ describe('readiness', () => {
     }
     const [served, added, gone, other] = await Promise.all([register(1, 1), register(2, 1), register(3, 1, true), register(4, 2)])
     const producers = new Map([served, added, gone, other, { ...other, id: 5, peerAddress: added.peerAddress }].map((one) => [one.id, one]))
-    const network = { peerId: placeOf(served)[0]?.peerId, addresses: () => ['/ip4/127.0.0.1/tcp/1'] }
+    const network = { peerId: placeOf(served)[0]?.peerId, hasPlace: () => true }
     const chain = { view: () => ({ head: { producers } }), onChange() {} }
     readiness.add({ selves: [1], network, chain } as unknown as Partial<ReadinessSources>)
     const reason = 'producer 2 is registered for this node, but not served: restart the operator'
@@ -104,8 +104,16 @@ describe('readiness', () => {
     ] as const) {
       const { readiness, codes } = await running({ beacon: health })
       readiness.enter(STANDING_BY)
-      readiness.add({ network: { addresses: () => [] } as never })
+      readiness.add({ network: { hasPlace: () => false, hasRelay: () => false } as never })
       assert.deepEqual(codes(), expected)
+    }
+  })
+
+  it('needs a relay if the operator has registered no address', async () => {
+    for (const hasRelay of [true, false]) {
+      const { readiness, codes } = await running({})
+      readiness.add({ network: { hasPlace: () => false, hasRelay: () => hasRelay } as never })
+      assert.deepEqual(codes(), hasRelay ? [] : ['NO_RELAY'])
     }
   })
 
