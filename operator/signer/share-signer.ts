@@ -2,15 +2,16 @@ import type { PoolId, Root } from '../../client/ids.ts'
 import { signingRootOf } from '../../ethereum/core/signing-roots.ts'
 import { epochOfMessage } from '../../ethereum/core/validator-messages.ts'
 import type { DepositSigner } from '../core/ports/deposit.ts'
-import type { AttestationEpochs, DutyToSign, ShareKeeper, ShareSigner } from '../core/ports/signer.ts'
+import type { DutyToSign, ShareKeeper, ShareSigner } from '../core/ports/signer.ts'
 import { boundSecrets, createDepositSigner } from './bound-shares.ts'
 import { SlashingProtectionError } from './errors.ts'
 import type { NativeSecretKey } from './keys/keystore.ts'
-import type { Share, ShareStore } from './keys/share-store.ts'
+import type { ShareStore } from './keys/share-store.ts'
 import { signDutyWith } from './keys/signing-key.ts'
 import type { ClockJumps } from './protection/clock-jumps.ts'
-import type { Refusal, ShareTerms } from './protection/share-terms.ts'
-import type { SlashingProtection, Verdict } from './protection/slashing-protection.ts'
+import type { ShareTerms } from './protection/share-terms.ts'
+import type { SlashingProtection } from './protection/slashing-protection.ts'
+import { judgeAcrossClusters, type Refusal, type Verdict } from './protection/slashing-rule.ts'
 import type { ValidatorKeys } from './protection/validator-keys.ts'
 
 type Place = { readonly poolId: PoolId; readonly round: number }
@@ -44,26 +45,6 @@ export function createShareSigner({
     rule: 'UNKNOWN_POOL',
     reason: `this node holds no share of pool ${poolId} of round ${round}`,
   })
-  /**
-   * The earlier cluster may have attested with sources up to two epochs before the takeover, and
-   * targets up to one before.
-   */
-  const tooOld = (share: Share, { sourceEpoch }: AttestationEpochs): Refusal | undefined => {
-    const takeover = terms.takeoverOf(share)
-    if (takeover === undefined || sourceEpoch >= takeover - 2) return undefined
-    return {
-      rule: 'SOURCE_TOO_OLD',
-      reason: `source ${sourceEpoch} is below ${takeover - 2}, where the record of a cluster from epoch ${takeover} begins`,
-    }
-  }
-  /**
-   * Refuses a source that is its own target, as no attestation after epoch 0 has one. The next
-   * cluster's first attestation could surround it (test/proofs/slashing.pml).
-   */
-  const standsStill = ({ sourceEpoch, targetEpoch }: AttestationEpochs): Refusal | undefined => {
-    if (sourceEpoch !== targetEpoch || targetEpoch === 0) return undefined
-    return { rule: 'SOURCE_AFTER_TARGET', reason: `expected a source before the target ${targetEpoch}, got the same epoch` }
-  }
   /** Returns what signs a duty, or why its share must not sign it. It leaves out the records. */
   const admit = ({ poolId, round, message, fork }: DutyToSign): Allowed | Refusal => {
     // This checks each value of the message too. So what is judged below is what is signed.
@@ -86,7 +67,7 @@ export function createShareSigner({
     if (message.type !== 'attestation') return allowed
     const vote = { ...signed, sourceEpoch: message.data.source.epoch, targetEpoch: message.data.target.epoch }
     const records = { judge: () => protection.judgeAttestation(vote), record: () => protection.recordAttestation(vote) }
-    return tooOld(share, vote) ?? standsStill(vote) ?? { ...allowed, ...records }
+    return judgeAcrossClusters(vote, terms.takeoverOf(share)) ?? { ...allowed, ...records }
   }
 
   return {

@@ -2,8 +2,8 @@
  * Proves that no slashable pair of messages gets t signatures, even if agreement fails altogether.
  *
  * Stands for:
- *   operator/signer/protection/slashing-protection.ts  `contradicts`, `isBelow`
- *   operator/signer/share-signer.ts                    `goesForward`, `isTooOld`
+ *   operator/signer/protection/slashing-rule.ts        `contradicts`, `isBelow`,
+ *                                                      `goesForward`, `isTooOld`
  *   operator/signer/protection/announcements.ts        `loseRecords`, after a power cut
  *   operator/app/account/restore.ts                    `loseRecords`, by a restore
  *

@@ -4,11 +4,9 @@ import type { AttemptName } from '../../core/ports/ceremony.ts'
 import type { KnownTerms } from '../../core/ports/signer.ts'
 import { publicSharesHash } from '../../protocol/messages/public-shares.ts'
 import { isRoundOver, lastCertainEpoch, signingTerm } from '../../protocol/state/terms.ts'
-import type { SlashingRule } from '../errors.ts'
 import type { Share, ShareStore } from '../keys/share-store.ts'
 import type { SlashingProtection } from './slashing-protection.ts'
-
-export type Refusal = { readonly rule: SlashingRule; readonly reason: string }
+import type { Refusal } from './slashing-rule.ts'
 
 export type ShareTerms = ReturnType<typeof createShareTerms>
 
