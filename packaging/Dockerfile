@@ -6,10 +6,14 @@ RUN node scripts/bootstrap.mjs scripts/release.ts --to /release
 
 FROM node:24-slim
 COPY --from=release /release/open-pools-*[0-9] /opt/openpools/
-RUN mkdir /data && chown node:node /data
+# The user "node" has the keys in /data. The operator's user has /state, and can read /shared.
+RUN useradd --system --uid 1001 --gid node operator-user \
+  && install -d -o node -g node -m 700 /data \
+  && install -d -o node -g node -m 750 /shared \
+  && install -d -o operator-user -g node -m 700 /state \
+  && ln -s /shared/settings.env /state/settings.env
 USER node
 ENV OPENPOOLS_DATA_DIR=/data
-VOLUME /data
 EXPOSE 8640
 ENTRYPOINT ["/opt/openpools/openpools"]
 CMD ["--help"]

@@ -18,6 +18,9 @@ const refuse = (expected: string, at: string): never => {
   throw new ShapeError('BAD_SHAPE', `expected ${expected} as ${at}`, { at })
 }
 
+/** Any value, as it is. Another shape has to check it before its use. */
+export const anything: Shape<unknown> = (value) => value
+
 /** A whole number within limits, which count too. */
 export const integer =
   <T extends number = number>(least = 0, most = Number.MAX_SAFE_INTEGER): Shape<T> =>

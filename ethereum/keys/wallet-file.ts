@@ -1,42 +1,60 @@
-import * as node from 'node:crypto'
-import { computeAddress, decryptKeystoreJsonSync, encryptKeystoreJsonSync, isError, isKeystoreJson, pbkdf2, scryptSync } from 'ethers'
-import { bytesToHex } from '../core/parse.ts'
-import { KeyFileError } from './errors.ts'
-import { boundedRounds, boundedScrypt } from './scrypt.ts'
-
 // The format is Web3 Secret Storage, version 3. Every Ethereum wallet reads it.
-// ethers would do any amount of work that a file asks for.
-scryptSync.register((password, salt, N, r, p, length) => node.scryptSync(password, salt, length, boundedScrypt(N, r, p)))
-pbkdf2.register((password, salt, rounds, length, hash) => node.pbkdf2Sync(password, salt, boundedRounds(rounds), length, hash))
+import { randomBytes, randomUUID } from 'node:crypto'
+import secp256k1 from 'secp256k1'
+import { keccak256 } from '../core/keccak.ts'
+import { anything, oneOf, record } from '../core/shapes.ts'
+import { KeyFileError } from './errors.ts'
+import { CIPHER, checkedBytes, crypt, digits, keyOf, readKdf, writtenKdf } from './sealed-secret.ts'
+
+const sealed = { cipher: oneOf(CIPHER), cipherparams: record({ iv: digits(16) }), ciphertext: digits(32), mac: digits(32) }
+const walletFile = record({ version: oneOf<3 | '3'>(3, '3'), crypto: record({ ...sealed, kdf: anything, kdfparams: anything }) }, { address: digits(20) })
+
+const addressOf = (privateKey: Uint8Array): string => keccak256(secp256k1.publicKeyCreate(privateKey, false).subarray(1)).slice(-40)
+const macOf = (key: Buffer, ciphertext: Uint8Array): string => keccak256(checkedBytes(key, ciphertext)).slice(2)
 
 /** Returns the text of a key file for a secp256k1 key. `cost` is scrypt's, a power of two. */
 export function sealWallet(options: { readonly privateKey: Uint8Array; readonly password: string; readonly cost: number }): string {
-  const privateKey = bytesToHex(options.privateKey)
-  const account = { privateKey, address: computeAddress(privateKey) }
-  return encryptKeystoreJsonSync(account, Buffer.from(options.password), { scrypt: { N: options.cost } })
+  const { privateKey, password, cost } = options
+  const [kdf, iv] = [{ dklen: 32, salt: randomBytes(32), n: cost, r: 8, p: 1 } as const, randomBytes(16)]
+  const key = keyOf(Buffer.from(password), kdf)
+  const ciphertext = crypt(key, iv, privateKey)
+  const { name, parameters } = writtenKdf(kdf)
+  const encrypted = { cipher: CIPHER, cipherparams: { iv: iv.toString('hex') }, ciphertext: ciphertext.toString('hex') }
+  const crypto = { ...encrypted, kdf: name, kdfparams: parameters, mac: macOf(key, ciphertext) }
+  return JSON.stringify({ address: addressOf(privateKey), id: randomUUID(), version: 3, crypto })
+}
+
+/** Writes the names of an object in lower case, because some wallets write "Crypto". */
+function inLowerCase(_: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+  const lowered = Object.fromEntries(Object.entries(value).map(([name, field]) => [name.toLowerCase(), field]))
+  if (Object.keys(lowered).length < Object.keys(value).length) throw new SyntaxError('expected each name once')
+  return lowered
+}
+
+/** Returns the key of a file. Undefined if the password is wrong. Throws if the file is bad. */
+function open(text: string, password: string): Buffer | undefined {
+  const { crypto, address } = walletFile(JSON.parse(text, inLowerCase), 'the file')
+  const key = keyOf(Buffer.from(password), readKdf(crypto.kdf, crypto.kdfparams))
+  if (macOf(key, crypto.ciphertext) !== crypto.mac.toString('hex')) return undefined
+  const privateKey = crypt(key, crypto.cipherparams.iv, crypto.ciphertext)
+  const found = addressOf(privateKey)
+  if (address !== undefined && address.toString('hex') !== found) throw new Error('expected the key of the address in the file')
+  return privateKey
 }
 
 /**
  * Returns the private key of a key file. Throws `KeyFileError` BAD_FILE or WRONG_PASSWORD. `path`
  * is for messages.
  */
-export function unsealWallet({
-  text,
-  password,
-  path,
-}: {
-  readonly text: string
-  readonly password: string
-  readonly path: string
-}): Buffer {
+export function unsealWallet({ text, password, path }: Readonly<Record<'text' | 'password' | 'path', string>>): Buffer {
   // The format takes the bytes of a password as they are. Wallets that use ethers normalize them
   // first.
   for (const written of new Set([password, password.normalize('NFKC')])) {
     try {
-      if (!isKeystoreJson(text)) throw new TypeError('expected JSON with version 3')
-      return Buffer.from(decryptKeystoreJsonSync(text, Buffer.from(written)).privateKey.slice(2), 'hex')
+      const privateKey = open(text, written)
+      if (privateKey !== undefined) return privateKey
     } catch (cause) {
-      if (isError(cause, 'INVALID_ARGUMENT') && cause.argument === 'password') continue
       const expected = 'an encrypted key file (Web3 Secret Storage, version 3, as geth and most wallets write it)'
       throw new KeyFileError('BAD_FILE', `expected ${expected} at ${path}`, { path }, { cause })
     }

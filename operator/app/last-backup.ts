@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, statSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Milliseconds } from '../../client/ids.ts'
+import type { Backups } from '../adapters/remote-signer/calls.ts'
 import { SHARE } from '../signer/backup.ts'
 import { writeDurably } from '../signer/files.ts'
 import { FILES, FOLDER } from '../signer/open.ts'
@@ -18,19 +19,13 @@ export async function noteBackup(dataDir: string, to: string, begun = new Date()
   utimesSync(join(dataDir, LAST_BACKUP), begun, begun)
 }
 
-/** Returns how many shares of a data folder are newer than its last backup. */
-export function sharesWithoutBackup(dataDir: string): number {
-  const since = lastBackupAt(dataDir) ?? Number.POSITIVE_INFINITY
-  return producerFolders(dataDir)
+/** Returns when the keys of a data folder were last copied, and how many shares are newer. */
+export function backupsOf(dataDir: string): Backups {
+  // Needs no right to read the file: root may have written it.
+  const backedUpAt = Math.round(statSync(join(dataDir, LAST_BACKUP), { throwIfNoEntry: false })?.mtimeMs ?? 0) as Milliseconds
+  const newer = producerFolders(dataDir)
     .map((folder) => join(folder, FOLDER, FILES.shares))
     .flatMap((shares) => (existsSync(shares) ? readdirSync(shares) : []).flatMap((name) => (SHARE.test(name) ? [join(shares, name)] : [])))
-    .filter((file) => Math.floor(statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0) > since).length
-}
-
-/** Returns when the keys were last copied: 0 if never, and null if the folder has no keys. */
-export function lastBackupAt(dataDir: string): Milliseconds | null {
-  const file = join(dataDir, LAST_BACKUP)
-  if (!existsSync(join(dataDir, FOLDER))) return null
-  // Needs no right to read the file: root may have written it.
-  return (existsSync(file) ? Math.round(statSync(file).mtimeMs) : 0) as Milliseconds
+    .filter((file) => Math.floor(statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0) > backedUpAt)
+  return { backedUpAt, sharesWithoutBackup: newer.length }
 }

@@ -129,7 +129,7 @@ export interface OperatorStatus extends OperatorSummary {
   readonly roundChanges: number
   /** The time of the last completed count. */
   readonly countedAt: Milliseconds | null
-  /** The time of the last backup, or 0. Null if a signer process has the keys. */
+  /** The time of the last backup, or 0. Null while the signer does not answer. */
   readonly backedUpAt: Milliseconds | null
   /** Shares that are newer than the last backup. No recovery phrase brings a share back. */
   readonly sharesWithoutBackup: number

@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { z } from 'zod'
 import type { Address, PublicKey, Slot } from '../../client/ids.ts'
+import { boolean, hex, integer, oneOf, record, type Shaped, text } from '../../ethereum/core/shapes.ts'
 import { KeyFileError } from '../../ethereum/keys/errors.ts'
 import { stretch } from '../../ethereum/keys/scrypt.ts'
 import { sealWallet, unsealWallet } from '../../ethereum/keys/wallet-file.ts'
@@ -53,20 +53,16 @@ const SCRYPT_COST = 2 ** 17
 const PAUSE_MS = 250
 
 // The manifest names the one database of signing records without which the keys must not sign.
-const manifestFile = z.object({
-  version: z.literal(1),
-  databaseId: z.string().regex(/^[0-9a-f]{32}$/),
-  operatorAddress: z.string(),
-  signingKey: z.string(),
-  fromPhrase: z.boolean().optional(),
-  storage: z.object({
-    salt: z.string().regex(/^[0-9a-f]{64}$/),
-    cost: z
-      .int()
-      .min(2)
-      .max(2 ** 20),
-  }),
-})
+const manifestFile = record(
+  {
+    version: oneOf(1),
+    databaseId: text(32, /^[0-9a-f]{32}$/),
+    operatorAddress: hex<Address>(20),
+    signingKey: hex<PublicKey>(48),
+    storage: record({ salt: text(64, /^[0-9a-f]{64}$/), cost: integer(2, 2 ** 20) }),
+  },
+  { fromPhrase: boolean },
+)
 
 /** Gives access to the keys. They never leave this folder. */
 export type Signer = ProducerKeys & {
@@ -126,12 +122,12 @@ export async function createSigner(options: {
 }
 
 /** Reads the manifest of a folder. Throws `KeyFileError` NO_KEYS or BAD_FILE. */
-export function readManifest(folder: string): z.infer<typeof manifestFile> {
-  const text = readIfPresent(join(folder, FILES.manifest))?.toString('utf8')
-  if (text === undefined)
+export function readManifest(folder: string): Shaped<typeof manifestFile> {
+  const written = readIfPresent(join(folder, FILES.manifest))?.toString('utf8')
+  if (written === undefined)
     throw new KeyFileError('NO_KEYS', `expected keys in ${folder}, found none: make them with "openpools init"`, { folder })
   try {
-    return manifestFile.parse(JSON.parse(text))
+    return manifestFile(JSON.parse(written), 'the manifest')
   } catch (cause) {
     throw new KeyFileError('BAD_FILE', `expected a manifest of keys in ${folder}`, { folder }, { cause })
   }
@@ -143,7 +139,7 @@ export const hasRecords = (dataDir: string): boolean => existsSync(join(dataDir,
 /** Returns the public keys of a data folder. Needs no password. Throws `KeyFileError`. */
 export function publicKeysOf(dataDir: string): PublicKeys {
   const { operatorAddress, signingKey } = readManifest(join(dataDir, FOLDER))
-  return { operatorAddress: operatorAddress as Address, signingKey: signingKey as PublicKey }
+  return { operatorAddress, signingKey }
 }
 
 /**

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { parseReachable } from '../../cli/support/flags.ts'
 import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
-import { sharesWithoutBackup } from '../../operator/app/last-backup.ts'
+import { backupsOf } from '../../operator/app/last-backup.ts'
 import { createPeerIdentity, openPeerIdentity } from '../../operator/signer/keys/peer-identity.ts'
 import { createSigner, openSigner } from '../../operator/signer/open.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '../dapp/support/active-network.ts'
@@ -67,9 +67,9 @@ describe('openpools init', () => {
     assert.match((await atHome(['backup'], env)).stdout, /to \S+\/env\.$/m)
     mkdirSync(join(dataDir, 'signer/shares'), { recursive: true })
     writeFileSync(join(dataDir, 'signer/shares/pool-1-round-0.json'), '{}')
-    assert.equal(sharesWithoutBackup(dataDir), 1)
+    assert.equal(backupsOf(dataDir).sharesWithoutBackup, 1)
     assert.equal((await done('backup')).to, backup)
-    assert.equal(sharesWithoutBackup(dataDir), 0)
+    assert.equal(backupsOf(dataDir).sharesWithoutBackup, 0)
   })
 
   it('brings all producers back from the phrase, and they sign nothing until they are restored', async (t) => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { execFileSync, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import {
   chmodSync,
   copyFileSync,
@@ -17,11 +17,14 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { parseEnv } from 'node:util'
 import { findTar, pack } from '../../scripts/release/archive.ts'
 import { sbomOf } from '../../scripts/release/sbom.ts'
 import { BUILD_ONLY, PARTS } from '../../scripts/support/release-parts.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+const UNITS = ['openpools.service', 'openpools-signer.service']
+const packaged = (name: string): string => readFileSync(join(ROOT, 'packaging', name), 'utf8')
 const IMPORT = /^(?:import|export)(?! type)[^;'"]*? from ['"]([^'"]+)['"]|(?:import\(['"]|new URL\('(?=\.[^']*ts'))([^'"]+)['"]/gm
 
 it('a release has every file and every package that its files load', () => {
@@ -62,14 +65,25 @@ it('a release says which Node it needs', (test) => {
   assert.equal(status, 1)
 })
 
-it('systemd takes the unit of the release', (test) => {
+it('systemd takes the units of the release', (test) => {
   if (spawnSync('systemd-analyze', ['--version']).status !== 0) return test.skip('there is no systemd here')
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-unit-'))
   test.after(() => rmSync(folder, { recursive: true }))
-  const unit = readFileSync(join(ROOT, 'packaging/openpools.service'), 'utf8')
-  const file = join(folder, 'openpools.service')
-  writeFileSync(file, unit.replace('/opt/openpools/current/openpools', '/bin/true'))
-  assert.equal(execFileSync('systemd-analyze', ['verify', file], { encoding: 'utf8', stdio: 'pipe' }), '')
+  const files = UNITS.map((name) => join(folder, name))
+  for (const name of UNITS) writeFileSync(join(folder, name), packaged(name).replace('/opt/openpools/current/openpools', '/bin/true'))
+  // It only warns of a line that it does not know.
+  const { status, stdout, stderr } = spawnSync('systemd-analyze', ['verify', ...files], { encoding: 'utf8' })
+  assert.deepEqual([status, stdout, stderr], [0, '', ''])
+})
+
+it('the units and the compose file give the operator another user than the signer, and not the folder of the keys', () => {
+  const [operator, signer] = UNITS.map((name) => parseEnv(packaged(name).replace(/^\[.*$/gm, '')))
+  for (const name of ['User', 'StateDirectory']) assert.notEqual(operator?.[name], signer?.[name], name)
+  assert.deepEqual([signer?.StateDirectoryMode, operator?.InaccessiblePaths], ['0700', `/var/lib/${signer?.StateDirectory}`])
+  const serviceOf = (name: string): string => new RegExp(`^ {2}${name}:\n( {4}.*\n)+`, 'm').exec(packaged('compose.yaml'))?.[0] ?? ''
+  const [keeper, worker] = [serviceOf('openpools-signer'), serviceOf('openpools')]
+  assert.deepEqual([/user: (.*)/.exec(keeper)?.[1], /user: (.*)/.exec(worker)?.[1]], ['node', 'operator-user'])
+  assert.deepEqual([keeper.includes('data:/data'), worker.includes('/data')], [true, false])
 })
 
 it('two builds have the same archive and list of packages, whatever their folder, time, umask and order', (test) => {

@@ -1,4 +1,5 @@
 import { OpenPoolsError } from '../../../client/errors.ts'
+import type { Milliseconds } from '../../../client/ids.ts'
 import { bytes, hex, optional, type Shape } from '../../../ethereum/core/shapes.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
 import * as is from './arguments.ts'
@@ -82,7 +83,15 @@ export const CALLS = {
   },
 } satisfies { readonly [P in Part]: CallsOf<ProducerKeys[P]> } & { readonly records: CallsOf<ProducerKeys> }
 
-/** The only call that a process may make while another one works. */
+/** What the signer tells of the backups of its data folder. Each process may ask. */
+export type Backups = {
+  /** The time of the last backup, or 0. */
+  readonly backedUpAt: Milliseconds
+  /** Shares that are newer than the last backup. */
+  readonly sharesWithoutBackup: number
+}
+
+/** The only call of `CALLS` that a process may make while another one works. */
 export const OPEN_CALL = 'shares.pools'
 
 /** What the signer says first on each connection, as the answer with the id 0. */

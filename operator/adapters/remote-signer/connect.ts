@@ -2,7 +2,7 @@ import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_thread
 import type { ProducerKeys } from '../../core/ports/keys.ts'
 import type { PoolShareInfo } from '../../core/ports/signer.ts'
 import type { FolderOwner } from '../chain/network-store.ts'
-import { type Answer, CALLS, type Call, type Greeting, RemoteSignerError } from './calls.ts'
+import { type Answer, type Backups, CALLS, type Call, type Greeting, RemoteSignerError } from './calls.ts'
 import { fromText, toText } from './codec.ts'
 import type { Child, Elsewhere, News, Received, Sent, Start } from './connect-thread.ts'
 
@@ -18,6 +18,8 @@ export type RemoteSigner = Pick<Greeting, 'seed' | 'lost'> & {
    * belong to another network.
    */
   claim(fence: number, network: FolderOwner): void
+  /** Throws `RemoteSignerError`. */
+  backups(): Backups
   /** Resolves when the connection is closed. A child has ended by then. */
   close(): Promise<void>
 }
@@ -37,8 +39,12 @@ export async function connectSigner(signer: Elsewhere | Child, listeners: Listen
   const link = openLink(signer, listeners)
   try {
     const { seed, lost, producers } = greetingOf(await link.first, signer)
-    const claim: RemoteSigner['claim'] = (fence, network) => void link.now({ call: 'claim' }, fence, network)
-    return { seed, lost, producers: producers.map((about) => ({ ...keysOf(link, about), number: about.number })), claim, close: link.close }
+    return {
+      ...{ seed, lost, close: link.close },
+      producers: producers.map((about) => ({ ...keysOf(link, about), number: about.number })),
+      claim: (fence, network) => void link.now({ call: 'claim' }, fence, network),
+      backups: () => link.now({ call: 'backups' }) as Backups,
+    }
   } catch (error) {
     await link.close()
     throw error

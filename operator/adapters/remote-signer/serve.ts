@@ -2,11 +2,11 @@
 import type { Duplex } from 'node:stream'
 import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { integer, list, record, type Shaped, text } from '../../../ethereum/core/shapes.ts'
+import { anything, integer, list, record, type Shaped, text } from '../../../ethereum/core/shapes.ts'
 import { fileErrorSentence } from '../../../ethereum/keys/file-errors.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
 import { natural, network } from './arguments.ts'
-import { type Answer, CALLS, type Call, type Failure, type Greeting, OPEN_CALL, RemoteSignerError, type Request } from './calls.ts'
+import { type Answer, type Backups, CALLS, type Call, type Failure, type Greeting, OPEN_CALL, RemoteSignerError, type Request } from './calls.ts'
 import { onLines } from './channel.ts'
 import { fromText, toText } from './codec.ts'
 
@@ -15,7 +15,7 @@ const MOST_OPEN_CALLS = 256
 /** Characters of those calls. */
 const MOST_OPEN_TEXT = 32 << 20
 
-const request = record({ id: integer(1), call: text(64), args: list((value) => value, 8) }, { producer: natural })
+const request = record({ id: integer(1), call: text(64), args: list(anything, 8) }, { producer: natural })
 
 type Run = (args: readonly unknown[]) => unknown
 export type Served = {
@@ -23,6 +23,7 @@ export type Served = {
   /** The keys of the producers, by the numbers of their folders. */
   readonly producers: ReadonlyMap<number, ProducerKeys>
   readonly lost: readonly string[]
+  readonly backups: () => Backups
   readonly log: Log
   /** Hears for which network a process wants to work. Throws if the keys belong to another one. */
   readonly admit: (claimed: Shaped<typeof network>) => void
@@ -34,7 +35,7 @@ export type Served = {
  * Returns a function that serves the keys of all producers on a connection. Only the process with
  * the newest lease can sign.
  */
-export function serveKeys({ seed, producers, lost, log, admit, onError }: Served): (socket: Duplex) => void {
+export function serveKeys({ seed, producers, lost, backups, log, admit, onError }: Served): (socket: Duplex) => void {
   const calls = new Map([...producers].map(([number, keys]) => [number, callsOf(keys)]))
   const greeting: Greeting = {
     seed,
@@ -61,6 +62,7 @@ export function serveKeys({ seed, producers, lost, log, admit, onError }: Served
   }
   const perform = (socket: Duplex, { producer, call, args }: Request): unknown => {
     if (producer === undefined && call === 'claim') return claim(socket, args)
+    if (producer === undefined && call === 'backups') return backups()
     const run = producer === undefined ? undefined : calls.get(producer)?.get(call)
     if (run === undefined)
       throw new RemoteSignerError('BAD_REQUEST', `the signer process knows no call ${call}: run one release everywhere`)

@@ -4,6 +4,7 @@ import type { Address, PublicKey } from '../../../client/ids.ts'
 import { KeyFileError } from '../../../ethereum/keys/errors.ts'
 import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
 import { makePrivateFolder, writeDurably } from '../../signer/files.ts'
+import { openAccessKey } from '../../signer/keys/access-key.ts'
 import { createPeerIdentity, openPeerIdentity } from '../../signer/keys/peer-identity.ts'
 import type { RecoveryPhrase } from '../../signer/keys/recovery-phrase.ts'
 import { createSigner, FOLDER, publicKeysOf, readManifest } from '../../signer/open.ts'
@@ -66,6 +67,8 @@ export async function makeKeys({ dataDir, passwordFile, count, phrase, wasUsed, 
     await createPeerIdentity({ ...folder, ...(phrase && { seed: phrase.peerIdentityOf(number) }) })
     await createSigner({ ...folder, ...derived })
   }
+  // systemd and Docker hand this file to the operator's user before the signer has run.
+  await openAccessKey(dataDir)
   return producerFolders(dataDir)
     .map(publicKeysOf)
     .map(({ operatorAddress: operator, signingKey }) => ({ operator, signingKey }))

@@ -24,7 +24,7 @@ export type Work = {
   readonly enter: (state: string) => void
 }
 
-export type SharedKeys = Pick<RemoteSigner, 'producers' | 'seed' | 'lost'> & {
+export type SharedKeys = Pick<RemoteSigner, 'producers' | 'seed' | 'lost' | 'backups'> & {
   /** Resolves once this process is the one that works. */
   takeOver(work: Work): Promise<void>
 }
@@ -55,7 +55,7 @@ export async function openSharedKeys(place: SignerPlace, shell: Shell): Promise<
   const { redisUrl: url } = place
   const remote = await connect(place, shell)
   lifecycle.onStop('connection to the signer process', () => remote.close())
-  const { producers, seed, lost } = remote
+  const { producers, seed, lost, backups } = remote
   let isTold = false
   const standBy = (enter: Work['enter']): void => {
     if (!isTold) log.info(STANDING_BY)
@@ -78,7 +78,7 @@ export async function openSharedKeys(place: SignerPlace, shell: Shell): Promise<
       await sleep(RETRY_MS, undefined, { signal: lifecycle.signal })
     }
   }
-  if (url === undefined) return { producers, seed, lost, takeOver: takeOverIfFree }
+  if (url === undefined) return { producers, seed, lost, backups, takeOver: takeOverIfFree }
   // Only an operator with Redis loads its client.
   const { openLease } = await import('../../adapters/lease/redis-lease.ts')
   const onLost = (): void => lifecycle.end('another process has taken over')
@@ -89,5 +89,5 @@ export async function openSharedKeys(place: SignerPlace, shell: Shell): Promise<
       trouble === undefined ? standBy(enter) : enter(`waiting for Redis (check --redis-url, with its password): ${trouble}`)
     claim(await lease.take({ canWork, onWait }, lifecycle.signal), network)
   }
-  return { producers, seed, lost, takeOver }
+  return { producers, seed, lost, backups, takeOver }
 }

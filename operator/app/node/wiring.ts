@@ -59,7 +59,7 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   const { signal, onStop } = lifecycle
 
   // The keys come first. Opening them locks their folders, so that nothing runs twice.
-  const { keys, lost, seed, takeOver } = await openKeys({ config, lifecycle, log })
+  const { keys, lost, seed, backups, takeOver } = await openKeys({ config, lifecycle, log })
   // The first producer's account pays the gas of all, and its store has what they share.
   const [first] = keys
   const { operator, store } = first
@@ -69,7 +69,7 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   const metrics = createMetrics()
   const readiness = new Readiness({ clock, dataDir: config.dataDir, lost }, signal)
   const version = versionText()
-  const sources = { operator, version, clock, dataDir: config.dataDir, statistics, producers: [] }
+  const sources = { operator, version, clock, dataDir: config.dataDir, backups, statistics, producers: [] }
   const board = createStatusBoard(sources, { readiness })
   const { directory, rpcUrls, beaconUrls } = config
   const relay = config.relayUrl === undefined ? undefined : createRelay(config.relayUrl)

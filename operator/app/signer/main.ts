@@ -1,5 +1,5 @@
 // The signer's process. It loads nothing of the command line or of the operator: each package here
-// could read the keys. test/operator/unit/app/signer/packages.test.ts lists them.
+// could read the keys. test/operator/unit/app/signer/process.test.ts lists them.
 import { setFlagsFromString } from 'node:v8'
 import { reasonOf } from '../../../client/errors.ts'
 import { fileErrorSentence } from '../../../ethereum/keys/file-errors.ts'

@@ -8,6 +8,7 @@ import { failureOf, type Served, serveKeys } from '../../adapters/remote-signer/
 import { SQLITE_FULL, sqliteCodeOf } from '../../core/sqlite-errors.ts'
 import { ProtectionLostError } from '../../signer/errors.ts'
 import { openAccessKey } from '../../signer/keys/access-key.ts'
+import { backupsOf } from '../last-backup.ts'
 import { type Lifecycle, live, startLifecycle } from '../node/lifecycle.ts'
 import { openFolder } from './folder.ts'
 import { createSignerLog } from './log.ts'
@@ -27,7 +28,7 @@ async function open(settings: SignerSettings, log: Log, lifecycle: Lifecycle) {
     if (directory === settings.directory) return
     throw new ChainError('OTHER_CHAIN', `expected the --directory of the signer, ${settings.directory}, got ${directory}`)
   }
-  return serveKeys({ ...opened, log, admit, onError })
+  return serveKeys({ ...opened, backups: () => backupsOf(settings.dataDir), log, admit, onError })
 }
 
 /** Signs for operators with the access key, until a signal ends this process. Throws like `live`. */

@@ -5,12 +5,12 @@ import type { UnknownFork } from '../../../ethereum/core/forks.ts'
 import { timeOfEpoch } from '../../../ethereum/core/slots.ts'
 import { type Pool, poolsOf } from '../../../upkeep/core/network.ts'
 import type { ChainView, GasStatus, Parameters } from '../../../upkeep/core/ports/chain.ts'
+import type { Backups } from '../../adapters/remote-signer/calls.ts'
 import type { ShareSigner } from '../../core/ports/signer.ts'
 import type { DepositService } from '../../deposit/service.ts'
 import type { DutyRecord } from '../../duties/tracker.ts'
 import type { Bond } from '../account/bond.ts'
 import type { Earnings } from '../account/earnings.ts'
-import { lastBackupAt, sharesWithoutBackup } from '../last-backup.ts'
 import type { Versions } from '../node/versions.ts'
 import type { OperatorStatus, PoolPhase, PoolStatus, ProducerStatus, ServerStatus } from '../status.ts'
 import type { CeremonyStatistics } from './ceremony-statistics.ts'
@@ -37,6 +37,8 @@ export type ProducerSources = {
 export type StatusSources = ReadinessSources & {
   readonly operator: Address
   readonly version: string
+  /** Asks the signer. Only that can read the folder of the keys. */
+  readonly backups: () => Backups
   readonly statistics: DutyStatistics
   readonly producers: readonly ProducerSources[]
   readonly versions?: () => Versions | undefined
@@ -112,8 +114,16 @@ function statusOf(sources: StatusSources, readiness: Readiness): OperatorStatus 
     dkgMs: producers.flatMap(({ ceremonies }) => ceremonies.durations()),
     ...durations,
     countedAt: countedAt ?? null,
-    backedUpAt: lastBackupAt(dataDir),
-    sharesWithoutBackup: sharesWithoutBackup(dataDir),
+    ...backupsOf(sources),
+  }
+}
+
+function backupsOf({ backups }: StatusSources): Pick<OperatorStatus, keyof Backups> {
+  try {
+    return backups()
+  } catch {
+    // The status must answer also while the signer does not.
+    return { backedUpAt: null, sharesWithoutBackup: 0 }
   }
 }
 

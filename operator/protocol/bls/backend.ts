@@ -1,4 +1,3 @@
-import bls from '@chainsafe/bls'
 import blst from '@chainsafe/blst'
 import herumi, { type Id, type PublicKeyType, type SecretKeyType, type SignatureType } from 'bls-eth-wasm'
 import { BlsError } from './errors.ts'
@@ -26,14 +25,8 @@ export const GROUP_ORDER = 0x73eda753299d7d483339d80809a1d80553bda402fffe5bfefff
 /** The order p of the field of the curve. */
 export const FIELD_ORDER = 0x1a0111ea397fe69a4b1ba7b6434bacd764774b84f38512bf6730d2a0f6b0f6241eabfffeb153ffffb9feffffffffaaabn
 
-/**
- * Checks that the native BLS library works, by signing once. `@chainsafe/bls` otherwise falls back
- * to WASM without a word, at a tenth of the speed. Throws `BlsError`.
- */
+/** Checks that the native BLS library works, by signing once. Throws `BlsError`. */
 export function assertNativeBls(): void {
-  if (bls.implementation !== 'blst-native') {
-    throw new BlsError('NO_NATIVE_BACKEND', `expected the blst-native backend of @chainsafe/bls, got ${bls.implementation}`)
-  }
   const key = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(1))
   const message = new Uint8Array(32).fill(2)
   if (!blst.verify(message, key.toPublicKey(), key.sign(message), true, true)) {

@@ -1,27 +1,30 @@
-import * as crypto from 'node:crypto'
-import { promisify } from 'node:util'
-import { defaultAes128CtrModule, defaultPbkdfModule, defaultScryptModule, defaultSha256Module, Keystore } from '@chainsafe/bls-keystore'
-import { checksum, verifyChecksum } from '@chainsafe/bls-keystore/lib/checksum/index.js'
-import { cipherDecrypt, cipherEncrypt } from '@chainsafe/bls-keystore/lib/cipher/index.js'
-import { normalizePassword } from '@chainsafe/bls-keystore/lib/password.js'
+// BLS keys as files of EIP-2335. A password becomes a key once for all shares, off the main thread:
+// for each file that would be 60 ms in which no duty moves, and 12 s to open 200 shares.
+import { hash, randomBytes, randomUUID } from 'node:crypto'
 import { reasonOf } from '../../../client/errors.ts'
+import { anything, oneOf, record } from '../../../ethereum/core/shapes.ts'
 import { KeyFileError } from '../../../ethereum/keys/errors.ts'
-import { boundedRounds, boundedScrypt } from '../../../ethereum/keys/scrypt.ts'
+import { CIPHER, checkedBytes, crypt, digits, type Kdf, keyOfAside, readKdf, writtenKdf } from '../../../ethereum/keys/sealed-secret.ts'
 import { blst } from '../../protocol/bls/backend.ts'
 import { readIfPresent, writeDurably } from '../files.ts'
 
-// The library does all of EIP-2335 but the step from a password to a key. It would do that step for
-// each file, on the main thread: 60 ms in which no duty moves, and 12 s to open 200 shares.
+/** Rounds of PBKDF2, as in the EIP's example. */
+const ROUNDS = 2 ** 18
 
-const pbkdf2 = promisify(crypto.pbkdf2)
-const scrypt = promisify<crypto.BinaryLike, crypto.BinaryLike, number, crypto.ScryptOptions, Buffer>(crypto.scrypt)
+const keystoreFile = record({
+  version: oneOf(4),
+  pubkey: digits(48),
+  crypto: record({
+    kdf: record({ function: anything, params: anything }),
+    checksum: record({ function: oneOf('sha256'), message: digits(32) }),
+    cipher: record({ function: oneOf(CIPHER), params: record({ iv: digits(16) }), message: digits(32) }),
+  }),
+})
 
 export type NativeSecretKey = ReturnType<typeof blst.SecretKey.fromBytes>
 
 /** How a keystore's password becomes a key. `cost` is a power of two. */
 export type KeystoreKdf = { readonly kind: 'scrypt'; readonly cost: number } | { readonly kind: 'pbkdf2' }
-
-type Kdf = Keystore['crypto']['kdf']
 
 /** A key made from a password, and how it was made. The keystore tells the second part. */
 export type DerivedKey = { readonly key: Buffer; readonly kdf: Kdf }
@@ -31,18 +34,17 @@ export type DerivedKeys = Map<string, Promise<Buffer>>
 
 /** Makes a key from a password, off the main thread. One key serves any number of keystores. */
 export async function deriveKey(password: string, way: KeystoreKdf): Promise<DerivedKey> {
-  const { function: name, params } = way.kind === 'scrypt' ? defaultScryptModule() : defaultPbkdfModule()
-  const kdf = { function: name, params: { ...params, ...(way.kind === 'scrypt' && { n: way.cost }) }, message: '' } as Kdf
+  const work = way.kind === 'scrypt' ? { n: way.cost, r: 8, p: 1 } : ({ c: ROUNDS, prf: 'hmac-sha256' } as const)
+  const kdf = { dklen: 32, ...work, salt: randomBytes(32) } as const
   return { key: await stretch(password, kdf), kdf }
 }
 
-async function stretch(password: string, kdf: Kdf): Promise<Buffer> {
-  const [secret, salt] = [normalizePassword(password), Buffer.from(kdf.params.salt, 'hex')]
-  if (kdf.function === 'pbkdf2') return pbkdf2(secret, salt, boundedRounds(kdf.params.c), 32, 'sha256')
-  return scrypt(secret, salt, 32, boundedScrypt(kdf.params.n, kdf.params.r, kdf.params.p))
-}
+/** The EIP normalizes a password, and takes its control characters out. */
+const stretch = (password: string, kdf: Kdf): Promise<Buffer> =>
+  keyOfAside(Buffer.from(password.normalize('NFKD').replace(/\p{Cc}/gu, '')), kdf)
 
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
+const checksumOf = (key: Buffer, ciphertext: Uint8Array): string => hash('sha256', checkedBytes(key, ciphertext))
 
 /** Writes a BLS key as an EIP-2335 file. On disk when it resolves. */
 export async function writeKeystore(options: {
@@ -53,17 +55,17 @@ export async function writeKeystore(options: {
 }): Promise<void> {
   const { path, secret, description } = options
   const { key, kdf } = options.password
-  const cipher = { ...defaultAes128CtrModule(), message: '' }
-  const sum = { ...defaultSha256Module(), params: {}, message: '' }
-  const bytes = secret.toBytes()
-  const ciphertext = await cipherEncrypt(cipher, key.subarray(0, 16), bytes).finally(() => bytes.fill(0))
-  const modules = {
-    kdf,
-    checksum: { ...sum, message: hexOf(await checksum(sum, key, ciphertext)) },
-    cipher: { ...cipher, message: hexOf(ciphertext) },
+  const [bytes, iv] = [secret.toBytes(), randomBytes(16)]
+  const ciphertext = crypt(key, iv, bytes)
+  bytes.fill(0)
+  const { name, parameters } = writtenKdf(kdf)
+  const crypto = {
+    kdf: { function: name, params: parameters, message: '' },
+    checksum: { function: 'sha256', params: {}, message: checksumOf(key, ciphertext) },
+    cipher: { function: CIPHER, params: { iv: hexOf(iv) }, message: hexOf(ciphertext) },
   }
   const pubkey = hexOf(secret.toPublicKey().toBytes())
-  await writeDurably(path, `${JSON.stringify({ version: 4, uuid: crypto.randomUUID(), description, path: '', pubkey, crypto: modules })}\n`)
+  await writeDurably(path, `${JSON.stringify({ version: 4, uuid: randomUUID(), description, path: '', pubkey, crypto })}\n`)
 }
 
 /**
@@ -74,14 +76,13 @@ export async function readKeystore(path: string, password: string, known: Derive
   const text = readIfPresent(path)?.toString('utf8')
   if (text === undefined) throw new KeyFileError('BAD_FILE', `expected an EIP-2335 keystore at ${path}, found none`, { path })
   try {
-    const { crypto: modules, pubkey } = Keystore.parse(text)
-    const how = JSON.stringify(modules.kdf)
-    const stretching = known.get(how) ?? stretch(password, modules.kdf)
+    const { crypto, pubkey } = keystoreFile(JSON.parse(text), 'the file')
+    const { kdf, checksum, cipher } = crypto
+    const how = JSON.stringify(kdf)
+    const stretching = known.get(how) ?? stretch(password, readKdf(kdf.function, kdf.params))
     known.set(how, stretching)
     const key = await stretching
-    if (await verifyChecksum(modules.checksum, key, Buffer.from(modules.cipher.message, 'hex'))) {
-      return secretOf(await cipherDecrypt(modules.cipher, key.subarray(0, 16)), pubkey)
-    }
+    if (checksumOf(key, cipher.message) === hexOf(checksum.message)) return secretOf(crypt(key, cipher.params.iv, cipher.message), hexOf(pubkey))
   } catch (cause) {
     throw new KeyFileError('BAD_FILE', `expected an EIP-2335 keystore in ${path}: ${reasonOf(cause)}`, { path }, { cause })
   }
@@ -93,7 +94,7 @@ function secretOf(bytes: Uint8Array, pubkey: string): NativeSecretKey {
   try {
     const secret = blst.SecretKey.fromBytes(bytes)
     const found = hexOf(secret.toPublicKey().toBytes())
-    if (found !== String(pubkey).replace(/^0x/, '').toLowerCase()) throw new Error(`it names the key ${pubkey}, and holds ${found}`)
+    if (found !== pubkey) throw new Error(`it names the key ${pubkey}, and holds ${found}`)
     return secret
   } finally {
     bytes.fill(0)

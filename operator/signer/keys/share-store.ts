@@ -1,28 +1,28 @@
 import { mkdirSync, readdirSync, renameSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { z } from 'zod'
-import type { PoolId, PublicKey } from '../../../client/ids.ts'
-import { bytesToHex, toMemberIndex, toPoolId, toProducerId, toPublicKey } from '../../../ethereum/core/parse.ts'
+import type { MemberIndex, PoolId, ProducerId, PublicKey } from '../../../client/ids.ts'
+import { bytesToHex } from '../../../ethereum/core/parse.ts'
+import { hex, integer, list, oneOf, record, type Shaped, text } from '../../../ethereum/core/shapes.ts'
 import { KeyFileError } from '../../../ethereum/keys/errors.ts'
 import type { PoolShareInfo } from '../../core/ports/signer.ts'
 import { ProtectionLostError } from '../errors.ts'
 import { readIfPresent, shred, shredUnfinished, syncFolder, writeDurably } from '../files.ts'
 import { type DerivedKey, type DerivedKeys, deriveKey, type NativeSecretKey, readKeystore, writeKeystore } from './keystore.ts'
 
-const publicKey = z.string().transform(toPublicKey)
-const shareFile = z.object({
-  version: z.literal(1),
-  poolId: z.number().transform(toPoolId),
-  round: z.int().min(0),
-  attempt: z.int().min(0),
-  members: z.array(z.number().transform(toProducerId)).min(1).max(1024),
-  origin: z.enum(['generated', 'rotated']),
-  memberIndex: z.number().transform(toMemberIndex),
+const publicKey = hex<PublicKey>(48)
+const shareFile = record({
+  version: oneOf(1),
+  poolId: integer<PoolId>(1),
+  round: integer(),
+  attempt: integer(),
+  members: list(integer<ProducerId>(1), 1024, 1),
+  origin: oneOf('generated', 'rotated'),
+  memberIndex: integer<MemberIndex>(1),
   groupKey: publicKey,
-  publicShares: z.array(publicKey).min(1).max(1024),
+  publicShares: list(publicKey, 1024, 1),
   /** The id of the database without which this share must not sign. */
-  databaseId: z.string(),
-  keystore: z.string().regex(/^pool-\d+-round-\d+\.keystore\.json$/),
+  databaseId: text(64),
+  keystore: text(64, /^pool-\d+-round-\d+\.keystore\.json$/),
 })
 
 /** A share of a pool's key. `origin` tells whether a key generation or a rotation gave it. */
@@ -127,9 +127,9 @@ async function readShare(
   return { info: { poolId, round, attempt, members, memberIndex, groupKey, publicShares }, origin, secret }
 }
 
-function parseShareFile(path: string): z.infer<typeof shareFile> {
+function parseShareFile(path: string): Shaped<typeof shareFile> {
   try {
-    return shareFile.parse(JSON.parse(readIfPresent(path)?.toString('utf8') ?? ''))
+    return shareFile(JSON.parse(readIfPresent(path)?.toString('utf8') ?? ''), 'the file')
   } catch (cause) {
     throw new KeyFileError('BAD_FILE', `expected the description of a pool share in ${path}`, { path }, { cause })
   }

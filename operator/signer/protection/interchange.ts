@@ -1,5 +1,5 @@
-import { z } from 'zod'
 import type { PublicKey, Root, Slot } from '../../../client/ids.ts'
+import { text as characters, hex, list, oneOf, record, type Shape, type Shaped } from '../../../ethereum/core/shapes.ts'
 import { InterchangeError } from '../errors.ts'
 import type { ProtectionDatabase } from './database.ts'
 import type { SlashingProtection } from './slashing-protection.ts'
@@ -7,27 +7,16 @@ import type { ValidatorKeys } from './validator-keys.ts'
 
 const VERSION = '5'
 
-const bytes = (length: number) =>
-  z
-    .string()
-    .regex(new RegExp(`^0x[0-9a-fA-F]{${length * 2}}$`))
-    .transform((text) => text.toLowerCase())
-const natural = z
-  .string()
-  .regex(/^(0|[1-9]\d{0,15})$/)
-  .transform(Number)
-const signingRoot = bytes(32).optional()
-const interchangeFile = z.object({
-  metadata: z.object({ interchange_format_version: z.literal(VERSION), genesis_validators_root: bytes(32) }),
-  data: z.array(
-    z.object({
-      pubkey: bytes(48),
-      signed_blocks: z.array(z.object({ slot: natural, signing_root: signingRoot })),
-      signed_attestations: z.array(
-        z
-          .object({ source_epoch: natural, target_epoch: natural, signing_root: signingRoot })
-          .refine((attestation) => attestation.source_epoch <= attestation.target_epoch, { message: 'source_epoch after target_epoch' }),
-      ),
+const natural: Shape<number> = (value, at) => Number(characters(16, /^(0|[1-9]\d*)$/)(value, at))
+const many = <T>(item: Shape<T>) => list(item, Number.MAX_SAFE_INTEGER)
+const signingRoot = { signing_root: hex(32) }
+const interchangeFile = record({
+  metadata: record({ interchange_format_version: oneOf(VERSION), genesis_validators_root: hex(32) }),
+  data: many(
+    record({
+      pubkey: hex(48),
+      signed_blocks: many(record({ slot: natural }, signingRoot)),
+      signed_attestations: many(record({ source_epoch: natural, target_epoch: natural }, signingRoot)),
     }),
   ),
 })
@@ -133,7 +122,7 @@ export function createInterchange(
 
 const greatest = (values: readonly number[]): number => values.reduce((most, value) => Math.max(most, value), -1)
 
-type InterchangeFile = z.infer<typeof interchangeFile>
+type InterchangeFile = Shaped<typeof interchangeFile>
 
 /** Throws `InterchangeError` for a record that nobody can have signed yet. */
 function assertPast({ pubkey, signed_blocks, signed_attestations }: InterchangeFile['data'][number], chain: PresentChain): void {
@@ -154,7 +143,10 @@ function assertPast({ pubkey, signed_blocks, signed_attestations }: InterchangeF
 
 function parseInterchange(text: string): InterchangeFile {
   try {
-    return interchangeFile.parse(JSON.parse(text))
+    const file = interchangeFile(JSON.parse(text), 'the file')
+    const attestations = file.data.flatMap((entry) => entry.signed_attestations)
+    if (attestations.some((one) => one.source_epoch > one.target_epoch)) throw new RangeError('source_epoch after target_epoch')
+    return file
   } catch (cause) {
     throw new InterchangeError(
       'BAD_INTERCHANGE',

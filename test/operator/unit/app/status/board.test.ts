@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict'
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { network } from 'hardhat'
 import { hexToBytes, toPoolId, toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { missingBond, readBond } from '../../../../../operator/app/account/bond.ts'
 import { readEarnings } from '../../../../../operator/app/account/earnings.ts'
-import { noteBackup } from '../../../../../operator/app/last-backup.ts'
+import { backupsOf, noteBackup } from '../../../../../operator/app/last-backup.ts'
 import { createMetrics } from '../../../../../operator/app/metrics.ts'
 import { createStatusBoard, type StatusSources } from '../../../../../operator/app/status/board.ts'
 import { createCeremonyStatistics } from '../../../../../operator/app/status/ceremony-statistics.ts'
@@ -42,6 +40,7 @@ test('a producer sees its pools, its dates, its bond and what it has earned', as
   const earnings = await readEarnings({ contracts, self })
 
   const dataDir = folderOf(t)
+  let backups: typeof backupsOf = assert.fail
   const records = [
     ...['missed', 'missed', 'missed', 'completed', 'running'].map((state) => ({ type: 'attestation', state, included: true })),
     { type: 'attestation', state: 'missed', included: false },
@@ -55,6 +54,7 @@ test('a producer sees its pools, its dates, its bond and what it has earned', as
       nextDuty: () => undefined,
     }
     const sources = {
+      backups: () => backups(dataDir),
       ...{ dataDir, statistics: createDutyStatistics(), producers: [producer], chain: { view }, parameters: deployment.parameters },
       beacon: { spec: scheduleOf(deployment), latest: () => ({}) },
       versions: () => ({ beacon: ['Lodestar/v1.46.0', null], execution: [] }),
@@ -108,8 +108,8 @@ test('a producer sees its pools, its dates, its bond and what it has earned', as
     )
     assert.deepEqual([producers[0]?.attendance, producers[0]?.earned?.pooledEth], [0.25, '0'])
     assert.ok(Math.abs((countedAt ?? 0) - net.ethereum.now * 1_000) < 60_000)
-    assert.equal(read().backedUpAt, null, 'a signer process has the keys')
-    mkdirSync(join(dataDir, 'signer'))
+    assert.equal(read().backedUpAt, null, 'the signer does not answer')
+    backups = backupsOf
     assert.equal(read().backedUpAt, 0)
     await noteBackup(dataDir, '/mnt/backup')
     assert.ok((read().backedUpAt ?? 0) > 0)

@@ -1,0 +1,53 @@
+// What wallet files (Web3 Secret Storage, version 3) and BLS keystores (EIP-2335) have in common.
+// Node does all cryptography. Libraries for these formats would add their packages to the signer.
+import { createCipheriv, pbkdf2, pbkdf2Sync, scrypt, scryptSync } from 'node:crypto'
+import { promisify } from 'node:util'
+import { integer, oneOf, record, type Shape, text } from '../core/shapes.ts'
+import { boundedRounds, boundedScrypt } from './scrypt.ts'
+
+export const CIPHER = 'aes-128-ctr'
+/** Bytes of the key that a password gives. The first half encrypts, and the second half checks. */
+const KEY_BYTES = 32
+
+/** Hex digits of `least` to `most` bytes. Most files write them without 0x. */
+export const digits =
+  (least: number, most = least): Shape<Buffer> =>
+  (value, at) =>
+    Buffer.from(text(2 + 2 * most, new RegExp(`^(0x)?([0-9a-f]{2}){${least},${most}}$`, 'i'))(value, at).replace(/^0x/i, ''), 'hex')
+
+const common = { dklen: oneOf(KEY_BYTES), salt: digits(0, 256) }
+const scryptWay = record({ ...common, n: integer(2), r: integer(1), p: integer(1) })
+const pbkdf2Way = record({ ...common, c: integer(1), prf: oneOf('hmac-sha256', 'hmac-sha512') })
+
+/** How a password becomes a key. */
+export type Kdf = ReturnType<typeof scryptWay | typeof pbkdf2Way>
+
+/** Reads the name and the parameters of a key derivation function. Throws `ShapeError`. */
+export const readKdf = (name: unknown, parameters: unknown): Kdf =>
+  (oneOf('scrypt', 'pbkdf2')(name, 'the kdf') === 'scrypt' ? scryptWay : pbkdf2Way)(parameters, 'the parameters of the kdf')
+
+/** Returns a function's name and parameters as a file has them. */
+export const writtenKdf = (kdf: Kdf) => ({ name: 'n' in kdf ? 'scrypt' : 'pbkdf2', parameters: { ...kdf, salt: kdf.salt.toString('hex') } })
+
+const hashOf = (prf: string): string => prf.slice('hmac-'.length)
+
+/** Makes a key from a password. Throws `RangeError` if the file asks for too much work. */
+export const keyOf = (password: Uint8Array, kdf: Kdf): Buffer =>
+  'n' in kdf
+    ? scryptSync(password, kdf.salt, KEY_BYTES, boundedScrypt(kdf.n, kdf.r, kdf.p))
+    : pbkdf2Sync(password, kdf.salt, boundedRounds(kdf.c), KEY_BYTES, hashOf(kdf.prf))
+
+/** Does the same as `keyOf`, off the main thread. */
+export async function keyOfAside(password: Uint8Array, kdf: Kdf): Promise<Buffer> {
+  if (!('n' in kdf)) return promisify(pbkdf2)(password, kdf.salt, boundedRounds(kdf.c), KEY_BYTES, hashOf(kdf.prf))
+  const cost = boundedScrypt(kdf.n, kdf.r, kdf.p)
+  return new Promise((resolve, reject) => {
+    scrypt(password, kdf.salt, KEY_BYTES, cost, (error, key) => (error === null ? resolve(key) : reject(error)))
+  })
+}
+
+/** Encrypts or decrypts: in counter mode that is the same. */
+export const crypt = (key: Buffer, iv: Uint8Array, bytes: Uint8Array): Buffer => createCipheriv(CIPHER, key.subarray(0, 16), iv).update(bytes)
+
+/** Returns the bytes whose hash shows that a password is the right one. */
+export const checkedBytes = (key: Buffer, ciphertext: Uint8Array): Buffer => Buffer.concat([key.subarray(16), ciphertext])

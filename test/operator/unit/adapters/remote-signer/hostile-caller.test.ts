@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict'
+import { createInterface } from 'node:readline'
+import { duplexPair } from 'node:stream'
+import { describe, it } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import { silentLog } from '../../../../../ethereum/core/ports/log.ts'
+import { bytes, list, record, text } from '../../../../../ethereum/core/shapes.ts'
+import { type Answer, CALLS, type Call } from '../../../../../operator/adapters/remote-signer/calls.ts'
+import { fromText, toText } from '../../../../../operator/adapters/remote-signer/codec.ts'
+import { type Served, serveKeys } from '../../../../../operator/adapters/remote-signer/serve.ts'
+
+const NETWORK = { chainId: '1', directory: `0x${'11'.repeat(20)}` }
+const LISTED = Object.entries<Record<string, Call>>(CALLS).flatMap(([part, calls]) =>
+  Object.entries(calls).map(([name, { shapes }]) => ({ call: `${part}.${name}`, shapes })),
+)
+
+/** Serves keys that have a function of any name. Each notes its arguments, and does `act`. */
+function connect(act: () => unknown = () => 'done') {
+  const reached: unknown[][] = []
+  const note = (...args: unknown[]): unknown => reached.push(args) && act()
+  const anyFunction = new Proxy({}, { get: () => note })
+  const keys = {
+    ...Object.fromEntries(Object.keys(CALLS).map((part) => [part, anyFunction])),
+    ...Object.fromEntries([...Object.keys(CALLS.records), 'close', 'restore'].map((name) => [name, note])),
+    interchange: anyFunction,
+  }
+  const served = { seed: new Uint8Array(), producers: new Map([[1, keys]]), lost: [], log: silentLog, admit() {}, onError() {} }
+  const [near, far] = duplexPair()
+  serveKeys(served as unknown as Served)(far)
+  const send = (call: string, args: readonly unknown[] = []) => near.write(`${toText({ id: 1, producer: 1, call, args })}\n`)
+  near.write(`${toText({ id: 1, call: 'claim', args: [0, NETWORK] })}\n`)
+  return { near, far, reached, send }
+}
+
+async function asking(act?: () => unknown) {
+  const connection = connect(act)
+  const lines = createInterface(connection.near)[Symbol.asyncIterator]()
+  const next = async (): Promise<Answer> => fromText((await lines.next()).value) as Answer
+  // The greeting comes, and the answer of the claim.
+  assert.deepEqual([(await next()).id, (await next()).failure], [0, undefined])
+  const ask = (call: string, args?: readonly unknown[]): Promise<Answer> => {
+    connection.send(call, args)
+    return next()
+  }
+  return { ...connection, ask, next }
+}
+
+describe('a caller who has the signer’s lease', () => {
+  it('reaches no function that is not listed', async () => {
+    const { ask, reached } = await asking()
+    const hidden = ['close', 'restore', 'interchange.export', 'interchange.import', 'operatorKey.together', 'shares.remove']
+    const inherited = ['__proto__', 'constructor', 'shares.constructor', 'shares.pools.call', 'shares.__proto__', 'records.toString', '']
+    for (const call of [...hidden, ...hidden.map((name) => `records.${name}`), ...inherited]) {
+      assert.equal((await ask(call)).failure?.code, 'BAD_REQUEST', call)
+    }
+    assert.deepEqual(reached, [])
+    assert.equal((await ask('shares.pools', ['a further argument'])).result, 'done')
+    assert.deepEqual(reached, [[]])
+  })
+
+  it('gets no value of a wrong shape to any function, and no error quotes one', async () => {
+    const { ask, reached } = await asking()
+    const odd = [undefined, null, -1, 0.5, 2 ** 53, true, 'secret\u0000', [[{}]], { length: 1e9 }, new Map([[0, 0]]), -1n]
+    for (const { call, shapes } of LISTED.filter((one) => one.shapes.length > 0)) {
+      for (const value of odd) {
+        const { failure } = await ask(call, Array(shapes.length).fill(value))
+        assert.equal(failure?.code, 'BAD_SHAPE', `${call} takes ${toText(value)}`)
+        assert.doesNotMatch(failure.message, /secret/)
+      }
+    }
+    assert.deepEqual(reached, [])
+  })
+
+  it('gets only the named fields through, and changes no prototype', async () => {
+    const { near, next, reached } = await asking()
+    const scope = '{"slot":1,"more":2,"__proto__":{"vote":{"sourceEpoch":9,"targetEpoch":9}},"constructor":{"prototype":{"x":1}}}'
+    near.write(`{"id":1,"producer":1,"call":"operatorKey.announce","args":[${scope}]}\n`)
+    await next()
+    assert.deepEqual(reached, [[{ slot: 1 }]])
+    assert.deepEqual(Object.keys(Object.prototype), [])
+  })
+
+  it('does not hear the message of an error that the signer does not foresee', async () => {
+    const { ask } = await asking(() => JSON.parse('a secret'))
+    const { failure } = await ask('shares.pools')
+    assert.deepEqual(failure, { code: 'CALL_FAILED', message: 'the signer has failed: its log has the reason' })
+  })
+
+  it('is cut off for a line that would cost much time or memory', async () => {
+    const lists = `${'['.repeat(1e6)}${']'.repeat(1e6)}`
+    const values = [`{"$":"integer","is":"${'9'.repeat(1e6)}"}`, '{"$":"bytes","is":{"length":4e9}}', '{"$":"map","is":7}', lists]
+    for (const value of values) {
+      const { near, far, reached } = connect()
+      near.resume().write(`{"id":1,"producer":1,"call":"shares.pools","args":[${value}]}\n`)
+      while (!far.destroyed && reached.length === 0) await turn()
+      assert.deepEqual(reached, [])
+    }
+  })
+
+  it('waits with a flood while calls are under way, or while it takes no answers', async () => {
+    const held = Promise.withResolvers<void>()
+    const [slow, deaf] = [connect(() => held.promise), connect(() => 'x'.repeat(1_000))]
+    slow.near.resume()
+    for (let sent = 0; sent < 2_000; sent++) for (const { send } of [slow, deaf]) send('shares.pools')
+    for (let turns = 0; turns < 20; turns++) await turn()
+    for (const { reached } of [slow, deaf]) assert.ok(reached.length > 0 && reached.length <= 512, `${reached.length} calls`)
+    held.resolve()
+    deaf.near.resume()
+    while (slow.reached.length + deaf.reached.length < 4_000) await turn()
+  })
+})
+
+it('a shape calls no getter, takes no inherited field, and copies bytes and lists', () => {
+  const named = record({ name: text(5) })
+  assert.throws(() => named(Object.defineProperty({}, 'name', { get: assert.fail }), 'it'), { code: 'BAD_SHAPE' })
+  assert.throws(() => named(Object.create({ name: 'x' }), 'it'), { message: /as it\.name$/ })
+  const original = [Uint8Array.of(1)]
+  const copy = list(bytes(1), 1)(original, 'it')
+  original[0]?.fill(2)
+  assert.deepEqual(copy, [Uint8Array.of(1)])
+  for (const wrong of [[Uint8Array.of(1, 2)], [Uint16Array.of(1)], [...original, ...original], Array(1)]) {
+    assert.throws(() => list(bytes(1), 1)(wrong, 'it'), { code: 'BAD_SHAPE' })
+  }
+})
