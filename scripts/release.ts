@@ -48,7 +48,8 @@ for (const file of ['package-lock.json', 'node_modules/.package-lock.json', ...B
 warnOfSlowSignatures(unfinished)
 
 writeFileSync(join(unfinished, 'cli/page/page.json'), JSON.stringify(await buildPage()))
-for (const file of ['openpools', 'openpools.service', 'openpools-signer.service']) cpSync(join(ROOT, 'packaging', file), join(unfinished, file))
+for (const file of ['openpools', 'openpools.service', 'openpools-signer.service'])
+  cpSync(join(ROOT, 'packaging', file), join(unfinished, file))
 
 rmSync(made, { recursive: true, force: true })
 renameSync(unfinished, made)

@@ -47,7 +47,8 @@ export async function keyOfAside(password: Uint8Array, kdf: Kdf): Promise<Buffer
 }
 
 /** Encrypts or decrypts: in counter mode that is the same. */
-export const crypt = (key: Buffer, iv: Uint8Array, bytes: Uint8Array): Buffer => createCipheriv(CIPHER, key.subarray(0, 16), iv).update(bytes)
+export const crypt = (key: Buffer, iv: Uint8Array, bytes: Uint8Array): Buffer =>
+  createCipheriv(CIPHER, key.subarray(0, 16), iv).update(bytes)
 
 /** Returns the bytes whose hash shows that a password is the right one. */
 export const checkedBytes = (key: Buffer, ciphertext: Uint8Array): Buffer => Buffer.concat([key.subarray(16), ciphertext])

@@ -7,7 +7,10 @@ import { KeyFileError } from './errors.ts'
 import { CIPHER, checkedBytes, crypt, digits, keyOf, readKdf, writtenKdf } from './sealed-secret.ts'
 
 const sealed = { cipher: oneOf(CIPHER), cipherparams: record({ iv: digits(16) }), ciphertext: digits(32), mac: digits(32) }
-const walletFile = record({ version: oneOf<3 | '3'>(3, '3'), crypto: record({ ...sealed, kdf: anything, kdfparams: anything }) }, { address: digits(20) })
+const walletFile = record(
+  { version: oneOf<3 | '3'>(3, '3'), crypto: record({ ...sealed, kdf: anything, kdfparams: anything }) },
+  { address: digits(20) },
+)
 
 const addressOf = (privateKey: Uint8Array): string => keccak256(secp256k1.publicKeyCreate(privateKey, false).subarray(1)).slice(-40)
 const macOf = (key: Buffer, ciphertext: Uint8Array): string => keccak256(checkedBytes(key, ciphertext)).slice(2)

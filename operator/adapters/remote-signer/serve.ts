@@ -6,7 +6,17 @@ import { anything, integer, list, record, type Shaped, text } from '../../../eth
 import { fileErrorSentence } from '../../../ethereum/keys/file-errors.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
 import { natural, network } from './arguments.ts'
-import { type Answer, type Backups, CALLS, type Call, type Failure, type Greeting, OPEN_CALL, RemoteSignerError, type Request } from './calls.ts'
+import {
+  type Answer,
+  type Backups,
+  CALLS,
+  type Call,
+  type Failure,
+  type Greeting,
+  OPEN_CALL,
+  RemoteSignerError,
+  type Request,
+} from './calls.ts'
 import { onLines } from './channel.ts'
 import { fromText, toText } from './codec.ts'
 

@@ -82,7 +82,8 @@ export async function readKeystore(path: string, password: string, known: Derive
     const stretching = known.get(how) ?? stretch(password, readKdf(kdf.function, kdf.params))
     known.set(how, stretching)
     const key = await stretching
-    if (checksumOf(key, cipher.message) === hexOf(checksum.message)) return secretOf(crypt(key, cipher.params.iv, cipher.message), hexOf(pubkey))
+    if (checksumOf(key, cipher.message) === hexOf(checksum.message))
+      return secretOf(crypt(key, cipher.params.iv, cipher.message), hexOf(pubkey))
   } catch (cause) {
     throw new KeyFileError('BAD_FILE', `expected an EIP-2335 keystore in ${path}: ${reasonOf(cause)}`, { path }, { cause })
   }

@@ -35,7 +35,7 @@ function connect(act: () => unknown = () => 'done') {
 async function asking(act?: () => unknown) {
   const connection = connect(act)
   const lines = createInterface(connection.near)[Symbol.asyncIterator]()
-  const next = async (): Promise<Answer> => fromText((await lines.next()).value) as Answer
+  const next = async (): Promise<Answer> => fromText((await lines.next()).value ?? '') as Answer
   // The greeting comes, and the answer of the claim.
   assert.deepEqual([(await next()).id, (await next()).failure], [0, undefined])
   const ask = (call: string, args?: readonly unknown[]): Promise<Answer> => {

@@ -106,7 +106,9 @@ describe('the signer’s process', { timeout: 600_000 }, () => {
     assert.deepEqual(isNative ? found : found.filter((name) => PACKAGES.includes(name)), PACKAGES)
     // A module that is loaded only later would escape the hook.
     const own = [...modules].filter((url) => url.startsWith('file:') && !url.includes('/node_modules/') && !url.endsWith('cli/main.ts'))
-    const late = own.flatMap((url) => [...readFileSync(new URL(url), 'utf8').matchAll(/\b(?:import|createRequire)\(([^)]*)\)/g)].map(([, name]) => [url, name]))
+    const late = own.flatMap((url) =>
+      [...readFileSync(new URL(url), 'utf8').matchAll(/\b(?:import|createRequire)\(([^)]*)\)/g)].map(([, name]) => [url, name]),
+    )
     for (const [url, name = ''] of late) assert.ok(modules.has(new URL(name.slice(1, -1), url).href), `${url} loads ${name} later`)
   })
 
@@ -117,7 +119,8 @@ describe('the signer’s process', { timeout: 600_000 }, () => {
     const node = join(top, 'node')
     copyFileSync(process.execPath, node)
     const as = (user: number) => ({ node, uid: user, gid: user, cwd: top, env: { HOME: '/dev/null' } })
-    if (spawnSync('cat', [HOLDER], { uid: OPERATOR_USER, gid: OPERATOR_USER }).status !== 0) return test.skip('others cannot read this clone')
+    if (spawnSync('cat', [HOLDER], { uid: OPERATOR_USER, gid: OPERATOR_USER }).status !== 0)
+      return test.skip('others cannot read this clone')
     spawnSync('chown', ['-R', `${SIGNER_USER}:${SIGNER_USER}`, dataDir])
     const { port, args } = await listening()
     const signer = start(test, args, as(SIGNER_USER))
