@@ -58,6 +58,7 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
     summary: 'run the operator',
     description: [
       'Runs the operator until SIGTERM or SIGINT. Logs to stdout: for people in a terminal, otherwise JSON lines.',
+      'The keys are in a second process, the signer. This command starts it, and ends with it.',
       'Give several beacon nodes and execution clients, the preferred one first: duties go on while one beacon node answers.',
       'Endpoints that are down are waited for; /status of the HTTP port says what it waits for.',
       'The signal SIGUSR2 turns the log level "debug" on, and off again, without a restart.',
@@ -66,7 +67,7 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
     flags: [
       dataDir(),
       passwordFile().makeOptionMandatory(false),
-      setting('--signer <host:port>', 'signer process that has the keys, instead of the data folder').argParser(parsePlace),
+      setting('--signer <host:port>', 'where "openpools signer" has the keys; without it, a signer is started on the data folder').argParser(parsePlace),
       setting('--signer-key-file <file>', 'copy of "signer-access.key" from the data folder of the signer process').argParser(parsePath),
       setting(
         '--redis-url <url>',

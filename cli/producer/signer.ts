@@ -7,11 +7,12 @@ import { dataDir, directory, logLevel, parsePort, passwordFile, rpcUrls, setting
 /** Has only the help. The signer reads its flags itself, so that it needs no commander (main.ts). */
 export function signerCommand(): Command {
   return command('signer', {
-    summary: 'keep the keys and sign for "run" processes, also on other machines',
+    summary: 'keep the keys and sign for "run" processes of another user or machine',
     description: [
       'Keeps the keys, the shares and the signing records of a data folder, and signs for processes that "openpools run --signer" starts.',
+      'Plain "openpools run" starts a signer by itself, with the same user. The systemd units and the compose file use this command.',
       'Only one of them works at a time. With --redis-url another one takes over within seconds if it dies.',
-      'Each of them needs the file "signer-access.key" of the data folder. It opens the signer process, so guard it like the keys.',
+      'Each of them needs the file "signer-access.key" of the data folder. Whoever has it can take their place, so guard it.',
     ],
     flags: [
       dataDir(),
