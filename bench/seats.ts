@@ -22,12 +22,6 @@ const RECORD_MS = 3_000
 /** Milliseconds that the operator has to start, before the replay begins. */
 const START_MS = 48_000
 
-/** Returns the CPU time of a process in ms, as it tells Prometheus. */
-async function cpuMs(operator: OperatorProcess): Promise<number> {
-  const seconds = /^openpools_process_cpu_seconds_total (\S+)/m.exec(await operator.metrics())?.[1]
-  return Number(seconds) * 1_000
-}
-
 /** Returns the warnings of a process so far, and how many messages about duties it has dropped. */
 async function complaintsOf(operator: OperatorProcess) {
   const counts = (await operator.metrics()).matchAll(/^openpools_duty_messages_dropped_total\S* (\S+)/gm)
@@ -103,13 +97,13 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
     await operator.until('all members connected', ({ peersConnected }) => peersConnected === OTHERS.length, START_MS / 1_000)
     replay(recording.messages, others, genesisTimeMs)
     await delay(firstMs - Date.now())
-    const used = [await cpuMs(operator)]
+    const used = [operator.cpuMs()]
     const ownCpu = process.cpuUsage()
     // Before the replay nobody has answered the operator. So its earlier complaints do not count.
     const before = await complaintsOf(operator)
     for (let slot = 1; slot <= slots; slot++) {
       await delay(firstMs + slot * SLOT_MS - Date.now())
-      used.push(await cpuMs(operator))
+      used.push(operator.cpuMs())
     }
     const { user, system } = process.cpuUsage(ownCpu)
     await delay(SLOT_MS)

@@ -131,7 +131,9 @@ export function ticksOfAllCores(): Ticks {
 /** Returns the ids of a process's children. Empty if it has ended, or if this is not Linux. */
 export function childrenOf(pid: number): readonly number[] {
   try {
-    return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number)
+    // A child belongs to the thread that has started it. The signer's is not the main one.
+    const lists = readdirSync(`/proc/${pid}/task`).map((thread) => readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8'))
+    return lists.join(' ').split(' ').filter(Boolean).map(Number)
   } catch {
     return []
   }

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { withoutSettings } from '../../../devnet/life/processes.ts'
+import { childrenOf } from '../../../devnet/life/watch/machine.ts'
 import type { OperatorStatus } from '../../../operator/app/status.ts'
 
 const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url))
@@ -91,10 +92,21 @@ export class OperatorProcess {
     throw new Error(`${what}: ${why}; last ${JSON.stringify(last)}; it said:\n${this.#said.slice(-4_000)}`)
   }
 
-  /** Most resident memory so far in MB, as the system counts it. */
+  /** The files of the system about it and its signer. */
+  #read(name: string): readonly string[] {
+    const { pid = 0 } = this.#child
+    return [pid, ...childrenOf(pid)].map((id) => readFileSync(`/proc/${id}/${name}`, 'utf8'))
+  }
+
+  /** Most resident memory so far in MB, with that of its signer, as the system counts it. */
   peakMb(): number {
-    const match = /VmHWM:\s+(\d+) kB/.exec(readFileSync(`/proc/${this.#child.pid}/status`, 'utf8'))
-    return Math.round(Number(match?.[1] ?? 0) / 1024)
+    return Math.round(this.#read('status').reduce((sum, status) => sum + Number(/VmHWM:\s+(\d+) kB/.exec(status)?.[1]), 0) / 1024)
+  }
+
+  /** CPU time so far in ms, with that of its signer. Linux counts it in ticks of 10 ms (proc(5)). */
+  cpuMs(): number {
+    const ticks = this.#read('stat').flatMap((stat) => stat.slice(stat.lastIndexOf(')')).split(' ').slice(12, 14))
+    return 10 * ticks.reduce((sum, count) => sum + Number(count), 0)
   }
 
   /** Ends it by a signal; answers its exit status. */

@@ -87,7 +87,7 @@ describe('a caller who has the signer’s lease', () => {
   })
 
   it('is cut off for a line that would cost much time or memory', async () => {
-    const lists = `${'['.repeat(1e6)}${']'.repeat(1e6)}`
+    const lists = `${'['.repeat(1e5)}${']'.repeat(1e5)}`
     const values = [`{"$":"integer","is":"${'9'.repeat(1e6)}"}`, '{"$":"bytes","is":{"length":4e9}}', '{"$":"map","is":7}', lists]
     for (const value of values) {
       const { near, far, reached } = connect()

@@ -11,6 +11,7 @@ import { after, before, describe, it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { withoutSettings } from '../../../../../devnet/life/processes.ts'
+import { childrenOf } from '../../../../../devnet/life/watch/machine.ts'
 import { freePorts } from '../../../../../ethereum/endpoints/free-ports.ts'
 import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
 import { createSigner } from '../../../../../operator/signer/open.ts'
@@ -44,8 +45,7 @@ function start(test: TestContext, args: readonly string[], { node = process.exec
   return { child, said, ended: once(child, 'exit') }
 }
 
-const childOf = (pid = 0): number =>
-  Number(globSync(`/proc/${pid}/task/*/children`).reduce((all, file) => all + readFileSync(file, 'utf8'), ''))
+const childOf = (pid = 0): number => childrenOf(pid)[0] ?? assert.fail('no child')
 
 function hasEnded(pid: number): boolean {
   try {
