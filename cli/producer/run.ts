@@ -67,7 +67,10 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
     flags: [
       dataDir(),
       passwordFile().makeOptionMandatory(false),
-      setting('--signer <host:port>', 'where "openpools signer" has the keys; without it, a signer is started on the data folder').argParser(parsePlace),
+      setting(
+        '--signer <host:port>',
+        'where "openpools signer" has the keys; without it, a signer is started on the data folder',
+      ).argParser(parsePlace),
       setting('--signer-key-file <file>', 'copy of "signer-access.key" from the data folder of the signer process').argParser(parsePath),
       setting(
         '--redis-url <url>',
