@@ -5,6 +5,7 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {IProducers} from "../interfaces/IProducers.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
+import {Shares} from "../libraries/Shares.sol";
 import {ProducerId} from "../types/Ids.sol";
 import {nonZero} from "../types/NonZero.sol";
 import {Addresses} from "../types/Parameters.sol";
@@ -31,9 +32,6 @@ abstract contract Bonds is IProducers {
         bool hasLeft;
     }
 
-    /// @dev Bonds are void when less than this part of their first worth is left. Otherwise the
-    ///      units of later bonds would overflow.
-    uint256 private constant VOID_DIVISOR = 1_000_000;
     /// @dev The part of a proven fault's charge that goes to its reporter.
     uint256 private constant REPORTER_DIVISOR = 20;
 
@@ -56,11 +54,10 @@ abstract contract Bonds is IProducers {
     function bearLoss(uint256 needed) external returns (uint256 shares) {
         if (msg.sender != address(STAKING_POOL)) revert NotAllowed(msg.sender);
         Book memory book = _book;
-        uint256 left = Math.saturatingSub(book.shares, needed);
-        bool isVoid = left * VOID_DIVISOR < book.units;
-        shares = isVoid ? book.shares : book.shares - left;
+        bool isVoid;
+        (shares, isVoid) = Shares.takeFromBonds(book.shares, book.units, needed);
         if (isVoid) _book = Book({shares: 0, units: 0, stayingUnits: 0, number: book.number + 1});
-        else _book.shares = uint128(left);
+        else _book.shares = uint128(book.shares - shares);
         if (shares > 0) emit LossBorne(shares, isVoid);
     }
 

@@ -5,6 +5,7 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {IDepositContract} from "../interfaces/IDepositContract.sol";
 import {DepositData} from "../libraries/DepositData.sol";
+import {Pot, Shares} from "../libraries/Shares.sol";
 import {nonZero} from "../types/NonZero.sol";
 import {IProducers} from "../interfaces/IProducers.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
@@ -21,6 +22,7 @@ import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 contract StakingPool is BondEther {
     using SafeCast for uint256;
     using SafeCast for int256;
+    using Shares for Pot;
 
     /// @dev One storage slot.
     struct Status {
@@ -31,7 +33,6 @@ contract StakingPool is BondEther {
         bool isEnded;
     }
 
-    uint256 private constant BASIS_POINTS = 10_000;
     /// @dev What a validator needs to become active: MIN_ACTIVATION_BALANCE.
     uint256 private constant LEAST_POOL = 32 ether;
     /// @dev A new pool needs this part of the pot. So a growing network makes ever larger pools.
@@ -50,7 +51,7 @@ contract StakingPool is BondEther {
     uint256 private immutable POOL_MAX;
     uint256 private immutable STALE_AFTER; // seconds
     uint256 private immutable FEE;
-    uint256 private immutable EXIT_FEE;
+    uint256 private immutable KEPT; // basis points of a withdrawal that the exit fee leaves
 
     Status private _status;
 
@@ -73,7 +74,7 @@ contract StakingPool is BondEther {
         POOL_MAX = parameters.poolMax;
         STALE_AFTER = toSeconds(chain, parameters.staleAfter);
         FEE = parameters.fee;
-        EXIT_FEE = parameters.exitFee;
+        KEPT = Shares.BASIS_POINTS - parameters.exitFee;
         _status.countedAt = uint40(block.timestamp);
     }
 
@@ -97,7 +98,7 @@ contract StakingPool is BondEther {
     function freeEther() public view returns (int256) {
         Requests memory requests = _requests;
         // Open requests cost the lower of two sums: their values when requested, and now.
-        uint256 owed = Math.min(requests.asked, _lessExitFee(_potNow(), requests.shares));
+        uint256 owed = Math.min(requests.asked, _potNow().proceeds(requests.shares, KEPT));
         return int256(address(this).balance) - int256(owed + _status.setAside);
     }
 
@@ -109,7 +110,7 @@ contract StakingPool is BondEther {
     /// @inheritdoc IStakingPool
     function leastPool() public view returns (uint256) {
         Pot memory pot = _potNow();
-        uint256 staying = _valueOf(pot, pot.shares - _requests.shares);
+        uint256 staying = pot.valueOf(pot.shares - _requests.shares);
         return Math.min(Math.max(staying / POOL_DIVISOR, LEAST_POOL), POOL_MAX) / 1 gwei * 1 gwei;
     }
 
@@ -190,8 +191,8 @@ contract StakingPool is BondEther {
         returns (uint256 requestId, Ask memory ask)
     {
         Pot memory pot = _potNow();
-        ask.shares = Math.min(sharesOf(owner), _sharesFor(pot, amount, Math.Rounding.Ceil));
-        ask.value = _lessExitFee(pot, ask.shares);
+        ask.shares = Math.min(sharesOf(owner), pot.sharesFor(amount, Math.Rounding.Ceil));
+        ask.value = pot.proceeds(ask.shares, KEPT);
         if (ask.value < MIN_REQUEST) revert RequestTooSmall(MIN_REQUEST, ask.value);
         _take(owner, ask.shares);
         Requests memory requests = _requests;
@@ -199,7 +200,7 @@ contract StakingPool is BondEther {
         requests.shares = (requests.shares + ask.shares).toUint112();
         requests.asked = (requests.asked + ask.value).toUint96();
         _requests = requests;
-        emit Transfer(owner, WITHDRAWAL_QUEUE, _valueOf(pot, ask.shares));
+        emit Transfer(owner, WITHDRAWAL_QUEUE, pot.valueOf(ask.shares));
         emit SharesTransferred(owner, WITHDRAWAL_QUEUE, ask.shares);
     }
 
@@ -216,7 +217,7 @@ contract StakingPool is BondEther {
         uint256 available = address(this).balance - _status.setAside;
         uint256 count = 0;
         while (count < asks.length && available > 0 && rest.shares == 0) {
-            (uint256 payment, Ask memory left) = _payment(pot, asks[count], available);
+            (uint256 payment, Ask memory left) = pot.payment(asks[count], available, KEPT);
             uint256 burned = asks[count].shares - left.shares;
             _burnShares(pot, held, burned, payment);
             requests.shares -= uint112(burned);
@@ -251,7 +252,7 @@ contract StakingPool is BondEther {
             _bear(pot, held, loss);
             change = -int256(loss);
         } else {
-            if (_isWorthSomething(pot)) fee = uint256(change) * FEE / BASIS_POINTS;
+            if (pot.isWorthSomething()) fee = uint256(change) * FEE / Shares.BASIS_POINTS;
             if (fee > 0) _mintShares(pot, PAYROLL, fee);
             held.amount = (held.amount + uint256(change) - fee).toUint88();
         }
@@ -357,19 +358,17 @@ contract StakingPool is BondEther {
     ///      holders. The shares of bonds burn at the price before the loss.
     function _bear(Pot memory pot, Reserve memory held, uint256 loss) private {
         if (loss > held.amount) {
-            uint256 needed = _sharesFor(pot, loss - held.amount, Math.Rounding.Ceil);
-            uint256 shares = PRODUCERS.bearLoss(needed);
+            uint256 shares = PRODUCERS.bearLoss(pot.cover(held.amount, loss));
             if (shares > 0) _burnFrom(pot, held, address(PRODUCERS), shares);
         }
-        uint256 covered = Math.min(loss, held.amount);
-        held.amount -= uint88(covered);
-        pot.pooled -= uint128(loss - covered);
+        (uint256 pooled, uint256 amount) = pot.lose(held.amount, loss);
+        (pot.pooled, held.amount) = (uint128(pooled), uint88(amount));
     }
 
     /// @dev Burns shares of an account. Their value goes into the reserve.
     function _burnFrom(Pot memory pot, Reserve memory held, address account, uint256 shares) private {
         _take(account, shares);
-        emit Transfer(account, address(0), _valueOf(pot, shares));
+        emit Transfer(account, address(0), pot.valueOf(shares));
         emit SharesTransferred(account, address(0), shares);
         _burnShares(pot, held, shares, 0);
     }
@@ -388,21 +387,6 @@ contract StakingPool is BondEther {
 
     /// @dev Returns the wei by which the pot may grow.
     function _room(Pot memory pot) private view returns (uint256) {
-        return Math.saturatingSub(_valueOf(pot, PRODUCERS.stayingBonds()) * MAX_LEVERAGE, pot.pooled);
-    }
-
-    /// @dev Returns the wei that a withdrawal of shares brings now. The exit fee goes into the
-    ///      reserve when the shares burn.
-    function _lessExitFee(Pot memory pot, uint256 shares) private view returns (uint256) {
-        return _valueOf(pot, shares) * (BASIS_POINTS - EXIT_FEE) / BASIS_POINTS;
-    }
-
-    /// @dev Returns what a request gets out of `available` wei, and what it still asks for.
-    function _payment(Pot memory pot, Ask calldata ask, uint256 available) private view returns (uint256, Ask memory left) {
-        uint256 due = Math.min(ask.value, _lessExitFee(pot, ask.shares));
-        if (due <= available) return (due, left);
-        left.shares = ask.shares - Math.mulDiv(ask.shares, available, due, Math.Rounding.Ceil);
-        if (left.shares > 0) left.value = ask.value - Math.mulDiv(ask.value, available, due, Math.Rounding.Ceil);
-        return (available, left);
+        return Math.saturatingSub(pot.valueOf(PRODUCERS.stayingBonds()) * MAX_LEVERAGE, pot.pooled);
     }
 }

@@ -9,6 +9,7 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {nonZero} from "../types/NonZero.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
+import {Pot, Shares} from "../libraries/Shares.sol";
 import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 
 /// @title The token: shares of one pot, which grows with every block
@@ -17,13 +18,7 @@ import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 ///      deposit or transfer does not write the reserve.
 abstract contract BondEther is ERC20Permit, IStakingPool {
     using SafeCast for uint256;
-
-    /// @dev One storage slot. `pooled` lacks what has flowed from the reserve since
-    ///      `Reserve.since`.
-    struct Pot {
-        uint128 pooled; // wei
-        uint128 shares;
-    }
+    using Shares for Pot;
 
     /// @dev One storage slot.
     struct Reserve {
@@ -40,7 +35,7 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
         uint48 lastId;
     }
 
-    uint256 internal constant PPM = 1_000_000;
+    uint256 private constant PPM = 1_000_000;
     address private constant DEAD = 0x000000000000000000000000000000000000dEaD;
 
     address internal immutable WITHDRAWAL_QUEUE;
@@ -48,6 +43,7 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
     uint256 private immutable RELEASE_TIME;
     uint256 private immutable MAX_GROWTH;
 
+    /// @dev `pooled` lacks what has flowed from the reserve since `Reserve.since`.
     Pot internal _pot;
     Reserve internal _reserve;
     Requests internal _requests;
@@ -95,12 +91,12 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
 
     /// @inheritdoc IStakingPool
     function getSharesByPooledEth(uint256 amount) external view returns (uint256 shares) {
-        return _sharesFor(_potNow(), amount, Math.Rounding.Floor);
+        return _potNow().sharesFor(amount, Math.Rounding.Floor);
     }
 
     /// @inheritdoc IStakingPool
     function getPooledEthByShares(uint256 shares) public view returns (uint256 amount) {
-        return _valueOf(_potNow(), shares);
+        return _potNow().valueOf(shares);
     }
 
     /// @inheritdoc IStakingPool
@@ -125,8 +121,8 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
     /// @inheritdoc IStakingPool
     function transferSharesFrom(address from, address to, uint256 shares) external returns (uint256 amount) {
         Pot memory pot = _potNow();
-        _spendAllowance(from, msg.sender, Math.mulDiv(shares, pot.pooled, pot.shares, Math.Rounding.Ceil));
-        amount = _valueOf(pot, shares);
+        _spendAllowance(from, msg.sender, pot.costOf(shares));
+        amount = pot.valueOf(shares);
         _move(from, to, shares, amount);
     }
 
@@ -157,20 +153,11 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
         (_pot, _reserve) = (pot, held);
     }
 
-    function _valueOf(Pot memory pot, uint256 shares) internal pure returns (uint256) {
-        return Math.mulDiv(shares, pot.pooled, pot.shares);
-    }
-
-    function _sharesFor(Pot memory pot, uint256 amount, Math.Rounding rounding) internal pure returns (uint256) {
-        return pot.pooled == 0 ? 0 : Math.mulDiv(amount, pot.shares, pot.pooled, rounding);
-    }
-
     /// @dev Adds `amount` (wei) to the pot, against new shares at the price of the moment.
     function _mintShares(Pot memory pot, address to, uint256 amount) internal returns (uint256 shares) {
-        if (!_isWorthSomething(pot)) revert SharesWorthless(pot.pooled, pot.shares);
-        shares = _sharesFor(pot, amount, Math.Rounding.Floor);
-        pot.shares = (pot.shares + shares).toUint128();
-        pot.pooled = (pot.pooled + amount).toUint128();
+        if (!pot.isWorthSomething()) revert SharesWorthless(pot.pooled, pot.shares);
+        (uint256 minted, uint256 pooled, uint256 all) = pot.mint(amount);
+        (shares, pot.shares, pot.pooled) = (minted, all.toUint128(), pooled.toUint128());
         _shares[to] += shares;
         emit Transfer(address(0), to, amount);
         emit SharesTransferred(address(0), to, shares);
@@ -179,16 +166,8 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
     /// @dev Burns shares and takes their value out of the pot. The part of the value that is not
     ///      paid goes into the reserve.
     function _burnShares(Pot memory pot, Reserve memory held, uint256 shares, uint256 paid) internal pure {
-        uint256 value = _valueOf(pot, shares);
-        pot.shares -= uint128(shares);
-        pot.pooled -= uint128(value);
-        held.amount = (held.amount + value - paid).toUint88();
-    }
-
-    /// @dev Below a millionth of its first price a share is not sold: amounts would overflow, or
-    ///      the first buyer own everything.
-    function _isWorthSomething(Pot memory pot) internal pure returns (bool) {
-        return pot.pooled * PPM >= pot.shares;
+        (uint256 pooled, uint256 left, uint256 amount) = pot.burn(held.amount, shares, paid);
+        (pot.pooled, pot.shares, held.amount) = (uint128(pooled), uint128(left), amount.toUint88());
     }
 
     // Shares of accounts
@@ -219,12 +198,15 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
     function _update(address from, address to, uint256 value) internal override {
         Pot memory pot = _potNow();
         uint256 held = _shares[from];
-        uint256 balance = _valueOf(pot, held);
+        uint256 balance = pot.valueOf(held);
         if (value > balance) revert ERC20InsufficientBalance(from, balance, value);
-        _move(from, to, Math.min(held, _sharesFor(pot, value, Math.Rounding.Ceil)), value);
+        _move(from, to, Math.min(held, pot.sharesFor(value, Math.Rounding.Ceil)), value);
     }
 
     function _released(Reserve memory held) private view returns (uint256) {
-        return Math.min(held.amount, uint256(held.rate) * (block.timestamp - held.since) / SECONDS_PER_EPOCH);
+        // `since` is never in the future, and the rate has only 88 bits.
+        unchecked {
+            return Math.min(held.amount, uint256(held.rate) * (block.timestamp - held.since) / SECONDS_PER_EPOCH);
+        }
     }
 }

@@ -11,12 +11,15 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {nonZero} from "../types/NonZero.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
 import {IWrappedBondEther} from "../interfaces/IWrappedBondEther.sol";
+import {Pot, Shares} from "../libraries/Shares.sol";
 import {Addresses} from "../types/Parameters.sol";
 
 /// @title wbETH: bETH shares as a token of their own
 /// @dev Each path moves as many bETH shares as it mints or burns wbETH. bETH that somebody gives
 ///      away here counts for nothing.
 contract WrappedBondEther is ERC4626, ERC20Permit, IWrappedBondEther {
+    using Shares for Pot;
+
     IStakingPool private immutable STAKING_POOL;
 
     constructor(Addresses memory addresses)
@@ -61,12 +64,11 @@ contract WrappedBondEther is ERC4626, ERC20Permit, IWrappedBondEther {
     }
 
     function _convertToShares(uint256 assets, Math.Rounding rounding) internal view override returns (uint256) {
-        uint256 pot = STAKING_POOL.totalSupply();
-        return pot == 0 ? 0 : Math.mulDiv(assets, STAKING_POOL.totalShares(), pot, rounding);
+        return _pot().sharesFor(assets, rounding);
     }
 
     function _convertToAssets(uint256 shares, Math.Rounding rounding) internal view override returns (uint256) {
-        return Math.mulDiv(shares, STAKING_POOL.totalSupply(), STAKING_POOL.totalShares(), rounding);
+        return rounding == Math.Rounding.Ceil ? _pot().costOf(shares) : _pot().valueOf(shares);
     }
 
     /// @dev Takes exactly `shares` of bETH. They are worth `assets`, or less by at most the value
@@ -84,5 +86,9 @@ contract WrappedBondEther is ERC4626, ERC20Permit, IWrappedBondEther {
         _burn(owner, shares);
         emit Withdraw(caller, receiver, owner, assets, shares);
         STAKING_POOL.transferShares(receiver, shares);
+    }
+
+    function _pot() private view returns (Pot memory pot) {
+        (pot.pooled, pot.shares) = (uint128(STAKING_POOL.totalSupply()), uint128(STAKING_POOL.totalShares()));
     }
 }
