@@ -5,6 +5,10 @@ import { defineConfig } from 'hardhat/config'
 import type { HardhatPlugin } from 'hardhat/types/plugins'
 import { fixBlockTimes } from './test/support/contracts/block-times.ts'
 
+// Hardhat's EVM records each step, and by default gives that memory back to the system at once.
+// Getting it again took almost half of the time of heavy calls. Milliseconds.
+process.env.MIMALLOC_PURGE_DELAY ??= '10000'
+
 // The compiler comes from npm: nothing is downloaded at build time.
 const solc = fileURLToPath(import.meta.resolve('./scripts/contracts/solc.js'))
 
@@ -69,8 +73,8 @@ export default defineConfig({
     default: { type: 'edr-simulated', chainType: 'l1', hardfork: 'prague', initialDate: '2030-01-01T00:00:00Z', gas: GAS_OF_EACH },
   },
   // Harnesses make libraries callable for tests; they are compiled as sources so that tests find
-  // their artifacts.
-  paths: { sources: ['contracts', 'test/contracts/harness'], tests: { mocha: 'test/contracts' } },
+  // their artifacts. The Solidity in test/proofs is not built here: `npm run prove` does that.
+  paths: { sources: ['contracts', 'test/contracts/harness'], tests: { mocha: 'test/contracts', solidity: 'test/contracts' } },
   test: {
     // The machine may be busy.
     mocha: { timeout: 600_000 },

@@ -3,14 +3,15 @@ import { PROOFS } from './proofs.ts'
 
 const { words } = readFlags({
   name: 'prove',
-  help: `npm run prove [-- NAME…]: checks by machine what must never happen. It takes about a minute.
+  help: `npm run prove [-- NAME…]: checks by machine what must never happen. It takes a few minutes.
 
 A test tries some orders of events. A proof tries all, in a small model of the code (test/proofs).
+"shares" proves a library of the contracts for all numbers. "books" is a search by random calls.
 ${PROOFS.map(({ name, promise }) => `  ${name.padEnd(10)}${promise}`).join('\n')}
 
 A proof passes if its promise holds in every state, its goals are reached, and each of its planted faults is found.
 If you change a rule in the code, change the model too: its first lines name the files that it stands for.
-It needs spin and gcc. docs/testing.md says what the proofs assume.
+The models need spin and gcc. docs/testing.md says what the proofs assume.
 
 Example: npm run prove -- qbft`,
   options: {},

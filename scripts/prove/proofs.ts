@@ -1,7 +1,10 @@
 import { fileURLToPath } from 'node:url'
 import { faultsOf, thresholdOf } from '../../client/cluster.ts'
 import { TAKEOVER_DELAY } from '../../upkeep/core/network.ts'
+import { booksProof } from './books.ts'
+import { BOOKS_FAULTS, SHARES_FAULTS } from './faults.ts'
 import type { Proof } from './proof.ts'
+import { sharesProof } from './shares.ts'
 import { type Defines, type Model, spinProof } from './spin.ts'
 
 const pathOf = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url))
@@ -29,4 +32,8 @@ const MODELS: readonly Model[] = [
 ]
 
 /** All proofs, in the order in which they run. Another prover adds its own here. */
-export const PROOFS: readonly Proof[] = MODELS.map((model) => spinProof(model, pathOf('cache/prove')))
+export const PROOFS: readonly Proof[] = [
+  ...MODELS.map((model) => spinProof(model, pathOf('cache/prove'))),
+  sharesProof(SHARES_FAULTS),
+  booksProof(BOOKS_FAULTS, pathOf('cache/prove')),
+]

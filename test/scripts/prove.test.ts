@@ -2,16 +2,20 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { copyFileSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { it, type TestContext } from 'node:test'
+import { countGoals } from '../../scripts/prove/books.ts'
+import { BOOKS_FAULTS, SHARES_FAULTS } from '../../scripts/prove/faults.ts'
 import { PROOFS } from '../../scripts/prove/proofs.ts'
+import { sharesProof } from '../../scripts/prove/shares.ts'
+import { plant } from '../../scripts/prove/solc.ts'
 import { spinProof } from '../../scripts/prove/spin.ts'
 
 it('each model is run, and names only code that exists', () => {
-  const models = globSync('test/proofs/*.pml').sort()
-  assert.deepEqual(models, PROOFS.map(({ name }) => `test/proofs/${name}.pml`).sort())
-  for (const model of models) {
-    const named = readFileSync(model, 'utf8').match(/\b[\w-]+\/[\w/-]+\.(?:ts|sol|md)\b/g) ?? []
+  const names = globSync('test/proofs/{*.pml,*/}').map((path) => basename(path, '.pml'))
+  assert.deepEqual(names.sort(), PROOFS.map(({ name }) => name).sort())
+  for (const model of globSync('test/proofs/{*.pml,shares/Promises.sol,books/Books.t.sol}')) {
+    const named = readFileSync(model, 'utf8').match(/(?<![\w@/-])[\w-]+\/[\w/-]+\.(?:ts|sol|md)\b/g) ?? []
     assert.ok(named.length > 0, `${model} names no code`)
     for (const path of named) assert.ok(existsSync(path), `${model} stands for ${path}, which is gone: compare the model with the new code`)
   }
@@ -21,6 +25,21 @@ it('prove says how to install a prover that is missing', () => {
   const { status, stderr } = spawnSync(process.execPath, ['scripts/prove/main.ts'], { env: { PATH: '/nowhere' }, encoding: 'utf8' })
   assert.match(stderr, /prove: spin and gcc not found.*apt install spin/)
   assert.equal(status, 1)
+})
+
+it('each planted fault still fits the text of its contract', () => {
+  for (const fault of [...SHARES_FAULTS, ...BOOKS_FAULTS]) assert.notEqual(plant(fault)[fault.file], readFileSync(fault.file, 'utf8'))
+  assert.throws(() => plant({ name: '', file: 'contracts/libraries/Shares.sol', text: 'return', faulty: '' }), /adapt the planted fault/)
+})
+
+it('a solver that gives up proves nothing, and finds no fault', () => {
+  const checks = sharesProof(SHARES_FAULTS, () => 'unknown').checks()
+  assert.throws(() => checks.at(0)?.run(), /not proven/)
+  assert.throws(() => checks.at(-1)?.run(), /planted fault was not found/)
+})
+
+it('random calls that were nearly all refused show nothing', () => {
+  assert.throws(() => countGoals(['a gift', 'a gift']), /never reached these goals: .*a claim of a part/)
 })
 
 function proofOf(test: TestContext, body: string) {

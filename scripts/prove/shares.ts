@@ -1,0 +1,69 @@
+import { createRequire } from 'node:module'
+import type { Check, Proof } from './proof.ts'
+import { compile, type Fault, type Job, plant, sourceOf } from './solc.ts'
+import { solve } from './z3.ts'
+
+/** A fault, and the contract of the promise that must find it. */
+export type SharesFault = Fault & { readonly promise: string }
+
+const PROMISES = 'test/proofs/shares/Promises.sol'
+/** Codes of the SMTChecker's messages. */
+const [SAFE, VIOLATED, DEPRECATED] = ['2961', '4661', '3993']
+
+/** Returns the contracts that state promises, each with the number of its assertions. */
+export function promises(): ReadonlyMap<string, number> {
+  const contracts = [...sourceOf(PROMISES).matchAll(/^contract (\w+) \{(.*?)^\}/gms)]
+  return new Map(contracts.map(([, name = '', body = '']) => [name, body.split('assert(').length - 1]))
+}
+
+/** Returns all that the SMTChecker says about the assertions of a promise. */
+function verdictsOn(promise: string, job: Pick<Job, 'standIns' | 'solve'>) {
+  const standIns = { '@openzeppelin/contracts/utils/math/Math.sol': sourceOf('test/proofs/shares/Math.sol'), ...job.standIns }
+  const shown = { showProvedSafe: true, showUnproved: true, showUnsupported: true }
+  // The library has no loop, so this engine sees all paths.
+  const modelChecker = { engine: 'bmc', solvers: ['smtlib2'], targets: ['assert'], contracts: { [PROMISES]: [promise] }, ...shown }
+  const { errors = [] } = compile({ ...job, file: PROMISES, standIns, settings: { modelChecker } })
+  return errors.filter(({ errorCode }) => errorCode !== DEPRECATED)
+}
+
+function missing(): string | undefined {
+  try {
+    createRequire(import.meta.url).resolve('z3-solver')
+    return undefined
+  } catch {
+    return 'z3 not found. It is the package z3-solver, which "npm ci --ignore-scripts" installs'
+  }
+}
+
+/** Returns the proof of the arithmetic of shares, by the compiler's SMTChecker and a solver. */
+export function sharesProof(faults: readonly SharesFault[], solver: (query: string) => string = solve): Proof {
+  const holds = ([promise, assertions]: readonly [string, number]): Check => ({
+    name: promise,
+    run() {
+      const verdicts = verdictsOn(promise, { standIns: {}, solve: solver })
+      const others = verdicts.filter(({ errorCode }) => errorCode !== SAFE).map(({ formattedMessage }) => formattedMessage)
+      if (others.length > 0 || verdicts.length !== assertions) throw new Error(`not proven:\n${others.join('')}`)
+      if (!faults.some((fault) => fault.promise === promise)) throw new Error('expected a planted fault: it may assume too much')
+      return 'holds for all numbers'
+    },
+  })
+  const finds = (fault: SharesFault): Check => ({
+    name: fault.name,
+    run() {
+      // The solver finds a counterexample much sooner among small numbers.
+      const small = sourceOf(PROMISES).replaceAll(/\buint(?:88|128) /g, 'uint8 ')
+      // One counterexample is enough, so the solver is spared the other assertions.
+      let isFound = false
+      const untilFound = (query: string): string => {
+        const answer = isFound ? 'unknown' : solver(query)
+        isFound ||= answer.startsWith('sat')
+        return answer
+      }
+      const verdicts = verdictsOn(fault.promise, { standIns: { ...plant(fault), [PROMISES]: small }, solve: untilFound })
+      if (verdicts.some(({ errorCode }) => errorCode === VIOLATED)) return `found by ${fault.promise}`
+      throw new Error(`the planted fault was not found, so ${fault.promise} may prove nothing`)
+    },
+  })
+  const promise = 'no deposit, payment or fee lowers the price, no round trip gains, and bonds bear a loss first'
+  return { name: 'shares', promise, missing, checks: () => [...[...promises()].map(holds), ...faults.map(finds)] }
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: MIT
+pragma solidity 0.8.37;
+
+import {ICounts} from "../../../contracts/interfaces/ICounts.sol";
+import {Ssz} from "../../../contracts/libraries/Ssz.sol";
+import {PoolId} from "../../../contracts/types/Ids.sol";
+import {BlockHashProof, QueuedDeposit} from "../../../contracts/types/Proofs.sol";
+import {Beacon} from "./Beacon.sol";
+import {Trees} from "./Trees.sol";
+import {vm} from "./Vm.sol";
+
+/// @dev Takes snapshots and counts them. Any calls may come between the two.
+abstract contract CountSteps is Beacon {
+    /// @dev Slots for which EIP-4788 knows a root.
+    uint256 private constant RING = 8_191;
+
+    /// @dev Wei of `profit` that the books must have by now.
+    int256 internal booked;
+    /// @dev Whether a loss has passed over the reserve or the bonds.
+    bool internal isOrderBroken;
+    uint256 private _snapshotId;
+    int256 private _profitAtSnapshot;
+
+    function _snapshot() internal {
+        State storage state = _newState();
+        state.tree.set(_field(LATEST_BLOCK_HASH), PAYLOAD);
+        for (uint256 i = validators; i < stakes.length; ++i) {
+            Stake storage stake = stakes[i];
+            bytes32 root = Trees.rootOf([stake.record.pubkeyRoot, stake.record.withdrawalCredentials, Ssz.littleEndian(stake.balance), 0, 0, 0, 0, 0]);
+            state.tree.set(Trees.child(_field(PENDING_DEPOSITS), i - validators), root);
+        }
+        _publish(state);
+        vm.prank(_anybody());
+        (_snapshotId, _profitAtSnapshot) = (counts.snapshot(), profit);
+    }
+
+    /// @dev Proves up to `most` pools of the open snapshot, or of a new one.
+    function _count(uint256 most) internal {
+        ICounts.Snapshot memory taken = counts.snapshotOf(_snapshotId);
+        if (_snapshotId <= counts.lastCounted() || block.timestamp >= taken.timestamp + RING * chain.secondsPerSlot) {
+            _snapshot();
+            taken = counts.snapshotOf(_snapshotId);
+        } else {
+            _reach("a count comes after other calls");
+        }
+        bytes memory data = abi.encodeCall(counts.count, (_snapshotId, taken.nextPoolId, most, _proof(taken, most)));
+        _watchPrice(false);
+        (uint256 pooled, uint256 reserve, uint256 bonds) = (stakingPool.totalSupply(), stakingPool.reserve(), producers.allBonds());
+        _must(address(counts), 0, data);
+        if (counts.lastCounted() != _snapshotId) return _reach("a count is proven in parts");
+
+        int256 change = _profitAtSnapshot - booked;
+        // The books cannot lose more than they have.
+        if (change < -int256(pooled + reserve)) change = -int256(pooled + reserve);
+        booked += change;
+        bool exceedsReserve = change < -int256(reserve);
+        bool haveBondsLost = producers.allBonds() < bonds;
+        if (haveBondsLost && !exceedsReserve) isOrderBroken = true;
+        if (_watchPrice(exceedsReserve)) {
+            if (exceedsReserve && producers.allBonds() > 0) isOrderBroken = true;
+            _reach("stakers bear a loss");
+        } else if (haveBondsLost) {
+            _reach("bonds bear a loss");
+        } else if (change < 0) {
+            _reach("the reserve bears a loss");
+        }
+        if (change > 0) _reach("a count finds a gain");
+        if (stakingPool.isInDoubt()) _reach("the price is in doubt");
+    }
+
+    function _proof(ICounts.Snapshot memory taken, uint256 most) private returns (ICounts.Proof memory proof) {
+        State storage state = states[taken.timestamp];
+        (, uint64[] memory indices, PoolId[] memory queued) = counts.provable(_snapshotId, taken.nextPoolId, most, state.validators);
+        if (queued.length > 0) _reach("a count proves the entry queue");
+        (proof.state, proof.balances) = (_stateProof(state), _balancesProof(state, indices));
+        proof.payload = new BlockHashProof[](1);
+        proof.payload[0] = BlockHashProof(PAYLOAD, state.tree.branch(_field(LATEST_BLOCK_HASH)));
+        uint256[] memory gindices = new uint256[](state.stakes - state.validators);
+        (proof.queued, proof.deposits.deposits) = (new PoolId[](gindices.length), new QueuedDeposit[](gindices.length));
+        for (uint64 i = 0; i < gindices.length; ++i) {
+            gindices[i] = Trees.child(_field(PENDING_DEPOSITS), i);
+            (proof.queued[i], proof.deposits.deposits[i].position) = (stakes[state.validators + i].poolId, i);
+        }
+        (proof.deposits.leaves, proof.deposits.siblings) = state.tree.multiproof(gindices);
+    }
+}

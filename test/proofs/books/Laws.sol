@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: MIT
+pragma solidity 0.8.37;
+
+import {IWithdrawalQueue} from "../../../contracts/interfaces/IWithdrawalQueue.sol";
+import {PoolId, ProducerId} from "../../../contracts/types/Ids.sol";
+import {Pool, PoolStage} from "../../../contracts/types/Pool.sol";
+import {CountSteps} from "./CountSteps.sol";
+
+/// @dev What must hold after any call. Network.sol has two more laws, about the calls themselves.
+abstract contract Laws is CountSteps {
+    address private constant DEAD = 0x000000000000000000000000000000000000dEaD;
+
+    /// @dev Wei that people have got after the end.
+    uint256 internal redeemed;
+
+    function checkLaws() external view {
+        require(!isOrderBroken, "law: a loss takes the reserve, then the bonds, and only then from stakers");
+        require(!hasPriceFallen, "law: only a loss lowers the price");
+        _checkEther();
+        _checkShares();
+        _checkQueue();
+        _checkBondsAndPay();
+    }
+
+    function _checkEther() private view {
+        uint256 all = address(stakingPool).balance + address(windDown).balance + redeemed;
+        for (uint256 i = 0; i < stakes.length; ++i) {
+            all += uint256(stakes[i].balance) * 1 gwei;
+        }
+        int256 books = int256(stakingPool.totalSupply() + stakingPool.reserve());
+        require(books + profit - booked == int256(all), "law: pot, reserve and what is not counted yet are all ETH");
+
+        uint256 setAside = 0;
+        for (uint32 id = uint32(pools.lastPoolId()); id > 0; --id) {
+            Pool memory pool = pools.pool(PoolId.wrap(id));
+            if (pool.stage == PoolStage.Requested) setAside += uint256(pool.sent) * 1 gwei;
+        }
+        bool isThere = stakingPool.isEnded() || setAside <= address(stakingPool).balance;
+        require(isThere && setAside == stakingPool.setAsideEther(), "law: the ETH of requested pools is set aside");
+
+        uint256 redeemable = 0;
+        for (uint256 i = 0; i < PEOPLE; ++i) {
+            redeemable += windDown.redeemable(_person(i));
+        }
+        require(redeemable <= address(stakingPool).balance + address(windDown).balance, "law: the end can pay all holders");
+    }
+
+    function _checkShares() private view {
+        address[7] memory contracts =
+            [DEAD, address(queue), address(wrapped), address(producers), address(payroll), address(cdtStaking), address(windDown)];
+        uint256 sum = 0;
+        for (uint256 i = 0; i < PEOPLE + contracts.length; ++i) {
+            sum += stakingPool.sharesOf(i < PEOPLE ? _person(i) : contracts[i - PEOPLE]);
+        }
+        require(sum == stakingPool.totalShares(), "law: the shares of all holders are all shares");
+        require(stakingPool.sharesOf(address(wrapped)) == wrapped.totalSupply(), "law: one share is behind each wbETH");
+    }
+
+    function _checkQueue() private view {
+        (uint256 claimable, uint256 shares) = (0, 0);
+        for (uint256 id = stakingPool.lastRequestId(); id > 0; --id) {
+            IWithdrawalQueue.Request memory request = queue.request(id);
+            (claimable, shares) = (claimable + request.claimable, shares + request.shares);
+        }
+        require(claimable == address(queue).balance, "law: the queue has the ETH that can be claimed");
+        require(shares == stakingPool.sharesOf(address(queue)), "law: the queue has the shares of open requests");
+    }
+
+    function _checkBondsAndPay() private view {
+        (uint256 bonds, uint256 owed, uint256 locked) = (0, 0, 0);
+        for (uint32 id = uint32(producers.lastProducerId()); id > 0; --id) {
+            (uint256 pay,) = payroll.payOf(ProducerId.wrap(id));
+            (bonds, owed) = (bonds + producers.producer(ProducerId.wrap(id)).shares, owed + pay);
+        }
+        uint256 held = stakingPool.sharesOf(address(producers));
+        require(bonds <= held && held == producers.allBonds(), "law: the shares of all bonds are there");
+
+        for (uint32 id = uint32(pools.lastPoolId()); id > 0; --id) {
+            (uint256 earned,) = payroll.earned(PoolId.wrap(id));
+            owed += earned;
+        }
+        for (uint256 i = 0; i < PEOPLE; ++i) {
+            (uint256 upkeep,) = payroll.upkeepOf(_person(i), 4);
+            owed += upkeep;
+        }
+        require(owed <= stakingPool.sharesOf(address(payroll)), "law: the payroll has what it owes");
+
+        for (uint256 id = cdtStaking.positionCount(); id > 0; --id) {
+            locked += cdtStaking.position(id).earned;
+        }
+        require(locked <= stakingPool.sharesOf(address(cdtStaking)), "law: the fee for locked CDT is there");
+    }
+}
