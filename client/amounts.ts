@@ -1,4 +1,6 @@
 export const WEI_PER_GWEI = 10n ** 9n
+/** Wei by which a stake can fall short of what was deposited, since shares are whole numbers. */
+export const ROUNDING = 4n
 const DECIMALS = 18
 /** People see amounts rounded to the gwei. Below that, balances differ only by rounding. */
 const SHOWN_DECIMALS = 9

@@ -1,5 +1,5 @@
 import { isError } from 'ethers'
-import { ethText, ethTexts, exactEth } from './amounts.ts'
+import { ethText, ethTexts, exactEth, ROUNDING } from './amounts.ts'
 import { type ContractName, interfaceOf } from './contracts.ts'
 import { ClientError } from './errors.ts'
 import type { Network } from './network.ts'
@@ -70,7 +70,8 @@ export function depositRefusal(
 export function requestRefusal(network: Network, { isEnded }: Overview, request: { amount: bigint; balance: bigint }): string | undefined {
   const [{ amount, balance }, { minRequest }] = [request, network]
   if (isEnded) return ENDED
-  if (amount > balance) {
+  // The contract takes more than the balance for all of it.
+  if (amount > balance + ROUNDING) {
     const [held, asked] = ethTexts(balance, amount)
     return `You have ${held} staked, less than ${asked}.`
   }

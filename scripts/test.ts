@@ -19,11 +19,11 @@ const testsIn = (...folders: string[]): readonly string[] => folders.flatMap((fo
 /** Folders whose files of tests share a process, as far as they can. */
 const BUNDLED = [
   ...['app', 'duties', 'protocol', 'signer', 'ceremonies', 'pay', 'rotation'].map((name) => `operator/unit/${name}`),
-  ...['client', 'devnet', 'docs', 'ethereum', 'upkeep', 'scripts/economics'],
+  ...['client', 'dapp', 'devnet', 'docs', 'ethereum', 'upkeep', 'scripts/economics'],
 ].map((folder) => `test/${folder}`)
 
 /** The files that take longest, as parts of their paths. They begin first, so none ends alone. */
-const LONGEST = ['e2e/operator', 'staker/stake', 'dapp/page', 'dapp/wallets', 'verify/verify', 'e2e/', 'simulation/', 'cli/'] as const
+const LONGEST = ['e2e/operator', 'staker/stake', 'dapp/', 'verify/verify', 'e2e/', 'simulation/', 'cli/'] as const
 
 function rankOf(file: string): number {
   const rank = LONGEST.findIndex((part) => file.includes(part))

@@ -14,7 +14,7 @@ export async function lock(flags: WalletFlags & { readonly amount: bigint }): Pr
   const held = await (await latest(network)).ask<bigint>('cdt', 'balanceOf', address)
   if (amount > held) throw new StakerError('NOTHING_HELD', `${address} holds ${exactEth(held)} CDT: that is all it can lock`)
   const summary = [`Lock ${exactEth(amount)} CDT. You receive a part of the fee, and cannot unlock the CDT until its lock has run out.`]
-  await transact(flags, account, { summary, transactions: lockCdt(network, amount), needsAllowance: true }, (receipt) => {
+  await transact(flags, account, { summary, transactions: lockCdt(network, amount), isPrepared: true }, (receipt) => {
     const [positionId] = emitted(network, receipt, ['cdtStaking', 'Locked', 'positionId'])
     const sentence = `locked ${exactEth(amount)} CDT as position ${positionId}; "openpools cdt earned" tells what it earns`
     return { sentence, data: { positionId, amount } }

@@ -30,7 +30,7 @@ export async function wrap(flags: WalletFlags & { readonly amount: Amount }): Pr
   if (balance === 0n || amount > balance)
     throw new StakerError('NOTHING_HELD', `${address} holds ${ethText(balance)} as bETH: that is all it can wrap`)
   const summary = [`Wrap ${ethText(amount)} of bETH. You receive about ${exactEth((amount * seen.shares) / seen.pooled)} wbETH.`]
-  await transact(flags, account, { summary, transactions: actions.wrap(network, amount, address), needsAllowance: true }, async () => {
+  await transact(flags, account, { summary, transactions: actions.wrap(network, amount, address), isPrepared: true }, async () => {
     const { wrapped } = await holdingsOf(account)
     return { sentence: `wrapped ${ethText(amount)}; ${address} now holds ${exactEth(wrapped)} wbETH`, data: { address, amount, wrapped } }
   })

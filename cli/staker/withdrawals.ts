@@ -2,10 +2,10 @@ import { claims } from '../../client/actions.ts'
 import { ethText } from '../../client/amounts.ts'
 import { latest } from '../../client/network.ts'
 import { DOUBT, requestNotices } from '../../client/notices.ts'
-import { overview, requests } from '../../client/queries.ts'
+import { overview, requests, stakeOf } from '../../client/queries.ts'
 import { readyPeriod, waits } from '../../client/wait-times.ts'
 import { StakerError } from '../../upkeep/rescue/account.ts'
-import { type Amount, claimedIn, holdingsOf, requestCall, requestIn } from '../../upkeep/rescue/requests.ts'
+import { type Amount, claimedIn, holdingsOf, requestCalls, requestIn } from '../../upkeep/rescue/requests.ts'
 import { connect, connectAccount, type OwnerFlags, ownerOf, say, transact, type WalletFlags } from './connection.ts'
 import { noticeText, periodText, requestText, STYLE } from './request-text.ts'
 
@@ -25,14 +25,15 @@ export async function showRequests(flags: OwnerFlags): Promise<void> {
 export async function withdraw(flags: WalletFlags & { readonly amount: Amount }): Promise<void> {
   const account = await connectAccount(flags)
   const holdings = await holdingsOf(account)
-  const transactions = [requestCall(account, holdings, flags.amount)]
+  const transactions = requestCalls(account, holdings, flags.amount)
   const { network } = account
-  const amount = flags.amount === 'all' ? holdings.balance : flags.amount
+  const amount = flags.amount === 'all' ? stakeOf(holdings.seen, holdings) : flags.amount
   const moment = await latest(network)
   const seen = await overview(network, moment)
   const notices = requestNotices(network, seen, await waits(network, moment, seen), amount, STYLE)
-  const summary = [`Withdraw ${ethText(amount)} of bETH.`, ...notices.map(noticeText)]
-  await transact(flags, account, { summary, transactions }, (receipt) => {
+  const isPrepared = transactions.length > 1
+  const title = `Withdraw ${ethText(amount)} of your stake.${isPrepared ? ' A first transaction turns wbETH into bETH.' : ''}`
+  await transact(flags, account, { summary: [title, ...notices.map(noticeText)], transactions, isPrepared }, (receipt) => {
     const data = requestIn(network, receipt)
     const next = '"openpools requests" tells how far it is, and "openpools claim" gets its ETH'
     return { sentence: `request ${data.requestId} for ${ethText(data.amount)} is queued; ${next}`, data }

@@ -36,8 +36,8 @@ export type Plan = {
   readonly summary: readonly string[]
   /** What is sent, in order. Empty if only the work itself tells that. */
   readonly transactions: readonly Unsigned[]
-  /** The first transaction allows the second, which cannot be simulated before. */
-  readonly needsAllowance?: true
+  /** The first transaction prepares the second, which cannot be simulated before. */
+  readonly isPrepared?: boolean
   /** About how much gas the work takes whose transactions are not known yet. */
   readonly gas?: bigint
 }
@@ -53,17 +53,17 @@ export async function approve(
   plan: Plan,
 ): Promise<boolean> {
   const { provider, address: from } = payer
-  const { transactions, needsAllowance } = plan
+  const { transactions, isPrepared } = plan
   const value = transactions.reduce((sum, each) => sum + each.value, 0n)
   await assertHolds({ ...payer, value })
   let gas = plan.gas ?? 0n
-  for (const { estimate, ...transaction } of needsAllowance ? transactions.slice(0, 1) : transactions) {
+  for (const { estimate, ...transaction } of isPrepared ? transactions.slice(0, 1) : transactions) {
     // Not every client tells the reason of a revert when it estimates.
     if (estimate === undefined) await provider.call({ ...transaction, from })
     gas += estimate ?? (await provider.estimateGas({ ...transaction, from }))
   }
   const [{ chainId }, { gasPrice }] = await Promise.all([provider.getNetwork(), provider.getFeeData()])
-  const unknown = needsAllowance ? ' for the allowance, and more for a second transaction, which cannot be estimated before' : ''
+  const unknown = isPrepared ? ' for the first transaction, and more for the second, which cannot be estimated before' : ''
   const summary = [
     ...plan.summary,
     `  account  ${from} on chain ${chainId}`,

@@ -4,6 +4,7 @@ import { z } from 'zod'
 import { reasonOf } from '../../client/errors.ts'
 import { isLocalChain } from '../../client/local-chain.ts'
 import type { CountCalls } from './count-calls.ts'
+import { filesFor, type PageFile } from './files.ts'
 import { forward, parsed } from './forward.ts'
 
 const MOST_BYTES = 1_000_000
@@ -39,6 +40,8 @@ export type PageSource = {
   readonly isOperator?: boolean
   /** Proves counts, where there is a beacon node. The person's wallet sends them. */
   readonly countCall?: CountCalls
+  /** The host's project at WalletConnect. Without it the page does not offer WalletConnect. */
+  readonly projectId?: string | undefined
 }
 
 /** Answers a browser on this machine, and refuses all others. Never throws. */
@@ -48,7 +51,8 @@ export type PageAnswer = (request: IncomingMessage, response: ServerResponse) =>
  * Returns what serves the page to this machine alone, and passes its questions on to the execution
  * client.
  */
-export function answerPage({ files, directory, rpcUrls, isOperator = false, countCall }: PageSource): PageAnswer {
+export function answerPage({ files, directory, rpcUrls, isOperator = false, countCall, projectId }: PageSource): PageAnswer {
+  const walletConnect = projectId === undefined ? undefined : { projectId, rpc: 'rpc' }
   let known: bigint | undefined
   const chainId = async (): Promise<bigint> => {
     if (known !== undefined) return known
@@ -60,9 +64,10 @@ export function answerPage({ files, directory, rpcUrls, isOperator = false, coun
   }
   const contentOf = async (name: string): Promise<string | undefined> => {
     if (name === 'network.json') {
-      return JSON.stringify({ chainId: Number(await chainId()), directory, rpc: 'rpc', isOperator, canCount: countCall !== undefined })
+      const canCount = countCall !== undefined
+      return JSON.stringify({ chainId: Number(await chainId()), directory, rpc: 'rpc', isOperator, canCount, walletConnect })
     }
-    return (await files()).find((file) => file.name === name)?.content
+    return filesFor(await files(), walletConnect).find((file) => file.name === name)?.content
   }
 
   let isProving = false
@@ -128,5 +133,3 @@ async function bodyOf(request: IncomingMessage): Promise<string | undefined> {
   }
   return Buffer.concat(chunks).toString()
 }
-
-export type PageFile = { readonly name: string; readonly content: string }

@@ -1,13 +1,17 @@
 import { formatEther } from 'ethers'
+import { ROUNDING } from '../../client/amounts.ts'
 import type { Pool } from '../../client/pool-lifecycle.ts'
 import type { MemberPay } from '../../client/producers.ts'
 import type { Period } from '../../client/wait-times.ts'
 
 const GROUPS = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
 
+/** Returns the size of an amount to show. A stake of 5 ETH less a wei must not look like 4.9999. */
+const sizeOf = (wei: bigint, digits: number): bigint => (wei < 0n ? -wei : wei) + (wei === 0n || digits === 18 ? 0n : ROUNDING)
+
 /** An amount of wei in ETH, rounded down: "1,234.5678". What is too small to show is "< 0.0001". */
 export function eth(wei: bigint, digits = 4): string {
-  const size = wei < 0n ? -wei : wei
+  const size = sizeOf(wei, digits)
   const unit = 10n ** BigInt(18 - digits)
   if (size > 0n && size < unit) return `< ${formatEther(unit)}`
   const [whole = '0', fraction = ''] = formatEther(size - (size % unit)).split('.')
@@ -17,7 +21,7 @@ export function eth(wei: bigint, digits = 4): string {
 
 /** The same, with all digits: numbers in a column line up. */
 export function ethColumn(wei: bigint, digits = 6): string {
-  const size = wei < 0n ? -wei : wei
+  const size = sizeOf(wei, digits)
   const [whole = '0', fraction = ''] = formatEther(size).split('.')
   return `${wei < 0n ? '−' : ''}${GROUPS.format(BigInt(whole))}.${fraction.padEnd(digits, '0').slice(0, digits)}`
 }

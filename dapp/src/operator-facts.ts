@@ -24,7 +24,7 @@ export const ceremonyName = ({ poolId, oldMembers }: CeremonySummary): string =>
 
 /** Says how far a ceremony is, and for which producers it waits. */
 export function ceremonyState({ stage, waitingFor, members, oldMembers, outcome }: CeremonySummary): string {
-  if (outcome !== undefined) return outcome === 'registered' ? 'done' : outcome
+  if (outcome !== undefined) return outcome
   const everybody = [...members, ...oldMembers]
   const missing = waitingFor.flatMap((place) => everybody[place - 1] ?? [])
   return `step ${STAGES.indexOf(stage) + 1} of ${STAGES.length}, ${stage}${missing.length > 0 ? `, waits for producer ${missing.join(', ')}` : ''}`

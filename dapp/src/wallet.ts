@@ -7,7 +7,7 @@ import type { Outcome } from '../../client/rpc/inclusion.ts'
 import { NodeProvider, walletTransport } from '../../client/rpc/provider.ts'
 import { sleep } from '../../client/rpc/sleep.ts'
 
-type Provider = Eip1193Provider & {
+export type Provider = Eip1193Provider & {
   on?(event: 'accountsChanged' | 'chainChanged' | 'disconnect', listener: () => void): void
 }
 declare module 'mipd' {
@@ -28,6 +28,8 @@ export type Connection = {
 export type Wallet = {
   readonly info: { readonly uuid: string; readonly rdns: string; readonly name: string; readonly icon?: string }
   readonly provider: Provider
+  /** Tells the wallet that the person has disconnected. */
+  readonly end?: () => Promise<void>
 }
 
 /** The `rdns` of the wallet that this page offers on a local chain. */
@@ -37,6 +39,8 @@ const store = createStore()
 const INJECTED = { uuid: 'window.ethereum', rdns: 'window.ethereum', name: 'Browser wallet' }
 /** The Safe that shows this page. Then there is no other choice. */
 let only: Wallet | undefined
+/** A wallet outside of this browser, which the host has set up. */
+let remote: readonly Wallet[] = []
 
 /** Wallets in this browser. */
 export const wallets = signal<readonly Wallet[]>([])
@@ -48,12 +52,18 @@ export function findWallets(): void {
   const announced = store.getProviders()
   const { ethereum } = window as { readonly ethereum?: Provider }
   const isOther = typeof ethereum?.request === 'function' && !announced.some(({ provider }) => provider === ethereum)
-  wallets.value = only === undefined ? [...announced, ...(isOther ? [{ info: INJECTED, provider: ethereum }] : [])] : [only]
+  wallets.value = only === undefined ? [...announced, ...(isOther ? [{ info: INJECTED, provider: ethereum }] : []), ...remote] : [only]
 }
 findWallets()
 store.subscribe(findWallets)
 // The browsers of some wallet apps set `window.ethereum` after the page has loaded.
 addEventListener('ethereum#initialized', findWallets)
+
+/** Adds a wallet outside of this browser to the list. */
+export function offer(wallet: Wallet): void {
+  remote = [wallet]
+  findWallets()
+}
 
 export const connection = signal<Connection | undefined>(undefined)
 
@@ -144,6 +154,9 @@ export async function reconnect(): Promise<void> {
 }
 
 export function disconnect(): void {
+  const wallet = wallets.value.find(({ provider }) => provider === connection.value?.provider)
+  // A wallet that cannot be reached keeps a session that nobody uses.
+  wallet?.end?.().catch(() => undefined)
   connection.value = undefined
   stored((storage) => storage.removeItem(LAST_WALLET))
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { concat, parseEther, toBeHex } from 'ethers'
+import { parseEther } from 'ethers'
 import { dateOfEpoch } from '../../client/epochs.ts'
 import { gains, movements, prices } from '../../client/history.ts'
 import { latest, type Network, openNetwork } from '../../client/network.ts'
@@ -10,7 +10,7 @@ import { coverOf, exitFeeOf, overview, requests } from '../../client/queries.ts'
 import { depositRefusal, explain } from '../../client/refusals.ts'
 import { lastCountOf, reservesOf } from '../../client/reserves.ts'
 import { type ServedNetwork, serveNetwork } from '../dapp/support/network.ts'
-import { createSafe } from '../dapp/support/safe.ts'
+import { deploySafes } from '../dapp/support/safe.ts'
 import { at } from '../support/at.ts'
 import { SMALL } from '../support/network/network.ts'
 
@@ -170,12 +170,13 @@ describe('the client and the real contracts', () => {
 
   it('take no balance from calldata that went to another contract', async () => {
     const owner = await chain.personWith(ETH)
-    const { address } = await createSafe(owner)
+    const safe = await (await deploySafes(owner))(owner)
     await chain.ethereum.mine()
     const id = await chain.snapshot()
     await chain.counts.count(...(await chain.countOf(id, 1, 1)))
     const { to, data } = await chain.counts.count.populateTransaction(...(await chain.countOf(id, 2)))
-    await owner.sendTransaction({ to: address, data: concat([toBeHex(to, 32), toBeHex(0, 32), data]), gasLimit: 2_000_000 })
+    await safe.propose([{ to, data }])
+    await safe.execute()
     const { count, sums } = await reserves()
     assert.deepEqual(
       count.pools.map(({ kind }) => kind),

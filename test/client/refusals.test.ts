@@ -55,6 +55,13 @@ it('compares the smallest request with what is left after the exit fee, as the c
   assert.match(reason(9_999n) ?? '', /^The smallest withdrawal/)
 })
 
+it('lets a staker ask for what it has deposited, though rounding has taken a wei', () => {
+  const reason = (amount: bigint) =>
+    requestRefusal({ minRequest: 1n, exitFee: 5 } as Network, { isEnded: false } as Overview, { amount, balance: 9_999n })
+  assert.equal(reason(10_000n), undefined)
+  assert.match(reason(10_010n) ?? '', /^You have 9999 wei staked/)
+})
+
 it('repeats what a wallet says, and none of the words around it', () => {
   const error = { code: -32_603, message: 'The device is locked.' }
   assert.equal(explain(makeError('could not coalesce error', 'UNKNOWN_ERROR', { error } as never)), 'The device is locked.')

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
-import { buildPage } from '../../cli/page/build.ts'
 import { answerPage } from '../../dapp/server/answer.ts'
 import { operatorFacts } from '../../dapp/src/operator-facts.ts'
 import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
@@ -9,7 +8,7 @@ import { type HttpServer, startHttp } from '../../operator/app/http.ts'
 import type { NodeMetrics } from '../../operator/app/metrics.ts'
 import { createDutyStatistics } from '../../operator/app/status/duty-statistics.ts'
 import type { OperatorStatus } from '../../operator/app/status.ts'
-import { CHROMIUM, openBrowser } from './support/browser.ts'
+import { builtPage, CHROMIUM, openBrowser } from './support/browser.ts'
 import { assertKeyboard, assertReadable } from './support/checks.ts'
 
 const up = { name: 'http://127.0.0.1:5052', state: 'up', since: 0, reason: '', version: 'Lighthouse/v8.0.1-d2a1b3c/x86_64-linux' }
@@ -67,7 +66,7 @@ describe('this operator, at its own page', { skip: CHROMIUM === undefined && 'th
   let status = STATUS
 
   before(async () => {
-    const files = await buildPage()
+    const files = await builtPage()
     const answer = answerPage({
       files: async () => files,
       directory: `0x${'ab'.repeat(20)}`,

@@ -9,18 +9,21 @@ import { promisify } from 'node:util'
 import { gzipSync } from 'node:zlib'
 import { type BaseWallet, parseEther, toQuantity } from 'ethers'
 import { openNetwork } from '../../client/network.ts'
+import { filesFor } from '../../dapp/server/files.ts'
 import { withoutSettings } from '../../devnet/life/processes.ts'
 import { StakingPool__factory } from '../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
-import { until } from '../support/adapters/wait.ts'
 import { CHROMIUM } from './support/browser.ts'
 import { lieTo, misdirect } from './support/lying-node.ts'
 import { type ServedNetwork, serveNetwork } from './support/network.ts'
+import { PROJECT_ID } from './support/relay.ts'
 import { openVisit, type Visit } from './support/visit.ts'
 import { installWallet, OTHER_CHAIN } from './support/wallet.ts'
 import { serveFolder } from './support/web-host.ts'
 
 const ETH = parseEther('1')
 const HOUR = 3_600
+/** Has the page read the chain now, as when a person comes back to its tab. */
+const LOOK_AGAIN = "document.dispatchEvent(new Event('visibilitychange'))"
 
 /** One person with one wallet and one tab. Each test goes on where the one before ended. */
 describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"' }, () => {
@@ -67,7 +70,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await visit.tabTo('Stake 1.5 ETH')
     await visit.page.keyboard.press('Enter')
     await visit.says('Done. 1.5 ETH are staked')
-    await visit.says('Your stake')
+    await visit.page.locator('.growing', { hasText: '1.5000' }).waitFor()
     // Shares are whole numbers.
     assert.ok((await balanceOf()) >= (3n * ETH) / 2n - 2n)
   })
@@ -97,6 +100,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await visit.page.locator('.growing .unit').waitFor()
     const before = await shown()
     await chain.wait({ seconds: HOUR })
+    await visit.page.evaluate(LOOK_AGAIN)
     while ((await shown()) <= before) await visit.page.waitForTimeout(100)
   })
 
@@ -245,6 +249,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
   it('works from a folder of any web host: then the wallet is its only connection', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'open-pools-page-'))
     const args = ['page', '--rpc-url', chain.rpcUrl, '--directory', chain.addresses.directory, '--write', join(folder, 'stake')]
+    args.push('--walletconnect-project', PROJECT_ID, '--public-rpc-url', 'https://node.example/v1')
     const program = fileURLToPath(new URL('../../cli/main.ts', import.meta.url))
     await promisify(execFile)(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args], { env: withoutSettings() })
     const asked: string[] = []
@@ -256,6 +261,8 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     const button = (name: string) => page.getByRole('button', { name }).first()
     await page.goto(`${host.url}/stake/#network`)
     await button('Connect a wallet').click()
+    await button('WalletConnect').waitFor()
+    assert.match(readFileSync(join(folder, 'stake/index.html'), 'utf8'), /relay\.walletconnect\.org https:\/\/node\.example;/)
     await button('Test Wallet').click()
     await page.getByText('The life of pools').waitFor()
     assert.ok(
@@ -302,7 +309,12 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
       route.request().postData()?.includes('eth_getTransactionReceipt') && failed++ < 2 ? route.abort() : route.continue(),
     )
     await tab.button('Stake 1 ETH').click()
-    await until('more requests for the receipt', () => failed > 2, 30_000)
+    await tab.says('Waiting for Ethereum')
+    for (let polls = 0; failed <= 2; polls++) {
+      assert.ok(polls < 300, 'expected more requests for the receipt')
+      await tab.page.clock.fastForward(2_000)
+      await tab.page.waitForTimeout(100)
+    }
     await tab.says('Waiting for Ethereum')
     await tab.page.clock.fastForward('11:00')
     await tab.button('Stop waiting').click()
@@ -320,11 +332,10 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await visit.page.getByLabel('Amount').fill('0.5')
     await visit.button('Stake 0.5 ETH').click()
     await visit.says('Done. 0.5 ETH are staked')
-    const lookAgain = "document.dispatchEvent(new Event('visibilitychange'))"
-    await tab.page.evaluate(lookAgain)
+    await tab.page.evaluate(LOOK_AGAIN)
     await tab.says(/^You have 9.49/)
     await undo()
-    await tab.page.evaluate(lookAgain)
+    await tab.page.evaluate(LOOK_AGAIN)
     await tab.says('You have 10 ETH')
     await tab.page.close()
   })
@@ -371,7 +382,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
   it('weighs less than 150 kB at its first load, and less than 180 kB with all screens', () => {
     const html = visit.files.find(({ name }) => name === 'index.html')?.content ?? ''
     const first = visit.files.filter(({ name }) => name === 'index.html' || html.includes(name))
-    const [atFirst = 0, all = 0] = [first, visit.files].map((files) =>
+    const [atFirst = 0, all = 0] = [first, filesFor(visit.files, undefined)].map((files) =>
       files.reduce((sum, { content }) => sum + gzipSync(content).length, 0),
     )
     assert.ok(atFirst > all / 2 && atFirst < 150_000 && all < 180_000, `expected less, got ${atFirst} and ${all} bytes`)

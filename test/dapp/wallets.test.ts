@@ -9,7 +9,7 @@ import { until } from '../support/adapters/wait.ts'
 import { SMALL } from '../support/network/network.ts'
 import { CHROMIUM } from './support/browser.ts'
 import { type ServedNetwork, serveNetwork } from './support/network.ts'
-import { createSafe, openAsSafeApp } from './support/safe.ts'
+import { deploySafes, openAsSafeApp, type SafeMaker } from './support/safe.ts'
 import { openVisit, type Tab, type TabChoices, type Visit } from './support/visit.ts'
 import { type RpcError, UPGRADE_DECLINED } from './support/wallet.ts'
 
@@ -23,11 +23,13 @@ describe('the page with real wallets', {
   let chain: ServedNetwork
   let visit: Visit
   let stranger: BaseWallet
+  let createSafe: SafeMaker
   const pages: Page[] = []
 
   before(async () => {
     chain = await serveNetwork({ parameters: SMALL })
     stranger = await chain.personWith(100n * ETH)
+    createSafe = await deploySafes(stranger)
     visit = await openVisit({ ...chain, directory: chain.addresses.directory, person: stranger })
     await visit.page.close()
   })
@@ -52,14 +54,6 @@ describe('the page with real wallets', {
   const stake = async (tab: Tab, amount: string) => {
     await tab.page.getByLabel('Amount').fill(amount)
     await tab.button(`Stake ${amount} ETH`).click()
-  }
-  /** Lets the page's clock run ahead of its polls, until it says something. */
-  const saysSoon = async ({ page }: Tab, text: string) => {
-    for (let polls = 0; polls < 300 && !(await page.getByText(text).isVisible()); polls++) {
-      await page.clock.fastForward(2_000)
-      await page.waitForTimeout(100)
-    }
-    assert.ok(await page.getByText(text).isVisible(), `expected "${text}", got "${await page.locator('main').textContent()}"`)
   }
   const gain = async (amount: bigint) => {
     await chain.wait({ seconds: 20 * HOUR })
@@ -117,7 +111,7 @@ describe('the page with real wallets', {
       await pool().deposit({ value: parseEther(amount), gasLimit: 500_000 })
       await chain.provider.send('evm_mine', [])
       await chain.provider.send('evm_setAutomine', [true])
-      await saysSoon(tab, isCancelled ? 'This transaction was cancelled' : `Done. ${amount} ETH are staked`)
+      await tab.saysSoon(isCancelled ? 'This transaction was cancelled' : `Done. ${amount} ETH are staked`)
       // This chain has no explorer. The hash is that of the block, and not the one that the wallet told.
       assert.deepEqual(await tab.page.locator('.action code').allTextContents(), isCancelled ? [] : [hash])
     }
@@ -134,30 +128,51 @@ describe('the page with real wallets', {
     assert.equal(safe.proposals[0]?.calls[0]?.gas, undefined)
     await pool().depositFor(safe.address, { value: ETH })
     await tab.page.clock.fastForward('02:00:00')
-    await saysSoon(tab, 'your Safe needs more signatures')
+    await tab.saysSoon('your Safe needs more signatures')
     assert.ok(await tab.button('Waiting for Ethereum').isDisabled())
-    await safe.execute()
-    await saysSoon(tab, 'Done. 1 ETH are staked')
+    const hash = await safe.execute()
+    await tab.saysSoon('Done. 1 ETH are staked')
+    assert.deepEqual(await tab.page.locator('.action code').allTextContents(), [hash])
   })
 
-  it('is a Safe App, which sends two calls as one proposal', async () => {
+  it('is a Safe App: two owners stake, wrap, withdraw and claim, with one proposal for each', async () => {
     const tab = await newTab({ presence: 'absent', hasServer: false })
     const safe = await createSafe(tab.person)
-    await wrapper().depositEth(safe.address, { value: ETH })
     const contentOf = (wanted: string) => visit.files.find((file) => file.name === wanted)?.content
     const { name, description, iconPath } = JSON.parse(contentOf('manifest.json') ?? '')
     assert.ok(name && description && contentOf(iconPath))
-    await openAsSafeApp(tab.page, safe, { files: visit.files, screen: 'withdraw' })
+    await tab.page.clock.install()
+    await openAsSafeApp(tab.page, safe, { files: visit.files, screen: 'stake' })
     const app = tab.page.frameLocator('iframe')
-    await app.getByLabel('Amount').fill('0.5')
-    for (const isRejected of [true, false]) {
-      await app.getByRole('button', { name: 'Ask for 0.5 ETH' }).click()
+    const act = async (button: string | RegExp, said: string, owners: () => unknown = safe.execute) => {
+      await app.getByRole('button', { name: button }).click()
       await app.getByText('Waiting for Ethereum').waitFor()
-      if (isRejected) Object.assign(safe.proposals[0] ?? {}, { status: 'CANCELLED' })
-      else await safe.execute()
-      await app.getByText(isRejected ? 'This transaction was cancelled' : 'Done. Your request').waitFor()
+      await owners()
+      await tab.saysSoon(said, app)
     }
-    assert.equal(safe.proposals[1]?.calls.length, 2)
+    await app.getByLabel('Amount').fill('1')
+    await act('Stake 1 ETH', 'Done. 1 ETH are staked')
+    await app.getByText('Turn bETH into wbETH, or back').click()
+    await app.getByLabel('From bETH to wbETH').fill('0.75')
+    await act('Turn into wbETH', 'Done. It is wbETH now.')
+    await app.getByRole('link', { name: 'Withdraw' }).click()
+    await app.getByRole('heading', { name: 'Take your ETH back' }).waitFor()
+    await app.getByLabel('Amount').fill('0.5')
+    await act('Ask for 0.5 ETH', 'This transaction was cancelled', () =>
+      Object.assign(safe.proposals.at(-1) ?? {}, { status: 'CANCELLED' }),
+    )
+    await act('Ask for 0.5 ETH', 'Done. Your request')
+    assert.equal(await chain.withdrawalQueue.balanceOf(safe.address), 1n)
+    await chain.wait({ seconds: 20 * HOUR })
+    await chain.count()
+    await tab.saysSoon('ETH are ready for you', app)
+    await act(/^Claim 0\.4997/, 'ETH are in your account.')
+    const paid = (await chain.provider.getBalance(safe.address)) - 9n * ETH
+    assert.ok(paid >= parseEther('0.49975') - 2n && paid <= parseEther('0.49975'), `expected 0.5 ETH less the exit fee, got ${paid} wei`)
+    assert.deepEqual(
+      safe.proposals.map(({ calls }) => calls.length),
+      [1, 2, 2, 2, 1],
+    )
   })
 
   it('does nothing in the frame of a website that only answers like Safe', async () => {
@@ -282,8 +297,9 @@ describe('the page with real wallets', {
       // Now the node fails for good.
       if (hasServer) return
       tab.wallet.trouble = () => ({ code: -32_000, message: 'header not found' })
+      await tab.page.clock.install()
       await tab.page.reload()
-      await tab.says('Ethereum does not answer.')
+      await tab.saysSoon('Ethereum does not answer.')
     })
   }
 })

@@ -1,8 +1,17 @@
 import type { TransactionReceipt } from 'ethers'
-import { type Call, claims, emitted, requestWithdrawal } from '../../client/actions.ts'
-import { ethText, exactEth } from '../../client/amounts.ts'
+import { type Call, claims, emitted, withdraw } from '../../client/actions.ts'
+import { ethText } from '../../client/amounts.ts'
 import { latest, type Network } from '../../client/network.ts'
-import { type Overview, overview, position, requests, valueOfShares, type WithdrawalRequest } from '../../client/queries.ts'
+import {
+  type Overview,
+  overview,
+  type Position,
+  position,
+  requests,
+  stakeOf,
+  valueOfShares,
+  type WithdrawalRequest,
+} from '../../client/queries.ts'
 import { requestRefusal } from '../../client/refusals.ts'
 import { type Account, type Progress, StakerError, throwRefusal } from './account.ts'
 
@@ -12,10 +21,9 @@ export type Amount = bigint | 'all'
 type Holder = Pick<Account, 'network' | 'address'>
 
 /** What an account has at one block. `balance` is its bETH (wei), `wrapped` its wbETH. */
-export type Holdings = {
+export type Holdings = Position & {
   readonly seen: Overview
   readonly balance: bigint
-  readonly wrapped: bigint
   readonly open: readonly WithdrawalRequest[]
 }
 
@@ -23,30 +31,23 @@ export type Holdings = {
 export async function holdingsOf({ network, address }: Holder): Promise<Holdings> {
   const moment = await latest(network)
   const seen = await overview(network, moment)
-  const [{ shares, wrapped }, open] = await Promise.all([position(network, moment, address), requests(moment, seen, address)])
-  return { seen, balance: valueOfShares(seen, shares), wrapped, open }
+  const [held, open] = await Promise.all([position(network, moment, address), requests(moment, seen, address)])
+  return { ...held, seen, balance: valueOfShares(seen, held.shares), open }
 }
 
-/** Says what an account lacks that has too little bETH (wei) for any request. */
-export function lackOf(
-  { minRequest }: Pick<Network, 'minRequest'>,
-  { balance, wrapped }: Pick<Holdings, 'balance' | 'wrapped'>,
-): string | undefined {
-  // Wrapping all bETH can leave a wei.
-  if (balance >= minRequest) return undefined
-  if (wrapped === 0n) return 'no bETH: stake first, or use the key that holds it'
-  return `no bETH, only ${exactEth(wrapped)} wbETH: call "openpools unwrap --amount all" first`
-}
-
-/** Returns the call that asks for an amount of bETH in ETH. Throws `StakerError`. */
-export function requestCall({ network, address }: Holder, holdings: Holdings, amount: Amount): Call {
-  const { seen, balance } = holdings
-  const lack = lackOf(network, holdings)
-  if (lack !== undefined) throw new StakerError('NOTHING_HELD', `${address} holds ${lack}`)
-  const refusal = requestRefusal(network, seen, { amount: amount === 'all' ? balance : amount, balance })
+/**
+ * Returns the calls that ask for an amount of the whole stake in ETH. The last is the request. A
+ * call before it unwraps the wbETH that is needed. Throws `StakerError`.
+ */
+export function requestCalls({ network, address }: Holder, holdings: Holdings, amount: Amount): readonly Call[] {
+  const { seen } = holdings
+  const stake = stakeOf(seen, holdings)
+  if (stake < network.minRequest) {
+    throw new StakerError('NOTHING_HELD', `${address} holds no bETH: stake first, or use the key that holds it`)
+  }
+  const refusal = requestRefusal(network, seen, { amount: amount === 'all' ? stake : amount, balance: stake })
   if (refusal !== undefined) throw new StakerError('REFUSED', refusal)
-  // The balance grows until the request is included. More than the balance asks for all of it.
-  return requestWithdrawal(network, amount === 'all' ? 2n * balance : amount)
+  return withdraw(network, seen, { ...holdings, address }, amount)
 }
 
 /** Returns the request that a transaction has made, with its wei. */

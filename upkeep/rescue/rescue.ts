@@ -12,7 +12,7 @@ import { declareEnd } from '../tasks/ending.ts'
 import { type Account, dryRun, type Progress, StakerError, throwRefusal } from './account.ts'
 import { type Nodes, openContext } from './context.ts'
 import { Keeper } from './keeper.ts'
-import { type Amount, claimAll, holdingsOf, requestCall, requestIn } from './requests.ts'
+import { type Amount, claimAll, holdingsOf, requestCalls, requestIn } from './requests.ts'
 import { redeemPart } from './wind-down.ts'
 
 export type RescueRequest = { readonly amount: Amount; readonly nodes: Nodes; readonly progress: Progress; readonly signal: AbortSignal }
@@ -61,10 +61,16 @@ async function begin(account: Account, { amount, nodes, progress, signal }: Resc
   const holdings = await holdingsOf(account)
   const ids = new Set(holdings.open.map(({ id }) => id))
   if (!holdings.seen.isEnded && hasToAsk(network, { amount, held: holdings.balance, open: holdings.open.length })) {
-    const receipt = await send(requestCall(account, holdings, amount)).catch(throwRefusal)
-    const made = requestIn(network, receipt)
-    ids.add(made.requestId)
-    progress.onSent('withdrawalQueue.requestWithdrawal', receipt, `asked for ${ethText(made.amount)} with request ${made.requestId}`)
+    for (const call of requestCalls(account, holdings, amount)) {
+      const receipt = await send(call).catch(throwRefusal)
+      if (call.to === network.addresses.wrappedBondEther) {
+        progress.onSent('wrappedBondEther.redeem', receipt, 'unwrapped the wbETH that the request needs')
+        continue
+      }
+      const made = requestIn(network, receipt)
+      ids.add(made.requestId)
+      progress.onSent('withdrawalQueue.requestWithdrawal', receipt, `asked for ${ethText(made.amount)} with request ${made.requestId}`)
+    }
   }
   const keeper = new Keeper()
   async function round(): Promise<Round> {

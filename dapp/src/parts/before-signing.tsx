@@ -38,5 +38,9 @@ export function BeforeSigning({ notices, calls }: { readonly notices: readonly N
   // A second call cannot be estimated before the first is made.
   const cost = useGasCost(calls.length === 1 ? calls[0] : undefined)
   const gas = cost === undefined ? 'Your wallet shows its price.' : `About ${STYLE.ether(cost)} now.`
-  return <Notices notices={[...notices, ['Gas', gas]]} />
+  return (
+    <div class="signing">
+      <Notices notices={[...notices, ['Gas', gas]]} />
+    </div>
+  )
 }

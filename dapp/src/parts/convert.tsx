@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals'
 import { unwrap, wrap } from '../../../client/actions.ts'
+import { ROUNDING } from '../../../client/amounts.ts'
 import { valueOfShares } from '../../../client/queries.ts'
 import { eth } from '../format.ts'
 import { account, balance, network, now } from '../state.ts'
@@ -16,8 +17,9 @@ export function Convert() {
   const [known, seen, held] = [network.value, now.value, account.value]
   if (known === undefined || seen === undefined || held === undefined || balance.value === 0n) return null
   const most = from.value === 'bETH' ? valueOfShares(seen, held.shares) : held.wrapped
-  const amount = parseAmount(text.value)
-  const refusal = amount !== undefined && amount > most ? `You have ${eth(most)} ${from.value}.` : undefined
+  const typed = parseAmount(text.value)
+  const amount = typed !== undefined && typed > most ? most : typed
+  const refusal = typed !== undefined && typed > most + ROUNDING ? `You have ${eth(most)} ${from.value}.` : undefined
   const turn = () => {
     from.value = OTHER[from.value]
     text.value = ''

@@ -12,7 +12,9 @@ export function NoWallet() {
   const isPhone = matchMedia('(pointer: coarse)').matches
   return (
     <>
-      <p>{isPhone ? 'Open this page in your wallet app:' : 'This browser has no Ethereum wallet. Install one, and reload this page.'}</p>
+      <p class="other-ways">
+        {isPhone ? 'Open this page in your wallet app:' : 'This browser has no Ethereum wallet. Install one, and reload this page.'}
+      </p>
       {isPhone && (
         <ul class="wallets">
           {Object.entries(APPS).map(([name, linkTo]) => (

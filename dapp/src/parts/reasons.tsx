@@ -2,7 +2,7 @@ import type { Notice } from '../../../client/notices.ts'
 import { Notices } from './notices.tsx'
 
 const DIFFERENT: readonly Notice[] = [
-  ['Nobody holds a key', 'Producers that chance has drawn share each validator’s key, and hand it on after each term.'],
+  ['Nobody holds a key', 'Producers are drawn by lot, and each holds only a part of a validator’s key. They change with each term.'],
   ['No oracle, no owner', 'Balances are proven from Ethereum itself. Nobody can change or pause the contracts.'],
   ['You can leave alone', 'The contracts take ETH out of validators without any operator. That needs a beacon node, and gas.'],
 ]
@@ -16,7 +16,7 @@ const RISKS: readonly Notice[] = [
 /** Tells a newcomer what is different here, and what can go wrong. */
 export function Reasons() {
   return (
-    <>
+    <div class="columns reasons">
       <section class="card">
         <h2>What is different here</h2>
         <Notices notices={DIFFERENT} />
@@ -25,6 +25,6 @@ export function Reasons() {
         <h2>What can go wrong</h2>
         <Notices notices={RISKS} />
       </section>
-    </>
+    </div>
   )
 }

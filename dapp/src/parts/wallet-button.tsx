@@ -4,7 +4,9 @@ import { shortAddress } from '../format.ts'
 import { reasonFor } from '../send.ts'
 import { isWrongChain, network } from '../state.ts'
 import { type Connection, connect, connection, disconnect, findWallets, showToken, TEST_ACCOUNT, type Wallet, wallets } from '../wallet.ts'
+import { pairing, WALLET_CONNECT } from '../walletconnect/wallet.ts'
 import { NoWallet } from './no-wallet.tsx'
+import { onDemand } from './on-demand.tsx'
 
 const TOKENS = [
   ['bETH', 'stakingPool'],
@@ -12,11 +14,14 @@ const TOKENS = [
   ['CDT', 'cdt'],
 ] as const
 
+const Pairing = onDemand(async () => (await import('../walletconnect/pairing.tsx')).Pairing)
+
 const refusal = signal<string | undefined>(undefined)
 
 /** Opens the list of wallets, from anywhere on the page. */
 export function chooseWallet(): void {
   refusal.value = undefined
+  pairing.value = undefined
   findWallets()
   document.querySelector<HTMLDialogElement>('#wallets')?.showModal()
 }
@@ -24,6 +29,7 @@ export function chooseWallet(): void {
 export function WalletButton() {
   const dialog = useRef<HTMLDialogElement>(null)
   const choose = async (wallet: Wallet) => {
+    refusal.value = undefined
     try {
       await connect(wallet)
       dialog.current?.close()
@@ -43,6 +49,8 @@ export function WalletButton() {
     disconnect()
   }
   const [wallet, known] = [connection.value, network.value]
+  const isChoosing = wallet === undefined && pairing.value === undefined
+  const hasNone = wallets.value.every(({ info }) => info.rdns === TEST_ACCOUNT || info.rdns === WALLET_CONNECT)
   return (
     <>
       <button type="button" class="wallet" onClick={chooseWallet}>
@@ -51,8 +59,8 @@ export function WalletButton() {
       <dialog id="wallets" ref={dialog} aria-labelledby="wallets-title">
         <h2 id="wallets-title">{wallet === undefined ? 'Choose your wallet' : wallet.name}</h2>
         {wallet !== undefined && <p class="address">{wallet.account}</p>}
-        {wallet === undefined && wallets.value.every(({ info }) => info.rdns === TEST_ACCOUNT) && <NoWallet />}
-        {wallet === undefined && wallets.value.length > 0 && (
+        {wallet === undefined && pairing.value !== undefined && <Pairing subject={pairing.value} />}
+        {isChoosing && wallets.value.length > 0 && (
           <ul class="wallets">
             {wallets.value.map((found) => (
               <li key={found.info.uuid}>
@@ -64,6 +72,7 @@ export function WalletButton() {
             ))}
           </ul>
         )}
+        {isChoosing && hasNone && <NoWallet />}
         {wallet !== undefined && known !== undefined && !isWrongChain.value && (
           <div class="tokens">
             <span class="note">Show in your wallet:</span>

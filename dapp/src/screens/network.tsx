@@ -115,6 +115,7 @@ export function NetworkScreen() {
             <PoolMap pools={found.pools} />
           </section>
           <Producers producers={found.producers} />
+          <VerifyDeployment />
         </div>
         <div class="stack">
           <section class="card">
@@ -159,7 +160,6 @@ export function NetworkScreen() {
             </table>
             {history.value.length === 0 && <p class="note">None yet. Operators make one every day or two.</p>}
           </section>
-          <VerifyDeployment />
         </div>
       </div>
     </>

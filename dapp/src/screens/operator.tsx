@@ -101,12 +101,13 @@ function Named({ facts }: { readonly facts: Readonly<Record<string, string>> }) 
 const CEREMONIES = 6
 
 function Ceremonies({ ceremonies }: Pick<OperatorSummary, 'ceremonies'>) {
-  if (ceremonies.length === 0) return null
+  const open = ceremonies.filter(({ outcome }) => outcome !== 'registered')
+  if (open.length === 0) return null
   return (
     <section class="card">
       <h2>Keys in the making</h2>
       <dl class="facts inside">
-        {ceremonies
+        {open
           .slice(-CEREMONIES)
           .reverse()
           .map((ceremony) => (

@@ -109,7 +109,7 @@ type Row = readonly [counted: CountedPool, pool: Pool]
 
 function termEndText({ termEnd }: Pool): string {
   if (termEnd === undefined) return 'with the pool'
-  return termEnd > (now.value?.time ?? 0) ? day(termEnd) : 'is due'
+  return termEnd > (now.value?.time ?? 0) ? day(termEnd) : 'any time now'
 }
 
 function PoolRow({ row: [{ kind, amount }, pool] }: { readonly row: Row }) {

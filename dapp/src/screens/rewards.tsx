@@ -51,7 +51,7 @@ function Growth({ rows }: { readonly rows: readonly Gain[] }) {
     return [time, Number(sum / SHOWN) * (Number(SHOWN) / 1e18)] as const
   })
   const isLong = (rows.at(-1)?.time ?? 0) - (rows[0]?.time ?? 0) > 3 * DAY
-  return <Chart title="All rewards so far, in ETH" points={points} nameOf={isLong ? day : moment} />
+  return <Chart title="All rewards so far, in ETH, before exit fees" points={points} nameOf={isLong ? day : moment} />
 }
 
 /** Returns an address with its checksum. Undefined for any other text. */

@@ -58,18 +58,20 @@ function Hero() {
     )
   }
   const [known, rate] = [network.value, netRate(history.value, RATE_DAYS)]
-  const isKnown = known !== undefined && rate !== undefined && isYearly(known, rate) && now.value?.isInDoubt === false
+  const shown = now.value?.isInDoubt === false ? rate : undefined
+  // A young network has no yearly rate that means anything.
+  const isYear = known !== undefined && shown !== undefined && isYearly(known, shown)
   return (
     <section class="hero">
       <h1>Stake any amount of ETH</h1>
-      {isKnown && (
+      {shown !== undefined && (
         <p class="growing">
-          {percent(rate.yearly)} <span class="unit">a year</span>
+          {percent(isYear ? shown.yearly : shown.growth)} <span class="unit">{isYear ? 'a year' : 'so far'}</span>
         </p>
       )}
       <p>
-        {isKnown ? `Stakers earned that in the last ${span(rate.days * 86_400)}.` : 'It earns Ethereum’s staking rewards.'} Taking it back
-        can take months, and you can lose some or all of it.
+        {shown === undefined ? 'It earns Ethereum’s staking rewards.' : `Stakers earned that in the last ${span(shown.days * 86_400)}.`}{' '}
+        Taking it back can take months, and you can lose some or all of it.
       </p>
     </section>
   )

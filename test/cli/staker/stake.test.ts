@@ -179,9 +179,10 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     assert.equal((await json('balance')).wrapped, wrapped)
     assert.match((await stake(['balance'], env)).stdout, /holds 0\.3 ETH as bETH, and 0\.\d+ wbETH worth 0\.2 ETH\n/)
     await json('wrap', '--amount', 'all')
-    await refuses(['withdraw', '--amount', 'all'], /holds no bETH, only 0\.\d+ wbETH: call "openpools unwrap --amount all" first\n/, env)
     await json('unwrap', '--amount', 'all')
     assert.equal((await json('balance')).wrapped, '0')
+    // The withdrawal below takes both tokens in one command.
+    await json('wrap', '--amount', '0.2')
   })
 
   it('queues a request, and pays it after a count that the staker makes', async () => {
@@ -195,6 +196,7 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     await refuses(['withdraw', '--amount', 'all'], told, env)
     const requested = await stake(['withdraw', '--yes', '--amount', 'all'], env)
     assert.match(requested.stdout, /^request 1 for 0\.49975 ETH is queued; "openpools requests" tells how far it is/, requested.stderr)
+    assert.equal((await json('balance')).wrapped, '0')
     const expected =
       /^request 1 for 0\.49975 ETH waits for a count, ready (between 20\S+ \d\d:\d\d UTC and|at about) 20\S+ \d\d:\d\d UTC\n$/
     assert.match((await stake(['requests'], env)).stdout, expected)

@@ -1,6 +1,11 @@
 import { accessSync, constants } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { type Browser, chromium } from 'playwright-core'
+import { buildPage } from '../../../cli/page/build.ts'
+import { pageOnDemand } from '../../../cli/page/on-demand.ts'
+
+/** Builds the page once for all tests of a process. */
+export const builtPage = pageOnDemand(buildPage)
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome']
 

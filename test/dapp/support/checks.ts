@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import type { Page } from 'playwright-core'
+import type { FrameLocator, Page } from 'playwright-core'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 /** The most tab stops of a screen. */
@@ -24,22 +24,41 @@ const BROKEN_OUT = `[...document.querySelectorAll('.card *')]
   .filter((one) => one.checkVisibility() && one.getBoundingClientRect().right > one.closest('.card').getBoundingClientRect().right)
   .map((one) => one.textContent)`
 
-const LOOKS = (['light', 'dark'] as const).flatMap((colorScheme) => [360, 1280].map((width) => ({ colorScheme, width })))
+/** Colors change only the contrast, and a wide window shows all that a narrow one does. */
+const LOOKS = [
+  { colorScheme: 'light', width: 360, rules: {} },
+  { colorScheme: 'light', width: 1280, rules: {} },
+  { colorScheme: 'dark', width: 1280, rules: { runOnly: ['color-contrast', 'link-in-text-block'] } },
+] as const
 
-async function open(page: Page, url: string): Promise<void> {
-  await page.goto('about:blank')
+/** Opens a screen. Only the first of a series loads the page. */
+async function open(page: Page, url: string, isFirst: boolean): Promise<void> {
+  if (isFirst) await page.goto('about:blank')
+  else await page.evaluate("document.querySelector('h1').dataset.old = ''")
   await page.goto(url)
-  await page.locator('h1').waitFor()
+  await page.locator('h1:not([data-old])').waitFor()
   await page
     .getByText(/^Reading the .* …$/)
     .first()
     .waitFor({ state: 'detached' })
 }
 
+/** Lets the page's clock run ahead of its polls, until the page says something. The page needs `clock.install()` before it opens. */
+export async function saysSoon(page: Page, text: string | RegExp, within: FrameLocator | Page = page): Promise<void> {
+  const said = within.getByText(text).first()
+  for (let polls = 0; polls < 300 && !(await said.isVisible()); polls++) {
+    await page.clock.fastForward(2_000)
+    await page.waitForTimeout(100)
+  }
+  assert.ok(await said.isVisible(), `expected "${text}", got "${await within.locator('#page').textContent()}"`)
+}
+
 /** Checks that whatever a mouse can use is reached by Tab too. */
 export async function assertKeyboard(page: Page, url: string, screens: readonly string[]): Promise<void> {
   for (const screen of screens) {
-    await open(page, `${url}#${screen}`)
+    await open(page, `${url}#${screen}`, screen === screens[0])
+    // After the first screen, Tab would go on from where it was.
+    if (screen !== screens[0]) await page.locator('a').first().focus()
     await page.evaluate(MARK_USABLE)
     let left = await page.evaluate<string[]>(LEFT)
     for (let stop = 0; stop < STOPS && left.length > 0; ++stop) {
@@ -56,16 +75,17 @@ export async function assertKeyboard(page: Page, url: string, screens: readonly 
  */
 export async function assertReadable(page: Page, url: string, screens: readonly string[]): Promise<void> {
   for (const screen of screens) {
-    await open(page, `${url}#${screen}`)
-    await page.evaluate(AXE)
-    for (const { colorScheme, width } of LOOKS) {
+    await open(page, `${url}#${screen}`, screen === screens[0])
+    if (screen === screens[0]) await page.evaluate(AXE)
+    for (const { colorScheme, width, rules } of LOOKS) {
       const look = `${screen}, ${colorScheme}, ${width} pixels wide`
       await page.emulateMedia({ colorScheme })
       await page.setViewportSize({ width, height: 740 })
       const fits = await page.evaluate<boolean>('document.documentElement.scrollWidth <= innerWidth')
       assert.ok(fits, `${look}: wider than its window`)
       assert.deepEqual(await page.evaluate(BROKEN_OUT), [], `${look}: wider than its card`)
-      const found = await page.evaluate<string[]>('axe.run().then((r) => r.violations.map((v) => v.id + " " + v.nodes[0].html))')
+      const options = JSON.stringify({ ...rules, resultTypes: ['violations'] })
+      const found = await page.evaluate<string[]>(`axe.run(${options}).then((r) => r.violations.map((v) => v.id + " " + v.nodes[0].html))`)
       assert.deepEqual(found, [], look)
     }
   }

@@ -1,43 +1,90 @@
-import { extname } from 'node:path'
-import { type BaseWallet, concat, id, type JsonRpcProvider, toBeHex } from 'ethers'
+import { readFileSync } from 'node:fs'
+import { basename, extname } from 'node:path'
+import {
+  type BaseWallet,
+  Contract,
+  ContractFactory,
+  concat,
+  dataLength,
+  type JsonRpcProvider,
+  solidityPacked,
+  toBeHex,
+  Wallet,
+  ZeroAddress,
+} from 'ethers'
 import type { Page } from 'playwright-core'
-import type { PageFile } from '../../../dapp/server/answer.ts'
+import type { PageFile } from '../../../dapp/server/files.ts'
 import { TYPES } from './web-host.ts'
 
 export type Transaction = { readonly to: string; readonly data: string; readonly value?: string; readonly gas?: string }
 
-/**
- * Code of an account that makes the call in its calldata: a word of address, a word of value, then the data. Like a Safe with `safeTxGas`,
- * it succeeds even if that call fails.
- */
-const CODE = '0x3615601857365f5f375f5f6040360360406020355f355af15b00'
 const WEB_HOST = 'https://pools.example'
 const SAFE = 'https://app.safe.global'
 
-export type TestSafe = Awaited<ReturnType<typeof createSafe>>
+export type TestSafe = Awaited<ReturnType<SafeMaker>>
+export type SafeMaker = Awaited<ReturnType<typeof deploySafes>>
+type Proposal = { readonly hash: string; readonly calls: readonly Transaction[]; readonly fields: readonly unknown[]; status: string }
 
-/** Makes a contract account with 10 ETH. It tells hashes that no block ever has, and sends only when its owners have signed. */
-export async function createSafe(owner: BaseWallet) {
-  const node = owner.provider as JsonRpcProvider
-  const address = id(`safe of ${owner.address}`).slice(0, 42)
-  await node.send('hardhat_setCode', [address, CODE])
-  await node.send('hardhat_setBalance', [address, toBeHex(10n ** 19n)])
-  const proposals: { readonly hash: string; readonly calls: readonly Transaction[]; status: string }[] = []
-  return {
-    address,
-    node,
-    proposals,
-    propose: (calls: readonly Transaction[]): string => {
-      const hash = id(`proposal ${proposals.length}`)
-      proposals.push({ hash, calls, status: 'AWAITING_CONFIRMATIONS' })
-      return hash
-    },
-    /** Sends the last proposal. Its status stays as it is: Safe's service can be far behind the chain. */
-    execute: async () => {
-      for (const { to, value = '0', data } of proposals.at(-1)?.calls ?? []) {
-        await owner.sendTransaction({ to: address, data: concat([toBeHex(to, 32), toBeHex(value, 32), data]), gasLimit: 2_000_000 })
-      }
-    },
+/** Safe's kinds of calls. */
+const [CALL, DELEGATE_CALL] = [0, 1]
+/** Safe's own web page leaves the refund of gas unused: `safeTxGas`, `baseGas`, `gasPrice`, `gasToken` and `refundReceiver`. */
+const NO_REFUND = [0, 0, 0, ZeroAddress, ZeroAddress]
+
+/** Deploys Safe's contracts as its makers have compiled them. Returns what makes a Safe with 10 ETH, whose two owners must both sign. */
+export async function deploySafes(deployer: BaseWallet) {
+  const node = deployer.provider as JsonRpcProvider
+  const deploy = async (path: string) => {
+    const file = import.meta.resolve(`@safe-global/safe-smart-account/build/artifacts/contracts/${path}.sol/${basename(path)}.json`)
+    const { abi, bytecode } = JSON.parse(readFileSync(new URL(file), 'utf8'))
+    return new Contract((await new ContractFactory(abi, bytecode, deployer).deploy()).target, abi, deployer)
+  }
+  const singleton = await deploy('Safe')
+  const factory = await deploy('proxies/SafeProxyFactory')
+  const handler = await deploy('handler/CompatibilityFallbackHandler')
+  const multiSend = await deploy('libraries/MultiSendCallOnly')
+
+  /** Returns a Safe's transaction of some calls: its target, value, data and kind. */
+  const transactionOf = (calls: readonly Transaction[]): readonly unknown[] => {
+    const [first] = calls
+    if (first !== undefined && calls.length === 1) return [first.to, first.value ?? 0, first.data, CALL]
+    const packed = calls.map(({ to, value = '0', data }) =>
+      solidityPacked(['uint8', 'address', 'uint256', 'uint256', 'bytes'], [CALL, to, value, dataLength(data), data]),
+    )
+    return [multiSend.target, 0, multiSend.interface.encodeFunctionData('multiSend', [concat(packed)]), DELEGATE_CALL]
+  }
+
+  return async (owner: BaseWallet) => {
+    // A Safe takes signatures in the order of their addresses.
+    const owners = [owner, Wallet.createRandom()].sort((a, b) => (BigInt(a.address) < BigInt(b.address) ? -1 : 1))
+    const setup = [owners.map(({ address }) => address), owners.length, ZeroAddress, '0x', handler.target, ZeroAddress, 0, ZeroAddress]
+    const creation = [singleton.target, singleton.interface.encodeFunctionData('setup', setup), 0]
+    const create = factory.getFunction('createProxyWithNonce')
+    const address: string = await create.staticCall(...creation)
+    await create(...creation)
+    await node.send('hardhat_setBalance', [address, toBeHex(10n ** 19n)])
+    const safe = new Contract(address, singleton.interface, owner)
+    const proposals: Proposal[] = []
+    return {
+      address,
+      node,
+      proposals,
+      /** Returns Safe's own hash of the proposal, which no block ever has. */
+      propose: async (calls: readonly Transaction[]): Promise<string> => {
+        const fields = [...transactionOf(calls), ...NO_REFUND]
+        const hash: string = await safe.getFunction('getTransactionHash')(...fields, await safe.getFunction('nonce')())
+        proposals.push({ hash, calls, fields, status: 'AWAITING_CONFIRMATIONS' })
+        return hash
+      },
+      /**
+       * Has both owners sign the last proposal, and sends it. Returns the hash in the block. The proposal's status stays as it is: Safe's
+       * service can be far behind the chain.
+       */
+      execute: async (): Promise<string> => {
+        const { hash = '', fields = [] } = proposals.at(-1) ?? {}
+        const signatures = concat(owners.map(({ signingKey }) => signingKey.sign(hash).serialized))
+        return (await safe.getFunction('execTransaction')(...fields, signatures)).hash
+      },
+    }
   }
 }
 
@@ -69,7 +116,7 @@ export async function openAsSafeApp(page: Page, safe: TestSafe, { files, screen,
   })
   await page.exposeFunction('answerSafe', async ({ method, params }: Message) => {
     if (method === 'getSafeInfo') return { safeAddress: safe.address, chainId: Number((await safe.node.getNetwork()).chainId) }
-    if (method === 'sendTransactions') return { safeTxHash: safe.propose(params.txs) }
+    if (method === 'sendTransactions') return { safeTxHash: await safe.propose(params.txs) }
     if (method === 'getTxBySafeTxHash') return { txStatus: safe.proposals.find(({ hash }) => hash === params.safeTxHash)?.status }
     if (method === 'rpcCall') return safe.node.send(params.call, params.params)
     throw new Error(`unknown method ${method}`)

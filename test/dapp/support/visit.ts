@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { type BaseWallet, toQuantity } from 'ethers'
-import type { Page } from 'playwright-core'
-import { buildPage } from '../../../cli/page/build.ts'
+import type { FrameLocator, Page } from 'playwright-core'
 import { countCalls } from '../../../dapp/server/count-calls.ts'
 import { servePage } from '../../../dapp/server/serve.ts'
-import { openBrowser } from './browser.ts'
-import { assertKeyboard, assertReadable } from './checks.ts'
+import { builtPage, openBrowser } from './browser.ts'
+import { assertKeyboard, assertReadable, saysSoon } from './checks.ts'
 import { installWallet, type Presence } from './wallet.ts'
 
 /** The name of what has the focus. */
@@ -33,7 +32,7 @@ export type Visit = Awaited<ReturnType<typeof openVisit>>
 
 /** Serves the page, and opens it in a browser with one tab and one wallet. */
 export async function openVisit({ chainId, directory, rpcUrl, beaconUrl, person }: Choices) {
-  const [files, browser] = await Promise.all([buildPage(), openBrowser()])
+  const [files, browser] = await Promise.all([builtPage(), openBrowser()])
   const ended = new AbortController()
   const prover =
     beaconUrl === undefined ? {} : { countCall: countCalls({ directory, rpcUrls: [rpcUrl], beaconUrls: [beaconUrl] }, ended.signal) }
@@ -51,6 +50,7 @@ export async function openVisit({ chainId, directory, rpcUrl, beaconUrl, person 
       wallet,
       button,
       says: (text: string | RegExp) => page.getByText(text).first().waitFor(),
+      saysSoon: (text: string | RegExp, within?: FrameLocator) => saysSoon(page, text, within),
       connect: async () => {
         await button('Connect').first().click()
         await button('Test Wallet').click()

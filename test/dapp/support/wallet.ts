@@ -113,7 +113,7 @@ export async function installWallet(
         return { result: true }
       case 'eth_sendTransaction':
         if (++wallet.asked > wallet.declinesAfter) return { error: DECLINED }
-        return { result: wallet.safe?.propose([params[0] as Transaction]) ?? (await sign(params[0] as Transaction)) }
+        return { result: await (wallet.safe?.propose([params[0] as Transaction]) ?? sign(params[0] as Transaction)) }
       case 'wallet_getCapabilities':
         return { result: { [wallet.chainId]: { atomic: { status: wallet.atomic } } } }
       case 'wallet_sendCalls':

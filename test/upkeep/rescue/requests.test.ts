@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { lackOf } from '../../../upkeep/rescue/requests.ts'
 import { hasToAsk } from '../../../upkeep/rescue/rescue.ts'
 
 const ETH = 10n ** 18n
@@ -22,17 +21,5 @@ describe('a rescue', () => {
   it('of an amount asks for it once', () => {
     assert.equal(asks(ETH, 3n * ETH, 0), true)
     assert.equal(asks(ETH, 3n * ETH, 1), false)
-  })
-})
-
-describe('a withdrawal', () => {
-  it('needs bETH to be unwrapped first, also if wrapping has left a wei', () => {
-    for (const balance of [0n, 1n])
-      assert.match(lackOf(network, { balance, wrapped: ETH }) ?? '', /^no bETH, only 1 wbETH: call "openpools unwrap/)
-  })
-
-  it('needs a deposit if the account holds nothing', () => {
-    assert.match(lackOf(network, { balance: 0n, wrapped: 0n }) ?? '', /^no bETH: stake first/)
-    assert.equal(lackOf(network, { balance: network.minRequest, wrapped: 0n }), undefined)
   })
 })

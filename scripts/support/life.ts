@@ -1,0 +1,23 @@
+import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
+
+export type LifeAddresses = { readonly rpcUrl: string; readonly directory: string }
+
+/**
+ * Reads what `npm start` prints, and returns its network's addresses when a stage is done. Shows
+ * all lines, also later ones. Throws if the life fails or ends before.
+ */
+export function afterStage(output: Readable, stage: string): Promise<LifeAddresses> {
+  let [rpcUrl, directory] = ['', '']
+  return new Promise((resolve, reject) => {
+    createInterface({ input: output })
+      .on('line', (line) => {
+        console.log(line)
+        rpcUrl ||= /JSON-RPC +(http\S+)/.exec(line)?.[1] ?? ''
+        directory ||= /directory +(0x\w{40})/.exec(line)?.[1] ?? ''
+        if (line.includes(`✓ ${stage}`)) resolve({ rpcUrl, directory })
+        if (line.startsWith('the life failed')) reject(new Error(line))
+      })
+      .on('close', () => reject(new Error(`npm start has ended before its stage “${stage}” was done`)))
+  })
+}
