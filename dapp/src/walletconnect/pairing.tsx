@@ -19,7 +19,7 @@ function QrCode({ text }: { readonly text: string }) {
   )
 }
 
-/** Hands a link of WalletConnect to a wallet: on another device, on this phone, or in another tab. */
+/** Hands a link of WalletConnect to a wallet: on another device, on this phone, or in a tab. */
 export function Pairing({ subject: link }: { readonly subject: string }) {
   const copy = useSignal<'none' | 'done' | 'refused'>('none')
   if (link === '') return <p role="status">Contacting WalletConnect …</p>

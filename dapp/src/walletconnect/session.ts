@@ -17,7 +17,7 @@ const NO_RELAY = 'WalletConnect’s relay does not answer, or it does not know t
 const NO_PAIRING = 'No wallet has connected in time. Try again.'
 const NO_ANSWER = 'Your wallet has not answered. Look in it whether it has sent the transaction, before you try again.'
 
-/** Throws a wallet's error with its code. The library's own errors have none, and get `otherwise`. */
+/** Throws a wallet's error with its code. The library's errors have none, and get `otherwise`. */
 const failWith =
   (otherwise: string) =>
   (cause: unknown): never => {
