@@ -1,39 +1,13 @@
 import { thresholdOf } from '../../client/cluster.ts'
 import type { Epoch } from '../../client/ids.ts'
-import { type Attempt, attemptAt, type OpenCeremony, type Pool } from '../../upkeep/core/network.ts'
+import type { OpenCeremony, Pool } from '../../upkeep/core/network.ts'
 import type { Parameters } from '../../upkeep/core/ports/chain.ts'
-import type { AttemptName } from '../core/ports/ceremony.ts'
-import { isRoundOver } from '../protocol/state/terms.ts'
-
-/** A pool at the last final block, and the epoch of that block. */
-export type FinalPool = { readonly pool: Pool; readonly epoch: Epoch }
 
 /** When a ceremony was drawn, and the last epoch in which its result is sure to be of use. */
 export type Span = { readonly since: Epoch; readonly deadline: Epoch }
 
 /** Operators wait for one member fewer after each of so many parts of a ceremony's time. */
 const PARTS = 10
-
-/**
- * Returns the attempt in which the last final block is. Undefined if that block shows no ceremony.
- * A node takes part in this attempt alone. So it makes new shares only when it is final that all
- * earlier attempts have no result (docs/decisions/0052-attempts-by-the-clock.md).
- */
-export const finalAttempt = ({ pool, epoch }: FinalPool, ceremonyDeadline: number): Attempt | undefined =>
-  pool.ceremony && attemptAt(pool.ceremony, epoch, ceremonyDeadline)
-
-/**
- * Returns whether it is final that an attempt has ended. The clock alone never says so: a block of
- * the attempt that is not final yet may have its result.
- */
-export function isAttemptOver(
-  final: FinalPool,
-  { round, attempt }: Pick<AttemptName, 'round' | 'attempt'>,
-  ceremonyDeadline: number,
-): boolean {
-  if (isRoundOver(final.pool, round)) return true
-  return final.pool.ceremony?.round === round && (finalAttempt(final, ceremonyDeadline)?.number ?? 0) > attempt
-}
 
 /** Returns the time of a ceremony. A new pool's time has run since its request. */
 export const spanOf = (

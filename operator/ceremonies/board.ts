@@ -63,7 +63,7 @@ export type BoardOptions = {
  * - `Kinds` maps the names of statements to their bodies. The ceremony's codec makes a `Posting` of
  *   each message and hands it to `receive`.
  * - A complaint is a kind of its own for each dealer: `complaint/3`.
- * - `say` posts own statements. `OperatorKey.signOnce` makes sure that a restarted node says the
+ * - `say` posts own statements. `OperatorKey.sign` makes sure that a restarted node says the
  *   same.
  * - `until` waits for statements. `onConflict` reports contradictions. In `onRepeat` the ceremony
  *   sends members what they lack (`passOn`).

@@ -1,32 +1,21 @@
 import { bitsOf } from '../../client/cluster.ts'
 import { reasonOf } from '../../client/errors.ts'
-import type { BlsSignature, MemberIndex, ProducerId, Root } from '../../client/ids.ts'
+import type { MemberIndex } from '../../client/ids.ts'
 import { epochAt } from '../../ethereum/core/slots.ts'
 import { type Call, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import { TURN_BLOCKS } from '../../upkeep/core/turns.ts'
-import type { RotationView } from '../core/ports/rotation.ts'
 import { waitForBlocks } from '../core/wait-for-blocks.ts'
 import { publicKeyToEip2537, signatureToEip2537 } from '../protocol/bls/points.ts'
 import { wordsOf } from '../protocol/bls/words.ts'
-import { type CeremonyResult, resultDigest } from '../protocol/messages/ceremony.ts'
+import type { CeremonyResult, ShownShare } from '../core/ports/ceremony.ts'
 import { packedShares } from '../protocol/messages/public-shares.ts'
 import { lastCertainEpoch } from '../protocol/state/terms.ts'
 import { Endorsements, type Signed } from './endorsements.ts'
 import { pause, type Run, waitForMembers } from './run.ts'
 
-/** The last two steps of the signer in either ceremony. */
-type NewShare = {
-  sign(digest: Root): Promise<BlsSignature>
-  commit(result: CeremonyResult & { readonly members: readonly ProducerId[] }): Promise<void>
-}
-
-/** Stores this member's new share, and shows all that it has it. */
-export async function showShare(run: Run, result: CeremonyResult, share: NewShare): Promise<void> {
-  const { ports, ceremony, session, progress, signal } = run
-  const { context, members } = ceremony
-  const partial = await share.sign(resultDigest(context, result))
-  // The share is on disk before anyone may count on this member to sign with it.
-  await share.commit({ ...result, members: members.slice(0, context.size).map(({ id }) => id) })
+/** Shows all that this member has its new share on disk. */
+export function showShare({ ports, ceremony, session, progress, signal }: Run, { result, partial }: ShownShare): void {
+  const { context } = ceremony
   signal.throwIfAborted()
   ports.observer.onSigned(context, ports.clock.now() - progress.began)
   session.say({ kind: 'result', member: context.self, ...result, partial })
@@ -44,11 +33,13 @@ export async function publish(run: Run): Promise<never> {
   // A drawn member signs once it has its share. A present member needs no new share for that.
   const isPresentMember = rotation?.view.dealer !== undefined
   const maySign = (): boolean => isPresentMember || session.board.has('result', context.self)
-  const { result, digest } = await session.board.until(() => (maySign() ? endorsements.shown() : undefined), signal)
+  const { result } = await session.board.until(() => (maySign() ? endorsements.shown() : undefined), signal)
   progress.enter('participate')
   await waitForMembers(run, () => endorsements.holders())
-  if (rotation !== undefined && isPresentMember) await pledge(run, rotation.view)
-  session.say({ kind: 'signature', member: context.self, signature: ports.signingKey.sign(digest) })
+  if (isPresentMember) await waitToPledge(run)
+  const signature = await ports.secrets.endorse(context, result, endorsements.partials())
+  signal.throwIfAborted()
+  session.say({ kind: 'signature', member: context.self, signature })
 
   progress.enter('publish')
   const signed = await session.board.until(() => {
@@ -68,12 +59,10 @@ export async function publish(run: Run): Promise<never> {
 }
 
 /**
- * Binds a present member to the result. From then on it signs duties only while finality is close.
- * So it waits until the result can be sent, and until the chain finalizes. Otherwise the pledge
- * would silence the pool, or a reorganization could date the takeover back
- * (test/proofs/takeover.pml).
+ * Waits until the result can be sent, and until the chain finalizes. Otherwise the pledge would
+ * silence the pool, or the signer would refuse it.
  */
-async function pledge(run: Run, view: RotationView): Promise<void> {
+async function waitToPledge(run: Run): Promise<void> {
   const { ports, progress, signal } = run
   const { beacon, clock, chain } = ports
   const isFinalityClose = (): boolean =>
@@ -87,8 +76,6 @@ async function pledge(run: Run, view: RotationView): Promise<void> {
     await pause(run, 1)
   }
   progress.hindrance = undefined
-  await ports.rotationSecrets.pledge(view)
-  signal.throwIfAborted()
 }
 
 /** Returns what ends the present term. Undefined while it is missing: `progress` then says why. */

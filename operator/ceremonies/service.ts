@@ -1,13 +1,13 @@
-import { memberIndexOf, thresholdOf } from '../../client/cluster.ts'
 import { reasonOf } from '../../client/errors.ts'
-import type { Epoch, MemberIndex, PoolId, ProducerId } from '../../client/ids.ts'
+import type { Epoch, PoolId, ProducerId } from '../../client/ids.ts'
 import { logged } from '../../ethereum/core/background.ts'
 import { epochAt, slotsInMs, timeOfEpoch } from '../../ethereum/core/slots.ts'
 import { sleep } from '../../ethereum/core/time.ts'
 import type { Pool } from '../../upkeep/core/network.ts'
 import type { AttemptName } from '../core/ports/ceremony.ts'
 import { peekCeremony } from '../protocol/messages/ceremony-codec.ts'
-import { type FinalPool, finalAttempt, isAttemptOver, spanOf } from './attempts.ts'
+import { spanOf } from './attempts.ts'
+import { type FinalPool, finalAttempt, isAttemptOver, participantsOf, seatIn } from '../protocol/state/attempts.ts'
 import { sendAfterSync } from './outbox.ts'
 import { beginAttempt } from './pipeline.ts'
 import type { Session } from './run.ts'
@@ -22,7 +22,7 @@ const keyOf = ({ poolId, round, attempt }: Pick<AttemptName, 'poolId' | 'round' 
  */
 export function startCeremonies(given: CeremonyPorts, signal: AbortSignal): void {
   const ports: CeremonyPorts = { ...given, network: sendAfterSync(given) }
-  const { chain, clock, contracts, network, secrets, log, observer, restoredIn } = ports
+  const { chain, clock, contracts, network, log, observer, restoredIn } = ports
   const { spec } = ports.beacon
   const { ceremonyDeadline } = contracts.parameters
   /** The attempts that run, or that pause after an error. */
@@ -88,14 +88,6 @@ export function startCeremonies(given: CeremonyPorts, signal: AbortSignal): void
     await sleep(clock, slotsInMs(ports, spec.slotsPerEpoch), signal)
   }
 
-  /** Erases the secrets of attempts that are over for good. That ends their pledges too. */
-  async function forgetEnded(): Promise<void> {
-    for (const begun of secrets.begun()) {
-      const isOurs = begun.chainId === contracts.chainId && begun.contract === contracts.addresses.ceremonies
-      if (isOurs && isOver(begun)) await secrets.erase(begun)
-    }
-  }
-
   const stopListening = network.onMessage('ceremony', (from, bytes) => {
     try {
       const found = sessions.get(keyOf(peekCeremony(bytes)))
@@ -104,46 +96,27 @@ export function startCeremonies(given: CeremonyPorts, signal: AbortSignal): void
       log.debug('ceremony message dropped', { from, reason: reasonOf(error) })
     }
   })
-  const keepUp = (): void => {
-    beginOpen()
-    forgetEnded().catch(logged(log, 'forgetting ceremonies', signal))
-  }
-  const stopWatching = chain.onChange(keepUp)
+  const stopWatching = chain.onChange(beginOpen)
   signal.addEventListener('abort', () => {
     stopListening()
     stopWatching()
   })
-  keepUp()
+  beginOpen()
 }
 
 /** Returns the attempt at a pool's ceremony. Undefined if this producer has no seat in one. */
 function ceremonyOf({ self, contracts, chain }: CeremonyPorts, final: FinalPool): Ceremony | undefined {
   const { pool } = final
-  const { ceremony, groupKey, publicSharesHash } = pool
+  const { ceremony } = pool
   const attempt = finalAttempt(final, contracts.parameters.ceremonyDeadline)
   if (ceremony === undefined || attempt === undefined) return undefined
-  const ids = [...ceremony.members, ...pool.members]
-  const size = ceremony.members.length
-  const [receiver, place] = [memberIndexOf(ceremony.members, self), memberIndexOf(pool.members, self)]
-  const dealer = place === undefined ? undefined : ((size + place) as MemberIndex)
-  const seat = receiver ?? dealer
+  const seat = seatIn(pool, { chainId: contracts.chainId, contract: contracts.addresses.ceremonies, attempt: attempt.number }, self)
   if (seat === undefined) return undefined
+  const ids = participantsOf(pool)
   const members = ids.flatMap((id) => chain.view().head.producers.get(id) ?? [])
   if (members.length < ids.length) return undefined
-
-  const name = { chainId: contracts.chainId, contract: contracts.addresses.ceremonies, poolId: pool.id, round: ceremony.round }
-  const cluster = { ...name, attempt: attempt.number, size, threshold: thresholdOf(size) }
   const span = spanOf(pool, ceremony, contracts.parameters)
-  const found = { context: { ...cluster, self: seat }, members, ...span, from: attempt.from, until: attempt.until }
-  const present = pool.terms.at(-1)
   // A late rotation still counts. A key is of no use once its pool can no longer deposit.
-  if (!ceremony.isRotation) return { ...found, until: Math.min(attempt.until, span.deadline + 1) as Epoch }
-  if (present === undefined || groupKey === undefined || publicSharesHash === undefined) return undefined
-  const presentSize = pool.members.length
-  const view = {
-    ...{ ...cluster, groupKey, presentRound: present.round, presentSize, presentThreshold: thresholdOf(presentSize) },
-    ...(receiver !== undefined && { receiver }),
-    ...(dealer !== undefined && { dealer }),
-  }
-  return { ...found, rotation: { view, publicSharesHash } }
+  const until = ceremony.isRotation ? attempt.until : (Math.min(attempt.until, span.deadline + 1) as Epoch)
+  return { ...seat, members, ...span, from: attempt.from, until }
 }

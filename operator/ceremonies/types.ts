@@ -8,30 +8,20 @@ import type { ChainFollower, Contracts } from '../../upkeep/core/ports/chain.ts'
 import type { CeremonyContext, CeremonySecrets } from '../core/ports/ceremony.ts'
 import type { Disputes } from '../core/ports/disputes.ts'
 import type { Network } from '../core/ports/network.ts'
-import type { RotationSecrets, RotationView } from '../core/ports/rotation.ts'
-import type { OperatorKey, SigningKey } from '../core/ports/signer.ts'
+import type { RotationSecrets } from '../core/ports/rotation.ts'
+import type { OperatorKey } from '../core/ports/signer.ts'
 import type { TermEvidence } from '../core/ports/term.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
+import type { Seat } from '../protocol/state/attempts.ts'
 import type { Span } from './attempts.ts'
 import type { CeremonyFault, JudgedComplaint } from './faults.ts'
 
-/** What a rotation knows beside what a key generation knows. */
-export type Rotation = {
-  readonly view: RotationView
-  /** The hash of the present cluster's public shares. */
-  readonly publicSharesHash: Root
-}
-
 /** One attempt at a ceremony, as one producer sees it. It runs in epochs [`from`, `until`). */
-export type Ceremony = Span & {
-  /** In a rotation `self` is this producer's number in the drawn cluster, if it sits there. */
-  readonly context: CeremonyContext
+export type Ceremony = Span & Seat & {
   /** The drawn cluster in the order of places. In a rotation the present cluster follows. */
   readonly members: readonly Producer[]
   readonly from: Epoch
   readonly until: Epoch
-  /** Undefined in a key generation. */
-  readonly rotation?: Rotation
 }
 
 /** How a ceremony goes, as this member sees it. Members are named by their places. */
@@ -90,7 +80,6 @@ export type CeremonyPorts = {
   readonly rotationSecrets: RotationSecrets
   readonly termEvidence: TermEvidence
   readonly operatorKey: OperatorKey
-  readonly signingKey: SigningKey
   readonly verifyEcdsa: EcdsaVerifier
   readonly scheme: SignatureScheme
   readonly disputes: Disputes

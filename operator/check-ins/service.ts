@@ -6,7 +6,6 @@ import type { Producer } from '../../upkeep/core/network.ts'
 import { secondsOf } from '../../upkeep/core/periods.ts'
 import { type ChainFollower, type ChainView, type Contracts, HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import type { OperatorKey } from '../core/ports/signer.ts'
-import { checkInDigest } from '../protocol/messages/check-in.ts'
 import { compactSignature } from '../protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
 import { noteCeremonies, type ShareHistory } from './missed-shares.ts'
@@ -20,7 +19,7 @@ const REUSED_PART = 1 / 64
 /** Producers in one call. The others follow in the next. */
 const MOST_IN_A_CALL = 128
 
-export type CheckingIn = ShareHistory & { readonly operatorKey: Pick<OperatorKey, 'signOnce'> }
+export type CheckingIn = ShareHistory & { readonly operatorKey: Pick<OperatorKey, 'sign'> }
 
 export type CheckInPorts = {
   /** The producers of this process. */
@@ -120,9 +119,8 @@ class CheckIns {
     const { contracts, log } = this.#ports
     if (now < this.#timestamp || now - this.#timestamp > this.#life * REUSED_PART) this.#timestamp = now
     const timestamp = this.#timestamp
-    const digest = checkInDigest(domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.producers }), timestamp)
-    const place = { domain: 'CheckIn', instance: digest, round: 0, type: 'operator' }
-    const signatures = able.map(({ own }) => compactSignature(own.operatorKey.signOnce(place, digest)))
+    const domainSeparator = domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.producers })
+    const signatures = able.map(({ own }) => compactSignature(own.operatorKey.sign({ kind: 'CheckIn', domainSeparator, timestamp })))
     const outcome = await contracts.send({ contract: 'producers', method: 'checkIn', args: [timestamp, signatures], urgency }, this.#signal)
     const producers = able.map(({ own }) => own.self)
     if (outcome.status === 'included') log.info('checked in', { producers, hash: outcome.hash })

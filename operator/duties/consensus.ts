@@ -270,7 +270,6 @@ export class Consensus {
       instance,
       domainSeparator: settings.domainSeparator,
       key: operatorKey,
-      slot: duty.slot,
       members: pool.operators,
       verifyEcdsa,
       limits: limitsOf(duty),

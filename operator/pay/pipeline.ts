@@ -9,15 +9,8 @@ import type { Network } from '../core/ports/network.ts'
 import type { OperatorKey, PoolShareInfo } from '../core/ports/signer.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
-import {
-  attendanceDigest,
-  encodePayMessage,
-  FULL,
-  type PayBody,
-  type SignedAttendance,
-  type Statement,
-  type TermId,
-} from '../protocol/messages/pay.ts'
+import { encodePayMessage, FULL, type PayBody, type SignedAttendance } from '../protocol/messages/pay.ts'
+import { attendanceDigest, type Statement, type TermId } from '../protocol/messages/attendance.ts'
 import { Agreement, type AttendanceSigner, isValid } from './agreement.ts'
 import type { Attendance } from './attendance.ts'
 
@@ -33,7 +26,7 @@ export type PayPorts = {
   readonly chain: ChainFollower
   readonly contracts: Contracts
   readonly network: Network
-  readonly operatorKey: Pick<OperatorKey, 'signOnce'>
+  readonly operatorKey: Pick<OperatorKey, 'sign'>
   readonly verifyEcdsa: EcdsaVerifier
   readonly shares: { pools(): readonly Pick<PoolShareInfo, 'poolId'>[] }
   readonly proofs: Pick<Proofs, 'balanceProof'>
@@ -149,11 +142,7 @@ function signerOf({ operatorKey, verifyEcdsa, chain, contracts }: PayPorts, term
   const domain = domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.payroll })
   const digestOf = (kind: Statement, attendance: readonly number[]) => attendanceDigest(kind, domain, { ...term, attendance })
   return {
-    sign(kind, attendance) {
-      const digest = digestOf(kind, attendance)
-      // Two different attendances of one term do no harm, so each has a place of its own.
-      return operatorKey.signOnce({ domain: kind, instance: digest, round: 0, type: 'operator' }, digest)
-    },
+    sign: (kind, attendance) => operatorKey.sign({ kind, domainSeparator: domain, poolId: term.poolId, termStart: term.termStart, attendance }),
     verify(kind, attendance, { place, signature }) {
       const member = term.members[place - 1]
       const address = member === undefined ? undefined : chain.view().head.producers.get(member)?.operator

@@ -19,8 +19,9 @@ export class RecordError extends OpenPoolsError<'BAD_VALUE'> {}
  * Says why the operator key refuses to sign a message to the cluster.
  * - CONFLICTING_MESSAGE: the key has signed another message in the same place
  * - RECORDS_LOST: the key may have signed another message before the machine stopped
+ * - FOREIGN_MESSAGE: the message is of another deployment, or the signer has not made it
  */
-export class GateError extends OpenPoolsError<'CONFLICTING_MESSAGE' | 'RECORDS_LOST'> {}
+export class GateError extends OpenPoolsError<'FOREIGN_MESSAGE' | 'CONFLICTING_MESSAGE' | 'RECORDS_LOST'> {}
 
 export type SlashingRule =
   | 'UNKNOWN_POOL'
@@ -72,6 +73,10 @@ export class InterchangeError extends OpenPoolsError<'BAD_INTERCHANGE' | 'OTHER_
 
 /**
  * Says why the signer refuses a step of a ceremony.
+ * - NOT_DRAWN: the signer's chain is not final in this attempt: check the signer's --rpc-url
+ * - NOT_SIGNED: a join or a dealing is not signed by its member
+ * - NOT_FINAL: the signer's chain is not final enough for a pledge
+ * - TOO_FEW_DEALERS: fewer than t members' dealings are to make a share
  * - NOT_BEGUN: this node has not begun the ceremony
  * - NOT_DEALT: this node has not dealt
  * - SHARE_MISSING: a share is missing
@@ -83,5 +88,5 @@ export class InterchangeError extends OpenPoolsError<'BAD_INTERCHANGE' | 'OTHER_
  * - BAD_STATE: the stored state is damaged, or of another key folder
  */
 export class CeremonyError extends OpenPoolsError<
-  'NOT_BEGUN' | 'NOT_DEALT' | 'SHARE_MISSING' | 'GOOD_SHARE' | 'CONFLICTING_STEP' | 'NO_SEAT' | 'BAD_JOIN_KEYS' | 'BAD_RESULT' | 'BAD_STATE'
+  'NOT_DRAWN' | 'NOT_SIGNED' | 'NOT_FINAL' | 'TOO_FEW_DEALERS' | 'NOT_BEGUN' | 'NOT_DEALT' | 'SHARE_MISSING' | 'GOOD_SHARE' | 'CONFLICTING_STEP' | 'NO_SEAT' | 'BAD_JOIN_KEYS' | 'BAD_RESULT' | 'BAD_STATE'
 > {}

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Address, PublicKey, Slot } from '../../client/ids.ts'
+import type { Address, BlsSignature, EcdsaSignature, PublicKey, Slot } from '../../client/ids.ts'
 import { boolean, hex, integer, oneOf, record, type Shaped, text } from '../../ethereum/core/shapes.ts'
 import { KeyFileError } from '../../ethereum/keys/errors.ts'
 import { stretch } from '../../ethereum/keys/scrypt.ts'
@@ -10,27 +10,30 @@ import { sealWallet, unsealWallet } from '../../ethereum/keys/wallet-file.ts'
 import type { ProducerKeys } from '../core/ports/keys.ts'
 import type { SigningScope } from '../core/ports/signer.ts'
 import { assertNativeBls, blst } from '../protocol/bls/backend.ts'
-import { addressOf } from '../protocol/messages/ecdsa.ts'
-import { createCeremonySecrets } from './ceremonies/ceremony-secrets.ts'
+import { addressOf, signEcdsa } from '../protocol/messages/ecdsa.ts'
+import type { SigningDomain } from '../protocol/messages/eip712.ts'
+import { registrationDigest } from '../protocol/messages/registration.ts'
+import { createCeremonies, yieldBetweenSteps } from './ceremonies/ceremonies.ts'
 import { createCeremonyStates } from './ceremonies/ceremony-state.ts'
-import { createRotationSecrets } from './ceremonies/rotation-secrets.ts'
 import { openSealedStates } from './ceremonies/sealed-states.ts'
-import { yieldBetweenSteps } from './ceremonies/yield-between-steps.ts'
+import { followChain } from './chain/follow.ts'
 import { createKnowledge, type Knowledge } from './chain/knowledge.ts'
 import type { SignerChain } from './chain/port.ts'
 import { openKnowledgeStore } from './chain/store.ts'
 import { makePrivateFolder, readIfPresent, syncFolder, writeDurably } from './files.ts'
 import { deriveKey, readKeystore, writeKeystore } from './keys/keystore.ts'
-import { assertPrivateKey, createOperatorKey, createTransactionSigner, randomOperatorKey } from './keys/operator-key.ts'
+import { assertPrivateKey, createOperatorKey, createTransactionSigner, type GatedKey, randomOperatorKey } from './keys/operator-key.ts'
 import type { ProducerSecrets } from './keys/recovery-phrase.ts'
 import { openShareStore } from './keys/share-store.ts'
 import { createSigningKey } from './keys/signing-key.ts'
+import { typedOperatorKey } from './keys/typed-messages.ts'
 import { bootId, openAnnouncements } from './protection/announcements.ts'
 import { watchClockJumps } from './protection/clock-jumps.ts'
 import { createDatabase, openDatabase } from './protection/database.ts'
 import { openGate } from './protection/gate.ts'
 import { createInterchange, type Interchange } from './protection/interchange.ts'
-import { createShareTerms } from './protection/share-terms.ts'
+import { lastSignedIn } from './protection/last-signed.ts'
+import { createShareTerms, type ShareTerms } from './protection/share-terms.ts'
 import { createSlashingProtection } from './protection/slashing-protection.ts'
 import { createValidatorKeys } from './protection/validator-keys.ts'
 import { createShareSigner } from './share-signer.ts'
@@ -64,8 +67,16 @@ const manifestFile = record(
   { fromPhrase: boolean },
 )
 
-/** Gives access to the keys. They never leave this folder. */
+/**
+ * Gives access to the keys. They never leave this folder. An operator reaches only `ProducerKeys`.
+ */
 export type Signer = ProducerKeys & {
+  /** `learn` takes in a reading of the chain. */
+  readonly shares: Pick<ShareTerms, 'learn'>
+  /** The parts that believe their arguments. */
+  readonly inner: ReturnType<typeof createCeremonies>['steps'] & { readonly operatorKey: GatedKey }
+  /** Signs with both keys that this owner registers them. */
+  signRegistration(domain: SigningDomain, owner: Address): { readonly signature: EcdsaSignature; readonly possession: BlsSignature }
   readonly interchange: Interchange
   /** What the signer has read from the chain. */
   readonly knowledge: Knowledge
@@ -173,8 +184,8 @@ export async function openSigner(options: {
     const storageKey = stretch(password, Buffer.from(storage.salt, 'hex'), storage.cost)
     const shareStore = await openShareStore({ folder: join(folder, FILES.shares), password, databaseId })
     const sealed = openSealedStates({ database, folder: join(folder, FILES.ceremonies), storageKey })
-    const ceremonies = createCeremonyStates(sealed)
-    const own = () => [...shareStore.list().map(({ info }) => info), ...ceremonies.begun()].map(({ poolId }) => poolId)
+    const states = createCeremonyStates(sealed)
+    const own = () => [...shareStore.list().map(({ info }) => info), ...states.begun()].map(({ poolId }) => poolId)
     const knowledge = createKnowledge({ chain, store: openKnowledgeStore(database), own, pause })
     const announcements = openAnnouncements(database, boot)
     const protection = createSlashingProtection(database, announcements)
@@ -185,12 +196,18 @@ export async function openSigner(options: {
     // The machine may have lost what was announced before it stopped.
     if (announcements.lost.slot >= 0) database.together(raiseFloors)
     const clockJumps = watchClockJumps()
-    const terms = createShareTerms({ shares: shareStore, protection, pledges: ceremonies.pledges, restoredIn: announcements.restored })
+    const terms = createShareTerms({ shares: shareStore, protection, pledges: states.pledges, restoredIn: announcements.restored })
     const gate = openGate(database, announcements)
     const operatorKey = createOperatorKey(privateKey, { database, announcements, gate })
+    const { address } = operatorKey
+    const ceremonies = createCeremonies({
+      ...{ states, shares: shareStore, knowledge, address, signResult: signingKey.sign },
+      ...{ lastSigned: lastSignedIn(database), restoredIn: announcements.restored },
+    })
+    const shares = createShareSigner({ shares: shareStore, protection, terms, validatorKeys, clockJumps })
     return {
       operatorKey: {
-        ...operatorKey,
+        ...typedOperatorKey(operatorKey, { deployment: () => knowledge.now()?.deployment, hasMade: ceremonies.hasMade }),
         announce(upTo) {
           operatorKey.announce(upTo)
           // Nothing waits for the disk now.
@@ -200,10 +217,15 @@ export async function openSigner(options: {
         },
       },
       transactionSigner: createTransactionSigner(privateKey),
-      signingKey,
-      shares: createShareSigner({ shares: shareStore, protection, terms, validatorKeys, clockJumps }),
-      ceremony: yieldBetweenSteps(createCeremonySecrets(ceremonies, shareStore)),
-      rotation: createRotationSecrets(ceremonies, shareStore),
+      signingKey: { publicKey: signingKey.publicKey },
+      shares: { ...shares, ...followChain(knowledge, { learn: shares.learn, forgetEnded: ceremonies.forgetEnded }) },
+      ceremony: yieldBetweenSteps(ceremonies.ceremony),
+      rotation: yieldBetweenSteps(ceremonies.rotation),
+      inner: { ...ceremonies.steps, operatorKey },
+      signRegistration(domain, owner) {
+        const digest = registrationDigest(domain, { owner, operator: address, signingKey: signingKey.publicKey })
+        return { signature: signEcdsa(digest, privateKey), possession: signingKey.sign(digest) }
+      },
       interchange: createInterchange(database, protection, validatorKeys),
       knowledge,
       restoredIn: announcements.restored < 0 ? undefined : (announcements.restored as Slot),

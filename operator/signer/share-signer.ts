@@ -2,7 +2,7 @@ import type { PoolId, Root } from '../../client/ids.ts'
 import { signingRootOf } from '../../ethereum/core/signing-roots.ts'
 import { epochOfMessage } from '../../ethereum/core/validator-messages.ts'
 import type { DepositSigner } from '../core/ports/deposit.ts'
-import type { DutyToSign, ShareKeeper, ShareSigner } from '../core/ports/signer.ts'
+import type { DutyToSign, ShareSigner } from '../core/ports/signer.ts'
 import { boundSecrets, createDepositSigner } from './bound-shares.ts'
 import { SlashingProtectionError } from './errors.ts'
 import type { NativeSecretKey } from './keys/keystore.ts'
@@ -39,7 +39,7 @@ export function createShareSigner({
   readonly terms: ShareTerms
   readonly validatorKeys: ValidatorKeys
   readonly clockJumps: Pick<ClockJumps, 'isOver'>
-}): ShareSigner & ShareKeeper & DepositSigner {
+}): ShareSigner & Pick<ShareTerms, 'learn'> & DepositSigner {
   const secretOf = boundSecrets(terms, validatorKeys)
   const unknown = ({ poolId, round }: Place): Refusal => ({
     rule: 'UNKNOWN_POOL',

@@ -1,39 +1,14 @@
 // The shapes of all that an operator can send to the signer. The limits bound what a call costs.
-import type {
-  Address,
-  BlsSignature,
-  Epoch,
-  Gwei,
-  MemberIndex,
-  PoolId,
-  ProducerId,
-  PublicKey,
-  Root,
-  Slot,
-  ValidatorIndex,
-} from '../../../client/ids.ts'
-import { CLUSTER_STAGES, POOL_STAGES } from '../../../client/stages.ts'
-import {
-  boolean,
-  hex,
-  integer,
-  list,
-  map,
-  nullable,
-  oneOf,
-  optional,
-  record,
-  tagged,
-  text,
-  unsigned,
-} from '../../../ethereum/core/shapes.ts'
+import type { Address, BlsSignature, EcdsaSignature, Epoch, Gwei, MemberIndex, PoolId, PublicKey, Root, Slot, ValidatorIndex } from '../../../client/ids.ts'
+import { boolean, hex, integer, list, nullable, oneOf, record, tagged, text, unsigned } from '../../../ethereum/core/shapes.ts'
 
 /** Members of a cluster. The contracts allow fewer. */
 const MOST_MEMBERS = 256
-/** Pools of one producer. */
-const MOST_POOLS = 4_096
+/** The largest number of 32 bits. */
+const LARGEST = 2 ** 32 - 1
 
 export const natural = integer()
+const uint32 = integer(0, LARGEST)
 export const slot = integer<Slot>()
 export const epoch = integer<Epoch>()
 export const poolId = integer<PoolId>(1)
@@ -43,7 +18,6 @@ export const publicKey = hex<PublicKey>(48)
 /** A rotation numbers the members of two clusters. */
 export const member = integer<MemberIndex>(1, 2 * MOST_MEMBERS)
 const size = integer(1, MOST_MEMBERS)
-const members = list(integer<ProducerId>(1), MOST_MEMBERS)
 const publicShares = list(publicKey, MOST_MEMBERS)
 
 // The records.
@@ -51,11 +25,6 @@ const vote = { sourceEpoch: epoch, targetEpoch: epoch }
 export const scope = record({ slot }, { vote: record(vote) })
 export const expected = record({ announced: integer(Number.MIN_SAFE_INTEGER), heartbeat: integer(-1) })
 export const network = record({ chainId: text(78, /^\d+$/), directory: address }, { genesis: root })
-
-// Messages.
-const instance = { domain: text(64), instance: text(256) }
-export const onceInstance = record(instance, { slot })
-export const onceKey = record({ ...instance, round: natural, type: text(256) }, { slot })
 
 // Duties and deposits.
 const validatorIndex = integer<ValidatorIndex>()
@@ -88,29 +57,13 @@ export const duty = record({ poolId, round: natural, message, fork: record({ ver
 export const depositDomain = record({ chainId: unsigned(256), pools: address, stakingPool: address, genesisForkVersion: hex(4) })
 export const deposit = record({ poolId, round: natural, parentHash: root, depositRoot: root, amount: unsigned<Gwei>(64) })
 
-// Terms.
-const pool = record({
-  stage: oneOf(...POOL_STAGES),
-  clusterStage: oneOf(...CLUSTER_STAGES),
-  terms: list(record({ round: natural, from: epoch }), 2),
-  ceremony: optional(record({ round: natural, isRotation: boolean, members, since: epoch })),
-  publicSharesHash: optional(root),
-  tweak: optional(hex(32)),
-})
-const pools = map(poolId, pool, MOST_POOLS)
-export const knownTerms = record(
-  { head: pools, finalized: pools, finalizedEpoch: integer<Epoch>(Number.MIN_SAFE_INTEGER), slotsPerEpoch: integer(1) },
-  { headSlot: integer(Number.MIN_SAFE_INTEGER) },
-)
-
 // Ceremonies. A peer has made each dealing, and the signer judges its points.
-const attemptFields = { chainId: unsigned(256), contract: address, poolId, round: natural, attempt: natural }
+const attemptFields = { chainId: unsigned(256), contract: address, poolId: integer<PoolId>(1, LARGEST), round: uint32, attempt: uint32 }
 const nextCluster = { ...attemptFields, size, threshold: size }
 const bothClusters = { ...nextCluster, presentRound: natural, presentSize: size, presentThreshold: size, groupKey: publicKey }
 const seats = { receiver: member, dealer: member }
 const point = hex(128)
 export const attempt = record(attemptFields)
-export const ceremonyContext = record({ ...nextCluster, self: member })
 export const rotationView = record(bothClusters, seats)
 export const rotationContext = record({ ...bothClusters, presentPublicShares: publicShares }, seats)
 export const joinKeys = list(nullable(point), 2 * MOST_MEMBERS)
@@ -122,6 +75,50 @@ export const dealing = record({
 })
 export const dealings = list(dealing, MOST_MEMBERS)
 export const hashes = list(nullable(root), MOST_MEMBERS)
-export const dleq = record({ challenge: hex(32), response: hex(32) })
-export const keyResult = record({ groupKey: publicKey, publicShares, members })
-export const rotationResult = record({ publicShares, members })
+const dleq = record({ challenge: hex(32), response: hex(32) })
+export const dealingsByPlace = list(nullable(dealing), MOST_MEMBERS)
+export const ecdsa = hex<EcdsaSignature>(65)
+export const signatures = list(nullable(ecdsa), MOST_MEMBERS)
+export const dealerProofs = record({ signature: ecdsa, possession: dleq })
+const proven = record({ point, proof: dleq })
+const reveal = record({ member, constantTerm: nullable(proven), publicShare: proven })
+export const reveals = list(reveal, MOST_MEMBERS)
+export const result = record({ groupKey: publicKey, publicShares, transcriptRoot: root })
+export const holders = list(record({ member, partial: signature }), MOST_MEMBERS)
+
+// Messages of the operator key.
+export const onceInstance = record({ domain: text(64), instance: text(256) }, { slot })
+const attendance = { domainSeparator: root, poolId, termStart: epoch, attendance: list(integer(0, 2 ** 16 - 1), MOST_MEMBERS) }
+export const operatorMessage = tagged('kind', {
+  qbft: record({
+    kind: oneOf('qbft'),
+    domainSeparator: root,
+    instance: record({ poolId: uint32, height: natural, duty: integer(0, 255) }),
+    statement: record({
+      type: oneOf('prepare', 'commit', 'round-change'),
+      round: uint32,
+      value: root,
+      preparedRound: uint32,
+      preparedValue: root,
+    }),
+  }),
+  Attendance: record({ kind: oneOf('Attendance'), ...attendance }),
+  SeenAttendance: record({ kind: oneOf('SeenAttendance'), ...attendance }),
+  CheckIn: record({ kind: oneOf('CheckIn'), domainSeparator: root, timestamp: natural }),
+  ceremony: record({
+    kind: oneOf('ceremony'),
+    context: attempt,
+    statement: tagged('kind', {
+      join: record({ kind: oneOf('join'), member, joinKey: point }),
+      dealing: record({ kind: oneOf('dealing'), dealing }),
+      checked: record({ kind: oneOf('checked'), member, dealings: hashes }),
+      reveal: record({ kind: oneOf('reveal'), reveal }),
+    }),
+  }),
+  complaint: record({
+    kind: oneOf('complaint'),
+    context: attempt,
+    complaint: record({ dealer: member, member, sharedPoint: point, proof: dleq }),
+    about: root,
+  }),
+})

@@ -22,7 +22,7 @@ type CallsOf<Port> = {
     ? Call<Args>
     : never
 }
-type Part = 'operatorKey' | 'transactionSigner' | 'signingKey' | 'shares' | 'ceremony' | 'rotation'
+type Part = 'operatorKey' | 'transactionSigner' | 'shares' | 'ceremony' | 'rotation'
 
 /**
  * All that an operator can ask for, by the parts of `ProducerKeys`. The signer runs nothing that is
@@ -31,7 +31,7 @@ type Part = 'operatorKey' | 'transactionSigner' | 'signingKey' | 'shares' | 'cer
  */
 export const CALLS = {
   operatorKey: {
-    signOnce: now(is.onceKey, is.root, optional(bytes(1 << 22))),
+    sign: now(is.operatorMessage, optional(bytes(1 << 22))),
     announce: now(is.scope),
     recall: now(is.onceInstance),
     settled: later(),
@@ -39,11 +39,8 @@ export const CALLS = {
   transactionSigner: {
     signTransaction: now(hex(1, 1 << 17)),
   },
-  signingKey: {
-    sign: now(is.root),
-  },
   shares: {
-    learn: now(is.knownTerms),
+    look: later(),
     pools: now(),
     check: now(is.duty),
     sign: now(is.duty),
@@ -51,29 +48,24 @@ export const CALLS = {
     signDeposit: now(is.deposit),
   },
   ceremony: {
-    begin: later(is.ceremonyContext),
-    possession: later(is.ceremonyContext),
-    deal: later(is.ceremonyContext, is.joinKeys),
-    open: later(is.ceremonyContext, is.dealing),
-    complain: later(is.ceremonyContext, is.dealing, is.dleq),
-    check: later(is.ceremonyContext, is.hashes),
-    reveal: later(is.ceremonyContext, is.hashes),
-    sign: later(is.ceremonyContext, is.root),
-    commit: later(is.ceremonyContext, is.keyResult),
-    erase: later(is.attempt),
-    begun: now(),
+    begin: later(is.attempt),
+    possession: later(is.attempt),
+    deal: later(is.attempt, is.joinKeys, is.signatures),
+    open: later(is.attempt, is.dealing, is.ecdsa),
+    complain: later(is.attempt, is.dealing, is.dealerProofs),
+    check: later(is.attempt, is.hashes),
+    reveal: later(is.attempt, is.hashes),
+    commit: later(is.attempt, is.dealingsByPlace, is.reveals),
+    endorse: later(is.attempt, is.result, is.holders),
   },
   rotation: {
     begin: later(is.rotationView),
     possession: later(is.rotationView, is.member),
     presentPublicShares: now(is.rotationView),
-    deal: later(is.rotationContext, is.joinKeys),
-    open: later(is.rotationContext, is.dealing),
-    complain: later(is.rotationContext, is.dealing, is.dleq),
-    combine: later(is.rotationContext, is.dealings),
-    sign: later(is.rotationContext, is.root),
-    commit: later(is.rotationContext, is.rotationResult),
-    pledge: later(is.rotationView),
+    deal: later(is.rotationContext, is.joinKeys, is.signatures),
+    open: later(is.rotationContext, is.dealing, is.ecdsa),
+    complain: later(is.rotationContext, is.dealing, is.dealerProofs),
+    commit: later(is.rotationContext, is.dealings),
   },
   /** The functions of `ProducerKeys` itself, about the signing records as a whole. */
   records: {

@@ -161,7 +161,8 @@ function keysOf(link: Link, { number: producer, operator, signingKey, restoredIn
     return Object.fromEntries(calls) as Parts[Part]
   }
   const [shares, ceremony, rotation] = [partOf('shares'), partOf('ceremony'), partOf('rotation')]
-  // Every message asks for the shares. While this process works, they change only by what it does.
+  // Every message asks for the shares. While this process works, it asks the signer to look at
+  // the chain whenever they may change.
   let held: readonly PoolShareInfo[] | undefined
   let isWorking = false
   const changing = <Args extends readonly unknown[], Result>(call: (...args: Args) => Result) => {
@@ -186,8 +187,8 @@ function keysOf(link: Link, { number: producer, operator, signingKey, restoredIn
       together: (work) => work(),
     },
     transactionSigner: { ...partOf('transactionSigner'), address: operator },
-    signingKey: { ...partOf('signingKey'), publicKey: signingKey },
-    shares: { ...shares, learn: changing(shares.learn), pools },
+    signingKey: { publicKey: signingKey },
+    shares: { ...shares, look: changing(shares.look), pools },
     ceremony: { ...ceremony, commit: changing(ceremony.commit) },
     rotation: { ...rotation, commit: changing(rotation.commit) },
     restoredIn,

@@ -270,24 +270,12 @@ async function fund(owner: Wallet, operator: Address, value: bigint): Promise<st
   return value === 0n ? null : transact(owner, { to: operator, value }).then(() => null, explain)
 }
 
-const POSSESSION = {
-  ProofOfPossession: [
-    { name: 'owner', type: 'address' },
-    { name: 'operator', type: 'address' },
-    { name: 'signingKey', type: 'bytes' },
-  ],
-}
-
 /** Both keys sign that this owner registers them (EIP-712, contracts/producers/Producers.sol). */
-async function transactionOf(ground: Ground, { operatorKey, signingKey }: Signer, owner: Address): Promise<UnsentTransaction> {
-  const [operator, verifyingContract] = [operatorKey.address, ground.deployment.addresses.producers]
-  const point = publicKeyToEip2537(signingKey.publicKey)
-  const domain = { name: 'Open Pools', version: '1', chainId: ground.chainId, verifyingContract }
-  const possession = { owner, operator, signingKey: point }
-  const digest = toRoot(TypedDataEncoder.hash(domain, POSSESSION, possession))
-  const signature = operatorKey.signOnce({ domain: 'ProofOfPossession', instance: digest, round: 0, type: 'operator' }, digest)
-  await operatorKey.settled()
-  const proof = wordsOf(signatureToEip2537(signingKey.sign(digest)))
+async function transactionOf(ground: Ground, signer: Signer, owner: Address): Promise<UnsentTransaction> {
+  const operator = signer.operatorKey.address
+  const point = publicKeyToEip2537(signer.signingKey.publicKey)
+  const { signature, possession } = signer.signRegistration({ chainId: ground.chainId, contract: ground.deployment.addresses.producers }, owner)
+  const proof = wordsOf(signatureToEip2537(possession))
   const args = [owner, operator, signature, wordsOf(point), proof, await ground.addressOf(operator)]
   return producersCall(ground, 'register', args, ground.deployment.parameters.bond)
 }

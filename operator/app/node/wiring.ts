@@ -170,6 +170,8 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   const payer = createPayer({ rpc, deployment, store, log, slotMs: slotsInMs({ clock, beacon }, 1), limits: config, keys: first }, signal)
   const isReady = () => readiness.canWork()
   const resources = { clock, beacon, chain, network, queue, log, config, payer, statistics, metrics, lifecycle, isReady }
+  // A new signer signs nothing before it has read the chain. `promptSigner` logs a failure.
+  await Promise.allSettled(producers.map(({ signer }) => signer.shares.look()))
   board.add({ parameters: deployment.parameters, gas: () => payer.budget.status(), producers: startWork(resources, producers) })
   const time = new SlotClock(clock, spec)
   // What is stored may be old.

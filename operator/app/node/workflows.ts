@@ -32,7 +32,7 @@ import { createDutyPools } from './duty-pools.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { Payer } from './payer.ts'
 import type { OwnProducer } from './producers.ts'
-import { enforceShareTerms } from './share-terms.ts'
+import { promptSigner } from './prompt-signer.ts'
 import { watchValidatorIndices } from './validator-indices.ts'
 
 /** The BLS functions that workflows need. */
@@ -91,13 +91,12 @@ function startProducer(
   const network = resources.network.of(self)
   const queue = queueOf(resources.queue, self)
 
-  // Shares must know their terms before anything signs.
-  enforceShareTerms({ self, shares: signer.shares, chain, spec, log }, signal)
+  promptSigner({ self, shares: signer.shares, chain, spec, log }, signal)
 
   const everyone = { self, clock, beacon, chain, contracts, network, queue, log }
   const attendance = new Attendance({ store, slotsPerEpoch: spec.slotsPerEpoch, poolOf: (id) => chain.view().head.pools.get(id) })
-  const { operatorKey, signingKey, shares } = signer
-  const keys = { operatorKey, signingKey, verifyEcdsa, scheme: bls }
+  const { operatorKey, shares } = signer
+  const keys = { operatorKey, verifyEcdsa, scheme: bls }
 
   const duties = new DutyService({
     ...everyone,

@@ -1,4 +1,5 @@
 import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
+import { createJsonRpcChain } from '../../signer/chain/json-rpc-chain.ts'
 import { ProtectionLostError } from '../../signer/errors.ts'
 import { openPeerIdentity } from '../../signer/keys/peer-identity.ts'
 import { openSigner, type Signer } from '../../signer/open.ts'
@@ -6,20 +7,31 @@ import { producerFolders, producerNumber } from '../folders.ts'
 import type { Lifecycle } from '../node/lifecycle.ts'
 import type { SignerSettings } from './settings.ts'
 
+/** Milliseconds after which the signer reads the chain, even if no operator asks for it. */
+const LOOK_EVERY_MS = 120_000
+
+type Folder = Pick<SignerSettings, 'dataDir' | 'passwordFile' | 'rpcUrls' | 'directory'>
+
 /**
  * Opens the keys of all producers in a data folder. That locks their folders, so that nothing runs
  * twice. Leaves out a producer whose signing records are lost: the others can go on. Throws
  * `KeyFileError`, or `ProtectionLostError` if no producer is left.
  */
-export async function openFolder({ dataDir, passwordFile }: Pick<SignerSettings, 'dataDir' | 'passwordFile'>, onStop: Lifecycle['onStop']) {
+export async function openFolder({ dataDir, passwordFile, rpcUrls, directory }: Folder, onStop: Lifecycle['onStop']) {
   const password = readOperatorPassword(passwordFile)
+  const chain = createJsonRpcChain({ urls: rpcUrls, directory })
   /** The keys, by the numbers of their folders. */
   const producers = new Map<number, Signer>()
   const lost: string[] = []
   for (const folder of producerFolders(dataDir)) {
     try {
-      const signer = await openSigner({ dataDir: folder, password })
-      onStop('signer', () => signer.close())
+      const signer = await openSigner({ dataDir: folder, password, chain })
+      // An operator that asks hears of a failure, and logs it.
+      const looking = setInterval(() => void signer.shares.look().catch(() => undefined), LOOK_EVERY_MS).unref()
+      onStop('signer', () => {
+        clearInterval(looking)
+        signer.close()
+      })
       producers.set(producerNumber(dataDir, folder), signer)
     } catch (error) {
       if (!(error instanceof ProtectionLostError) || error.code !== 'PROTECTION_LOST') throw error

@@ -2,7 +2,6 @@ import type { MemberIndex, Root } from '../../../client/ids.ts'
 import type { Dealing } from '../../core/ports/ceremony.ts'
 import { checkDealing, commitmentsOf } from '../../protocol/dkg/dealing.ts'
 import { DkgError } from '../../protocol/dkg/errors.ts'
-import { complaintDigest, complaintOnceKey } from '../../protocol/messages/ceremony.ts'
 import type { SignedCeremonyStatement } from '../../protocol/messages/ceremony-codec.ts'
 import type { Roster } from './roster.ts'
 import type { KeygenRun } from './session.ts'
@@ -96,10 +95,10 @@ export class Dealings {
       this.#accuse(said, reason)
       return 'bad'
     }
-    const opened = await ports.secrets.open(context, dealing)
+    const opened = await ports.secrets.open(context, dealing, said.signature)
     if (opened.good) return 'good'
     if (opened.fault === 'shown') this.#accuse(said, opened.reason)
-    else await this.#complain(dealing, opened.reason)
+    else await this.#complain(said, opened.reason)
     return 'bad'
   }
 
@@ -113,7 +112,7 @@ export class Dealings {
     if (place !== undefined) session.raiseCommitment(said, place)
   }
 
-  async #complain(dealing: Dealing, reason: string): Promise<void> {
+  async #complain({ dealing, signature: dealt }: SignedDealing, reason: string): Promise<void> {
     const { ports, ceremony, session } = this.#run
     const { context } = ceremony
     const { dealer } = dealing
@@ -121,11 +120,9 @@ export class Dealings {
     const producer = ceremony.members[dealer - 1]?.id
     ports.log.warn('bad share received', { pool: context.poolId, round: context.round, producer, reason })
     if (join === undefined || session.faults.isDisqualified(dealer)) return
-    const complaint = await ports.secrets.complain(context, dealing, join.proof)
+    const complaint = await ports.secrets.complain(context, dealing, { signature: dealt, possession: join.proof })
     if (complaint === null) return
-    const about = session.hashOf(dealing)
-    const digest = complaintDigest(context, complaint, about)
-    const signature = ports.operatorKey.signOnce(complaintOnceKey(context, dealer, about), digest)
+    const signature = ports.operatorKey.sign({ kind: 'complaint', context, complaint, about: session.hashOf(dealing) })
     session.complain({ kind: 'complaint', complaint, signature })
   }
 }

@@ -1,19 +1,16 @@
 import type { MemberIndex } from '../../../client/ids.ts'
 import type { Dealing, Reveal } from '../../core/ports/ceremony.ts'
 import { DkgError } from '../../protocol/dkg/errors.ts'
-import { openReveal, type Polynomials, polynomialsOf, resultFrom } from '../../protocol/dkg/result.ts'
-import type { RevealedPoints } from '../../protocol/dkg/reveal.ts'
+import { openReveal, type Polynomials, polynomialsOf } from '../../protocol/dkg/result.ts'
 import type { Transcript } from '../../protocol/dkg/transcript.ts'
-import type { CeremonyResult } from '../../protocol/messages/ceremony.ts'
 import type { KeygenRun } from './session.ts'
 
 /** Checks the reveals as they come. Ignores a wrong one, and names its author. */
 export class Reveals {
   readonly #run: KeygenRun
-  readonly #transcript: Transcript
   readonly #polynomials: Polynomials
   readonly #judged = new Set<Reveal>()
-  readonly #points = new Map<MemberIndex, RevealedPoints>()
+  readonly #proven = new Map<MemberIndex, Reveal>()
 
   /**
    * @param dealings The agreed dealings, in the order of places. Throws `DkgError` if they make no
@@ -21,13 +18,12 @@ export class Reveals {
    */
   constructor(run: KeygenRun, transcript: Transcript, dealings: readonly (Dealing | null)[]) {
     this.#run = run
-    this.#transcript = transcript
     const { context } = run.ceremony
     this.#polynomials = polynomialsOf({ context, dealings, qualified: transcript.qualified })
   }
 
   /** Returns the members that have proven their public share. */
-  judge(): ReadonlyMap<MemberIndex, RevealedPoints> {
+  judge(): ReadonlyMap<MemberIndex, Reveal> {
     const { session } = this.#run
     for (const member of session.board.authors()) {
       for (const { reveal } of session.board.said('reveal', member)) {
@@ -36,19 +32,20 @@ export class Reveals {
         this.#open(reveal)
       }
     }
-    return this.#points
+    return this.#proven
   }
 
-  /** Returns the result. It is the same from any t reveals. Throws `DkgError`. */
-  result(): CeremonyResult {
-    return resultFrom(this.#run.ceremony.context, this.#transcript, this.#points)
+  /** Returns the reveals that hold. Any t of them give the same result. */
+  proven(): readonly Reveal[] {
+    return [...this.#proven.values()]
   }
 
   #open(reveal: Reveal): void {
     const { session, ceremony } = this.#run
     const { member } = reveal
     try {
-      this.#points.set(member, openReveal(ceremony.context, this.#polynomials, reveal))
+      openReveal(ceremony.context, this.#polynomials, reveal)
+      this.#proven.set(member, reveal)
     } catch (error) {
       if (!(error instanceof DkgError)) throw error
       session.accuse({

@@ -1,4 +1,4 @@
-import type { Hex, MemberIndex } from '../../../client/ids.ts'
+import type { EcdsaSignature, Hex, MemberIndex } from '../../../client/ids.ts'
 import { logged } from '../../../ethereum/core/background.ts'
 import { slotsInMs } from '../../../ethereum/core/slots.ts'
 import { CodecError } from '../../protocol/messages/bytes.ts'
@@ -56,6 +56,11 @@ export class Roster {
   /** The join keys in the order of places. Null for members that do not take part. */
   get joinKeys(): readonly (Hex | null)[] {
     return this.#run.session.board.authors().map((member) => this.#joins?.get(member)?.joinKey ?? null)
+  }
+
+  /** The signatures of their joins, in the same order. */
+  get signatures(): readonly (EcdsaSignature | null)[] {
+    return this.#run.session.board.authors().map((member) => this.#joins?.get(member)?.signature ?? null)
   }
 
   /** Resolves when the participants are known, or when they are no longer needed. */

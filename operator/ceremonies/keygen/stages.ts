@@ -3,7 +3,7 @@ import { toRoot } from '../../../ethereum/core/parse.ts'
 import { slotsInMs } from '../../../ethereum/core/slots.ts'
 import type { Dealing } from '../../core/ports/ceremony.ts'
 import { receiversOf, type Transcript } from '../../protocol/dkg/transcript.ts'
-import { type CeremonyStatement, ceremonyDigest, ceremonyOnceKey } from '../../protocol/messages/ceremony.ts'
+import type { CeremonyStatement } from '../../protocol/messages/ceremony.ts'
 import { showShare } from '../publish.ts'
 import { pause, waitForSlots } from '../run.ts'
 import { Dealings } from './dealings.ts'
@@ -40,16 +40,10 @@ async function runStages(run: KeygenRun, stages: Stages): Promise<never> {
   await deal(run, stages)
   await verify(run, stages)
   const transcript = await agree(run, stages)
-  const { reveals, holdsShare } = await reveal(run, stages, transcript)
+  const { reveals, chosen, holdsShare } = await reveal(run, stages, transcript)
   run.progress.enter('result')
   // A member without a share has nothing to show. The others do the rest.
-  if (holdsShare) {
-    const { secrets } = ports
-    await showShare(run, reveals.result(), {
-      sign: (digest) => secrets.sign(context, digest),
-      commit: (info) => secrets.commit(context, info),
-    })
-  }
+  if (holdsShare) showShare(run, await ports.secrets.commit(context, chosen, reveals.proven()))
   // Late reveals are judged too, so that the author of a wrong one is named.
   return session.board.until<never>(() => void reveals.judge(), signal)
 }
@@ -57,7 +51,7 @@ async function runStages(run: KeygenRun, stages: Stages): Promise<never> {
 function say({ ports, ceremony, session, signal }: KeygenRun, statement: CeremonyStatement): void {
   signal.throwIfAborted()
   const { context } = ceremony
-  const signature = ports.operatorKey.signOnce(ceremonyOnceKey(context, statement.kind, context.self), ceremonyDigest(context, statement))
+  const signature = ports.operatorKey.sign({ kind: 'ceremony', context, statement })
   session.say({ ...statement, signature })
 }
 
@@ -77,7 +71,7 @@ async function deal(run: KeygenRun, { roster, dealings, transcripts }: Stages): 
   // After a restart, this node knows its own dealing only from its disk. So it deals again, also
   // after the decision.
   if (decided === undefined ? roster.includes(context.self) : decided.qualified.includes(context.self)) {
-    say(run, { kind: 'dealing', dealing: await ports.secrets.deal(context, roster.joinKeys) })
+    say(run, { kind: 'dealing', dealing: await ports.secrets.deal(context, roster.joinKeys, roster.signatures) })
   }
   const unsettled = (): readonly MemberIndex[] => (roster.members ?? []).filter((member) => !dealings.isSettled(member))
   const isDone = (): true | undefined => {
@@ -177,7 +171,7 @@ async function reveal(run: KeygenRun, { dealings }: Stages, transcript: Transcri
   // because it costs more to calculate what they would say.
   await waitForSlots(run, isRevealedBy(receivers.length), REVEAL_SLOTS)
   await session.board.until(isRevealedBy(context.threshold), signal)
-  return { reveals, holdsShare }
+  return { reveals, chosen, holdsShare }
 }
 
 const NONE: Root = toRoot(`0x${'00'.repeat(32)}`)

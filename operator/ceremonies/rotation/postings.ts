@@ -5,7 +5,8 @@ import { ceremonyDigest, complaintDigest, dealingHash } from '../../protocol/mes
 import type { RotationMessage } from '../../protocol/messages/rotation-codec.ts'
 import type { Posting } from '../board.ts'
 import { type EndorsementKinds, endorsementPosting } from '../run.ts'
-import type { Ceremony, Rotation } from '../types.ts'
+import type { Ceremony } from '../types.ts'
+import type { Rotation } from '../../protocol/state/attempts.ts'
 
 /** A rotation with its members: the next cluster, then the present one. */
 export type RotationSetup = Rotation & Pick<Ceremony, 'members'>

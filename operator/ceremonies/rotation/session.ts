@@ -1,5 +1,5 @@
 import { reasonOf } from '../../../client/errors.ts'
-import type { Hex, MemberIndex, ProducerId, Root } from '../../../client/ids.ts'
+import type { EcdsaSignature, Hex, MemberIndex, ProducerId, Root } from '../../../client/ids.ts'
 import { slotsInMs } from '../../../ethereum/core/slots.ts'
 import type { Dealing } from '../../core/ports/ceremony.ts'
 import { joinKeyPoint } from '../../protocol/dkg/dealing.ts'
@@ -17,6 +17,7 @@ import { type BoardMessage, type Kinds, post, type RotationSetup } from './posti
 
 /** A dealing without a visible fault. Its dealer has proven that it holds its join key. */
 export type Candidate = { readonly dealing: Dealing; readonly hash: Root }
+export type SignedCandidate = Candidate & { readonly signature: EcdsaSignature }
 
 export type RotationRun = Run<RotationSession>
 
@@ -95,7 +96,7 @@ export class RotationSession {
    * Returns the dealings that could be chosen, one of each dealer. With `all`, also both dealings
    * of a dealer that signed two.
    */
-  candidates(all = false): readonly Candidate[] {
+  candidates(all = false): readonly SignedCandidate[] {
     const { size, presentSize } = this.setup.view
     return membersTo(presentSize, size + 1).flatMap((dealer) => {
       if (!all && this.faults.of(dealer) !== undefined) return []

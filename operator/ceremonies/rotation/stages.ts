@@ -1,13 +1,11 @@
 import type { MemberIndex } from '../../../client/ids.ts'
 import { slotsInMs } from '../../../ethereum/core/slots.ts'
 import type { RotationContext } from '../../core/ports/rotation.ts'
-import { ceremonyDigest, ceremonyOnceKey, complaintDigest, complaintOnceKey } from '../../protocol/messages/ceremony.ts'
-import { rotationResult } from '../../protocol/resharing/transcript.ts'
 import { showShare } from '../publish.ts'
 import { membersTo, pause, waitForMembers, waitForSlots } from '../run.ts'
 import { agreementOnDealings } from './agreement.ts'
 import { servedBy } from './dealing-selection.ts'
-import type { Candidate, RotationRun } from './session.ts'
+import type { Candidate, RotationRun, SignedCandidate } from './session.ts'
 
 /** Slots in which the last next members can join, once enough are there. */
 const JOIN_SLOTS = 5
@@ -61,7 +59,7 @@ async function join({ ports, session, signal }: RotationRun): Promise<boolean> {
     if (member === undefined) continue
     signal.throwIfAborted()
     const statement = { kind: 'join', member, joinKey, proof: await ports.rotationSecrets.possession(view, member) } as const
-    const signature = ports.operatorKey.signOnce(ceremonyOnceKey(view, 'join', member), ceremonyDigest(view, statement))
+    const signature = ports.operatorKey.sign({ kind: 'ceremony', context: view, statement })
     session.say({ ...statement, publicShares: member === view.dealer ? (kept ?? []) : [], signature })
   }
   return isDealer
@@ -78,10 +76,11 @@ async function deal(run: RotationRun, context: RotationContext): Promise<void> {
   await board.until(haveJoined(threshold), signal)
   const own = board.said('join', dealer)[0]?.joinKey ?? null
   const others = membersTo(presentSize, size + 1).map((member) => (member === dealer ? own : null))
-  const dealing = await ports.rotationSecrets.deal(context, [...session.joinKeys(), ...others])
+  const signatures = membersTo(size).map((member) => board.said('join', member)[0]?.signature ?? null)
+  const dealing = await ports.rotationSecrets.deal(context, [...session.joinKeys(), ...others], signatures)
   signal.throwIfAborted()
-  const digest = ceremonyDigest(context, { kind: 'dealing', dealing })
-  session.say({ kind: 'dealing', dealing, signature: ports.operatorKey.signOnce(ceremonyOnceKey(context, 'dealing', dealer), digest) })
+  const statement = { kind: 'dealing', dealing } as const
+  session.say({ ...statement, signature: ports.operatorKey.sign({ kind: 'ceremony', context, statement }) })
   if (context.receiver === undefined) progress.enter('deal')
 }
 
@@ -153,12 +152,7 @@ async function takeShare(run: Taking): Promise<void> {
   }, signal)
 
   progress.enter('result')
-  const secrets = ports.rotationSecrets
-  await secrets.combine(context, dealings)
-  await showShare(run, rotationResult(context, dealings), {
-    sign: (digest) => secrets.sign(context, digest),
-    commit: (info) => secrets.commit(context, info),
-  })
+  showShare(run, await ports.rotationSecrets.commit(context, dealings))
 }
 
 /**
@@ -175,7 +169,7 @@ function openAll(run: Receiving) {
     for (;;) {
       const next = await session.board.until(() => session.candidates(true).find(({ hash }) => !seen.has(hash)), signal)
       seen.add(next.hash)
-      const opened = await ports.rotationSecrets.open(context, next.dealing)
+      const opened = await ports.rotationSecrets.open(context, next.dealing, next.signature)
       signal.throwIfAborted()
       if (opened.good) accept(next)
       else await complain(next, opened.reason)
@@ -199,7 +193,7 @@ function openAll(run: Receiving) {
       () => undefined,
     )
   }
-  const complain = async ({ dealing, hash }: Candidate, reason: string): Promise<void> => {
+  const complain = async ({ dealing, hash: about, signature: dealt }: SignedCandidate, reason: string): Promise<void> => {
     const { poolId, round } = context
     ports.log.warn('a dealing holds no good share', {
       pool: poolId,
@@ -209,13 +203,9 @@ function openAll(run: Receiving) {
     })
     const join = session.board.said('join', dealing.dealer).find(({ joinKey }) => joinKey === dealing.joinKeys[dealing.dealer - 1])
     if (join === undefined) return
-    const complaint = await ports.rotationSecrets.complain(context, dealing, join.proof)
+    const complaint = await ports.rotationSecrets.complain(context, dealing, { signature: dealt, possession: join.proof })
     if (complaint === null) return
-    const about = hash
-    const signature = ports.operatorKey.signOnce(
-      complaintOnceKey(context, dealing.dealer, about),
-      complaintDigest(context, complaint, about),
-    )
+    const signature = ports.operatorKey.sign({ kind: 'complaint', context, complaint, about })
     // The joins belong to the complaint. Some members may lack them.
     for (const author of [dealing.dealer, receiver]) session.board.show('join', author)
     session.board.show('dealing', dealing.dealer)

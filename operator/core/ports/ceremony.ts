@@ -1,5 +1,4 @@
-import type { BlsSignature, Hex, MemberIndex, PoolId, Root } from '../../../client/ids.ts'
-import type { PoolShareInfo } from './signer.ts'
+import type { BlsSignature, EcdsaSignature, Hex, MemberIndex, PoolId, PublicKey, Root } from '../../../client/ids.ts'
 
 /**
  * Identifies one attempt at a ceremony. Every message, key derivation and proof of the attempt
@@ -74,42 +73,53 @@ export type OpenedDealing =
   | { readonly dealer: MemberIndex; readonly good: true }
   | { readonly dealer: MemberIndex; readonly good: false; readonly fault: 'shown' | 'hidden'; readonly reason: string }
 
+/** The public result of a ceremony. */
+export type CeremonyResult = { readonly groupKey: PublicKey; readonly publicShares: readonly PublicKey[]; readonly transcriptRoot: Root }
+
+/** A result, and its signature by a new share. That shows that the member has the share. */
+export type ShownShare = { readonly result: CeremonyResult; readonly partial: BlsSignature }
+export type Holder = { readonly member: MemberIndex; readonly partial: BlsSignature }
+
+/** The dealer's signature of a dealing, and its proof that it holds its join key. */
+export type DealerProofs = { readonly signature: EcdsaSignature; readonly possession: Dleq }
+
 /**
  * The secret half of a key generation. Polynomials, ephemeral keys and shares never leave it. Each
  * step is recorded before it returns. Its result may leave this node once `OperatorKey.settled`
- * resolves. A repeated step returns the same bytes, also after a restart.
+ * resolves. A repeated step returns the same bytes, also after a restart. The signer reads the
+ * members from the chain itself, and erases an attempt when it is final that it is over. Each step
+ * throws `CeremonyError`, or `ChainError`.
  */
 export type CeremonySecrets = {
   /** Returns the public ephemeral key (G1) of this ceremony. Makes it at the first call. */
-  begin(context: CeremonyContext): Promise<Hex>
+  begin(attempt: AttemptName): Promise<Hex>
   /** Returns the proof that this node holds the secret of the key of `begin`. */
-  possession(context: CeremonyContext): Promise<Dleq>
-  /** Returns this node's dealing. Makes it at the first call. */
-  deal(context: CeremonyContext, joinKeys: readonly (Hex | null)[]): Promise<Dealing>
-  /** Decrypts and checks this node's share of a dealing. */
-  open(context: CeremonyContext, dealing: Dealing): Promise<OpenedDealing>
+  possession(attempt: AttemptName): Promise<Dleq>
+  /** Returns this node's dealing. Makes it at the first call. `signatures` are those of the joins. */
+  deal(attempt: AttemptName, joinKeys: readonly (Hex | null)[], signatures: readonly (EcdsaSignature | null)[]): Promise<Dealing>
+  /** Decrypts and checks this node's share of a dealing, which its dealer has signed. */
+  open(attempt: AttemptName, dealing: Dealing, signature: EcdsaSignature): Promise<OpenedDealing>
   /**
    * Returns a complaint about a dealing whose share for this node is bad. Never opens a good share.
-   * `possession` proves that the dealer holds its join key. Returns null if that proof is wrong, or
-   * if everybody can see the fault without a complaint.
+   * Returns null if the dealer may not hold its join key, or if everybody can see the fault.
    */
-  complain(context: CeremonyContext, dealing: Dealing, possession: Dleq): Promise<Complaint | null>
+  complain(attempt: AttemptName, dealing: Dealing, proofs: DealerProofs): Promise<Complaint | null>
   /**
    * Records which dealings this node has found good, before it says so. Hashes are in the order of
    * places, null for the others. Returns what was recorded first, also after a restart.
    */
-  check(context: CeremonyContext, dealings: readonly (Root | null)[]): Promise<readonly (Root | null)[]>
+  check(attempt: AttemptName, dealings: readonly (Root | null)[]): Promise<readonly (Root | null)[]>
   /**
-   * Returns this node's reveal for the agreed dealings. Hashes are in the order of places, null for
-   * the others.
+   * Returns this node's reveal for the agreed dealings, of t dealers or more. Hashes are in the
+   * order of places, null for the others.
    */
-  reveal(context: CeremonyContext, agreed: readonly (Root | null)[]): Promise<Reveal>
-  /** Signs the digest of the result with the new share. This shows that the member has it. */
-  sign(context: CeremonyContext, digest: Root): Promise<BlsSignature>
-  /** Stores the share as an encrypted keystore. */
-  commit(context: CeremonyContext, result: Pick<PoolShareInfo, 'groupKey' | 'publicShares' | 'members'>): Promise<void>
-  /** Forgets everything about an attempt at either ceremony, except a stored share. */
-  erase(attempt: AttemptName): Promise<void>
-  /** Returns the attempts at both ceremonies that this node has begun and not erased. */
-  begun(): readonly AttemptName[]
+  reveal(attempt: AttemptName, agreed: readonly (Root | null)[]): Promise<Reveal>
+  /** Computes the result from the agreed dealings and t reveals or more, and stores the share. */
+  commit(attempt: AttemptName, dealings: readonly (Dealing | null)[], reveals: readonly Reveal[]): Promise<ShownShare>
+  /**
+   * Signs the result of either ceremony with the producer's BLS key. A drawn member signs only that
+   * of its `commit`. A present member needs t `holders`, and pledges: from then on its share signs
+   * for an epoch only if the chain is final up to shortly before it.
+   */
+  endorse(attempt: AttemptName, result: CeremonyResult, holders: readonly Holder[]): Promise<BlsSignature>
 }

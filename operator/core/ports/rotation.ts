@@ -1,6 +1,5 @@
-import type { BlsSignature, Hex, MemberIndex, PublicKey, Root } from '../../../client/ids.ts'
-import type { CeremonyContext, Complaint, Dealing, Dleq, OpenedDealing } from './ceremony.ts'
-import type { PoolShareInfo } from './signer.ts'
+import type { EcdsaSignature, Hex, MemberIndex, PublicKey } from '../../../client/ids.ts'
+import type { CeremonyContext, Complaint, DealerProofs, Dealing, Dleq, OpenedDealing, ShownShare } from './ceremony.ts'
 
 /**
  * A rotation as the chain shows it to one producer. Members of the next cluster have the numbers
@@ -33,7 +32,8 @@ export type RotationContext = RotationView & {
 
 /**
  * The secret half of a rotation. Shares, polynomials and ephemeral keys never leave it. Steps are
- * recorded and can be repeated, like those of `CeremonySecrets`, which also erases them.
+ * checked, recorded and can be repeated, like those of `CeremonySecrets`. Of a view, the signer
+ * believes nothing: it only reads the name of the attempt.
  */
 export type RotationSecrets = {
   /** Returns this producer's public ephemeral key (G1). Makes it at the first call. */
@@ -48,27 +48,18 @@ export type RotationSecrets = {
    */
   presentPublicShares(view: RotationView): readonly PublicKey[] | undefined
   /** Returns the dealing of this member's share. Makes it at the first call. */
-  deal(context: RotationContext, joinKeys: readonly (Hex | null)[]): Promise<Dealing>
+  deal(context: RotationContext, joinKeys: readonly (Hex | null)[], signatures: readonly (EcdsaSignature | null)[]): Promise<Dealing>
   /** Decrypts and checks the share that a dealing has for this member of the next cluster. */
-  open(context: RotationContext, dealing: Dealing): Promise<OpenedDealing>
+  open(context: RotationContext, dealing: Dealing, signature: EcdsaSignature): Promise<OpenedDealing>
   /**
-   * Returns a complaint about a dealing whose share for this member is bad. `possession` proves
-   * that the dealer holds its join key. Without it, a complaint could open another member's share.
-   * Returns null if that proof is wrong, or if a complaint would show nothing.
+   * Returns a complaint about a dealing whose share for this member is bad. Returns null if a
+   * complaint would show nothing, or if the dealer may not hold its join key. Then a complaint
+   * could open another member's share.
    */
-  complain(context: RotationContext, dealing: Dealing, possession: Dleq): Promise<Complaint | null>
-  /** Makes the new share from exactly t agreed dealings. Refuses a second choice of dealings. */
-  combine(context: RotationContext, dealings: readonly Dealing[]): Promise<void>
-  /** Signs the digest of the result with the new share. This shows that the member has it. */
-  sign(context: RotationContext, digest: Root): Promise<BlsSignature>
+  complain(context: RotationContext, dealing: Dealing, proofs: DealerProofs): Promise<Complaint | null>
   /**
-   * Stores the new share beside the present one. It signs from the takeover on, once that is final.
+   * Makes the new share from exactly t agreed dealings, and stores it beside the present one. It
+   * signs from the takeover on, once that is final. Refuses a second choice of dealings.
    */
-  commit(context: RotationContext, result: Pick<PoolShareInfo, 'publicShares' | 'members'>): Promise<void>
-  /**
-   * Binds this member of the present cluster to the result. From then on, its present share signs
-   * for an epoch only if the chain is final up to shortly before it. Call it before the producer
-   * signs the result.
-   */
-  pledge(view: RotationView): Promise<void>
+  commit(context: RotationContext, dealings: readonly Dealing[]): Promise<ShownShare>
 }

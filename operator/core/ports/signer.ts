@@ -1,6 +1,5 @@
 import type {
   Address,
-  BlsSignature,
   EcdsaSignature,
   Epoch,
   MemberIndex,
@@ -13,6 +12,7 @@ import type {
 } from '../../../client/ids.ts'
 import type { DutyMessage, Fork } from '../../../ethereum/core/validator-messages.ts'
 import type { Pool } from '../../../upkeep/core/network.ts'
+import type { OperatorMessage } from './operator-messages.ts'
 
 /**
  * Names a place in which this producer may say one thing only. Two different messages in one place
@@ -52,12 +52,12 @@ export type OperatorKey = {
   /** The address of the operator key. */
   readonly address: Address
   /**
-   * Signs a digest, and records it with `body` before it returns. `body` is what this node needs
-   * after a restart. The same digest gives the same signature again. Throws `GateError` if another
-   * digest is on record for this place. A message about a duty may leave this node at once. All
-   * others may leave it once `settled` resolves.
+   * Signs a message, and records it with `body` before it returns. `body` is what this node needs
+   * after a restart. The same message gives the same signature again. Throws `GateError` if another
+   * one is on record for its place, or if it is of a ceremony and the signer has not made it. A
+   * message about a duty may leave this node at once. All others may leave once `settled` resolves.
    */
-  signOnce(key: OnceKey, digest: Root, body?: Uint8Array): EcdsaSignature
+  sign(message: OperatorMessage, body?: Uint8Array): EcdsaSignature
   /**
    * Runs `work`, and writes all records that it makes to the disk at once. Throws if that fails.
    * Then no signature made by `work` may leave this node.
@@ -80,11 +80,8 @@ export type OperatorKey = {
   recall(instance: Pick<OnceKey, 'domain' | 'instance' | 'slot'>): readonly RecordedMessage[]
 }
 
-/** Signs for the producer with its BLS key: the results of ceremonies. */
-export type SigningKey = {
-  readonly publicKey: PublicKey
-  sign(digest: Root): BlsSignature
-}
+/** The producer's BLS key. It signs the results of ceremonies: see `CeremonySecrets.endorse`. */
+export type SigningKey = { readonly publicKey: PublicKey }
 
 export type PoolShareInfo = {
   readonly poolId: PoolId
@@ -140,6 +137,9 @@ export type ShareSigner = {
 
 /** Lets each share sign only during its cluster's term. */
 export type ShareKeeper = {
-  /** Takes in what the chain says. Erases shares that will never sign again. */
-  learn(terms: KnownTerms): void
+  /**
+   * Asks the signer to read the chain now. It erases shares that will never sign again, and
+   * ceremonies that are over. Throws `ChainError`.
+   */
+  look(): Promise<void>
 }

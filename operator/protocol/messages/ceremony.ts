@@ -1,7 +1,6 @@
-import type { Hex, MemberIndex, PublicKey, Root } from '../../../client/ids.ts'
-import type { AttemptName, Complaint, Dealing, Dleq, Reveal } from '../../core/ports/ceremony.ts'
-import type { OnceKey } from '../../core/ports/signer.ts'
-import { ceremonyId } from '../dkg/context.ts'
+import type { Hex, Root } from '../../../client/ids.ts'
+import type { AttemptName, CeremonyResult, Complaint, Dealing, Dleq } from '../../core/ports/ceremony.ts'
+import type { CeremonyWord } from '../../core/ports/operator-messages.ts'
 import { domainSeparatorOf, structHasher, typedDigest } from './eip712.ts'
 import { publicSharesHash } from './public-shares.ts'
 
@@ -32,17 +31,8 @@ const NO_CIPHERTEXT: Hex = `0x${'00'.repeat(32)}`
 
 const join = (parts: readonly Hex[]): Hex => `0x${parts.map((part) => part.slice(2)).join('')}`
 
-/** The statements of a ceremony that members sign. */
-export type CeremonyStatement =
-  /** The proof is not signed, because it proves itself. */
-  | { readonly kind: 'join'; readonly member: MemberIndex; readonly joinKey: Hex; readonly proof: Dleq }
-  | { readonly kind: 'dealing'; readonly dealing: Dealing }
-  /**
-   * The hashes of the dealings that this member has found good, in the order of places. Null for
-   * the others.
-   */
-  | { readonly kind: 'checked'; readonly member: MemberIndex; readonly dealings: readonly (Root | null)[] }
-  | { readonly kind: 'reveal'; readonly reveal: Reveal }
+/** The statements of a ceremony. The proof of a join is not signed, because it proves itself. */
+export type CeremonyStatement = Exclude<CeremonyWord, { kind: 'join' }> | (Extract<CeremonyWord, { kind: 'join' }> & { readonly proof: Dleq })
 
 // Hashes of dealings that are remembered. A dealing is the longest message, and each step needs its
 // hash.
@@ -70,7 +60,7 @@ function computeDealingHash(context: AttemptName, dealing: Dealing): Root {
   ])
 }
 
-function structHashOf(context: AttemptName, statement: CeremonyStatement): Root {
+function structHashOf(context: AttemptName, statement: CeremonyWord): Root {
   const place = [context.poolId, context.round, context.attempt] as const
   switch (statement.kind) {
     case 'join':
@@ -95,7 +85,7 @@ function structHashOf(context: AttemptName, statement: CeremonyStatement): Root 
 }
 
 /** Returns the EIP-712 digest of a statement, which the operator key signs. */
-export function ceremonyDigest(context: AttemptName, statement: CeremonyStatement): Root {
+export function ceremonyDigest(context: AttemptName, statement: CeremonyWord): Root {
   return typedDigest(domainSeparatorOf(context), structHashOf(context, statement))
 }
 
@@ -109,22 +99,6 @@ export function complaintDigest(context: AttemptName, complaint: Complaint, abou
   const structHash = hashComplaint([...place, dealer, member, aboutDealing, sharedPoint, join([proof.challenge, proof.response])])
   return typedDigest(domainSeparatorOf(context), structHash)
 }
-
-/**
- * Returns the place in which a statement is on record: one of each kind in an attempt. In a
- * rotation a producer may be two members, which speak apart.
- */
-export function ceremonyOnceKey(context: AttemptName, kind: CeremonyStatement['kind'], member: MemberIndex): OnceKey {
-  return { domain: 'Ceremony', instance: ceremonyId(context), round: context.round, type: `${kind}/${member}` }
-}
-
-/** Returns the place in which a complaint is on record: one about each dealing. */
-export function complaintOnceKey(context: AttemptName, dealer: MemberIndex, aboutDealing: Root): OnceKey {
-  return { domain: 'Ceremony', instance: ceremonyId(context), round: context.round, type: `complaint/${dealer}/${aboutDealing}` }
-}
-
-/** The public result of a ceremony. */
-export type CeremonyResult = { readonly groupKey: PublicKey; readonly publicShares: readonly PublicKey[]; readonly transcriptRoot: Root }
 
 /**
  * Returns the EIP-712 digest of the result. The members' BLS keys sign it, and `Ceremonies` checks

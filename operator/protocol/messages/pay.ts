@@ -1,15 +1,11 @@
 import { bitsOf } from '../../../client/cluster.ts'
-import type { EcdsaSignature, Epoch, MemberIndex, PoolId, Root } from '../../../client/ids.ts'
-import { keccak256 } from '../../../ethereum/core/keccak.ts'
+import type { EcdsaSignature, Epoch, MemberIndex, PoolId } from '../../../client/ids.ts'
+import type { TermId } from './attendance.ts'
 import { compactSignature } from './ecdsa.ts'
-import { structHasher, typedDigest } from './eip712.ts'
 import { container, decode, ecdsa, encode, expect, member, someOf, uint, union } from './ssz.ts'
 
 /** The number that stands for full attendance (contracts/staking/TermPay.sol). */
 export const FULL = 10_000
-
-/** Names a term: its pool, and the epoch in which it began. */
-export type TermId = { readonly poolId: PoolId; readonly termStart: Epoch }
 
 /** The signature of the member at `place`. */
 export type Vote = { readonly place: MemberIndex; readonly signature: EcdsaSignature }
@@ -58,25 +54,6 @@ export function decodePayMessage(bytes: Uint8Array): PayMessage {
 }
 
 const isAscending = (votes: readonly Vote[]): boolean => votes.every(({ place }, at) => place > (votes[at - 1]?.place ?? 0))
-
-const FIELDS = '(uint32 poolId,uint32 termStart,uint16[] attendance)'
-// Arrays are hashed apart, and the hasher gets their hash.
-const hashers = { Attendance: structHasher(`Attendance${FIELDS}`), SeenAttendance: structHasher(`SeenAttendance${FIELDS}`) } as const
-
-/** What a member signs: the attendance that the contract pays by, or what the member saw. */
-export type Statement = keyof typeof hashers
-
-/** Returns the digest of a statement (EIP-712). The domain is that of `Payroll`. */
-export function attendanceDigest(kind: Statement, domainSeparator: Root, of: TermId & { readonly attendance: readonly number[] }): Root {
-  return typedDigest(domainSeparator, hashers[kind]([of.poolId, of.termStart, hashOfWords(of.attendance)]))
-}
-
-/** Returns keccak256 of numbers of 32 bytes each, as EIP-712 has it for an array. */
-function hashOfWords(values: readonly number[]): Root {
-  const words = Buffer.alloc(values.length * 32)
-  for (const [at, value] of values.entries()) words.writeUInt32BE(value, at * 32 + 28)
-  return keccak256(words) as Root
-}
 
 /** Returns a signed attendance as the contracts take it: `ITermPay.Attendance`. */
 export const attendanceArgs = ({ attendance, votes }: SignedAttendance) => ({

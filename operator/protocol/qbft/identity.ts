@@ -1,14 +1,13 @@
-import type { Address, MemberIndex, Root, Slot } from '../../../client/ids.ts'
+import type { Address, MemberIndex, Root } from '../../../client/ids.ts'
 import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
 import type { OperatorKey } from '../../core/ports/signer.ts'
 import type { EcdsaVerifier } from '../messages/ecdsa.ts'
+import { recordsOf } from '../messages/operator-messages.ts'
 import { qbftDigest } from '../messages/qbft.ts'
 import type { QbftLimits } from '../messages/qbft-codec.ts'
 import { decodeCertificate, encodeCertificate } from '../messages/qbft-codec.ts'
 import type { PreparedCertificate, QbftInstance, QbftSettings, Statement } from './types.ts'
 
-/** The domain of the records: the name of the EIP-712 struct. */
-const DOMAIN = 'QbftMessage'
 const DIGESTS_KEPT = 64
 
 export type QbftIdentityOptions = {
@@ -16,11 +15,6 @@ export type QbftIdentityOptions = {
   /** The EIP-712 domain separator of the contract. */
   readonly domainSeparator: Root
   readonly key: OperatorKey
-  /**
-   * The slot of the duty, for the records. Undefined for ceremonies: they must not be silent after
-   * a power cut.
-   */
-  readonly slot?: Slot
   /** The members' operator addresses, in the order of places. */
   readonly members: readonly Address[]
   readonly verifyEcdsa: EcdsaVerifier
@@ -44,9 +38,7 @@ export type QbftIdentity = Pick<QbftSettings, 'sign' | 'verify'> & {
 
 /** Signs and verifies statements for one agreement, and records them. */
 export function qbftIdentity(options: QbftIdentityOptions): QbftIdentity {
-  const { instance, domainSeparator, key, members, verifyEcdsa, limits, slot } = options
-  const name = `${instance.poolId}/${instance.height}/${instance.duty}`
-  const ofSlot = slot === undefined ? {} : { slot }
+  const { instance, domainSeparator, key, members, verifyEcdsa, limits } = options
   // All members sign the same few statements. So their digests are remembered.
   const digests = new BoundedMap<string, Root>(DIGESTS_KEPT)
 
@@ -62,10 +54,9 @@ export function qbftIdentity(options: QbftIdentityOptions): QbftIdentity {
 
   return {
     sign(statement, certificate) {
-      const { round, type } = statement
       const body = certificate === undefined ? undefined : encodeCertificate(certificate)
       try {
-        return key.signOnce({ domain: DOMAIN, instance: name, round, type, ...ofSlot }, digestOf(statement), body)
+        return key.sign({ kind: 'qbft', domainSeparator, instance, statement }, body)
       } catch (refusal) {
         options.onRefused(refusal)
         return undefined
@@ -86,7 +77,7 @@ export function qbftIdentity(options: QbftIdentityOptions): QbftIdentity {
     resume() {
       let round = 1
       let prepared: PreparedCertificate | undefined
-      for (const said of key.recall({ domain: DOMAIN, instance: name, ...ofSlot })) {
+      for (const said of key.recall(recordsOf(instance))) {
         round = Math.max(round, said.round)
         const certificate = said.body.length > 0 ? decodeCertificate(said.body, limits) : undefined
         if (certificate !== undefined && certificate.round > (prepared?.round ?? 0)) prepared = certificate

@@ -1,13 +1,7 @@
 import type { EcdsaSignature, MemberIndex, Root } from '../../../client/ids.ts'
+import type { QbftInstance, QbftStatement as Statement } from '../../core/ports/operator-messages.ts'
 
-/** Names an agreement: a duty of a pool, or a subject of a ceremony. */
-export type QbftInstance = {
-  readonly poolId: number
-  /** The slot of a duty, or the round of a ceremony. */
-  readonly height: number
-  /** One of `INSTANCE_CODES`. */
-  readonly duty: number
-}
+export type { QbftInstance, Statement }
 
 /** The subjects of agreements, as they are signed. */
 export const INSTANCE_CODES = {
@@ -27,20 +21,6 @@ export const INSTANCE_CODES = {
  */
 export const STATEMENT_CODES = { prepare: 2, commit: 3, 'round-change': 4 } as const
 export type StatementType = keyof typeof STATEMENT_CODES
-
-/**
- * A statement that a member signs. Rounds count from 1. A prepared round of 0 means none, and its
- * value is `ZERO_ROOT`.
- */
-export type Statement = {
-  readonly type: StatementType
-  readonly round: number
-  /** The root of the value. `ZERO_ROOT` in a round change. */
-  readonly value: Root
-  /** Only in round changes. */
-  readonly preparedRound: number
-  readonly preparedValue: Root
-}
 
 export type SignedStatement = Statement & { readonly sender: MemberIndex; readonly signature: EcdsaSignature }
 

@@ -1,6 +1,7 @@
 import type { Hex, PublicKey, Root } from '../../../client/ids.ts'
 import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
-import type { CeremonyContext, CeremonySecrets, Complaint, Dealing, Dleq, OpenedDealing, Reveal } from '../../core/ports/ceremony.ts'
+import type { AttemptName, CeremonyContext, Complaint, Dealing, Dleq, OpenedDealing, Reveal } from '../../core/ports/ceremony.ts'
+import type { PoolShareInfo } from '../../core/ports/signer.ts'
 import type { G1, Scalar } from '../../protocol/bls/backend.ts'
 import { type DleqStatement, proveDleq } from '../../protocol/bls/dleq.ts'
 import { H } from '../../protocol/bls/generators.ts'
@@ -58,7 +59,7 @@ function makeDealing({ context, state, draw, shared }: Step, joinKeys: readonly 
 }
 
 type Opened =
-  | { readonly share: Hex; readonly commitments: readonly Hex[] }
+  | { readonly dealer: number; readonly share: Hex; readonly commitments: readonly Hex[] }
   | { readonly fault: 'shown' | 'hidden'; readonly reason: string }
 
 function openDealing({ context, state, shared }: Step, dealing: Dealing): Opened {
@@ -77,7 +78,7 @@ function openDealing({ context, state, shared }: Step, dealing: Dealing): Opened
     fault = 'hidden'
     const share = scalarFromBytes(xorShare(hexToBytes(ciphertext), sharePad(point, context, dealer, self)))
     if (!verifyShare(share, commitments, self)) return { fault, reason: `the share from member ${dealer} does not fit its commitments` }
-    return { share: toHex(share), commitments: dealing.commitments }
+    return { dealer, share: toHex(share), commitments: dealing.commitments }
   } catch (error) {
     return { fault, reason: error instanceof Error ? error.message : String(error) }
   }
@@ -109,9 +110,13 @@ function makeReveal({ context, state, draw }: Step, agreed: readonly (Root | nul
     if (hash === null) return []
     const opened = state.received[hash]
     const dealer = at + 1
-    if (opened === undefined) throw new CeremonyError('SHARE_MISSING', `no good share from qualified member ${dealer}`, { dealer })
+    if (opened?.dealer !== dealer) throw new CeremonyError('SHARE_MISSING', `no good share from qualified member ${dealer}`, { dealer })
     return [opened]
   })
+  // So at least one polynomial is an honest signer's, and nobody else knows the share.
+  if (agreed.length !== context.size || received.length < context.threshold) {
+    throw new CeremonyError('TOO_FEW_DEALERS', `expected the dealings of ${context.threshold} of ${context.size} members`)
+  }
   const share = toHex(sumScalars(received.map((opened) => fromHex(opened.share))))
   const committed = evaluateCommitments(sumCommitments(received.map((opened) => opened.commitments.map(g1FromEip2537))), self)
   const constant = state.own?.coefficients[0]
@@ -130,11 +135,14 @@ function makeReveal({ context, state, draw }: Step, agreed: readonly (Root | nul
   return { agreed, share, reveal }
 }
 
+export type KeygenSteps = ReturnType<typeof createCeremonySecrets>
+
 /**
  * Keeps the secrets of key generations (docs/dkg.md). Each step is recorded before others can hear
- * of it. Steps of one ceremony may overlap.
+ * of it. Steps of one ceremony may overlap. They believe their arguments: `checkedKeygen` calls
+ * them, and `CeremonySecrets` says what they do.
  */
-export function createCeremonySecrets(all: CeremonyStates, shares: ShareStore, draw: Draw = randomScalar): CeremonySecrets {
+export function createCeremonySecrets(all: CeremonyStates, shares: ShareStore, draw: Draw = randomScalar) {
   const states = all.keygens
   const revealedOf = (state: CeremonyState): NonNullable<CeremonyState['revealed']> => {
     if (state.revealed === undefined) throw new CeremonyError('CONFLICTING_STEP', 'expected the reveal before this step')
@@ -142,7 +150,7 @@ export function createCeremonySecrets(all: CeremonyStates, shares: ShareStore, d
   }
   const shared = new SharedPoints()
   return {
-    begin: async (context) => {
+    begin: async (context: CeremonyContext) => {
       const known = states.find(context)
       if (known !== undefined) {
         await states.settle(context)
@@ -154,8 +162,8 @@ export function createCeremonySecrets(all: CeremonyStates, shares: ShareStore, d
       await states.save(context, { ephemeral, joinKey, joinProof, received: {}, complaints: {} })
       return joinKey
     },
-    possession: async (context) => states.get(context).joinProof,
-    deal: async (context, joinKeys) => {
+    possession: async (context: CeremonyContext) => states.get(context).joinProof,
+    deal: async (context: CeremonyContext, joinKeys: readonly (Hex | null)[]) => {
       const state = states.get(context)
       if (state.own !== undefined) {
         await states.settle(context)
@@ -168,7 +176,7 @@ export function createCeremonySecrets(all: CeremonyStates, shares: ShareStore, d
       await states.save(context, { ...state, own })
       return own.dealing
     },
-    open: async (context, dealing): Promise<OpenedDealing> => {
+    open: async (context: CeremonyContext, dealing: Dealing): Promise<OpenedDealing> => {
       const state = states.get(context)
       const { dealer } = dealing
       const opened = openDealing({ context, state, draw, shared }, dealing)
@@ -180,13 +188,13 @@ export function createCeremonySecrets(all: CeremonyStates, shares: ShareStore, d
       }
       return { dealer, good: true }
     },
-    check: async (context, dealings) => {
+    check: async (context: CeremonyContext, dealings: readonly (Root | null)[]) => {
       const state = states.get(context)
       if (state.checked === undefined) await states.save(context, { ...state, checked: dealings })
       else await states.settle(context)
       return state.checked ?? dealings
     },
-    complain: async (context, dealing, possession) => {
+    complain: async (context: CeremonyContext, dealing: Dealing, possession: Dleq) => {
       const state = states.get(context)
       const hash = dealingHash(context, dealing)
       const complaint = complainAbout({ context, state, draw, shared }, dealing, possession)
@@ -196,7 +204,7 @@ export function createCeremonySecrets(all: CeremonyStates, shares: ShareStore, d
       else await states.settle(context)
       return made ?? complaint
     },
-    reveal: async (context, agreed) => {
+    reveal: async (context: CeremonyContext, agreed: readonly (Root | null)[]) => {
       const state = states.get(context)
       if (state.revealed !== undefined) {
         if (state.revealed.agreed.join() === agreed.join()) {
@@ -212,12 +220,14 @@ export function createCeremonySecrets(all: CeremonyStates, shares: ShareStore, d
       await states.save(context, { ...state, revealed })
       return revealed.reveal
     },
-    sign: async (context, digest) => {
+    /** Returns the hashes of the dealings for which this member has revealed. */
+    agreed: (context: CeremonyContext) => revealedOf(states.get(context)).agreed,
+    sign: async (context: CeremonyContext, digest: Root) => {
       const { share } = revealedOf(states.get(context))
       await states.signOnce(context, digest)
       return signRootWith(nativeKey(share), digest)
     },
-    commit: async (context, result) => {
+    commit: async (context: CeremonyContext, result: Pick<PoolShareInfo, 'groupKey' | 'publicShares' | 'members'>) => {
       const state = states.get(context)
       const secret = nativeKey(revealedOf(state).share)
       const own = bytesToHex(secret.toPublicKey().toBytes()) as PublicKey
@@ -234,7 +244,7 @@ export function createCeremonySecrets(all: CeremonyStates, shares: ShareStore, d
       const info = { poolId, round, attempt, members, memberIndex, groupKey, publicShares }
       await shares.add({ info, origin: 'generated', secret })
     },
-    erase: async (attempt) => {
+    erase: async (attempt: AttemptName) => {
       const joinKey = await all.erase(attempt)
       if (joinKey !== undefined) shared.forget(joinKey)
     },

@@ -23,8 +23,8 @@ type Remembered = {
 export type CeremonyState = Remembered & {
   /** The proof that this member holds the secret of its key. */
   readonly joinProof: Dleq
-  /** The shares that came, by the hash of their dealing, with the dealing's commitments. */
-  readonly received: Readonly<Record<Root, { readonly share: Hex; readonly commitments: readonly Hex[] }>>
+  /** The shares that came, by the hash of their dealing, with its dealer and commitments. */
+  readonly received: Readonly<Record<Root, { readonly dealer: number; readonly share: Hex; readonly commitments: readonly Hex[] }>>
   /** The dealings that this member has found good, in the order of places. */
   readonly checked?: readonly (Root | null)[]
   readonly revealed?: { readonly agreed: readonly (Root | null)[]; readonly share: Hex; readonly reveal: Reveal }

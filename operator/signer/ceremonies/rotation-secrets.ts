@@ -1,7 +1,8 @@
-import type { Hex, MemberIndex, PublicKey } from '../../../client/ids.ts'
+import type { Hex, MemberIndex, PublicKey, Root } from '../../../client/ids.ts'
 import { bytesToHex } from '../../../ethereum/core/parse.ts'
-import type { Dealing, OpenedDealing } from '../../core/ports/ceremony.ts'
-import type { RotationContext, RotationSecrets } from '../../core/ports/rotation.ts'
+import type { CeremonyResult, Dealing, Dleq, OpenedDealing } from '../../core/ports/ceremony.ts'
+import type { RotationContext, RotationView } from '../../core/ports/rotation.ts'
+import type { PoolShareInfo } from '../../core/ports/signer.ts'
 import { proveDleq } from '../../protocol/bls/dleq.ts'
 import { g1FromCompressed, g1FromPublicShare, g1ToEip2537 } from '../../protocol/bls/points.ts'
 import { haveDegreeBelow } from '../../protocol/bls/polynomials.ts'
@@ -9,7 +10,6 @@ import { judgeComplaint, makeComplaint } from '../../protocol/dkg/complaint.ts'
 import { mayHold, possessionStatement } from '../../protocol/dkg/join.ts'
 import { dealingHash } from '../../protocol/messages/ceremony.ts'
 import {
-  checkRotationDealing,
   makeRotationDealing,
   newShareOf,
   openRotationShare,
@@ -75,18 +75,20 @@ function openFor(context: RotationContext, state: RotationState, dealing: Dealin
   }
 }
 
+export type RotationSteps = ReturnType<typeof createRotationSecrets>
+
 /**
  * Keeps the secrets of rotations (docs/rotation.md). Each step is recorded before others can hear
- * of it.
+ * of it. Steps believe their arguments: `checkedRotation` calls them.
  */
-export function createRotationSecrets({ rotations: states }: CeremonyStates, shares: ShareStore): RotationSecrets {
+export function createRotationSecrets({ rotations: states }: CeremonyStates, shares: ShareStore) {
   const combinedOf = (context: RotationContext): NonNullable<RotationState['combined']> => {
     const { combined } = states.get(context)
     if (combined === undefined) throw new CeremonyError('CONFLICTING_STEP', 'expected the dealings to be combined before this step')
     return combined
   }
   return {
-    begin: async (context) => {
+    begin: async (context: RotationView) => {
       const known = states.find(context)
       if (known !== undefined) {
         await states.settle(context)
@@ -101,13 +103,13 @@ export function createRotationSecrets({ rotations: states }: CeremonyStates, sha
       await states.save(context, { ephemeral, joinKey, possessions, received: {}, complaints: {} })
       return joinKey
     },
-    possession: async (context, member) => {
+    possession: async (context: RotationView, member: MemberIndex) => {
       const proof = states.get(context).possessions[member]
       if (proof === undefined) throw new CeremonyError('NO_SEAT', `expected an own member, got member ${member}`)
       return proof
     },
-    presentPublicShares: ({ poolId, presentRound }) => shares.get(poolId, presentRound)?.info.publicShares,
-    deal: async (context, joinKeys) => {
+    presentPublicShares: ({ poolId, presentRound }: RotationView) => shares.get(poolId, presentRound)?.info.publicShares,
+    deal: async (context: RotationContext, joinKeys: readonly (Hex | null)[]) => {
       const state = states.get(context)
       if (state.own !== undefined) {
         await states.settle(context)
@@ -117,7 +119,7 @@ export function createRotationSecrets({ rotations: states }: CeremonyStates, sha
       await states.save(context, { ...state, own })
       return own.dealing
     },
-    open: async (context, dealing): Promise<OpenedDealing> => {
+    open: async (context: RotationContext, dealing: Dealing): Promise<OpenedDealing> => {
       const state = states.get(context)
       const { dealer } = dealing
       const hash = dealingHash(context, dealing)
@@ -130,7 +132,7 @@ export function createRotationSecrets({ rotations: states }: CeremonyStates, sha
       await states.save(context, { ...state, received: { ...state.received, [hash]: opened.share } })
       return { dealer, good: true }
     },
-    complain: async (context, dealing, possession) => {
+    complain: async (context: RotationContext, dealing: Dealing, possession: Dleq) => {
       const state = states.get(context)
       const { dealer } = dealing
       const dealerKey = dealing.joinKeys[dealer - 1]
@@ -152,34 +154,36 @@ export function createRotationSecrets({ rotations: states }: CeremonyStates, sha
       await states.save(context, { ...state, complaints: { ...state.complaints, [hash]: complaint } })
       return complaint
     },
-    combine: async (context, dealings) => {
+    combine: async (context: RotationContext, dealings: readonly Dealing[]): Promise<CeremonyResult> => {
       const state = states.get(context)
       const choice = bytesToHex(encodeChoice(context, choiceOf(context, dealings)))
       if (state.combined !== undefined) {
-        if (state.combined.choice === choice) return states.settle(context)
-        throw new CeremonyError('CONFLICTING_STEP', 'already made a new share of other dealings')
+        if (state.combined.choice !== choice) throw new CeremonyError('CONFLICTING_STEP', 'already made a new share of other dealings')
+        await states.settle(context)
+        return rotationResult(context, dealings)
       }
       const received = dealings.map((dealing) => {
         const share = state.received[dealingHash(context, dealing)]
         if (share === undefined) {
           throw new CeremonyError('SHARE_MISSING', `no good share from dealer ${dealing.dealer}`, { dealer: dealing.dealer })
         }
-        checkRotationDealing(dealing, context)
         return { dealer: dealing.dealer, share: fromHex(share) }
       })
       const share = toHex(newShareOf(context, received))
-      const expected = rotationResult(context, dealings).publicShares[receiverOf(context) - 1]
+      const result = rotationResult(context, dealings)
+      const expected = result.publicShares[receiverOf(context) - 1]
       if (bytesToHex(nativeKey(share).toPublicKey().toBytes()) !== expected) {
         throw new CeremonyError('BAD_RESULT', `expected the new share to be that of ${expected ?? 'nobody'}`)
       }
       await states.save(context, { ...state, combined: { choice, share } })
+      return result
     },
-    sign: async (context, digest) => {
+    sign: async (context: RotationContext, digest: Root) => {
       const { share } = combinedOf(context)
       await states.signOnce(context, digest)
       return signRootWith(nativeKey(share), digest)
     },
-    commit: async (context, { publicShares, members }) => {
+    commit: async (context: RotationContext, { publicShares, members }: Pick<PoolShareInfo, 'publicShares' | 'members'>) => {
       const memberIndex = receiverOf(context)
       const secret = nativeKey(combinedOf(context).share)
       const own = bytesToHex(secret.toPublicKey().toBytes()) as PublicKey
@@ -190,7 +194,7 @@ export function createRotationSecrets({ rotations: states }: CeremonyStates, sha
       }
       await shares.add({ info: { poolId, round, attempt, members, memberIndex, groupKey, publicShares }, origin: 'rotated', secret })
     },
-    pledge: async (view) => {
+    pledge: async (view: RotationView) => {
       const state = states.get(view)
       if (state.isPledged) await states.settle(view)
       else await states.save(view, { ...state, isPledged: true })

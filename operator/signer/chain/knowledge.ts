@@ -1,6 +1,7 @@
 import type { Address, Epoch, PoolId, ProducerId } from '../../../client/ids.ts'
 import { ChainError } from '../../../client/rpc/errors.ts'
 import type { Pool } from '../../../upkeep/core/network.ts'
+import type { KnownTerms } from '../../core/ports/signer.ts'
 import { finalizedStateOf } from '../../protocol/state/finalized-state.ts'
 import type { SignerBlock, SignerChain, SignerDeployment } from './port.ts'
 
@@ -35,6 +36,15 @@ const fromText = (text: string): Known =>
     return Array.isArray(value) || value?.map === undefined ? value : new Map(value.map)
   }) as Known
 
+/** Returns what a reading says about the terms of shares. */
+export const termsIn = ({ head, finalized, deployment }: Known): KnownTerms => ({
+  head: head.pools,
+  headSlot: head.block.slot,
+  finalized: stateOf(finalized).pools,
+  finalizedEpoch: finalized?.epoch ?? (0 as Epoch),
+  slotsPerEpoch: deployment.slotsPerEpoch,
+})
+
 const nameOf = ({ chainId, addresses }: SignerDeployment): string => `${addresses.directory} on chain ${chainId}`
 
 const stateOf = (reading: Reading | undefined) => ({ producers: new Map(), pools: reading?.pools ?? new Map<PoolId, Pool>() })
@@ -57,7 +67,7 @@ export function createKnowledge(sources: {
   let known = stored === undefined ? undefined : fromText(stored)
   /** The pools that this process has asked for, at the blocks of `known`. */
   let asked: ReadonlySet<PoolId> = new Set()
-  const listeners: ((known: Known) => void)[] = []
+  const listeners: ((known: Known) => Promise<void>)[] = []
 
   const chainOf = (): SignerChain => {
     if (sources.chain !== undefined) return sources.chain
@@ -104,13 +114,13 @@ export function createKnowledge(sources: {
 
   /** What was stored last, without the head's block, which changes in every slot. */
   let kept = ''
-  function take(next: Known): Known {
+  async function take(next: Known): Promise<Known> {
     const essence = toText({ ...next, head: { ...next.head, block: next.finalized?.block ?? next.head.block } })
-    known = next
-    // A share is erased only for what is on disk.
+    // The signer acts only on what is on disk. So a restart never takes its finality back.
     if (essence !== kept) store.write(toText(next))
     kept = essence
-    for (const listener of listeners) listener(next)
+    known = next
+    for (const listener of listeners) await listener(next)
     return next
   }
 
@@ -139,7 +149,7 @@ export function createKnowledge(sources: {
       return waiting.reading
     },
     /** Calls back after each reading. */
-    onReading: (listener: (known: Known) => void): void => void listeners.push(listener),
+    onReading: (listener: (known: Known) => Promise<void>): void => void listeners.push(listener),
     /** Returns the addresses of these producers' operator keys. Throws `ChainError`. */
     operators: async (ids: readonly ProducerId[]): Promise<readonly Address[]> => chainOf().operators(ids),
   }

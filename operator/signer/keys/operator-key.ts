@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { Signature, Transaction } from 'ethers'
 import secp256k1 from 'secp256k1'
-import type { Hex } from '../../../client/ids.ts'
+import type { EcdsaSignature, Hex, Root } from '../../../client/ids.ts'
 import { toRoot } from '../../../ethereum/core/parse.ts'
 import type { TransactionSigner } from '../../../ethereum/core/ports/transaction-signer.ts'
 import { KeyFileError } from '../../../ethereum/keys/errors.ts'
-import type { OperatorKey } from '../../core/ports/signer.ts'
+import type { OnceKey, OperatorKey } from '../../core/ports/signer.ts'
 import { addressOf, signEcdsa } from '../../protocol/messages/ecdsa.ts'
 import type { Announcements } from '../protection/announcements.ts'
 import type { ProtectionDatabase } from '../protection/database.ts'
@@ -26,11 +26,14 @@ export function assertPrivateKey(privateKey: Uint8Array): void {
   }
 }
 
+/** The operator key behind its gate. It signs any digest: `typedOperatorKey` stands before it. */
+export type GatedKey = Omit<OperatorKey, 'sign'> & { signOnce(key: OnceKey, digest: Root, body?: Uint8Array): EcdsaSignature }
+
 /** Returns the operator key. It signs one digest in each place, and never another. */
 export function createOperatorKey(
   privateKey: Uint8Array,
   { database, announcements, gate }: { readonly database: ProtectionDatabase; readonly announcements: Announcements; readonly gate: Gate },
-): OperatorKey {
+): GatedKey {
   return {
     address: addressOf(privateKey),
     signOnce(key, digest, body) {

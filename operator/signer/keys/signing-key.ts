@@ -1,6 +1,5 @@
-import type { BlsSignature, PartialSignature } from '../../../client/ids.ts'
+import type { BlsSignature, PartialSignature, Root } from '../../../client/ids.ts'
 import { bytesToHex, hexToBytes, toPublicKey } from '../../../ethereum/core/parse.ts'
-import type { SigningKey } from '../../core/ports/signer.ts'
 import type { NativeSecretKey } from './keystore.ts'
 
 /** Signs a 32-byte root. Returns a compressed signature. */
@@ -14,6 +13,6 @@ export function signDutyWith(share: NativeSecretKey, root: string): PartialSigna
 }
 
 /** Returns the producer's BLS key. No slashing rule covers what it signs. */
-export function createSigningKey(secret: NativeSecretKey): SigningKey {
-  return { publicKey: toPublicKey(bytesToHex(secret.toPublicKey().toBytes())), sign: (digest) => signRootWith(secret, digest) }
+export function createSigningKey(secret: NativeSecretKey) {
+  return { publicKey: toPublicKey(bytesToHex(secret.toPublicKey().toBytes())), sign: (digest: Root) => signRootWith(secret, digest) }
 }

@@ -2,7 +2,8 @@ import { placesIn, thresholdOf } from '../../../../client/cluster.ts'
 import type { Address, EcdsaSignature, Epoch, Hex, PoolId, ProducerId } from '../../../../client/ids.ts'
 import { addressOf, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712.ts'
-import { type attendanceArgs, attendanceDigest, FULL, type TermId } from '../../../../operator/protocol/messages/pay.ts'
+import { type attendanceArgs, FULL } from '../../../../operator/protocol/messages/pay.ts'
+import { attendanceDigest, type TermId } from '../../../../operator/protocol/messages/attendance.ts'
 import { sha } from '../crypto.ts'
 
 export type AttendanceArgs = ReturnType<typeof attendanceArgs>

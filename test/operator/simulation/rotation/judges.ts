@@ -1,7 +1,7 @@
 import { thresholdOf } from '../../../../client/cluster.ts'
 import type { Epoch, PublicKey } from '../../../../client/ids.ts'
 import { bytesToHex } from '../../../../ethereum/core/parse.ts'
-import { isAttemptOver } from '../../../../operator/ceremonies/attempts.ts'
+import { isAttemptOver } from '../../../../operator/protocol/state/attempts.ts'
 import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
 import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
 import { ceremonyNamed } from '../../../../operator/protocol/dkg/context.ts'

@@ -3,7 +3,8 @@ import { describe, it } from 'node:test'
 import { thresholdOf } from '../../../../client/cluster.ts'
 import type { Epoch } from '../../../../client/ids.ts'
 import mainnet from '../../../../deploy/parameters/mainnet.json' with { type: 'json' }
-import { isAttemptOver, membersNeeded, spanOf } from '../../../../operator/ceremonies/attempts.ts'
+import { membersNeeded, spanOf } from '../../../../operator/ceremonies/attempts.ts'
+import { isAttemptOver } from '../../../../operator/protocol/state/attempts.ts'
 import type { Pool } from '../../../../upkeep/core/network.ts'
 import { poolWith } from '../../../support/network-state.ts'
 

@@ -4,14 +4,8 @@ import type { MessageHandler } from '../../../../operator/core/ports/network.ts'
 import { startPay } from '../../../../operator/pay/service.ts'
 import { addressOf, signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712.ts'
-import {
-  attendanceDigest,
-  encodePayMessage,
-  FULL,
-  type PayMessage,
-  type Seen,
-  type Statement,
-} from '../../../../operator/protocol/messages/pay.ts'
+import { encodePayMessage, FULL, type PayMessage, type Seen } from '../../../../operator/protocol/messages/pay.ts'
+import { attendanceDigest, type Statement } from '../../../../operator/protocol/messages/attendance.ts'
 import type { Contracts } from '../../../../upkeep/core/ports/chain.ts'
 import { poolWith, producerWith } from '../../../support/network-state.ts'
 import { recordingLog, settle } from '../duties/support.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { toEpoch, toProducerId, toRoot, toValidatorIndex } from '../../../../../ethereum/core/parse.ts'
-import { isAttemptOver } from '../../../../../operator/ceremonies/attempts.ts'
+import { isAttemptOver } from '../../../../../operator/protocol/state/attempts.ts'
 import { finalizedStateOf } from '../../../../../operator/protocol/state/finalized-state.ts'
 import { isRoundOver, signingTerm } from '../../../../../operator/protocol/state/terms.ts'
 import { isClosed, type NetworkState, NO_NETWORK, type Pool } from '../../../../../upkeep/core/network.ts'

@@ -1,0 +1,49 @@
+import type { Epoch, Hex, MemberIndex, PoolId, Root } from '../../../client/ids.ts'
+import type { AttemptName, Complaint, Dealing, Reveal } from './ceremony.ts'
+
+/** The statements of a ceremony, as they are signed. */
+export type CeremonyWord =
+  | { readonly kind: 'join'; readonly member: MemberIndex; readonly joinKey: Hex }
+  | { readonly kind: 'dealing'; readonly dealing: Dealing }
+  /** The hashes of the dealings that a member has found good, by place. Null for the others. */
+  | { readonly kind: 'checked'; readonly member: MemberIndex; readonly dealings: readonly (Root | null)[] }
+  | { readonly kind: 'reveal'; readonly reveal: Reveal }
+
+/** Names an agreement: a duty of a pool, or a subject of a ceremony. */
+export type QbftInstance = {
+  readonly poolId: number
+  /** The slot of a duty, or the round of a ceremony. */
+  readonly height: number
+  /** One of `INSTANCE_CODES`. */
+  readonly duty: number
+}
+
+/**
+ * A statement that a member signs. Rounds count from 1. A prepared round of 0 means none, and its
+ * value is `ZERO_ROOT`.
+ */
+export type QbftStatement = {
+  readonly type: 'prepare' | 'commit' | 'round-change'
+  readonly round: number
+  /** The root of the value. `ZERO_ROOT` in a round change. */
+  readonly value: Root
+  /** Only in round changes. */
+  readonly preparedRound: number
+  readonly preparedValue: Root
+}
+
+/** All that the operator key signs, beside transactions. Each is a struct of EIP-712. */
+export type OperatorMessage =
+  | { readonly kind: 'qbft'; readonly domainSeparator: Root; readonly instance: QbftInstance; readonly statement: QbftStatement }
+  | {
+      readonly kind: 'Attendance' | 'SeenAttendance'
+      readonly domainSeparator: Root
+      readonly poolId: PoolId
+      readonly termStart: Epoch
+      readonly attendance: readonly number[]
+    }
+  /** `timestamp` is in seconds since 1970. */
+  | { readonly kind: 'CheckIn'; readonly domainSeparator: Root; readonly timestamp: number }
+  | { readonly kind: 'ceremony'; readonly context: AttemptName; readonly statement: CeremonyWord }
+  /** `about` is the hash of the dealing. */
+  | { readonly kind: 'complaint'; readonly context: AttemptName; readonly complaint: Complaint; readonly about: Root }

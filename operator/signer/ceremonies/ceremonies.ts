@@ -1,0 +1,125 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { Address, BlsSignature, Epoch, PublicKey, Root } from '../../../client/ids.ts'
+import type { AttemptName, CeremonyResult, CeremonySecrets, Holder } from '../../core/ports/ceremony.ts'
+import type { RotationView } from '../../core/ports/rotation.ts'
+import type { Scalar } from '../../protocol/bls/backend.ts'
+import { g1FromCompressed, g1FromPublicShare } from '../../protocol/bls/points.ts'
+import { haveDegreeBelow } from '../../protocol/bls/polynomials.ts'
+import { verifyEach } from '../../protocol/bls/signatures.ts'
+import { resultDigest } from '../../protocol/messages/ceremony.ts'
+import { isAttemptOver } from '../../protocol/state/attempts.ts'
+import { lastCertainEpoch } from '../../protocol/state/terms.ts'
+import type { Knowledge, Known } from '../chain/knowledge.ts'
+import { CeremonyError } from '../errors.ts'
+import type { ShareStore } from '../keys/share-store.ts'
+import { createCeremonySecrets } from './ceremony-secrets.ts'
+import type { CeremonyStates } from './ceremony-state.ts'
+import { checkedKeygen, checkedRotation } from './checked.ts'
+import { createRotationSecrets } from './rotation-secrets.ts'
+import { createSeats, type DrawnSeat } from './seats.ts'
+
+type Sources = {
+  readonly states: CeremonyStates
+  readonly shares: ShareStore
+  readonly knowledge: Pick<Knowledge, 'now' | 'look' | 'operators'>
+  /** The address of the operator key. */
+  readonly address: Address
+  /** Signs with the producer's BLS key. */
+  readonly signResult: (digest: Root) => BlsSignature
+  /** Returns the last epoch for which a share of this key may have attested or proposed. */
+  readonly lastSigned: (groupKey: PublicKey, slotsPerEpoch: number) => Epoch
+  /** The slot in which the records came back from a backup. Below 0 if they never did. */
+  readonly restoredIn: number
+  /** Returns a random scalar for a key generation. Simulations have their own. */
+  readonly draw?: () => Scalar
+}
+
+/** Returns whether t members of the next cluster have signed a result with shares of the key. */
+function isShown(view: RotationView, result: CeremonyResult, holders: readonly Holder[]): boolean {
+  const { groupKey, publicShares } = result
+  if (groupKey !== view.groupKey || publicShares.length !== view.size) return false
+  const signed = [...new Map(holders.map(({ member, partial }) => [member, partial]))].flatMap(([member, signature]) => {
+    const publicKey = publicShares[member - 1]
+    return publicKey === undefined ? [] : [{ publicKey, signature }]
+  })
+  const points = [g1FromCompressed(groupKey), ...publicShares.map(g1FromPublicShare)]
+  return signed.length >= view.threshold && haveDegreeBelow(view.threshold, points) && verifyEach(signed, resultDigest(view, result))
+}
+
+/** Returns both ceremonies as an operator may ask for them, and what ends them. */
+export function createCeremonies(sources: Sources) {
+  const { states, shares, knowledge, signResult, lastSigned } = sources
+  const seats = createSeats(sources)
+  const steps = { keygen: createCeremonySecrets(states, shares, sources.draw), rotation: createRotationSecrets(states, shares) }
+
+  /** A reorganization could date the takeover back to any epoch that is not certain. */
+  const isSignedCertain = ({ groupKey }: RotationView, known: Known | undefined): boolean =>
+    known?.finalized !== undefined && lastSigned(groupKey, known.deployment.slotsPerEpoch) <= lastCertainEpoch(known.finalized.epoch)
+
+  /** Binds a present member to the result (test/proofs/takeover.pml). */
+  async function pledge(view: RotationView): Promise<void> {
+    const mayPledge = (): boolean => states.rotations.get(view).isPledged === true || isSignedCertain(view, knowledge.now())
+    if (!mayPledge()) await knowledge.look()
+    // Nothing is signed between this check and the moment from which the pledge binds.
+    if (!mayPledge()) throw new CeremonyError('NOT_FINAL', "expected the signer's chain to be final up to shortly before its last duty")
+    await steps.rotation.pledge(view)
+  }
+
+  /** Returns whether this signer has made and stored its share of this result. */
+  function holds({ context, rotation }: DrawnSeat, digest: Root): boolean {
+    const { signed } = rotation === undefined ? states.keygens.get(context) : states.rotations.get(rotation.view)
+    return signed === digest && shares.get(context.poolId, context.round)?.info.attempt === context.attempt
+  }
+
+  const endorse: CeremonySecrets['endorse'] = async (name, result, holders) => {
+    const seat = await seats.of(name)
+    const digest = resultDigest(seat.context, result)
+    const present = seat.rotation?.view.dealer === undefined ? undefined : seat.rotation.view
+    if (present === undefined ? !holds(seat, digest) : !isShown(present, result, holders)) {
+      throw new CeremonyError('BAD_RESULT', 'expected the result of this signer, or one for which t next members show their shares')
+    }
+    if (present !== undefined) await pledge(present)
+    // The end of an attempt erases its pledge.
+    seats.assertOpen(name)
+    return signResult(digest)
+  }
+
+  /** Returns whether a pledge still guards a share whose term a result has ended. */
+  const guardsShare = ({ poolId, round }: AttemptName, { finalized }: Known): boolean =>
+    states.pledges().some((one) => one.poolId === poolId && one.round === round) &&
+    (finalized?.pools.get(poolId)?.terms.some((term) => term.round >= round) ?? false) &&
+    shares.list().some(({ info }) => info.poolId === poolId && info.round < round)
+
+  return {
+    ceremony: { ...checkedKeygen(seats, steps.keygen), endorse },
+    rotation: checkedRotation(seats, steps.rotation),
+    steps,
+    hasMade: seats.hasMade,
+    /** Erases the secrets of attempts that are over for good. That ends their pledges too. */
+    async forgetEnded(known: Known): Promise<void> {
+      const { finalized, deployment } = known
+      for (const name of states.begun()) {
+        const pool = finalized?.pools.get(name.poolId)
+        if (finalized === undefined || pool === undefined || guardsShare(name, known)) continue
+        if (!isAttemptOver({ pool, epoch: finalized.epoch }, name, deployment.ceremonyDeadline)) continue
+        seats.forget(name)
+        await steps.keygen.erase(name)
+      }
+    },
+  }
+}
+
+/**
+ * Adds a pause after each step. Several steps often come in a row, and duties must not wait for the
+ * last one.
+ */
+export function yieldBetweenSteps<Steps extends Record<string, (...args: never[]) => unknown>>(steps: Steps): Steps {
+  const paused = Object.entries(steps).map(([name, step]) => [
+    name,
+    (...args: never[]) => {
+      const result = step(...args)
+      return result instanceof Promise ? result.then((value: unknown) => nextTurn(value)) : result
+    },
+  ])
+  return Object.fromEntries(paused) as Steps
+}

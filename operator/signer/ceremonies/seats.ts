@@ -1,0 +1,90 @@
+import type { Address, EcdsaSignature, ProducerId, Root } from '../../../client/ids.ts'
+import type { AttemptName } from '../../core/ports/ceremony.ts'
+import type { CeremonyWord } from '../../core/ports/operator-messages.ts'
+import { ceremonyId } from '../../protocol/dkg/context.ts'
+import { ceremonyDigest } from '../../protocol/messages/ceremony.ts'
+import { verifyEcdsa } from '../../protocol/messages/ecdsa.ts'
+import { finalAttempt, participantsOf, type Seat, seatIn } from '../../protocol/state/attempts.ts'
+import type { Knowledge } from '../chain/knowledge.ts'
+import { CeremonyError } from '../errors.ts'
+
+/** This producer's part in an attempt, as the signer's own chain shows it. */
+export type DrawnSeat = Seat & {
+  /** The drawn cluster in the order of places. */
+  readonly members: readonly ProducerId[]
+  /** The operator of each member, by number. In a rotation the present cluster follows. */
+  readonly operators: readonly Address[]
+  /** The digests of the statements that this signer has made. The operator key signs no others. */
+  readonly made: Set<Root>
+}
+
+export type Seats = ReturnType<typeof createSeats>
+
+/**
+ * Finds the seats of this producer on the chain. Of what the operator says, only the name of the
+ * attempt is read.
+ */
+export function createSeats(sources: {
+  readonly knowledge: Pick<Knowledge, 'now' | 'look' | 'operators'>
+  /** The address of this signer's operator key. */
+  readonly address: Address
+  /** The slot in which the records came back from a backup. Below 0 if they never did. */
+  readonly restoredIn: number
+}) {
+  const { knowledge, address, restoredIn } = sources
+  const seats = new Map<string, DrawnSeat>()
+
+  /** Returns the pool, if the last final block is in this attempt at its ceremony. */
+  function poolIn({ chainId, contract, poolId, round, attempt }: AttemptName, known = knowledge.now()) {
+    const pool = known?.finalized?.pools.get(poolId)
+    if (known?.finalized === undefined || pool?.ceremony?.round !== round) return undefined
+    const { deployment, finalized } = known
+    const final = finalAttempt({ pool, epoch: finalized.epoch }, deployment.ceremonyDeadline)
+    if (chainId !== deployment.chainId || contract !== deployment.addresses.ceremonies || final?.number !== attempt) return undefined
+    // The signer may have dealt or pledged in the attempt, and no longer knows it.
+    return final.from * deployment.slotsPerEpoch <= restoredIn ? undefined : pool
+  }
+
+  const notDrawn = ({ poolId, round, attempt }: AttemptName): CeremonyError =>
+    new CeremonyError('NOT_DRAWN', `expected the signer's chain to be final in attempt ${attempt} of round ${round} of pool ${poolId}`)
+
+  return {
+    /** Returns the seat in an attempt that goes on. Throws `CeremonyError` or `ChainError`. */
+    async of(name: AttemptName): Promise<DrawnSeat> {
+      const pool = poolIn(name) ?? poolIn(name, await knowledge.look([name.poolId]))
+      if (pool === undefined) throw notDrawn(name)
+      const held = seats.get(ceremonyId(name))
+      if (held !== undefined) return held
+      const participants = participantsOf(pool)
+      const operators = await knowledge.operators(participants)
+      const self = participants[operators.indexOf(address)]
+      const seat = self === undefined ? undefined : seatIn(pool, name, self)
+      if (seat === undefined) throw new CeremonyError('NO_SEAT', `expected ${address} among the members of pool ${name.poolId}`)
+      const found = seats.get(ceremonyId(name)) ?? { ...seat, members: pool.ceremony?.members ?? [], operators, made: new Set<Root>() }
+      seats.set(ceremonyId(name), found)
+      return found
+    },
+    /** Throws `CeremonyError` unless the attempt still goes on. */
+    assertOpen(name: AttemptName): void {
+      if (poolIn(name) === undefined) throw notDrawn(name)
+    },
+    /** Returns whether this signer has made the statement with this digest. */
+    hasMade: (name: AttemptName, digest: Root): boolean => seats.get(ceremonyId(name))?.made.has(digest) ?? false,
+    forget: (name: AttemptName): void => void seats.delete(ceremonyId(name)),
+  }
+}
+
+/**
+ * Throws `CeremonyError` unless a member's operator key has signed a statement for this attempt. A
+ * signer signs only what it has made. So the statement is not the work of that member's operator.
+ */
+export function assertSigned(
+  { context, operators }: DrawnSeat,
+  { member, statement }: { readonly member: number; readonly statement: CeremonyWord },
+  signature: EcdsaSignature | null | undefined,
+): void {
+  const address = operators[member - 1]
+  const digest = ceremonyDigest(context, statement)
+  if (address !== undefined && typeof signature === 'string' && verifyEcdsa({ digest, signature, address })) return
+  throw new CeremonyError('NOT_SIGNED', `expected a ${statement.kind} that member ${member} has signed for this attempt`, { member })
+}

@@ -1,0 +1,19 @@
+import type { Epoch, PublicKey } from '../../../client/ids.ts'
+import type { ProtectionDatabase } from './database.ts'
+
+/**
+ * Returns a function that gives the last epoch for which a key may have attested or proposed, or
+ * −1. Floors count too, because they stand for records that were lost.
+ */
+export function lastSignedIn(database: ProtectionDatabase): (groupKey: PublicKey, slotsPerEpoch: number) => Epoch {
+  const last = database.prepare(`
+    SELECT max(epoch) AS epoch, max(slot) AS slot FROM (
+      SELECT target_epoch AS epoch, slot FROM floors WHERE public_key = :key
+      UNION ALL SELECT max(target_epoch), NULL FROM attestations WHERE public_key = :key
+      UNION ALL SELECT NULL, max(slot) FROM blocks WHERE public_key = :key
+    )`)
+  return (key, slotsPerEpoch) => {
+    const row = last.get({ key })
+    return Math.max(Number(row?.epoch ?? -1), Math.floor(Number(row?.slot ?? -1) / slotsPerEpoch)) as Epoch
+  }
+}
