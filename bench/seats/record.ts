@@ -1,3 +1,4 @@
+import { digestOf } from '../../operator/protocol/messages/operator-messages.ts'
 import { thresholdOf } from '../../client/cluster.ts'
 import type { BlsSignature, MemberIndex, PartialSignature, ProducerId, ValidatorIndex } from '../../client/ids.ts'
 import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
@@ -177,7 +178,7 @@ function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: S
     signer: { pools: () => [], check: () => undefined, sign },
     operatorKey: {
       ...{ address: addressOf(key), together: (work) => work(), announce: nothing, settled: () => undefined, recall: () => [] },
-      signOnce: (_, digest) => signEcdsa(digest, key),
+      sign: (message) => signEcdsa(digestOf(message), key),
     },
     scheme: { combine, verify: () => true },
     witness: { signed: nothing, included: nothing },

@@ -1,3 +1,6 @@
+import { INSTANCE_CODES, ZERO_ROOT } from '../../operator/protocol/qbft/types.ts'
+import { domainSeparatorOf } from '../../operator/protocol/messages/eip712.ts'
+import type { OperatorMessage } from '../../operator/core/ports/operator-messages.ts'
 import type { Address, Epoch, PoolId, ProducerId, Root, Slot } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
 import { CONTRACT_NAMES, type SignerBlock, type SignerChain, type SignerDeployment } from '../../operator/signer/chain/port.ts'
@@ -15,6 +18,14 @@ export const DEPLOYMENT: SignerDeployment = {
   genesisValidatorsRoot: `0x${'4b'.repeat(32)}` as Root,
   ceremonyDeadline: 24,
 }
+
+/** Returns a prepare about the attestation of pool 1 in a slot. */
+export const prepareOf = (slot: number, value: Root): OperatorMessage => ({
+  kind: 'qbft',
+  domainSeparator: domainSeparatorOf({ chainId: DEPLOYMENT.chainId, contract: DEPLOYMENT.addresses.ceremonies }),
+  instance: { poolId: 1, height: slot, duty: INSTANCE_CODES.attestation },
+  statement: { type: 'prepare', round: 1, value, preparedRound: 0, preparedValue: ZERO_ROOT },
+})
 
 type State = { readonly block: SignerBlock; readonly pools: readonly Pool[] }
 

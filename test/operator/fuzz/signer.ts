@@ -1,3 +1,4 @@
+import { prepareOf } from '../../support/signer-chain.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:tls'
@@ -11,29 +12,26 @@ import { readAccessKey } from '../../../operator/signer/keys/access-key.ts'
 import { attestationRequest, blockRequest, randaoRequest, rootToSign } from '../../support/duty-messages.ts'
 import { NETWORK, startSigner } from '../../support/processes/signer-process.ts'
 import { DOMAIN } from '../simulation/deposit/chain.ts'
-import { deposited, rootOf } from '../unit/signer/support.ts'
+import { rootOf } from '../unit/signer/support.ts'
 import { endOf, newFolder } from './resources.ts'
 import { refusedBy, type Target } from './target.ts'
 
 const NAMES = Object.entries(CALLS).flatMap(([part, calls]) => Object.keys(calls).map((call) => `${part}.${call}`))
-const WORD = { domain: 'Test', instance: 'a', round: 0, type: 'prepare', slot: 64 }
 const CONTEXT = { chainId: 1n, contract: `0x${'11'.repeat(20)}`, poolId: 2, round: 1, attempt: 0, size: 4, threshold: 3, self: 1 }
 const callOf = (call: string, ...args: readonly unknown[]) => ({ id: 1, producer: 1, call, args })
 const SIGNED = callOf('shares.sign', attestationRequest(1, 2))
 const DOUBLE = callOf('shares.sign', attestationRequest(1, 2, { mark: 2 }))
-const LEARN = callOf('shares.learn', deposited())
 const REQUESTS = [
   ...[
     SIGNED,
     DOUBLE,
     callOf('shares.sign', blockRequest(64)),
     callOf('shares.sign', randaoRequest(2)),
-    callOf('signingKey.sign', rootOf(3)),
   ],
-  callOf('operatorKey.signOnce', WORD, rootOf(1), Uint8Array.of(1, 2, 3)),
+  callOf('operatorKey.sign', prepareOf(64, rootOf(1)), Uint8Array.of(1, 2, 3)),
   callOf('operatorKey.announce', { slot: 64, vote: { sourceEpoch: 1, targetEpoch: 2 } }),
   callOf('transactionSigner.signTransaction', '0x02c90180808080808080c0'),
-  LEARN,
+  callOf('shares.look'),
   callOf('shares.serveDeposits', DOMAIN),
   callOf('shares.signDeposit', { poolId: 1, round: 0, parentHash: rootOf(1), depositRoot: rootOf(2), amount: 32_000_000_000n }),
   callOf('ceremony.begin', CONTEXT),
@@ -77,7 +75,6 @@ const requests: Target = {
     }
     return async ({ random, json }) => {
       if (random === undefined) {
-        await ask(toText(LEARN))
         const isSigned = /"result":"0x[\da-f]{384}"/.test((await ask(toText(SIGNED))) ?? '')
         return isSigned && (await ask(toText(DOUBLE)))?.includes('DOUBLE_VOTE') ? 'read' : 'refused'
       }
@@ -88,8 +85,6 @@ const requests: Target = {
       const line = random.chance(0.3) ? json(plain(request)) : Buffer.from(`${beginning}${json(plain(request.args))}}`)
       const hasLease = random.chance(0.8)
       const answer = await ask(line, hasLease)
-      // The signer keeps spoiled terms, and signs no duty until it learns the next ones.
-      if (request.call === LEARN.call) await ask(toText(LEARN))
       if (answer === undefined) return 'lost'
       assert.doesNotMatch(answer, /CANNOT_WRITE|PROTECTION_LOST/, `the signer gives up after ${line}`)
       if (/"result":"0x/.test(answer)) assert.ok(hasLease, `the signer signs without a lease: ${line}`)
@@ -118,9 +113,9 @@ const answers: Target = {
     const [port] = await once(thread, 'message')
     const remote = await connectSigner({ host: '127.0.0.1', port, accessKey }, { onLost() {} })
     after(() => remote.close())
-    const { begun, begin } = remote.producers[0]?.ceremony ?? assert.fail('no producer')
+    const { presentPublicShares, begin } = remote.producers[0]?.rotation ?? assert.fail('no producer')
     return async ({ random, json }) => {
-      const call: (answer: never) => unknown = random?.chance(0.5) ? begun : begin
+      const call: (answer: never) => unknown = random?.chance(0.5) ? presentPublicShares : begin
       try {
         return (await call(json(plain(random?.pick(ANSWERS) ?? ANSWERS[0])) as never)) === 'lost' ? 'lost' : 'read'
       } catch (error) {

@@ -1,3 +1,4 @@
+import { digestOf } from '../../../operator/protocol/messages/operator-messages.ts'
 import { hash } from 'node:crypto'
 import type {
   Address,
@@ -81,7 +82,7 @@ export function startKeyless(
     },
     operatorKey: {
       address: operatorOf(self),
-      signOnce: (_, digest) => said(operatorOf(self), digest),
+      sign: (message) => said(operatorOf(self), digestOf(message)),
       together: (work) => work(),
       announce: () => {},
       settled: () => undefined,

@@ -1,3 +1,4 @@
+import { digestOf, placeOf } from '../../../operator/protocol/messages/operator-messages.ts'
 import type { Epoch, MemberIndex, PartialSignature, PoolId, Root } from '../../../client/ids.ts'
 import type { AttestationDataValue } from '../../../ethereum/core/ports/beacon.ts'
 import type { DutyToSign, OperatorKey, RecordedMessage, ShareSigner } from '../../../operator/core/ports/signer.ts'
@@ -52,7 +53,9 @@ export function gatedKey(options: {
       return result
     },
     address: operator.address,
-    signOnce(key, digest, body = new Uint8Array(0)) {
+    sign(message, body = new Uint8Array(0)) {
+      const digest = digestOf(message)
+      const key = placeOf(message) ?? { domain: message.kind, instance: digest, round: 0, type: '' }
       const records = disk.said.get(`${key.domain}/${key.instance}`) ?? new Map<string, RecordedMessage>()
       const place = `${key.round}/${key.type}`
       const known = records.get(place)
@@ -82,7 +85,7 @@ export function gatedKey(options: {
 export function ungatedKey(operator: ReturnType<SimCrypto['operator']>): OperatorKey {
   return {
     address: operator.address,
-    signOnce: (_, digest) => operator.sign(digest),
+    sign: (message) => operator.sign(digestOf(message)),
     together: (work) => work(),
     announce: () => {},
     settled: () => undefined,

@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { OpenPoolsError } from '../../../client/errors.ts'
 import { connectSigner } from '../../../operator/adapters/remote-signer/connect.ts'
 import { readAccessKey } from '../../../operator/signer/keys/access-key.ts'
-import { deposited } from '../../operator/unit/signer/support.ts'
 import { attestationRequest } from '../duty-messages.ts'
 import { NETWORK, startSigner } from './signer-process.ts'
 
@@ -13,7 +12,6 @@ const [folder = ''] = process.argv.slice(2)
 const signer = await startSigner(join(folder, 'operator'))
 const remote = await connectSigner({ ...signer, accessKey: readAccessKey(signer.accessKeyFile) }, { onLost() {} })
 remote.claim(1, NETWORK)
-remote.producers[0]?.shares.learn(deposited())
 const attestation = (targetEpoch: number): void => {
   try {
     remote.producers[0]?.shares.sign(attestationRequest(0, targetEpoch))

@@ -14,7 +14,7 @@ import { createLog } from '../../../operator/app/log.ts'
 import { assertNoDoppelganger } from '../../../operator/app/node/doppelganger.ts'
 import { live } from '../../../operator/app/node/lifecycle.ts'
 import { openSharedKeys } from '../../../operator/app/node/shared-keys.ts'
-import { deposited } from '../../operator/unit/signer/support.ts'
+import { prepareOf } from '../signer-chain.ts'
 import { registeredAt } from '../adapters/peers.ts'
 import { attestationRequest, blockRequest, rootToSign } from '../duty-messages.ts'
 import { NETWORK } from './signer-process.ts'
@@ -53,7 +53,6 @@ await live(createLog('warn'), async ({ log, lifecycle }) => {
     const peers = oneCluster([await registeredAt(2, `/ip4/127.0.0.1/tcp/${silentPort}`)])
     await assertNoDoppelganger({ heartbeats, selves: [], peers, listen: ['/ip4/127.0.0.1/tcp/0'], log })
   }
-  keys.shares.learn(deposited())
   for (;;) {
     const slot = Math.floor((Date.now() - genesis) / slotMs) as Slot
     const sign = (said: 'attestation' | 'block' | 'message', root: Root, by: () => string): void => {
@@ -64,7 +63,7 @@ await live(createLog('warn'), async ({ log, lifecycle }) => {
       }
     }
     const digest = toRoot(bytesToHex(randomBytes(32)))
-    sign('message', digest, () => keys.operatorKey.signOnce({ domain: 'Test', instance: '1', round: 0, type: 'prepare', slot }, digest))
+    sign('message', digest, () => keys.operatorKey.sign(prepareOf(slot, digest)))
     const mark = randomInt(2 ** 47)
     const [attestation, block] = [attestationRequest(0, slot, { mark }), blockRequest(slot, { mark })]
     sign('attestation', rootToSign(attestation), () => keys.shares.sign(attestation))

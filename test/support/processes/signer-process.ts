@@ -1,3 +1,5 @@
+import type { Pool } from '../../../upkeep/core/network.ts'
+import { DEPLOYMENT, HandChain } from '../signer-chain.ts'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
@@ -7,13 +9,13 @@ import type { PublicKey } from '../../../client/ids.ts'
 import { withoutSettings } from '../../../devnet/life/processes.ts'
 import { freePorts } from '../../../ethereum/endpoints/free-ports.ts'
 import { createPeerIdentity } from '../../../operator/signer/keys/peer-identity.ts'
-import { createSigner } from '../../../operator/signer/open.ts'
-import { password, scryptCost, withShare } from '../../operator/unit/signer/support.ts'
+import { createSigner, openSigner } from '../../../operator/signer/open.ts'
+import { deposited, password, scryptCost, withShare } from '../../operator/unit/signer/support.ts'
 
 const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url))
 
 /** The network that its keys belong to. */
-export const NETWORK = { chainId: '1', genesis: `0x${'00'.repeat(32)}`, directory: `0x${'11'.repeat(20)}` }
+export const NETWORK = { chainId: '1', genesis: `0x${'00'.repeat(32)}`, directory: DEPLOYMENT.addresses.directory }
 
 /** A running `openpools signer` that holds one share: that of pool 1, in a cluster of one. */
 export type SignerProcess = {
@@ -24,16 +26,19 @@ export type SignerProcess = {
   readonly groupKey: PublicKey
 }
 
-/** Makes keys and a share in an empty folder, and starts `openpools signer` on it. */
-export async function startSigner(dataDir: string): Promise<SignerProcess> {
+/** Makes keys and a share in an empty folder, and starts `openpools signer` on it. It has read the pool's deposit before. */
+export async function startSigner(dataDir: string, rpcUrl = 'http://127.0.0.1:9'): Promise<SignerProcess> {
   await createSigner({ dataDir, password, scryptCost })
   await createPeerIdentity({ dataDir, password, scryptCost })
   const groupKey = await withShare(dataDir)
+  const earlier = await openSigner({ dataDir, password, chain: new HandChain({ finalized: [...deposited().finalized.values()] as Pool[] }) })
+  await earlier.shares.look()
+  earlier.close()
   const passwordFile = join(dataDir, 'password')
   writeFileSync(passwordFile, password)
   const [port = 0] = await freePorts({ host: '127.0.0.1', count: 1 })
   const flags = ['--data-dir', dataDir, '--password-file', passwordFile, '--signer-port', String(port)]
-  const network = ['--directory', NETWORK.directory, '--rpc-url', 'http://127.0.0.1:9']
+  const network = ['--directory', NETWORK.directory, '--rpc-url', rpcUrl]
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', MAIN, 'signer', ...flags, ...network], {
     env: withoutSettings(),
     stdio: ['ignore', 'pipe', 'inherit'],

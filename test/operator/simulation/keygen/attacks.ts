@@ -168,12 +168,12 @@ export const LIES = {
       ...ungated(member),
       secrets: {
         ...secrets,
-        open: async (context, said) => {
+        open: async (context, said, signature) => {
           if (said.dealer === about) {
             const bytes = complaintAbout(said, member, bend)
             for (const to of some(dice)) network.send(to as ProducerId, 'ceremony', bytes)
           }
-          return secrets.open(context, said)
+          return secrets.open(context, said, signature)
         },
       },
     })
@@ -195,9 +195,9 @@ export const LIES = {
       },
     })
   },
-  'false result': () => (_, member) => ({
+  'false result': () => ({ secrets }, member) => ({
     ...ungated(member),
-    signingKey: { ...member.keys.signing, sign: () => member.keys.signing.sign(`0x${'66'.repeat(32)}` as Root) },
+    secrets: { ...secrets, endorse: async () => member.keys.signing.sign(`0x${'66'.repeat(32)}` as Root) },
   }),
   'silent from some message on': (dice) => {
     const from = dice.random.pick(KINDS)
@@ -226,11 +226,11 @@ export const LIES = {
         ...ungated(member),
         secrets: {
           ...secrets,
-          deal: async (context, joinKeys) => {
-            const honest = await secrets.deal(context, joinKeys)
+          deal: async (context, joinKeys, signatures) => {
+            const honest = await secrets.deal(context, joinKeys, signatures)
             return { ...honest, ciphertexts: honest.ciphertexts.with(at, null) }
           },
-          open: async (context, said) => (said.dealer === dice.self ? { dealer: said.dealer, good: true } : secrets.open(context, said)),
+          open: async (context, said, signature) => (said.dealer === dice.self ? { dealer: said.dealer, good: true } : secrets.open(context, said, signature)),
         },
         network: {
           ...network,
@@ -256,14 +256,14 @@ export const LIES = {
         ...ungated(member),
         secrets: {
           ...secrets,
-          open: async (context, said) => {
-            const answer = await secrets.open(context, said)
+          open: async (context, said, signature) => {
+            const answer = await secrets.open(context, said, signature)
             opened.add(said.dealer)
             if (opened.size >= dice.size - 1) all.resolve()
             return answer
           },
-          deal: async (context, joinKeys) => {
-            const honest = await secrets.deal(context, joinKeys)
+          deal: async (context, joinKeys, signatures) => {
+            const honest = await secrets.deal(context, joinKeys, signatures)
             await all.promise
             const state = stateOf(member)
             const own = evaluate((state.own?.coefficients ?? []).map(fromHex), dice.self)
@@ -327,9 +327,9 @@ export const LIES = {
       ...ungated(member),
       secrets: {
         ...secrets,
-        open: async (context, said) => {
+        open: async (context, said, signature) => {
           if (said.dealer !== dice.self) dealt = said
-          return secrets.open(context, said)
+          return secrets.open(context, said, signature)
         },
       },
       network: {

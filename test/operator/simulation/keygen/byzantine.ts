@@ -1,3 +1,4 @@
+import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
 import { thresholdOf } from '../../../../client/cluster.ts'
 import type { Hex, MemberIndex, Root } from '../../../../client/ids.ts'
@@ -56,7 +57,7 @@ export const fromHex = (hex: Hex): Scalar => scalarFromBytes(hexToBytes(hex))
 export const ungated = (member: SimMember): Pick<CeremonyPorts, 'operatorKey'> => ({
   operatorKey: {
     address: member.keys.operator,
-    signOnce: (_, digest) => signEcdsa(digest, member.keys.operatorKey),
+    sign: (message) => signEcdsa(digestOf(message), member.keys.operatorKey),
     together: (work) => work(),
     announce: () => {},
     settled: () => undefined,
@@ -87,8 +88,8 @@ export const dealing =
     ...ungated(member),
     secrets: {
       ...secrets,
-      deal: async (context, joinKeys) => {
-        const honest = await secrets.deal(context, joinKeys)
+      deal: async (context, joinKeys, signatures) => {
+        const honest = await secrets.deal(context, joinKeys, signatures)
         return { ...honest, ...change(honest, stateOf(member)) }
       },
     },

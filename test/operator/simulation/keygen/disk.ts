@@ -30,7 +30,7 @@ export function statesOn({ states }: CeremonyDisk): CeremonyStates {
 
 export const sharesOn = ({ shares }: CeremonyDisk): ShareStore => ({
   list: () => shares,
-  get: () => shares[0],
+  get: () => shares.at(-1),
   add: async (share) => {
     if (!shares.some(({ info }) => info.groupKey === share.info.groupKey)) shares.push(share)
   },

@@ -1,13 +1,12 @@
 import type { Address } from '../../../../client/ids.ts'
 import { hexToBytes } from '../../../../ethereum/core/parse.ts'
-import type { SigningKey } from '../../../../operator/core/ports/signer.ts'
 import { blst } from '../../../../operator/protocol/bls/backend.ts'
 import { addressOf } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { createSigningKey } from '../../../../operator/signer/keys/signing-key.ts'
 import { sha } from '../crypto.ts'
 
 /** A producer's two keys. */
-export type Keys = { readonly operatorKey: Uint8Array; readonly operator: Address; readonly signing: SigningKey }
+export type Keys = { readonly operatorKey: Uint8Array; readonly operator: Address; readonly signing: ReturnType<typeof createSigningKey> }
 
 const made = new Map<string, Keys>()
 

@@ -1,4 +1,4 @@
-import type { ProducerId } from '../../../../client/ids.ts'
+import type { Epoch, ProducerId } from '../../../../client/ids.ts'
 import type { CeremonyStage } from '../../../../client/operator/ceremony-stages.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../../ethereum/core/ports/log.ts'
@@ -6,9 +6,9 @@ import { startCeremonies } from '../../../../operator/ceremonies/service.ts'
 import type { CeremonyPorts, CeremonyProgress } from '../../../../operator/ceremonies/types.ts'
 import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
 import { signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
-import { createCeremonySecrets } from '../../../../operator/signer/ceremonies/ceremony-secrets.ts'
-import { createRotationSecrets } from '../../../../operator/signer/ceremonies/rotation-secrets.ts'
-import { SPEC } from '../../unit/keygen/support/chain.ts'
+import { createCeremonies } from '../../../../operator/signer/ceremonies/ceremonies.ts'
+import { createKnowledge } from '../../../../operator/signer/chain/knowledge.ts'
+import { POOL, SPEC } from '../../unit/keygen/support/chain.ts'
 import { ProcessClock } from '../scheduler.ts'
 import { gatedKey, newDisk } from '../signer.ts'
 import { scheme, verifyEcdsa } from '../verifiers.ts'
@@ -73,6 +73,12 @@ export class SimMember {
     const { scheduler, network, chain, seed } = this.#world
     const isAlive = (): boolean => !signal.aborted
     let stage: CeremonyStage | undefined
+    const store = { read: () => undefined, write: () => {} }
+    const knowledge = createKnowledge({ chain: chain.forSigner(this.id), store, own: () => [POOL], pause: async () => {} })
+    const { ceremony, rotation } = createCeremonies({
+      ...{ states: this.states, shares: sharesOn(this.disk), knowledge, draw: seededDraw(seed, this.id, this.#life) },
+      ...{ address: this.keys.operator, signResult: this.keys.signing.sign, lastSigned: () => -1 as Epoch, restoredIn: -1 },
+    })
     return {
       self: this.id,
       clock,
@@ -80,15 +86,14 @@ export class SimMember {
       chain: chain.follower(this.id, isAlive),
       contracts: chain.contracts(this.id),
       network: network.port(this.id, isAlive),
-      secrets: createCeremonySecrets(this.states, sharesOn(this.disk), seededDraw(seed, this.id, this.#life)),
-      rotationSecrets: createRotationSecrets(this.states, sharesOn(this.disk)),
+      secrets: ceremony,
+      rotationSecrets: rotation,
       termEvidence: chain.termEvidence,
       operatorKey: gatedKey({
         disk: { ...newDisk(), said: this.disk.said },
         operator: { address: this.keys.operator, sign: (digest) => signEcdsa(digest, this.keys.operatorKey) },
         afterWrite: () => {},
       }),
-      signingKey: this.keys.signing,
       verifyEcdsa,
       scheme,
       disputes: {

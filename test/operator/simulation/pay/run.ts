@@ -1,3 +1,4 @@
+import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import { faultsOf, thresholdOf } from '../../../../client/cluster.ts'
 import type { Epoch, ProducerId, Root, Slot, ValidatorIndex } from '../../../../client/ids.ts'
 import type { Store } from '../../../../ethereum/core/ports/store.ts'
@@ -121,7 +122,7 @@ export async function runPay({ seed, size, given }: { seed: number; size: number
         ...{ self, contracts, verifyEcdsa, clock: new ProcessClock(scheduler), beacon: { spec: SPEC }, log: recordingLog() },
         chain: { view: () => view, onChange },
         network: lying(port, { fault: faults.get(self), random, known }),
-        operatorKey: { signOnce: (_, digest) => signEcdsa(digest, keyOf(self)) },
+        operatorKey: { sign: (message) => signEcdsa(digestOf(message), keyOf(self)) },
         shares: { pools: () => (self === shareless ? [] : [term]) },
         proofs: { balanceProof: async () => ({ state: { header: { slot: scheduler.now / SPEC.slotDurationMs } } }) as never },
         attendance: attendanceIn(store),

@@ -1,3 +1,4 @@
+import type { KnowledgeStore } from '../../../../operator/signer/chain/knowledge.ts'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -12,6 +13,8 @@ import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../
 export type Disk = {
   readonly states: Map<string, Uint8Array>
   readonly erased: Set<string>
+  /** What the signer has read from the chain. */
+  readonly known: { text?: string }
   readonly shares: Map<string, Share>
   /** What was ever on it, for the invariants: shares, and the secrets of each rotation, by its round. */
   readonly past: { readonly shares: Share[]; readonly secrets: Map<number, Set<Hex>> }
@@ -31,6 +34,7 @@ export function newDisk(): Disk {
   return {
     states: new Map(),
     erased: new Set(),
+    known: {},
     shares: new Map(),
     past: { shares: [], secrets: new Map() },
     database,
@@ -80,6 +84,14 @@ export function sealedStates(disk: Disk, { isAlive, afterWrite }: Hands): Sealed
     },
   }
 }
+
+export const knowledgeStore = ({ known }: Disk, { isAlive }: Hands): KnowledgeStore => ({
+  read: () => known.text,
+  write: (text) => {
+    if (!isAlive()) throw new Error('dead')
+    known.text = text
+  },
+})
 
 export function shareStore(disk: Disk, { isAlive, afterWrite }: Hands): ShareStore {
   return {

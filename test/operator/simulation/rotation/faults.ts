@@ -1,6 +1,9 @@
+import { keysOf } from '../keygen/keys.ts'
+import type { OperatorMessage } from '../../../../operator/core/ports/operator-messages.ts'
+import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import type { Hex, MemberIndex, ProducerId, PublicKey } from '../../../../client/ids.ts'
 import { hexToBytes } from '../../../../ethereum/core/parse.ts'
-import type { AttemptName, Dealing, Dleq, OpenedDealing } from '../../../../operator/core/ports/ceremony.ts'
+import type { AttemptName, Dealing, Dleq } from '../../../../operator/core/ports/ceremony.ts'
 import type { RotationContext } from '../../../../operator/core/ports/rotation.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
 import { G } from '../../../../operator/protocol/bls/generators.ts'
@@ -82,19 +85,19 @@ export function tamperOf(
   const sign = (digest: Parameters<typeof signEcdsa>[0]) => signEcdsa(digest, key)
   const operatorKey = {
     address: addressOf(key),
-    signOnce: (_: unknown, digest: Parameters<typeof signEcdsa>[0]) => sign(digest),
+    sign: (message: OperatorMessage) => sign(digestOf(message)),
     together: <T>(work: () => T): T => work(),
     announce: () => {},
     settled: () => undefined,
     recall: () => [],
   }
   return (ports) => {
-    const { rotationSecrets: secrets, network, signingKey } = ports
+    const { rotationSecrets: secrets, network } = ports
     const change = DEALINGS[fault]
     /** By round. */
     const victims = new Map<number, ProducerId | undefined>()
-    const deal = async (context: RotationContext, joinKeys: readonly (Hex | null)[]): Promise<Dealing> => {
-      const honest = await secrets.deal(context, joinKeys)
+    const deal: typeof secrets.deal = async (context, joinKeys, signatures) => {
+      const honest = await secrets.deal(context, joinKeys, signatures)
       if (fault === 'shuts-out') return { ...honest, ...without(victimOf(context), honest) }
       victims.set(context.round, ports.chain.view().head.pools.get(POOL)?.ceremony?.members[victimOf(context) - 1])
       if (fault === 'keeps-back') return { ...honest, ...badFor(victimOf(context), honest) }
@@ -102,13 +105,13 @@ export function tamperOf(
     }
     /** The dealings that this member opened: only as many as it needs. So what it proposes has no share for its victim. */
     const opened = new Map<string, Set<number>>()
-    const openFew = async (context: RotationContext, dealing: Dealing): Promise<OpenedDealing> => {
+    const openFew: typeof secrets.open = async (context, dealing, signature) => {
       const { dealer } = dealing
       const few = opened.get(ceremonyId(context)) ?? new Set()
       opened.set(ceremonyId(context), few)
       if (dealer === context.dealer || few.has(dealer) || few.size < context.presentThreshold - 1) {
         if (dealer !== context.dealer) few.add(dealer)
-        return secrets.open(context, dealing)
+        return secrets.open(context, dealing, signature)
       }
       return { dealer, good: false, fault: 'shown', reason: 'not wanted' }
     }
@@ -175,15 +178,15 @@ export function tamperOf(
         deal,
         ...(fault === 'shuts-out' && { open: openFew, complain: async () => null }),
         ...(fault === 'false-complaint' && {
-          open: async (context: RotationContext, dealing: Dealing) => {
-            await secrets.open(context, dealing)
+          open: async (context, dealing, signature) => {
+            await secrets.open(context, dealing, signature)
             const { dealer } = dealing
             return dealer % 2 === 0 ? { dealer, good: true } : { dealer, good: false, fault: 'hidden', reason: 'made up' }
           },
           complain: falsely,
         }),
       },
-      ...(fault === 'false-result' && { signingKey: { ...signingKey, sign: () => signingKey.sign(`0x${'66'.repeat(32)}` as never) } }),
+      ...(fault === 'false-result' && { secrets: { ...ports.secrets, endorse: async () => keysOf(ports.self).signing.sign(`0x${'66'.repeat(32)}` as never) } }),
       network: {
         ...network,
         send: (to, channel, bytes) => {

@@ -68,7 +68,9 @@ export function judgeDisks(invariants: RotationInvariants, { nodes, chain, plan,
     }
     for (const [name] of disk.states) {
       const rotation = ceremonyNamed(`0x${name}`)
-      if (isAttemptOver({ pool, epoch: chain.finalizedEpoch as Epoch }, rotation, plan.periods.ceremonyDeadline))
+      // A pledge stays as long as the share that it guards.
+      const guards = [...disk.shares.values()].some(({ info }) => info.round < rotation.round && rotation.round === last.round)
+      if (!guards && isAttemptOver({ pool, epoch: chain.finalizedEpoch as Epoch }, rotation, plan.periods.ceremonyDeadline))
         invariants.violated('erasure', `producer ${id} still has its secrets of the rotation of round ${rotation.round}`)
     }
   }

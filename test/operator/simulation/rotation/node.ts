@@ -2,14 +2,17 @@ import type { ProducerId } from '../../../../client/ids.ts'
 import { hexToBytes } from '../../../../ethereum/core/parse.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Log, LogData } from '../../../../ethereum/core/ports/log.ts'
-import { enforceShareTerms } from '../../../../operator/app/node/share-terms.ts'
+import { promptSigner } from '../../../../operator/app/node/prompt-signer.ts'
 import { startCeremonies } from '../../../../operator/ceremonies/service.ts'
 import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
 import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
-import type { ShareKeeper, ShareSigner } from '../../../../operator/core/ports/signer.ts'
-import { createCeremonySecrets } from '../../../../operator/signer/ceremonies/ceremony-secrets.ts'
+import type { ShareSigner } from '../../../../operator/core/ports/signer.ts'
+import { createCeremonies } from '../../../../operator/signer/ceremonies/ceremonies.ts'
 import { createCeremonyStates } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
-import { createRotationSecrets } from '../../../../operator/signer/ceremonies/rotation-secrets.ts'
+import { followChain } from '../../../../operator/signer/chain/follow.ts'
+import { createKnowledge } from '../../../../operator/signer/chain/knowledge.ts'
+import { typedOperatorKey } from '../../../../operator/signer/keys/typed-messages.ts'
+import { lastSignedIn } from '../../../../operator/signer/protection/last-signed.ts'
 import { createOperatorKey } from '../../../../operator/signer/keys/operator-key.ts'
 import { createSigningKey } from '../../../../operator/signer/keys/signing-key.ts'
 import { openAnnouncements } from '../../../../operator/signer/protection/announcements.ts'
@@ -18,14 +21,14 @@ import { createShareTerms } from '../../../../operator/signer/protection/share-t
 import { createSlashingProtection } from '../../../../operator/signer/protection/slashing-protection.ts'
 import { createValidatorKeys } from '../../../../operator/signer/protection/validator-keys.ts'
 import { createShareSigner } from '../../../../operator/signer/share-signer.ts'
-import { type CeremonyChain, SLOT_MS, SPEC } from '../../unit/keygen/support/chain.ts'
+import { type CeremonyChain, POOL, SLOT_MS, SPEC } from '../../unit/keygen/support/chain.ts'
 import { sha } from '../crypto.ts'
 import type { SimNetwork } from '../network.ts'
 import type { Random } from '../random.ts'
 import { ProcessClock, type Scheduler } from '../scheduler.ts'
 import { scheme, verifyEcdsa } from '../verifiers.ts'
 import { secretKey } from './crypto.ts'
-import { type Disk, newDisk, sealedStates, shareStore } from './disk.ts'
+import { type Disk, newDisk, knowledgeStore, sealedStates, shareStore } from './disk.ts'
 
 export type Environment = {
   readonly scheduler: Scheduler
@@ -60,7 +63,7 @@ export class Node {
   readonly #forgets: boolean
   readonly #tamper: Tamper | undefined
   readonly #random: Random
-  #life: { readonly shares: ShareSigner & ShareKeeper; readonly kill: () => void } | undefined
+  #life: { readonly shares: ShareSigner; readonly kill: () => void } | undefined
 
   constructor(
     world: Environment,
@@ -114,7 +117,16 @@ export class Node {
     this.#life = { shares, kill }
     const log = this.#log()
     const follower = chain.follower(this.id, isAlive)
-    enforceShareTerms({ self: this.id, shares, chain: follower, spec: SPEC, log }, controller.signal)
+    const { database } = this.disk
+    const reading = { chain: chain.forSigner(this.id), own: () => [POOL], pause: async () => {} }
+    const knowledge = createKnowledge({ ...reading, store: knowledgeStore(this.disk, hands) })
+    const key = createOperatorKey(operatorKeyOf(this.#seed, this.id), { database, announcements, gate: openGate(database, announcements) })
+    const { ceremony, rotation, hasMade, forgetEnded } = createCeremonies({
+      ...{ states, shares: store, knowledge, address: key.address, lastSigned: lastSignedIn(database), restoredIn: -1 },
+      signResult: createSigningKey(signingSecretOf(this.#seed, this.id)).sign,
+    })
+    const keeper = followChain(knowledge, { learn: shares.learn, forgetEnded })
+    promptSigner({ self: this.id, shares: keeper, chain: follower, spec: SPEC, log }, controller.signal)
     const ports: CeremonyPorts = {
       self: this.id,
       clock,
@@ -122,19 +134,14 @@ export class Node {
       chain: follower,
       contracts: chain.contracts(this.id),
       network: network.port(this.id, isAlive),
-      secrets: createCeremonySecrets(states, store),
-      rotationSecrets: createRotationSecrets(states, store),
+      secrets: ceremony,
+      rotationSecrets: rotation,
       termEvidence: chain.termEvidence,
       operatorKey: {
-        ...createOperatorKey(operatorKeyOf(this.#seed, this.id), {
-          database: this.disk.database,
-          announcements,
-          gate: openGate(this.disk.database, announcements),
-        }),
+        ...typedOperatorKey(key, { deployment: () => knowledge.now()?.deployment, hasMade }),
         // A process's death takes nothing that was written.
         settled: () => undefined,
       },
-      signingKey: createSigningKey(signingSecretOf(this.#seed, this.id)),
       verifyEcdsa,
       scheme,
       observer: { onProgress: () => {}, onSigned: () => {}, onEnded: () => {} },

@@ -1,3 +1,4 @@
+import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { recoverAddress, Signature, TypedDataEncoder } from 'ethers'
@@ -50,7 +51,8 @@ function setUp(count: number) {
     producers: ids.map((self) => ({
       ...{ self, store, shares: { pools: () => held } },
       operatorKey: {
-        signOnce(_, digest) {
+        sign(message) {
+          const digest = digestOf(message)
           digests.add(digest)
           return signEcdsa(digest, keyOf(self))
         },

@@ -64,7 +64,7 @@ function portsOf(log: Log) {
     observer: { onProgress() {} },
     network: recordingNetwork(SELF).network,
   }
-  return { ...ports, operatorKey: operatorKey(SELF), signingKey: keysOf(SELF).signing } as unknown as CeremonyPorts
+  return { ...ports, operatorKey: operatorKey(SELF) } as unknown as CeremonyPorts
 }
 
 /** A join of this member with a key of its own each time, well proven. */

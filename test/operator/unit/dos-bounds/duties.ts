@@ -1,3 +1,4 @@
+import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import { thresholdOf } from '../../../../client/cluster.ts'
 import type { Address, Epoch, MemberIndex, PartialSignature, PoolId, ProducerId, Root } from '../../../../client/ids.ts'
 import { bytesToHex, hexToBytes } from '../../../../ethereum/core/parse.ts'
@@ -41,7 +42,7 @@ const HEADS = ['agreed', 'second', 'third', 'fourth'].map(root)
 
 export const operatorKey = (member: number): OperatorKey => ({
   address: addressOf(faultyKey(member)),
-  signOnce: (_, digest) => signEcdsa(digest, faultyKey(member)),
+  sign: (message) => signEcdsa(digestOf(message), faultyKey(member)),
   together: (work) => work(),
   announce: () => {},
   settled: () => undefined,

@@ -314,10 +314,10 @@ describe('consensus of duties', () => {
       ['RECORDS_LOST', false],
       ['CONFLICTING_MESSAGE', true],
     ] as const) {
-      const signOnce = (): never => {
+      const sign = (): never => {
         throw new GateError(refusal, 'expected silence')
       }
-      const { agree, lines } = setUp(attestationDuty, { signOnce })
+      const { agree, lines } = setUp(attestationDuty, { sign })
       const end = new AbortController()
       const decision = agree(1, {}, end)
       await settle()

@@ -1,3 +1,4 @@
+import { keysOf } from '../../simulation/keygen/keys.ts'
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { MemberIndex, Milliseconds, ProducerId } from '../../../../client/ids.ts'
@@ -80,10 +81,12 @@ describe('a faulty member of a ceremony', () => {
   }
 
   for (const [what, tamper] of [
-    ['signs a false result', ({ signingKey }) => ({ signingKey: { ...signingKey, sign: () => signingKey.sign(OTHER_ROOT) } })],
+    ['signs a false result', ({ secrets }) => ({ secrets: { ...secrets, endorse: async () => keysOf(BAD).signing.sign(OTHER_ROOT) } })],
     [
       'shows its share by another root',
-      ({ secrets }) => ({ secrets: { ...secrets, sign: (context) => secrets.sign(context, OTHER_ROOT) } }),
+      ({ secrets }) => ({
+        secrets: { ...secrets, commit: async (...args) => ({ ...(await secrets.commit(...args)), partial: keysOf(BAD).signing.sign(OTHER_ROOT) }) },
+      }),
     ],
   ] as const satisfies readonly (readonly [string, Tamper])[]) {
     it(`that ${what} is left out of it`, async (test) => {

@@ -41,11 +41,10 @@ const complaining = (
     const bytes = encodeCeremony(firstRound, { kind: 'complaint', complaint, signature })
     for (const to of [1, 2, 4]) network.send(to as ProducerId, 'ceremony', bytes)
   }
-  return async (context, dealing) => {
+  return async (context, dealing, dealt) => {
     if (dealing.dealer === 1) about(dealing)
-    const { good } = await secrets.open(context, dealing)
-    const { dealer } = dealing
-    return good || context.self === BAD ? { dealer, good: true } : { dealer, good: false, fault: 'hidden', reason: '' }
+    await secrets.open(context, dealing, dealt)
+    return { dealer: dealing.dealer, good: true }
   }
 }
 
@@ -59,8 +58,8 @@ const complainer = (bend: (complaint: Complaint) => Partial<Complaint>): Tamper 
         return anotherKey
       },
       possession: async () => anotherProof,
-      deal: async (at, joinKeys) => ({
-        ...(await ports.secrets.deal(at, joinKeys.with(BAD - 1, await ports.secrets.begin(at)))),
+      deal: async (at, joinKeys, signatures) => ({
+        ...(await ports.secrets.deal(at, joinKeys.with(BAD - 1, await ports.secrets.begin(at)), signatures)),
         joinKeys,
       }),
       open: complaining(ports, { bend }),

@@ -1,3 +1,4 @@
+import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Epoch, MemberIndex, Milliseconds, ProducerId, ValidatorIndex } from '../../../../client/ids.ts'
@@ -76,7 +77,7 @@ function setUp(own: number, change: Partial<Pool> = {}) {
           send: (to, _, bytes) => void told.push({ ...decodePayMessage(bytes), to }),
           onMessage: (_, handler) => listen('message')(handler),
         },
-        operatorKey: { signOnce: (_, digest) => signEcdsa(digest, keyOf(self)) },
+        operatorKey: { sign: (message) => signEcdsa(digestOf(message), keyOf(self)) },
         shares: { pools: () => (world.hasShare ? [term] : []) },
         proofs: { balanceProof: async () => ({ state: { header: { slot: world.block - world.proofAge * SLOTS } } }) as never },
         attendance: new Attendance({ store, slotsPerEpoch: SLOTS, poolOf: () => world.pool }),

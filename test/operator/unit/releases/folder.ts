@@ -30,7 +30,7 @@ const said = { domain: 'KeyGeneration', instance: 'a ceremony', round: 0, type: 
 const rotation = {
   ...{ chainId: 7n, contract: address, poolId: POOL, round: 3, attempt: 1, size: 4, threshold: 3 },
   ...{ presentRound: 0, presentSize: 1, presentThreshold: 1, groupKey: '0x', receiver: 1 },
-} as unknown as Parameters<Awaited<ReturnType<typeof openSigner>>['rotation']['begin']>[0]
+} as unknown as Parameters<Awaited<ReturnType<typeof openSigner>>['inner']['rotation']['begin']>[0]
 
 const attendanceIn = (store: ReturnType<typeof openStore>) =>
   new Attendance({ store, slotsPerEpoch: 32, poolOf: () => ({ ...term, terms: [] }) })
@@ -42,9 +42,9 @@ export async function makeFolder(dataDir: string): Promise<void> {
   const signer = await openDeposited({ dataDir, password })
   signer.shares.sign(attestation(10, 20))
   signer.shares.sign(proposal(700))
-  signer.operatorKey.signOnce(said, rootOf(1), Uint8Array.of(7))
+  signer.inner.operatorKey.signOnce(said, rootOf(1), Uint8Array.of(7))
   await signer.operatorKey.settled()
-  await signer.rotation.begin(rotation)
+  await signer.inner.rotation.begin(rotation)
   signer.close()
 
   const store = openStore(join(dataDir, STATE_FILE))
@@ -64,7 +64,8 @@ export async function makeFolder(dataDir: string): Promise<void> {
 /** Checks that this release knows everything that `makeFolder` of an earlier one has recorded. */
 export async function assertKnown(dataDir: string): Promise<void> {
   const signer = await openDeposited({ dataDir, password })
-  const { shares, operatorKey } = signer
+  const { shares } = signer
+  const { operatorKey } = signer.inner
   const refusals = [attestation(10, 20, 2), attestation(9, 21), attestation(11, 19)].map((one) => shares.check(one)?.split(':', 1)[0])
   assert.deepEqual(refusals, ['DOUBLE_VOTE', 'SURROUNDING_VOTE', 'SURROUNDED_VOTE'])
   assert.match(shares.check(proposal(700, 2)) ?? '', /^DOUBLE_BLOCK/)
@@ -74,7 +75,7 @@ export async function assertKnown(dataDir: string): Promise<void> {
     [[rootOf(1) satisfies Root, [7]]],
   )
   assert.deepEqual(
-    signer.ceremony.begun().map(({ poolId, round, attempt }) => [poolId, round, attempt]),
+    signer.inner.keygen.begun().map(({ poolId, round, attempt }) => [poolId, round, attempt]),
     [[1, 3, 1]],
   )
   shares.sign(attestation(20, 21))

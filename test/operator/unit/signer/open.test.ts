@@ -1,3 +1,7 @@
+import { publicKeyToEip2537 } from '../../../../operator/protocol/bls/points.ts'
+import { recoverAddress, TypedDataEncoder } from 'ethers'
+import { toRoot } from '../../../../ethereum/core/parse.ts'
+import { DEPLOYMENT } from '../../../support/signer-chain.ts'
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { chmodSync, copyFileSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -15,8 +19,14 @@ describe('key folder', () => {
   it('is made once, private, and opened again with the same keys', async (test) => {
     const { dataDir, signer } = await newSigner(test)
     await assert.rejects(createSigner({ dataDir, password, scryptCost }), withCode('KEYS_EXIST'))
-    const message = rootOf(9)
-    assert.ok(verifySignature(signer.signingKey.publicKey, message, signer.signingKey.sign(message)))
+    const [owner, operator, signingKey] = [DEPLOYMENT.addresses.cdt, signer.operatorKey.address, publicKeyToEip2537(signer.signingKey.publicKey)]
+    const { signature, possession } = signer.signRegistration({ chainId: 1n, contract: DEPLOYMENT.addresses.producers }, owner)
+    const domain = { name: 'Open Pools', version: '1', chainId: 1n, verifyingContract: DEPLOYMENT.addresses.producers }
+    const fields = [['owner', 'address'], ['operator', 'address'], ['signingKey', 'bytes']] as const
+    const types = { ProofOfPossession: fields.map(([name, type]) => ({ name, type })) }
+    const digest = toRoot(TypedDataEncoder.hash(domain, types, { owner, operator, signingKey }))
+    assert.ok(verifySignature(signer.signingKey.publicKey, digest, possession))
+    assert.equal(recoverAddress(digest, signature).toLowerCase(), operator)
     assert.deepEqual(publicKeysOf(dataDir), { operatorAddress: signer.operatorKey.address, signingKey: signer.signingKey.publicKey })
     assert.equal(signer.transactionSigner.address, signer.operatorKey.address)
     signer.close()
@@ -38,12 +48,12 @@ describe('key folder', () => {
     const { dataDir, signer } = await newSigner(test)
     const database = join(dataDir, 'signer', 'protection.sqlite')
     const modes = () => [database, `${database}-wal`].map((file) => statSync(file).mode & 0o777)
-    signer.operatorKey.signOnce(place, rootOf(1))
+    signer.inner.operatorKey.signOnce(place, rootOf(1))
     assert.deepEqual(modes(), [0o600, 0o600])
     signer.close()
     chmodSync(database, 0o644)
     const again = await openSigner({ dataDir, password })
-    again.operatorKey.signOnce({ ...place, round: 2 }, rootOf(1))
+    again.inner.operatorKey.signOnce({ ...place, round: 2 }, rootOf(1))
     assert.deepEqual(modes(), [0o600, 0o600])
     again.close()
   })
@@ -91,7 +101,7 @@ describe('key folder', () => {
 describe('losing the database of signing records', () => {
   it('stops the node from starting, and nothing makes a new one', async (test) => {
     const { dataDir, signer } = await newSigner(test)
-    signer.operatorKey.signOnce(place, rootOf(1))
+    signer.inner.operatorKey.signOnce(place, rootOf(1))
     signer.close()
     const database = join(dataDir, 'signer', 'protection.sqlite')
     rmSync(database)
@@ -113,14 +123,14 @@ describe('losing the database of signing records', () => {
   it('stops a running node from signing anything new', async (test) => {
     const { dataDir, signer } = await newSigner(test)
     test.after(() => signer.close())
-    signer.operatorKey.signOnce(place, rootOf(1))
+    signer.inner.operatorKey.signOnce(place, rootOf(1))
     const database = join(dataDir, 'signer', 'protection.sqlite')
     renameSync(database, `${database}.moved`)
-    assert.throws(() => signer.operatorKey.signOnce({ ...place, round: 2 }, rootOf(1)), withCode('PROTECTION_LOST'))
+    assert.throws(() => signer.inner.operatorKey.signOnce({ ...place, round: 2 }, rootOf(1)), withCode('PROTECTION_LOST'))
     copyFileSync(`${database}.moved`, database)
-    assert.throws(() => signer.operatorKey.signOnce({ ...place, round: 2 }, rootOf(1)), withCode('PROTECTION_LOST'))
+    assert.throws(() => signer.inner.operatorKey.signOnce({ ...place, round: 2 }, rootOf(1)), withCode('PROTECTION_LOST'))
     rmSync(database)
     renameSync(`${database}.moved`, database)
-    signer.operatorKey.signOnce({ ...place, round: 2 }, rootOf(1))
+    signer.inner.operatorKey.signOnce({ ...place, round: 2 }, rootOf(1))
   })
 })

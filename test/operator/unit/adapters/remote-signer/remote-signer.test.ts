@@ -1,3 +1,8 @@
+import type { Pool } from '../../../../../upkeep/core/network.ts'
+import { executionClient } from '../../../../support/adapters/signer-client.ts'
+import { poolWith } from '../../../../support/network-state.ts'
+import { digestOf, placeOf } from '../../../../../operator/protocol/messages/operator-messages.ts'
+import { DEPLOYMENT, prepareOf } from '../../../../support/signer-chain.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -6,7 +11,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { connect } from 'node:tls'
-import type { Epoch, PoolId, Slot } from '../../../../../client/ids.ts'
+import type { PoolId, Slot } from '../../../../../client/ids.ts'
 import { toAddress } from '../../../../../ethereum/core/parse.ts'
 import { CALLS } from '../../../../../operator/adapters/remote-signer/calls.ts'
 import { ENCRYPTION } from '../../../../../operator/adapters/remote-signer/channel.ts'
@@ -30,7 +35,7 @@ const isClaimed = (remote: RemoteSigner): boolean => {
     return false
   }
 }
-const word = (slot: number) => ({ domain: 'Test', instance: 'a', round: 0, type: 'prepare', slot: slot as Slot })
+const word = (slot: number, value = 1) => prepareOf(slot, rootOf(value))
 
 it('writes values that JSON does not know, and reads them back', () => {
   const value = { a: 12n, b: new Uint8Array([1, 2]), c: new Map([[1, { d: [null, 'x\n'] }]]), e: [1.5, false] }
@@ -45,10 +50,10 @@ it('knows every call of the keys', async (test) => {
   const namesIn = (part: object): string[] => Object.entries(part).flatMap(([name, value]) => (typeof value === 'function' ? [name] : []))
   const { records, ...parts } = CALLS
   for (const [part, calls] of Object.entries(parts)) {
-    const own = namesIn(signer[part as keyof typeof parts]).filter((name) => name !== 'together')
+    const own = namesIn(signer[part as keyof typeof parts]).filter((name) => name !== 'together' && name !== 'learn')
     assert.deepEqual(Object.keys(calls).sort(), own.sort(), part)
   }
-  assert.deepEqual([...Object.keys(records), 'close', 'restore'].sort(), namesIn(signer).sort())
+  assert.deepEqual([...Object.keys(records), 'close', 'restore', 'signRegistration'].sort(), namesIn(signer).sort())
 })
 
 describe('a signer process', { timeout: 300_000 }, () => {
@@ -56,6 +61,8 @@ describe('a signer process', { timeout: 300_000 }, () => {
   const remotes: RemoteSigner[] = []
   const lost: string[] = []
   let signer: SignerProcess
+  let pools = [...deposited().finalized.values()] as readonly Pool[]
+  const client = executionClient(() => pools)
 
   const connectAs = async (name: string): Promise<RemoteSigner> => {
     const remote = await connectSigner({ ...signer, accessKey: readAccessKey(signer.accessKeyFile) }, { onLost: () => lost.push(name) })
@@ -65,11 +72,13 @@ describe('a signer process', { timeout: 300_000 }, () => {
   const keysOf = ({ producers }: RemoteSigner): ProducerKeys => producers[0] ?? assert.fail('no producer')
 
   before(async () => {
-    signer = await startSigner(folder)
+    await client.start()
+    signer = await startSigner(folder, client.url)
   })
   after(async () => {
     for (const remote of remotes) await remote.close()
     signer.child.kill('SIGKILL')
+    await client.stop()
     rmSync(folder, { recursive: true })
   })
 
@@ -84,10 +93,9 @@ describe('a signer process', { timeout: 300_000 }, () => {
     first.claim(10, NETWORK)
     // Pools of another network have the same numbers. Their terms would erase the shares.
     assert.throws(() => second.claim(11, { ...NETWORK, directory: `0x${'22'.repeat(20)}` }), withCode('OTHER_CHAIN'))
-    keysOf(first).shares.learn(deposited())
     const signature = keysOf(first).shares.sign(attestation(1, 1))
     assert.match(signature, /^0x[0-9a-f]{384}$/)
-    assert.throws(() => keysOf(second).operatorKey.signOnce(word(1), rootOf(1)), withCode('FENCED'))
+    assert.throws(() => keysOf(second).operatorKey.sign(word(1)), withCode('FENCED'))
     assert.throws(() => second.claim(10, NETWORK), withCode('FENCED'))
     second.claim(11, NETWORK)
     // The slashing records know what the first process has signed.
@@ -99,36 +107,22 @@ describe('a signer process', { timeout: 300_000 }, () => {
     assert.deepEqual(lost, ['first'])
   })
 
-  it('signs messages, and answers what it said and what it has begun', async () => {
+  it('signs messages, and answers what it said', async () => {
     const remote = await connectAs('third')
     remote.claim(12, NETWORK)
-    const { operatorKey, ceremony, signingKey } = keysOf(remote)
-    const signature = operatorKey.together(() => operatorKey.signOnce(word(2), rootOf(1), new Uint8Array([1, 2, 3])))
+    const { operatorKey, ceremony } = keysOf(remote)
+    const signature = operatorKey.together(() => operatorKey.sign(word(2), new Uint8Array([1, 2, 3])))
     await operatorKey.settled()
-    assert.ok(verifyEcdsa({ digest: rootOf(1), signature, address: toAddress(operatorKey.address) }))
-    assert.throws(() => operatorKey.signOnce(word(2), rootOf(2)), withCode('CONFLICTING_MESSAGE'))
-    assert.deepEqual(operatorKey.recall(word(2)), [{ round: 0, type: 'prepare', digest: rootOf(1), body: new Uint8Array([1, 2, 3]) }])
-    const context = {
-      chainId: 1n,
-      contract: `0x${'11'.repeat(20)}`,
-      poolId: 2 as PoolId,
-      round: 1,
-      attempt: 0,
-      size: 4,
-      threshold: 3,
-      self: 1,
-    }
-    const key = await ceremony.begin(context as never)
-    assert.equal(await ceremony.begin(context as never), key)
-    const { chainId, contract, poolId, round, attempt } = context
-    assert.deepEqual(ceremony.begun(), [{ chainId, contract, poolId, round, attempt }])
-    assert.match(signingKey.sign(rootOf(3)), /^0x[0-9a-f]{192}$/)
-    await assert.rejects(ceremony.reveal(context as never, []), { name: 'RemoteSignerError' })
+    assert.ok(verifyEcdsa({ digest: digestOf(word(2)), signature, address: toAddress(operatorKey.address) }))
+    assert.throws(() => operatorKey.sign(word(2, 2)), withCode('CONFLICTING_MESSAGE'))
+    assert.deepEqual(operatorKey.recall(placeOf(word(2)) ?? assert.fail()), [{ round: 1, type: 'prepare', digest: digestOf(word(2)), body: new Uint8Array([1, 2, 3]) }])
+    const attempt = { chainId: 1n, contract: DEPLOYMENT.addresses.ceremonies, poolId: 2 as PoolId, round: 1, attempt: 1 }
+    await assert.rejects(ceremony.begin(attempt), { name: 'RemoteSignerError', code: 'NOT_DRAWN' })
     // A value of a wrong type is no failure of the disk.
-    assert.throws(() => operatorKey.signOnce({ ...word(3), type: null as never }, rootOf(1)), withCode('BAD_SHAPE'))
+    assert.throws(() => operatorKey.sign({ ...word(3), kind: null } as never), withCode('BAD_SHAPE'))
     assert.throws(() => keysOf(remote).shares.sign(attestation(2 ** 53, 1)), withCode('BAD_SHAPE'))
     assert.throws(() => operatorKey.announce({ slot: 'x' as never }), withCode('BAD_SHAPE'))
-    assert.match(operatorKey.signOnce(word(3), rootOf(1)), /^0x/)
+    assert.match(operatorKey.sign(word(3)), /^0x/)
   })
 
   it('answers nobody without the access key, and outlives garbage', async () => {
@@ -181,15 +175,15 @@ describe('a signer process', { timeout: 300_000 }, () => {
     assert.throws(() => next.claim(14, NETWORK), withCode('FENCED'))
     await wrong.close()
     while (!isClaimed(next)) await settle()
-    assert.match(keysOf(next).signingKey.sign(rootOf(3)), /^0x/)
+    assert.match(keysOf(next).operatorKey.sign(word(4)), /^0x/)
   })
 
   it('tells a process that stands by which shares there are now', async () => {
     const [working, standby] = [await connectAs('working'), await connectAs('standby')]
     while (!isClaimed(working)) await settle()
     assert.equal(keysOf(standby).shares.pools().length, 1)
-    // The term of its cluster is over.
-    keysOf(working).shares.learn(deposited({ terms: [{ round: 1, from: 1 as Epoch }] }))
+    pools = [poolWith({ stage: 'closed' })]
+    await keysOf(working).shares.look()
     assert.deepEqual(
       [working, standby].map((one) => keysOf(one).shares.pools()),
       [[], []],

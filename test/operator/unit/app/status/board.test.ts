@@ -1,3 +1,5 @@
+import type { OperatorMessage } from '../../../../../operator/core/ports/operator-messages.ts'
+import { digestOf } from '../../../../../operator/protocol/messages/operator-messages.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { network } from 'hardhat'
@@ -124,7 +126,7 @@ test('a producer sees its pools, its dates, its bond and what it has earned', as
     const call = await new Promise<Call>((send) => {
       const producers = [other, self].map((id) => ({
         ...{ self: id, store: memoryStore(), shares: { pools: () => [] } },
-        operatorKey: { signOnce: (_: unknown, digest: never) => signEcdsa(digest, hexToBytes(net.memberOf(id).operatorKey)) },
+        operatorKey: { sign: (message: OperatorMessage) => signEcdsa(digestOf(message), hexToBytes(net.memberOf(id).operatorKey)) },
       }))
       const ports = {
         ...{ producers, isReady: () => true, isReached: () => false, log: recordingLog() },

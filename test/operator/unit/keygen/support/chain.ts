@@ -1,6 +1,8 @@
+import type { SignerBlock, SignerChain } from '../../../../../operator/signer/chain/port.ts'
+import { DEPLOYMENT } from '../../../../support/signer-chain.ts'
 import { AbiCoder } from 'ethers'
 import { placesIn, thresholdOf } from '../../../../../client/cluster.ts'
-import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root, ValidatorIndex } from '../../../../../client/ids.ts'
+import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root, Slot, ValidatorIndex } from '../../../../../client/ids.ts'
 import { toAddress, toPublicKey } from '../../../../../ethereum/core/parse.ts'
 import { publicKeyFromEip2537 } from '../../../../../ethereum/keys/eip2537.ts'
 import type { TermEvidence } from '../../../../../operator/core/ports/term.ts'
@@ -110,6 +112,7 @@ export class CeremonyChain {
   readonly #listeners = new ChainListeners()
   #history: readonly Placed[] = [{ time: -Infinity, pool: poolWith({ id: POOL }), terms: [] }]
   #finalizedEpoch = 0
+  #announced = 0
 
   constructor(options: Options) {
     this.#options = options
@@ -193,6 +196,30 @@ export class CeremonyChain {
       // A block in each slot.
       view: () => ({ ...(this.#views.get(self) ?? unsynced), headBlock: Math.floor(this.#options.scheduler.now / SLOT_MS) }),
       onChange: this.#listeners.of(self, isAlive),
+    }
+  }
+
+  /** What a producer's signer reads: the same execution client as its operator. */
+  forSigner(self: ProducerId): SignerChain {
+    const states = new Map<string, NetworkState>()
+    const times = { genesisTime: GENESIS_MS / 1000, secondsPerSlot: SLOT_MS / 1000, slotsPerEpoch: SLOTS_PER_EPOCH }
+    const { ceremonyDeadline } = this.#options.periods
+    const blockOf = (number: number, time: number, state: NetworkState | undefined): SignerBlock => {
+      const hash = `0x${number}` as Root
+      if (state !== undefined) states.set(hash, state)
+      return { number, hash, timestamp: Math.floor(time / 1000), slot: Math.floor((time - GENESIS_MS) / SLOT_MS) as Slot }
+    }
+    return {
+      deployment: async () => ({ ...DEPLOYMENT, ...times, chainId: 7n, addresses: ADDRESSES, ceremonyDeadline }),
+      blocks: async () => {
+        const view = this.#views.get(self)
+        const number = 2 * (view?.headBlock ?? 0)
+        states.clear()
+        const finalized = view && blockOf(number, view.finalizedTimestamp * 1000, view.finalized)
+        return { finalized, head: blockOf(number + 1, this.#options.scheduler.now, view?.head) }
+      },
+      pools: async (ids, { hash }) => ids.flatMap((id) => states.get(hash)?.pools.get(id) ?? []),
+      operators: async (ids) => ids.map((id) => this.producer(id).operator),
     }
   }
 
@@ -298,7 +325,7 @@ export class CeremonyChain {
     const { scheduler, random } = this.#options
     const stateOf = ({ pool }: Placed): NetworkState => ({ producers: this.#producers, pools: new Map([[POOL, pool]]) })
     const finalizedTimestamp = (GENESIS_MS + this.#finalizedEpoch * EPOCH_MS) / 1000
-    const view = { head: stateOf(this.head), finalized: stateOf(this.finalized), headBlock: 1, finalizedBlock: 1, finalizedTimestamp }
+    const view = { head: stateOf(this.head), finalized: stateOf(this.finalized), headBlock: ++this.#announced, finalizedBlock: 1, finalizedTimestamp }
     const isTwice = random.chance(0.2)
     // Each node has its own delay. So an older view never comes after a newer one.
     for (const id of this.#producers.keys()) {

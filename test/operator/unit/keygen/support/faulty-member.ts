@@ -1,3 +1,4 @@
+import { digestOf } from '../../../../../operator/protocol/messages/operator-messages.ts'
 import assert from 'node:assert/strict'
 import { thresholdOf } from '../../../../../client/cluster.ts'
 import type { Hex } from '../../../../../client/ids.ts'
@@ -29,7 +30,7 @@ export const sign = (digest: Parameters<typeof signEcdsa>[0]) => signEcdsa(diges
 
 const ungated: CeremonyPorts['operatorKey'] = {
   address: addressOf(faultyKey(BAD)),
-  signOnce: (_, digest) => sign(digest),
+  sign: (message) => sign(digestOf(message)),
   together: (work) => work(),
   announce: () => {},
   settled: () => undefined,
@@ -44,8 +45,8 @@ export const dealing = (change: (dealing: Dealing) => Partial<Dealing>): Tamper 
   tampered(({ secrets }) => ({
     secrets: {
       ...secrets,
-      deal: async (context, joinKeys) => {
-        const honest = await secrets.deal(context, joinKeys)
+      deal: async (context, joinKeys, signatures) => {
+        const honest = await secrets.deal(context, joinKeys, signatures)
         return { ...honest, ...change(honest) }
       },
     },

@@ -1,3 +1,4 @@
+import { promptSigner } from '../../../../../operator/app/node/prompt-signer.ts'
 import type { ProducerId } from '../../../../../client/ids.ts'
 import type { CeremonyStage } from '../../../../../client/operator/ceremony-stages.ts'
 import type { BeaconNode } from '../../../../../ethereum/core/ports/beacon.ts'
@@ -55,8 +56,8 @@ export class Member {
   }
 
   async start(): Promise<void> {
-    const { scheduler } = this.#world
-    const signer = await scheduler.hold(openSigner({ dataDir: this.dataDir, password }))
+    const { scheduler, chain } = this.#world
+    const signer = await scheduler.hold(openSigner({ dataDir: this.dataDir, password, chain: chain.forSigner(this.id), pause: async () => {} }))
     this.#signer = signer
     const controller = new AbortController()
     const clock = new ProcessClock(scheduler)
@@ -67,6 +68,8 @@ export class Member {
       signer.close()
     }
     const ports = this.#ports(signer, { clock, isAlive })
+    const shares = { look: () => scheduler.hold(signer.shares.look()) }
+    promptSigner({ ...ports, shares, spec: SPEC }, controller.signal)
     startCeremonies({ ...ports, ...this.#tamper(ports) }, controller.signal)
   }
 
@@ -95,7 +98,6 @@ export class Member {
       rotationSecrets: signer.rotation,
       termEvidence: chain.termEvidence,
       operatorKey: { ...signer.operatorKey, settled: () => this.#settled(signer, life.isAlive) },
-      signingKey: signer.signingKey,
       verifyEcdsa: verify,
       scheme,
       disputes: {
@@ -135,16 +137,14 @@ export class Member {
       check: real(secrets.check),
       deal: real(secrets.deal),
       open: async (...args) => {
-        const { scheduler } = this.#world
+        const { scheduler, chain } = this.#world
         if (this.openMs > 0) await new Promise<void>((resolve) => scheduler.at(scheduler.now + this.openMs, resolve))
         return real(secrets.open)(...args)
       },
       complain: real(secrets.complain),
       reveal: real(secrets.reveal),
-      sign: real(secrets.sign),
       commit: real(secrets.commit),
-      erase: real(secrets.erase),
-      begun: secrets.begun,
+      endorse: real(secrets.endorse),
     }
   }
 

@@ -1,7 +1,7 @@
+import { secretKey } from '../../../simulation/rotation/crypto.ts'
 import type { TestContext } from 'node:test'
 import type { Hex, ProducerId } from '../../../../../client/ids.ts'
 import { hexToBytes } from '../../../../../ethereum/core/parse.ts'
-import { addressOf } from '../../../../../operator/protocol/messages/ecdsa.ts'
 import { createSigner } from '../../../../../operator/signer/open.ts'
 import { sha } from '../../../simulation/crypto.ts'
 import { SimNetwork, type Weather } from '../../../simulation/network.ts'
@@ -52,9 +52,9 @@ export async function makeWorld(test: TestContext, options: WorldOptions): Promi
   const homes = await Promise.all(
     ids.map(async (id) => {
       const dataDir = folderOf(test)
-      const { operatorAddress, signingKey } = await createSigner({ dataDir, password, scryptCost })
-      const operator = options.faulty?.has(id) ? addressOf(faultyKey(id)) : operatorAddress
-      return { id, dataDir, producer: producerOf(id, operator, signingKey) }
+      const known = { operatorKey: Buffer.from(faultyKey(id)), signingKey: secretKey('faulty', id) }
+      const keys = await createSigner({ dataDir, password, scryptCost, ...(options.faulty?.has(id) && { secrets: known }) })
+      return { id, dataDir, producer: producerOf(id, keys.operatorAddress, keys.signingKey) }
     }),
   )
   const producers = homes.map(({ producer }) => producer)

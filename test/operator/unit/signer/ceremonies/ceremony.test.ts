@@ -59,14 +59,14 @@ const firstOf = (dealings: readonly Dealing[], count: number, [member]: readonly
   transcriptOf({ context: member?.context ?? assert.fail(), dealings, qualified: indices(count) }).dealingHashes
 
 async function dealAll(members: readonly Member[]) {
-  const joinKeys = await all(members, ({ signer, context }) => signer.ceremony.begin(context))
-  const dealings = await all(members, ({ signer, context }) => signer.ceremony.deal(context, joinKeys))
+  const joinKeys = await all(members, ({ signer, context }) => signer.inner.keygen.begin(context))
+  const dealings = await all(members, ({ signer, context }) => signer.inner.keygen.deal(context, joinKeys))
   return { joinKeys, dealings }
 }
 
 async function openAll(members: readonly Member[], dealings: readonly Dealing[]) {
   for (const { signer, context } of members) {
-    for (const dealing of dealings) assert.deepEqual(await signer.ceremony.open(context, dealing), { dealer: dealing.dealer, good: true })
+    for (const dealing of dealings) assert.deepEqual(await signer.inner.keygen.open(context, dealing), { dealer: dealing.dealer, good: true })
   }
 }
 
@@ -78,14 +78,14 @@ describe('a ceremony, behind its port', () => {
       await openAll(members, dealings)
       const qualified = indices(size)
       const agreed = firstOf(dealings, size, members)
-      const reveals = await all(members, ({ signer, context }) => signer.ceremony.reveal(context, agreed))
+      const reveals = await all(members, ({ signer, context }) => signer.inner.keygen.reveal(context, agreed))
       const [first] = members
       assert.ok(first)
       const result = resultOf({ context: first.context, dealings, qualified, reveals })
       const root = rootOf(1)
       const partials = await all(members, async ({ signer, context }) => ({
         index: context.self,
-        signature: await signer.ceremony.sign(context, root),
+        signature: await signer.inner.keygen.sign(context, root),
       }))
       for (const { index, signature } of partials) assert.ok(verifySignature(result.publicShares[index - 1] as PublicKey, root, signature))
       const signature = combinePartials(partials.slice(-thresholdOf(size)), thresholdOf(size))
@@ -95,8 +95,8 @@ describe('a ceremony, behind its port', () => {
       const constants = reveals.map(({ constantTerm }) => NobleG1.fromHex(compress(constantTerm?.point)))
       assert.equal(`0x${constants.reduce((sum, point) => sum.add(point), NobleG1.ZERO).toHex(true)}`, result.groupKey)
 
-      await all(members, ({ signer, context }) => signer.ceremony.commit(context, agreedOn(result)))
-      await all(members, ({ signer, context }) => signer.ceremony.erase(context))
+      await all(members, ({ signer, context }) => signer.inner.keygen.commit(context, agreedOn(result)))
+      await all(members, ({ signer, context }) => signer.inner.keygen.erase(context))
       for (const member of members) {
         const info = {
           poolId: toPoolId(3),
@@ -123,7 +123,7 @@ describe('a ceremony, behind its port', () => {
         assert.throws(() => again.shares.sign(attestationRequest(1, 2, { poolId: 3, mark: 2 })), withCode('DOUBLE_VOTE'))
         assert.equal(again.shares.check(blockRequest(9, { poolId: 3 })), undefined)
         assert.throws(() => again.shares.sign(blockRequest(9, { poolId: 4 })), withCode('UNKNOWN_POOL'))
-        await assert.rejects(again.ceremony.begin(member.context), withCode('CONFLICTING_STEP'))
+        await assert.rejects(again.inner.keygen.begin(member.context), withCode('CONFLICTING_STEP'))
         again.close()
       }
     })
@@ -136,20 +136,20 @@ describe('a ceremony, behind its port', () => {
     const [member] = members
     assert.ok(member)
     const { context, dataDir } = member
-    await member.signer.ceremony.check(context, [rootOf(8), null, null, rootOf(7)])
-    const reveal = await member.signer.ceremony.reveal(context, firstOf(dealings, 4, members))
+    await member.signer.inner.keygen.check(context, [rootOf(8), null, null, rootOf(7)])
+    const reveal = await member.signer.inner.keygen.reveal(context, firstOf(dealings, 4, members))
     member.signer.close()
     const again = await openSigner({ dataDir, password })
     test.after(() => again.close())
-    assert.equal(await again.ceremony.begin(context), joinKeys[0])
-    assert.deepEqual(await again.ceremony.deal(context, joinKeys), dealings[0])
-    assert.deepEqual(await again.ceremony.deal(context, [joinKeys[0] ?? null, null, null, null]), dealings[0])
-    assert.deepEqual(await again.ceremony.check(context, [rootOf(9), null, null, null]), [rootOf(8), null, null, rootOf(7)])
-    assert.deepEqual(await again.ceremony.reveal(context, firstOf(dealings, 4, members)), reveal)
-    await assert.rejects(again.ceremony.reveal(context, firstOf(dealings, 3, members)), withCode('CONFLICTING_STEP'))
-    await again.ceremony.sign(context, rootOf(1))
-    await assert.rejects(again.ceremony.sign(context, rootOf(2)), withCode('CONFLICTING_STEP'))
-    await assert.rejects(again.ceremony.begin({ ...context, self: 2 as MemberIndex }), withCode('CONFLICTING_STEP'))
+    assert.equal(await again.inner.keygen.begin(context), joinKeys[0])
+    assert.deepEqual(await again.inner.keygen.deal(context, joinKeys), dealings[0])
+    assert.deepEqual(await again.inner.keygen.deal(context, [joinKeys[0] ?? null, null, null, null]), dealings[0])
+    assert.deepEqual(await again.inner.keygen.check(context, [rootOf(9), null, null, null]), [rootOf(8), null, null, rootOf(7)])
+    assert.deepEqual(await again.inner.keygen.reveal(context, firstOf(dealings, 4, members)), reveal)
+    await assert.rejects(again.inner.keygen.reveal(context, firstOf(dealings, 3, members)), withCode('CONFLICTING_STEP'))
+    await again.inner.keygen.sign(context, rootOf(1))
+    await assert.rejects(again.inner.keygen.sign(context, rootOf(2)), withCode('CONFLICTING_STEP'))
+    await assert.rejects(again.inner.keygen.begin({ ...context, self: 2 as MemberIndex }), withCode('CONFLICTING_STEP'))
   })
 
   it('keeps its state sealed and forgets it', async (test) => {
@@ -166,10 +166,10 @@ describe('a ceremony, behind its port', () => {
       const content = readFileSync(join(parentPath, name)).toString('latin1')
       assert.ok(!content.includes('ephemeral') && !content.includes(dealings[0]?.commitments[0] ?? ''), name)
     }
-    await member.signer.ceremony.erase(member.context)
+    await member.signer.inner.keygen.erase(member.context)
     assert.deepEqual(keys(), [])
-    await assert.rejects(member.signer.ceremony.open(member.context, dealings[1] as Dealing), withCode('NOT_BEGUN'))
-    await assert.rejects(member.signer.ceremony.begin(member.context), withCode('CONFLICTING_STEP'))
+    await assert.rejects(member.signer.inner.keygen.open(member.context, dealings[1] as Dealing), withCode('NOT_BEGUN'))
+    await assert.rejects(member.signer.inner.keygen.begin(member.context), withCode('CONFLICTING_STEP'))
   })
 
   it('finds every fault a dealer can hide from others', async (test) => {
@@ -210,48 +210,48 @@ describe('a ceremony, behind its port', () => {
     assert.ok(victim && dealing && other)
     const { context, dataDir, signer } = victim
     const bad = { ...dealing, ciphertexts: dealing.ciphertexts.with(0, other.ciphertexts[0] ?? null) }
-    const possessions = await all(members, (each) => each.signer.ceremony.possession(each.context))
+    const possessions = await all(members, (each) => each.signer.inner.keygen.possession(each.context))
     const [, possession = assert.fail(), foreign = assert.fail()] = possessions
-    const complaint = await signer.ceremony.complain(context, bad, possession)
+    const complaint = await signer.inner.keygen.complain(context, bad, possession)
     assert.ok(complaint)
     assert.equal(judgeComplaint(context, bad, complaint).guilty, 'dealer')
-    await assert.rejects(signer.ceremony.complain(context, other, foreign), withCode('GOOD_SHARE'))
+    await assert.rejects(signer.inner.keygen.complain(context, other, foreign), withCode('GOOD_SHARE'))
     // A dealing that names another's key as the dealer's: the point shared with that other stays closed.
     const copied = { ...bad, joinKeys: joinKeys.with(1, joinKeys[2] ?? '0x') }
-    for (const proof of [possession, foreign]) assert.equal(await signer.ceremony.complain(context, copied, proof), null)
-    assert.equal(await signer.ceremony.complain(context, { ...bad, joinKeys: joinKeys.with(0, joinKeys[3] ?? '0x') }, possession), null)
-    assert.equal(await signer.ceremony.complain(context, { ...bad, commitments: bad.commitments.slice(1) }, possession), null)
+    for (const proof of [possession, foreign]) assert.equal(await signer.inner.keygen.complain(context, copied, proof), null)
+    assert.equal(await signer.inner.keygen.complain(context, { ...bad, joinKeys: joinKeys.with(0, joinKeys[3] ?? '0x') }, possession), null)
+    assert.equal(await signer.inner.keygen.complain(context, { ...bad, commitments: bad.commitments.slice(1) }, possession), null)
     signer.close()
     const again = await openSigner({ dataDir, password })
     test.after(() => again.close())
-    assert.deepEqual(await again.ceremony.complain(context, bad, possession), complaint)
+    assert.deepEqual(await again.inner.keygen.complain(context, bad, possession), complaint)
     // Another dealing, to another key of the dealer, gets another complaint. The first one would convict the complainer.
     const secret = scalarFromBigInt(99n)
     const secondKey = g1ToEip2537(multiply(G, secret))
     const second = { ...bad, joinKeys: joinKeys.with(1, secondKey) }
     const proof = proveDleq(possessionStatement(context, 2, secondKey), secret, scalarFromBigInt(77n))
-    const aboutSecond = await again.ceremony.complain(context, second, proof)
+    const aboutSecond = await again.inner.keygen.complain(context, second, proof)
     assert.ok(aboutSecond)
     assert.equal(judgeComplaint(context, second, aboutSecond).guilty, 'dealer')
-    assert.deepEqual(await again.ceremony.complain(context, bad, possession), complaint)
-    await assert.rejects(again.ceremony.complain(context, dealing, possession), withCode('GOOD_SHARE'))
+    assert.deepEqual(await again.inner.keygen.complain(context, bad, possession), complaint)
+    await assert.rejects(again.inner.keygen.complain(context, dealing, possession), withCode('GOOD_SHARE'))
   })
 
   it('reveals the share of the dealing agreed on, whichever else of that dealer was opened after it', async (test) => {
     const members = await clusterOf(test, 4)
-    const joinKeys = await all(members, ({ signer, context }) => signer.ceremony.begin(context))
+    const joinKeys = await all(members, ({ signer, context }) => signer.inner.keygen.begin(context))
     const [victim = assert.fail(), liar = assert.fail()] = members
     const copy = folderOf(test)
     cpSync(liar.dataDir, copy, { recursive: true })
     const doppelganger = await openSigner({ dataDir: copy, password })
     test.after(() => doppelganger.close())
-    const other = await doppelganger.ceremony.deal(liar.context, joinKeys)
-    const dealings = await all(members, ({ signer, context }) => signer.ceremony.deal(context, joinKeys))
+    const other = await doppelganger.inner.keygen.deal(liar.context, joinKeys)
+    const dealings = await all(members, ({ signer, context }) => signer.inner.keygen.deal(context, joinKeys))
     await openAll(members, dealings)
-    assert.deepEqual(await victim.signer.ceremony.open(victim.context, other), { dealer: other.dealer, good: true })
-    const reveals = await all(members, ({ signer, context }) => signer.ceremony.reveal(context, firstOf(dealings, 4, members)))
+    assert.deepEqual(await victim.signer.inner.keygen.open(victim.context, other), { dealer: other.dealer, good: true })
+    const reveals = await all(members, ({ signer, context }) => signer.inner.keygen.reveal(context, firstOf(dealings, 4, members)))
     const result = resultOf({ context: victim.context, dealings, qualified: indices(4), reveals })
-    await victim.signer.ceremony.commit(victim.context, agreedOn(result))
+    await victim.signer.inner.keygen.commit(victim.context, agreedOn(result))
   })
 
   it('binds a dealing to its ceremony round', async (test) => {
@@ -260,8 +260,8 @@ describe('a ceremony, behind its port', () => {
     const [victim] = members
     assert.ok(victim && dealings[1])
     const next = { ...victim.context, round: 1 }
-    await victim.signer.ceremony.begin(next)
-    assert.equal((await victim.signer.ceremony.open(next, dealings[1])).good, false)
+    await victim.signer.inner.keygen.begin(next)
+    assert.equal((await victim.signer.inner.keygen.open(next, dealings[1])).good, false)
   })
 
   it('refuses to reveal without a good share of every qualified dealer, or to store a result that is not its own', async (test) => {
@@ -274,7 +274,7 @@ describe('a ceremony, behind its port', () => {
     await assert.rejects(ceremony.reveal(first.context, firstOf(dealings, 4, members)), withCode('SHARE_MISSING'))
     const qualified = indices(3)
     const reveals: readonly Reveal[] = await all(members, ({ signer, context }) =>
-      signer.ceremony.reveal(context, firstOf(dealings, 3, members)),
+      signer.inner.keygen.reveal(context, firstOf(dealings, 3, members)),
     )
     assert.equal(reveals[3]?.constantTerm, null)
     const result = resultOf({ context: first.context, dealings, qualified, reveals })

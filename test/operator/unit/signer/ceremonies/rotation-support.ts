@@ -54,15 +54,15 @@ export async function makeKey(nodes: readonly Node[], round = 0): Promise<Cluste
     ...{ chainId: 1n, contract, poolId: POOL, attempt: 1, round, size, threshold: thresholdOf(size) },
     self: (at + 1) as MemberIndex,
   })
-  const joinKeys = await Promise.all(nodes.map(({ signer }, at) => signer.ceremony.begin(contextOf(at))))
-  const dealings = await Promise.all(nodes.map(({ signer }, at) => signer.ceremony.deal(contextOf(at), joinKeys)))
-  for (const [at, { signer }] of nodes.entries()) for (const dealing of dealings) await signer.ceremony.open(contextOf(at), dealing)
+  const joinKeys = await Promise.all(nodes.map(({ signer }, at) => signer.inner.keygen.begin(contextOf(at))))
+  const dealings = await Promise.all(nodes.map(({ signer }, at) => signer.inner.keygen.deal(contextOf(at), joinKeys)))
+  for (const [at, { signer }] of nodes.entries()) for (const dealing of dealings) await signer.inner.keygen.open(contextOf(at), dealing)
   const { dealingHashes } = transcriptOf({ context: contextOf(0), dealings, qualified: indices })
-  const reveals = await Promise.all(nodes.map(({ signer }, at) => signer.ceremony.reveal(contextOf(at), dealingHashes)))
+  const reveals = await Promise.all(nodes.map(({ signer }, at) => signer.inner.keygen.reveal(contextOf(at), dealingHashes)))
   const result = resultOf({ context: contextOf(0), dealings, qualified: indices, reveals })
   for (const [at, { signer }] of nodes.entries()) {
-    await signer.ceremony.commit(contextOf(at), { ...result, members: idsOf(nodes) })
-    await signer.ceremony.erase(contextOf(at))
+    await signer.inner.keygen.commit(contextOf(at), { ...result, members: idsOf(nodes) })
+    await signer.inner.keygen.erase(contextOf(at))
   }
   return { round, nodes, groupKey: result.groupKey, publicShares: result.publicShares }
 }
@@ -85,7 +85,7 @@ export function rotationOf(from: Cluster, to: Next, node: Node): RotationContext
 
 /** Join keys by member number of the rotation. */
 export async function joinAll(from: Cluster, to: Next): Promise<readonly Hex[]> {
-  return Promise.all([...to.nodes, ...from.nodes].map((node) => node.signer.rotation.begin(rotationOf(from, to, node))))
+  return Promise.all([...to.nodes, ...from.nodes].map((node) => node.signer.inner.rotation.begin(rotationOf(from, to, node))))
 }
 
 /** What a dealer names: all next members' keys and its own. */
@@ -98,7 +98,7 @@ export async function dealAll(from: Cluster, to: Next): Promise<readonly Dealing
   return Promise.all(
     from.nodes.map((node) => {
       const context = rotationOf(from, to, node)
-      return node.signer.rotation.deal(context, namedBy(keys, context))
+      return node.signer.inner.rotation.deal(context, namedBy(keys, context))
     }),
   )
 }
@@ -111,9 +111,9 @@ export async function rotate(from: Cluster, to: Next, there: readonly Node[] = t
     const context = rotationOf(from, to, node)
     cluster.publicShares = rotationResult(context, dealings).publicShares
     for (const dealing of dealings)
-      assert.deepEqual(await node.signer.rotation.open(context, dealing), { dealer: dealing.dealer, good: true })
-    await node.signer.rotation.combine(context, dealings)
-    await node.signer.rotation.commit(context, { publicShares: cluster.publicShares, members: idsOf(to.nodes) })
+      assert.deepEqual(await node.signer.inner.rotation.open(context, dealing), { dealer: dealing.dealer, good: true })
+    await node.signer.inner.rotation.combine(context, dealings)
+    await node.signer.inner.rotation.commit(context, { publicShares: cluster.publicShares, members: idsOf(to.nodes) })
   }
   return cluster
 }

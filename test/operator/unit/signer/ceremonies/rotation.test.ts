@@ -83,25 +83,25 @@ describe('a rotation, behind its port', () => {
     const [dealer] = old.nodes
     assert.ok(dealer)
     const context = rotationOf(old, to, dealer)
-    const dealing = await dealer.signer.rotation.deal(context, namedBy(keys, context))
+    const dealing = await dealer.signer.inner.rotation.deal(context, namedBy(keys, context))
     await restart(dealer)
-    assert.equal(await dealer.signer.rotation.begin(context), keys[4])
-    assert.deepEqual(await dealer.signer.rotation.deal(context, namedBy(keys, context)), dealing)
+    assert.equal(await dealer.signer.inner.rotation.begin(context), keys[4])
+    assert.deepEqual(await dealer.signer.inner.rotation.deal(context, namedBy(keys, context)), dealing)
     // Other join keys now: the dealing is the one that it made.
-    assert.deepEqual(await dealer.signer.rotation.deal(context, namedBy(keys, context).with(0, null)), dealing)
+    assert.deepEqual(await dealer.signer.inner.rotation.deal(context, namedBy(keys, context).with(0, null)), dealing)
     const [, second] = old.nodes
     assert.ok(second)
     const own = rotationOf(old, to, second)
     const swapped = [...old.publicShares.slice(1), ...old.publicShares.slice(0, 1)]
     await assert.rejects(
-      second.signer.rotation.deal({ ...own, presentPublicShares: swapped }, namedBy(keys, own)),
+      second.signer.inner.rotation.deal({ ...own, presentPublicShares: swapped }, namedBy(keys, own)),
       withCode('SHARE_MISSING'),
     )
-    await assert.rejects(second.signer.rotation.deal({ ...own, presentRound: 5 }, namedBy(keys, own)), withCode('SHARE_MISSING'))
+    await assert.rejects(second.signer.inner.rotation.deal({ ...own, presentRound: 5 }, namedBy(keys, own)), withCode('SHARE_MISSING'))
     const [fresh] = to.nodes
     assert.ok(fresh)
-    await assert.rejects(fresh.signer.rotation.deal(rotationOf(old, to, fresh), keys), withCode('NO_SEAT'))
-    await assert.rejects(fresh.signer.rotation.sign(rotationOf(old, to, fresh), rootOf(1)), withCode('CONFLICTING_STEP'))
+    await assert.rejects(fresh.signer.inner.rotation.deal(rotationOf(old, to, fresh), keys), withCode('NO_SEAT'))
+    await assert.rejects(fresh.signer.inner.rotation.sign(rotationOf(old, to, fresh), rootOf(1)), withCode('CONFLICTING_STEP'))
   })
 
   it('makes one new share only, of dealings that all opened', async (test) => {
@@ -113,15 +113,15 @@ describe('a rotation, behind its port', () => {
     assert.ok(node)
     const context = rotationOf(old, to, node)
     const chosen = dealings.slice(0, 3)
-    await assert.rejects(node.signer.rotation.combine(context, chosen), withCode('SHARE_MISSING'))
-    for (const dealing of dealings) await node.signer.rotation.open(context, dealing)
-    await node.signer.rotation.combine(context, chosen)
+    await assert.rejects(node.signer.inner.rotation.combine(context, chosen), withCode('SHARE_MISSING'))
+    for (const dealing of dealings) await node.signer.inner.rotation.open(context, dealing)
+    await node.signer.inner.rotation.combine(context, chosen)
     await restart(node)
-    await node.signer.rotation.combine(context, chosen)
-    await assert.rejects(node.signer.rotation.combine(context, dealings.slice(1)), withCode('CONFLICTING_STEP'))
-    await node.signer.rotation.sign(context, rootOf(1))
-    await assert.rejects(node.signer.rotation.sign(context, rootOf(2)), withCode('CONFLICTING_STEP'))
-    await assert.rejects(node.signer.rotation.commit(context, { publicShares: old.publicShares, members: [] }), withCode('BAD_RESULT'))
+    await node.signer.inner.rotation.combine(context, chosen)
+    await assert.rejects(node.signer.inner.rotation.combine(context, dealings.slice(1)), withCode('CONFLICTING_STEP'))
+    await node.signer.inner.rotation.sign(context, rootOf(1))
+    await assert.rejects(node.signer.inner.rotation.sign(context, rootOf(2)), withCode('CONFLICTING_STEP'))
+    await assert.rejects(node.signer.inner.rotation.commit(context, { publicShares: old.publicShares, members: [] }), withCode('BAD_RESULT'))
   })
 
   it('A33 keeps its share also when another’s is zero', async (test) => {
@@ -129,7 +129,7 @@ describe('a rotation, behind its port', () => {
     assert.ok(node)
     const { rotation, deal, presentShares } = rotationFrom(13n, { presentSize: 4, size: 4 })
     const context = { ...rotation, presentRound: 0, receiver: 1 as MemberIndex }
-    const joinKey = await node.signer.rotation.begin(context)
+    const joinKey = await node.signer.inner.rotation.begin(context)
     // Values of zero for member 4.
     const dealings = [1, 2, 3].map((place) => {
       const constant = BigInt(bytesToHex(scalarToBytes(presentShares[place - 1] ?? assert.fail())))
@@ -139,11 +139,11 @@ describe('a rotation, behind its port', () => {
       const secrets = { coefficients, ephemeral: rotationFrom(13n, { presentSize: 4, size: 4 }).secretOf(dealer) }
       return makeRotationDealing(rotation, { dealer, joinKeys: joinKeys.with(0, joinKey) }, secrets)
     })
-    for (const dealing of dealings) assert.equal((await node.signer.rotation.open(context, dealing)).good, true)
-    await node.signer.rotation.combine(context, dealings)
+    for (const dealing of dealings) assert.equal((await node.signer.inner.rotation.open(context, dealing)).good, true)
+    await node.signer.inner.rotation.combine(context, dealings)
     const { publicShares } = rotationResult(rotation, dealings)
     assert.equal(publicShares[3], `0xc0${'00'.repeat(47)}`)
-    await node.signer.rotation.commit(context, { publicShares, members: [1, 2, 3, 4].map(toProducerId) })
+    await node.signer.inner.rotation.commit(context, { publicShares, members: [1, 2, 3, 4].map(toProducerId) })
     await restart(node)
     assert.deepEqual(
       node.signer.shares.pools().map((info) => info.publicShares),
@@ -160,25 +160,25 @@ describe('a rotation, behind its port', () => {
     assert.ok(node && good)
     const context = rotationOf(old, to, node)
     const bad = { ...good, ciphertexts: good.ciphertexts.with(0, good.ciphertexts[1] ?? null) }
-    assert.equal((await node.signer.rotation.open(context, bad)).good, false)
+    assert.equal((await node.signer.inner.rotation.open(context, bad)).good, false)
     const [dealer] = old.nodes
     assert.ok(dealer)
-    const possession = await dealer.signer.rotation.possession(rotationOf(old, to, dealer), good.dealer)
+    const possession = await dealer.signer.inner.rotation.possession(rotationOf(old, to, dealer), good.dealer)
     // Without the dealer's proof, or with another's, it may be another's share that a complaint opens.
-    const foreign = await node.signer.rotation.possession(context, 1 as MemberIndex)
+    const foreign = await node.signer.inner.rotation.possession(context, 1 as MemberIndex)
     const copied = { ...bad, joinKeys: bad.joinKeys.with(good.dealer - 1, (await joinAll(old, to))[5] ?? null) }
-    for (const proof of [foreign, possession]) assert.equal(await node.signer.rotation.complain(context, copied, proof), null)
-    assert.equal(await node.signer.rotation.complain(context, bad, foreign), null)
-    const complaint = await node.signer.rotation.complain(context, bad, possession)
+    for (const proof of [foreign, possession]) assert.equal(await node.signer.inner.rotation.complain(context, copied, proof), null)
+    assert.equal(await node.signer.inner.rotation.complain(context, bad, foreign), null)
+    const complaint = await node.signer.inner.rotation.complain(context, bad, possession)
     assert.ok(complaint)
     assert.equal(judgeComplaint(context, bad, complaint).guilty, 'dealer')
     await restart(node)
-    assert.deepEqual(await node.signer.rotation.complain(context, bad, possession), complaint)
-    assert.equal(await node.signer.rotation.complain(context, good, possession), null)
+    assert.deepEqual(await node.signer.inner.rotation.complain(context, bad, possession), complaint)
+    assert.equal(await node.signer.inner.rotation.complain(context, good, possession), null)
     // What all see needs none; nor can one be made about a key that is not the own.
-    assert.equal(await node.signer.rotation.complain(context, { ...bad, commitments: bad.commitments.slice(1) }, possession), null)
+    assert.equal(await node.signer.inner.rotation.complain(context, { ...bad, commitments: bad.commitments.slice(1) }, possession), null)
     const other = { ...bad, joinKeys: bad.joinKeys.with(0, bad.joinKeys[1] ?? null) }
-    assert.equal(await node.signer.rotation.complain(context, other, possession), null)
+    assert.equal(await node.signer.inner.rotation.complain(context, other, possession), null)
   })
 })
 
@@ -224,9 +224,9 @@ describe('the terms of shares', () => {
     const head = [termOf(old, 0)]
     const open = 1
     dealer.signer.shares.learn(terms({ head, finalizedEpoch: 10, open }))
-    await dealer.signer.rotation.deal(context, namedBy(keys, context))
+    await dealer.signer.inner.rotation.deal(context, namedBy(keys, context))
     assert.equal(refusalOf(dealer, attestationFor(0, 15)), undefined, 'a dealing does not bind')
-    await dealer.signer.rotation.pledge(context)
+    await dealer.signer.inner.rotation.pledge(context)
     // A result of epoch 9 takes over in epoch 13, one of epoch 10 in epoch 14. All blocks before epoch 10 are final.
     assert.equal(refusalOf(dealer, attestationFor(0, 13)), undefined)
     assert.match(refusalOf(dealer, attestationFor(0, 14)) ?? '', /^FINALITY_BEHIND/)
@@ -247,7 +247,7 @@ describe('the terms of shares', () => {
     // The workflow erases an attempt when it is final that it has no result.
     dealer.signer.shares.learn(terms({ head, finalizedEpoch: 11, open }))
     assert.match(refusalOf(dealer, attestationFor(0, 16)) ?? '', /^FINALITY_BEHIND/)
-    await dealer.signer.ceremony.erase(context)
+    await dealer.signer.inner.keygen.erase(context)
     assert.equal(refusalOf(dealer, attestationFor(0, 16)), undefined)
   })
 
@@ -300,7 +300,7 @@ describe('the terms of shares', () => {
     assert.deepEqual(held(), [[0], [0, 1], [1]], 'final, and the takeover to come')
     learn(terms({ head: both, finalizedEpoch: 20 }))
     assert.deepEqual(held(), [[], [1], [1]])
-    for (const node of [leaver, stayer, newcomer]) await node.signer.ceremony.erase(rotationOf(old, young, node))
+    for (const node of [leaver, stayer, newcomer]) await node.signer.inner.keygen.erase(rotationOf(old, young, node))
     assert.deepEqual(sharesIn(leaver.dataDir), [])
     assert.deepEqual(sharesIn(stayer.dataDir), ['pool-3-round-1.json', 'pool-3-round-1.keystore.json'])
     for (const { dataDir, signer } of [leaver, stayer]) {

@@ -69,13 +69,13 @@ describe('operator key', () => {
   it('remembers through a restart, with what was recorded beside it', async (test) => {
     const { dataDir, signer } = await newSigner(test)
     const body = randomBytes(300)
-    const signature = signer.operatorKey.signOnce(place, rootOf(1), body)
-    signer.operatorKey.signOnce({ ...place, type: 'prepare' }, rootOf(3))
+    const signature = signer.inner.operatorKey.signOnce(place, rootOf(1), body)
+    signer.inner.operatorKey.signOnce({ ...place, type: 'prepare' }, rootOf(3))
     signer.close()
     const again = await openSigner({ dataDir, password })
     test.after(() => again.close())
-    assert.throws(() => again.operatorKey.signOnce(place, rootOf(2)), withCode('CONFLICTING_MESSAGE'))
-    assert.equal(again.operatorKey.signOnce(place, rootOf(1)), signature)
+    assert.throws(() => again.inner.operatorKey.signOnce(place, rootOf(2)), withCode('CONFLICTING_MESSAGE'))
+    assert.equal(again.inner.operatorKey.signOnce(place, rootOf(1)), signature)
     const said = again.operatorKey.recall(place).toSorted((a, b) => a.type.localeCompare(b.type))
     assert.deepEqual(
       said.map(({ round, type, digest, body: recorded }) => ({ round, type, digest, body: Buffer.from(recorded) })),
