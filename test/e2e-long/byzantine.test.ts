@@ -51,10 +51,10 @@ describe('a member that lies on real sockets', { timeout: 2_400_000 }, () => {
           return tap.url
         },
         logOf: (member) => logs.get(member)?.log ?? silentLog,
-        portsOf(ports) {
+        portsOf(ports, operatorKey) {
           if (ports.network.self !== LIAR) return ports
           network = ports.network
-          return { ...ports, network: byzantineNetwork(ports) }
+          return { ...ports, network: byzantineNetwork({ ...ports, operatorKey }) }
         },
       },
     )

@@ -1,8 +1,8 @@
 import type { BlsSignature, EcdsaSignature, MemberIndex, PoolId, PublicKey, Root } from '../../../client/ids.ts'
-import type { AttemptName, Complaint, Reveal } from '../../core/ports/ceremony.ts'
+import type { AttemptName, CeremonyResult, Complaint, Reveal } from '../../core/ports/ceremony.ts'
 import { transcriptBytes } from '../dkg/transcript.ts'
 import type { QbftMessage } from '../qbft/types.ts'
-import type { CeremonyResult, CeremonyStatement } from './ceremony.ts'
+import type { CeremonyStatement } from './ceremony.ts'
 import { G1, HASH, PUBLIC_KEY, SCALAR } from './lengths.ts'
 import { qbftMessage } from './qbft-codec.ts'
 import {

@@ -11,7 +11,6 @@ import {
   readPartialBody,
   readQbftBody,
 } from '../../../operator/protocol/messages/duty.ts'
-import { qbftDigest } from '../../../operator/protocol/messages/qbft.ts'
 import { leaderOf } from '../../../operator/protocol/qbft/identity.ts'
 import { valueRoot } from '../../../operator/protocol/qbft/session.ts'
 import {
@@ -115,11 +114,10 @@ class Liar {
     return encodeQbftFrame(place, { ...message, signed, value })
   }
 
-  /** Signs with the real key. Its gate refuses a second word in one place, so each lie gets a place of its own. */
+  /** Signs with the real key. It must have no gate. */
   #sign(place: DutyPlace, statement: SignedStatement): SignedStatement {
     const { operatorKey, settings } = this.#ports
-    const digest = qbftDigest(settings.domainSeparator, place, statement)
-    return { ...statement, signature: operatorKey.signOnce({ domain: 'Lie', instance: digest, round: 0, type: '' }, digest) }
+    return { ...statement, signature: operatorKey.sign({ kind: 'qbft', domainSeparator: settings.domainSeparator, instance: place, statement }) }
   }
 }
 

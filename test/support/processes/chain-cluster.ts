@@ -20,8 +20,9 @@ import { relaysOf } from '../../../operator/app/relays.ts'
 import { DutyService, type DutyServicePorts } from '../../../operator/duties/service.ts'
 import type { DutyPool } from '../../../operator/duties/types.ts'
 import { NEWEST_PROTOCOL } from '../../../operator/protocol/state/protocols.ts'
+import type { OperatorKey } from '../../../operator/core/ports/signer.ts'
 import { realCrypto, sha } from '../../operator/simulation/crypto.ts'
-import { gatedKey, newDisk, protectedSigner } from '../../operator/simulation/signer.ts'
+import { gatedKey, newDisk, protectedSigner, ungatedKey } from '../../operator/simulation/signer.ts'
 import { seedOf } from '../adapters/peers.ts'
 import { until } from '../adapters/wait.ts'
 
@@ -75,7 +76,7 @@ type ProcessOverrides = {
   readonly between?: (url: string) => Promise<string>
   readonly logOf?: (member: ProducerId) => Log
   /** Returns what a member works with. A member without ports is silent. */
-  readonly portsOf?: (ports: DutyServicePorts) => DutyServicePorts | undefined
+  readonly portsOf?: (ports: DutyServicePorts, ungated: OperatorKey) => DutyServicePorts | undefined
 }
 
 /**
@@ -166,7 +167,7 @@ export async function startChainCluster(
         firstRoundMs: chain.slotSeconds * 125,
         relays: relaysOf(BigInt(chain.chainId), options.builderUrl && chain.relayUrl),
       },
-    })
+    }, ungatedKey(crypto.operator(`operator ${self}`)))
     if (ports === undefined) return []
     const service = new DutyService(ports)
     service.start(end.signal)

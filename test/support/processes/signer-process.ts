@@ -1,4 +1,3 @@
-import type { Pool } from '../../../upkeep/core/network.ts'
 import { DEPLOYMENT, HandChain } from '../signer-chain.ts'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -10,7 +9,7 @@ import { withoutSettings } from '../../../devnet/life/processes.ts'
 import { freePorts } from '../../../ethereum/endpoints/free-ports.ts'
 import { createPeerIdentity } from '../../../operator/signer/keys/peer-identity.ts'
 import { createSigner, openSigner } from '../../../operator/signer/open.ts'
-import { deposited, password, scryptCost, withShare } from '../../operator/unit/signer/support.ts'
+import { depositedPool, password, scryptCost, withShare } from '../../operator/unit/signer/support.ts'
 
 const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url))
 
@@ -31,7 +30,7 @@ export async function startSigner(dataDir: string, rpcUrl = 'http://127.0.0.1:9'
   await createSigner({ dataDir, password, scryptCost })
   await createPeerIdentity({ dataDir, password, scryptCost })
   const groupKey = await withShare(dataDir)
-  const earlier = await openSigner({ dataDir, password, chain: new HandChain({ finalized: [...deposited().finalized.values()] as Pool[] }) })
+  const earlier = await openSigner({ dataDir, password, chain: new HandChain({ finalized: [depositedPool()] }) })
   await earlier.shares.look()
   earlier.close()
   const passwordFile = join(dataDir, 'password')

@@ -60,9 +60,13 @@ export const TWEAK: Hex = `0x${'17'.repeat(32)}`
 /** Returns the validator's key of a group key, or the bound form of a public share. */
 export const bound = (key: PublicKey, tweak = TWEAK): PublicKey => boundPublicShares([key], BigInt(tweak))[0] as PublicKey
 
+/** Returns the pool of `withShare` after its deposit. */
+export const depositedPool = (changes: Partial<Pool> = {}): Pool =>
+  poolWith({ stage: 'indexed', clusterStage: 'serving', terms: [{ round: 0, from: 0 as Epoch }], tweak: TWEAK, ...changes })
+
 /** Returns what the chain says, for good, of the pool of `withShare` after its deposit. */
 export function deposited(changes: Partial<Pool> = {}, terms: Partial<KnownTerms> = {}): KnownTerms {
-  const pool = poolWith({ stage: 'indexed', clusterStage: 'serving', terms: [{ round: 0, from: 0 as Epoch }], tweak: TWEAK, ...changes })
+  const pool = depositedPool(changes)
   const pools = new Map([[pool.id, pool]])
   return { head: pools, finalized: pools, finalizedEpoch: 0 as Epoch, slotsPerEpoch: 32, ...terms }
 }

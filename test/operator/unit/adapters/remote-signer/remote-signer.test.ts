@@ -1,4 +1,3 @@
-import type { Pool } from '../../../../../upkeep/core/network.ts'
 import { executionClient } from '../../../../support/adapters/signer-client.ts'
 import { poolWith } from '../../../../support/network-state.ts'
 import { digestOf, placeOf } from '../../../../../operator/protocol/messages/operator-messages.ts'
@@ -22,7 +21,7 @@ import { verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
 import { readAccessKey } from '../../../../../operator/signer/keys/access-key.ts'
 import { attestationRequest } from '../../../../support/duty-messages.ts'
 import { NETWORK, type SignerProcess, startSigner } from '../../../../support/processes/signer-process.ts'
-import { deposited, newSigner, rootOf, withCode } from '../../signer/support.ts'
+import { depositedPool, newSigner, rootOf, withCode } from '../../signer/support.ts'
 
 const attestation = (target: number, mark: number) => attestationRequest(0, target, { mark })
 const settle = () => new Promise((resolve) => setTimeout(resolve, 10))
@@ -61,7 +60,7 @@ describe('a signer process', { timeout: 300_000 }, () => {
   const remotes: RemoteSigner[] = []
   const lost: string[] = []
   let signer: SignerProcess
-  let pools = [...deposited().finalized.values()] as readonly Pool[]
+  let pools = [depositedPool()]
   const client = executionClient(() => pools)
 
   const connectAs = async (name: string): Promise<RemoteSigner> => {

@@ -178,7 +178,7 @@ describe('a ceremony, behind its port', () => {
     const [victim] = members
     const [, dealing, other] = dealings
     assert.ok(victim && dealing && other)
-    const { ceremony } = victim.signer
+    const ceremony = victim.signer.inner.keygen
     const judge = async (change: Partial<Dealing>) => {
       const opened = await ceremony.open(victim.context, { ...dealing, ...change })
       return opened.good ? 'good' : `${opened.fault}: ${opened.reason}`
@@ -270,7 +270,7 @@ describe('a ceremony, behind its port', () => {
     await openAll(members, dealings.slice(0, 3))
     const [first] = members
     assert.ok(first)
-    const { ceremony } = first.signer
+    const ceremony = first.signer.inner.keygen
     await assert.rejects(ceremony.reveal(first.context, firstOf(dealings, 4, members)), withCode('SHARE_MISSING'))
     const qualified = indices(3)
     const reveals: readonly Reveal[] = await all(members, ({ signer, context }) =>
