@@ -1,8 +1,8 @@
 import type { BlsSignature, MemberIndex, PublicKey, Root } from '../../client/ids.ts'
+import type { CeremonyResult, Holder } from '../core/ports/ceremony.ts'
 import { g1FromCompressed, g1FromPublicShare } from '../protocol/bls/points.ts'
 import { haveDegreeBelow } from '../protocol/bls/polynomials.ts'
 import { resultDigest } from '../protocol/messages/ceremony.ts'
-import type { CeremonyResult, Holder } from '../core/ports/ceremony.ts'
 import type { Endorsement, ResultMessage, SignatureMessage } from '../protocol/messages/ceremony-codec.ts'
 import { membersTo, type Run } from './run.ts'
 
@@ -38,7 +38,10 @@ export class Endorsements {
   /** Returns the signatures by which these members have shown their shares. */
   partials(): readonly Holder[] {
     const named = this.#results().filter((said) => this.#digestOf(said) === this.#named?.digest)
-    return this.#good(named, (said) => [said.publicShares[said.member - 1], said.partial]).map(({ member, partial }) => ({ member, partial }))
+    return this.#good(named, (said) => [said.publicShares[said.member - 1], said.partial]).map(({ member, partial }) => ({
+      member,
+      partial,
+    }))
   }
 
   /** Returns the members of whose producer no signature has come. */

@@ -17,12 +17,13 @@ import type { Span } from './attempts.ts'
 import type { CeremonyFault, JudgedComplaint } from './faults.ts'
 
 /** One attempt at a ceremony, as one producer sees it. It runs in epochs [`from`, `until`). */
-export type Ceremony = Span & Seat & {
-  /** The drawn cluster in the order of places. In a rotation the present cluster follows. */
-  readonly members: readonly Producer[]
-  readonly from: Epoch
-  readonly until: Epoch
-}
+export type Ceremony = Span &
+  Seat & {
+    /** The drawn cluster in the order of places. In a rotation the present cluster follows. */
+    readonly members: readonly Producer[]
+    readonly from: Epoch
+    readonly until: Epoch
+  }
 
 /** How a ceremony goes, as this member sees it. Members are named by their places. */
 export type CeremonyProgress = {

@@ -1,7 +1,7 @@
 import { thresholdOf } from '../../client/cluster.ts'
 import type { EcdsaSignature, MemberIndex } from '../../client/ids.ts'
+import type { Statement } from '../protocol/messages/attendance.ts'
 import { FULL, type Seen, type SignedAttendance, type Vote } from '../protocol/messages/pay.ts'
-import { type Statement } from '../protocol/messages/attendance.ts'
 
 /** Different attendances that this node signs for one member at first. Each is a record on disk. */
 const VOTES_AT_FIRST = 8

@@ -3,8 +3,8 @@ import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
 import type { Store } from '../../ethereum/core/ports/store.ts'
 import type { Pool } from '../../upkeep/core/network.ts'
 import type { DutyWitness, WitnessedDuty } from '../core/ports/witness.ts'
+import type { TermId } from '../protocol/messages/attendance.ts'
 import { FULL, type SignedAttendance } from '../protocol/messages/pay.ts'
-import { type TermId } from '../protocol/messages/attendance.ts'
 
 const SPACE = 'terms'
 /** Duties of which only half is known: the signers, or the block. */

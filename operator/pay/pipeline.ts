@@ -7,10 +7,10 @@ import type { ChainFollower, Contracts } from '../../upkeep/core/ports/chain.ts'
 import type { Proofs } from '../../upkeep/core/ports/proofs.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { OperatorKey, PoolShareInfo } from '../core/ports/signer.ts'
+import { attendanceDigest, type Statement, type TermId } from '../protocol/messages/attendance.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
 import { encodePayMessage, FULL, type PayBody, type SignedAttendance } from '../protocol/messages/pay.ts'
-import { attendanceDigest, type Statement, type TermId } from '../protocol/messages/attendance.ts'
 import { Agreement, type AttendanceSigner, isValid } from './agreement.ts'
 import type { Attendance } from './attendance.ts'
 
@@ -142,7 +142,8 @@ function signerOf({ operatorKey, verifyEcdsa, chain, contracts }: PayPorts, term
   const domain = domainSeparatorOf({ chainId: contracts.chainId, contract: contracts.addresses.payroll })
   const digestOf = (kind: Statement, attendance: readonly number[]) => attendanceDigest(kind, domain, { ...term, attendance })
   return {
-    sign: (kind, attendance) => operatorKey.sign({ kind, domainSeparator: domain, poolId: term.poolId, termStart: term.termStart, attendance }),
+    sign: (kind, attendance) =>
+      operatorKey.sign({ kind, domainSeparator: domain, poolId: term.poolId, termStart: term.termStart, attendance }),
     verify(kind, attendance, { place, signature }) {
       const member = term.members[place - 1]
       const address = member === undefined ? undefined : chain.view().head.producers.get(member)?.operator

@@ -88,5 +88,17 @@ export class InterchangeError extends OpenPoolsError<'BAD_INTERCHANGE' | 'OTHER_
  * - BAD_STATE: the stored state is damaged, or of another key folder
  */
 export class CeremonyError extends OpenPoolsError<
-  'NOT_DRAWN' | 'NOT_SIGNED' | 'NOT_FINAL' | 'TOO_FEW_DEALERS' | 'NOT_BEGUN' | 'NOT_DEALT' | 'SHARE_MISSING' | 'GOOD_SHARE' | 'CONFLICTING_STEP' | 'NO_SEAT' | 'BAD_JOIN_KEYS' | 'BAD_RESULT' | 'BAD_STATE'
+  | 'NOT_DRAWN'
+  | 'NOT_SIGNED'
+  | 'NOT_FINAL'
+  | 'TOO_FEW_DEALERS'
+  | 'NOT_BEGUN'
+  | 'NOT_DEALT'
+  | 'SHARE_MISSING'
+  | 'GOOD_SHARE'
+  | 'CONFLICTING_STEP'
+  | 'NO_SEAT'
+  | 'BAD_JOIN_KEYS'
+  | 'BAD_RESULT'
+  | 'BAD_STATE'
 > {}

@@ -1,8 +1,8 @@
-import { INSTANCE_CODES, ZERO_ROOT } from '../../operator/protocol/qbft/types.ts'
-import { domainSeparatorOf } from '../../operator/protocol/messages/eip712.ts'
-import type { OperatorMessage } from '../../operator/core/ports/operator-messages.ts'
 import type { Address, Epoch, PoolId, ProducerId, Root, Slot } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
+import type { OperatorMessage } from '../../operator/core/ports/operator-messages.ts'
+import { domainSeparatorOf } from '../../operator/protocol/messages/eip712.ts'
+import { INSTANCE_CODES, ZERO_ROOT } from '../../operator/protocol/qbft/types.ts'
 import { CONTRACT_NAMES, type SignerBlock, type SignerChain, type SignerDeployment } from '../../operator/signer/chain/port.ts'
 import type { Pool } from '../../upkeep/core/network.ts'
 

@@ -1,5 +1,17 @@
 // The shapes of all that an operator can send to the signer. The limits bound what a call costs.
-import type { Address, BlsSignature, EcdsaSignature, Epoch, Gwei, MemberIndex, PoolId, PublicKey, Root, Slot, ValidatorIndex } from '../../../client/ids.ts'
+import type {
+  Address,
+  BlsSignature,
+  EcdsaSignature,
+  Epoch,
+  Gwei,
+  MemberIndex,
+  PoolId,
+  PublicKey,
+  Root,
+  Slot,
+  ValidatorIndex,
+} from '../../../client/ids.ts'
 import { boolean, hex, integer, list, nullable, oneOf, record, tagged, text, unsigned } from '../../../ethereum/core/shapes.ts'
 
 /** Members of a cluster. The contracts allow fewer. */

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { type JsonRpcProvider, type TransactionReceipt, TypedDataEncoder, type Wallet } from 'ethers'
+import type { JsonRpcProvider, TransactionReceipt, Wallet } from 'ethers'
 import { ethText, ethTexts } from '../../../client/amounts.ts'
 import { OpenPoolsError } from '../../../client/errors.ts'
 import { REGISTRATION_GAS } from '../../../client/gas.ts'
@@ -274,7 +274,10 @@ async function fund(owner: Wallet, operator: Address, value: bigint): Promise<st
 async function transactionOf(ground: Ground, signer: Signer, owner: Address): Promise<UnsentTransaction> {
   const operator = signer.operatorKey.address
   const point = publicKeyToEip2537(signer.signingKey.publicKey)
-  const { signature, possession } = signer.signRegistration({ chainId: ground.chainId, contract: ground.deployment.addresses.producers }, owner)
+  const { signature, possession } = signer.signRegistration(
+    { chainId: ground.chainId, contract: ground.deployment.addresses.producers },
+    owner,
+  )
   const proof = wordsOf(signatureToEip2537(possession))
   const args = [owner, operator, signature, wordsOf(point), proof, await ground.addressOf(operator)]
   return producersCall(ground, 'register', args, ground.deployment.parameters.bond)

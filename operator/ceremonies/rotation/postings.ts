@@ -3,10 +3,10 @@ import type { Complaint, Dealing, Dleq } from '../../core/ports/ceremony.ts'
 import type { RotationView } from '../../core/ports/rotation.ts'
 import { ceremonyDigest, complaintDigest, dealingHash } from '../../protocol/messages/ceremony.ts'
 import type { RotationMessage } from '../../protocol/messages/rotation-codec.ts'
+import type { Rotation } from '../../protocol/state/attempts.ts'
 import type { Posting } from '../board.ts'
 import { type EndorsementKinds, endorsementPosting } from '../run.ts'
 import type { Ceremony } from '../types.ts'
-import type { Rotation } from '../../protocol/state/attempts.ts'
 
 /** A rotation with its members: the next cluster, then the present one. */
 export type RotationSetup = Rotation & Pick<Ceremony, 'members'>

@@ -1,5 +1,5 @@
 import type { MemberIndex } from '../../../client/ids.ts'
-import type { Reveal, CeremonyResult } from '../../core/ports/ceremony.ts'
+import type { CeremonyResult, Reveal } from '../../core/ports/ceremony.ts'
 import type { G1 } from '../bls/backend.ts'
 import { g1ToCompressed, sumPoints } from '../bls/points.ts'
 import { evaluateCommitments, haveDegreeBelow, type IndexedPoint, interpolate, interpolateAt, sumCommitments } from '../bls/polynomials.ts'

@@ -32,7 +32,9 @@ const NO_CIPHERTEXT: Hex = `0x${'00'.repeat(32)}`
 const join = (parts: readonly Hex[]): Hex => `0x${parts.map((part) => part.slice(2)).join('')}`
 
 /** The statements of a ceremony. The proof of a join is not signed, because it proves itself. */
-export type CeremonyStatement = Exclude<CeremonyWord, { kind: 'join' }> | (Extract<CeremonyWord, { kind: 'join' }> & { readonly proof: Dleq })
+export type CeremonyStatement =
+  | Exclude<CeremonyWord, { kind: 'join' }>
+  | (Extract<CeremonyWord, { kind: 'join' }> & { readonly proof: Dleq })
 
 // Hashes of dealings that are remembered. A dealing is the longest message, and each step needs its
 // hash.

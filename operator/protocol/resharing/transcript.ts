@@ -1,6 +1,6 @@
 import type { MemberIndex, Root } from '../../../client/ids.ts'
 import { keccak256 } from '../../../ethereum/core/keccak.ts'
-import type { Dealing, CeremonyResult } from '../../core/ports/ceremony.ts'
+import type { CeremonyResult, Dealing } from '../../core/ports/ceremony.ts'
 import { contextBytes } from '../dkg/context.ts'
 import { packed, unpacked } from '../messages/bytes.ts'
 import { dealingHash } from '../messages/ceremony.ts'

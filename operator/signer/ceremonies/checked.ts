@@ -37,7 +37,10 @@ function allowComplaint({ made, context }: DrawnSeat, dealing: Dealing, complain
 async function keepShare(
   seat: DrawnSeat,
   result: CeremonyResult,
-  steps: { readonly sign: (digest: ReturnType<typeof resultDigest>) => ReturnType<KeygenSteps['sign']>; readonly commit: () => Promise<void> },
+  steps: {
+    readonly sign: (digest: ReturnType<typeof resultDigest>) => ReturnType<KeygenSteps['sign']>
+    readonly commit: () => Promise<void>
+  },
 ) {
   // This refuses a second result, before it could replace the share of the first.
   const partial = await steps.sign(resultDigest(seat.context, result))

@@ -9,12 +9,7 @@ import { haveDegreeBelow } from '../../protocol/bls/polynomials.ts'
 import { judgeComplaint, makeComplaint } from '../../protocol/dkg/complaint.ts'
 import { mayHold, possessionStatement } from '../../protocol/dkg/join.ts'
 import { dealingHash } from '../../protocol/messages/ceremony.ts'
-import {
-  makeRotationDealing,
-  newShareOf,
-  openRotationShare,
-  presentPlaceOf,
-} from '../../protocol/resharing/resharing.ts'
+import { makeRotationDealing, newShareOf, openRotationShare, presentPlaceOf } from '../../protocol/resharing/resharing.ts'
 import { choiceOf, encodeChoice, rotationResult } from '../../protocol/resharing/transcript.ts'
 import { CeremonyError } from '../errors.ts'
 import type { Share, ShareStore } from '../keys/share-store.ts'

@@ -27,7 +27,9 @@ export function typedOperatorKey(
     if (message.kind === 'ceremony' || message.kind === 'complaint') return sources.hasMade(message.context, digest)
     const deployment = sources.deployment()
     if (deployment === undefined) return false
-    return message.domainSeparator === domainSeparatorOf({ chainId: deployment.chainId, contract: deployment.addresses[JUDGES[message.kind]] })
+    return (
+      message.domainSeparator === domainSeparatorOf({ chainId: deployment.chainId, contract: deployment.addresses[JUDGES[message.kind]] })
+    )
   }
   return {
     ...key,

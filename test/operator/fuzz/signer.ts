@@ -1,4 +1,3 @@
-import { prepareOf } from '../../support/signer-chain.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:tls'
@@ -11,6 +10,7 @@ import type { DutyToSign } from '../../../operator/core/ports/signer.ts'
 import { readAccessKey } from '../../../operator/signer/keys/access-key.ts'
 import { attestationRequest, blockRequest, randaoRequest, rootToSign } from '../../support/duty-messages.ts'
 import { NETWORK, startSigner } from '../../support/processes/signer-process.ts'
+import { prepareOf } from '../../support/signer-chain.ts'
 import { DOMAIN } from '../simulation/deposit/chain.ts'
 import { rootOf } from '../unit/signer/support.ts'
 import { endOf, newFolder } from './resources.ts'
@@ -22,12 +22,7 @@ const callOf = (call: string, ...args: readonly unknown[]) => ({ id: 1, producer
 const SIGNED = callOf('shares.sign', attestationRequest(1, 2))
 const DOUBLE = callOf('shares.sign', attestationRequest(1, 2, { mark: 2 }))
 const REQUESTS = [
-  ...[
-    SIGNED,
-    DOUBLE,
-    callOf('shares.sign', blockRequest(64)),
-    callOf('shares.sign', randaoRequest(2)),
-  ],
+  ...[SIGNED, DOUBLE, callOf('shares.sign', blockRequest(64)), callOf('shares.sign', randaoRequest(2))],
   callOf('operatorKey.sign', prepareOf(64, rootOf(1)), Uint8Array.of(1, 2, 3)),
   callOf('operatorKey.announce', { slot: 64, vote: { sourceEpoch: 1, targetEpoch: 2 } }),
   callOf('transactionSigner.signTransaction', '0x02c90180808080808080c0'),

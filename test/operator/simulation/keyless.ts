@@ -1,4 +1,3 @@
-import { digestOf } from '../../../operator/protocol/messages/operator-messages.ts'
 import { hash } from 'node:crypto'
 import type {
   Address,
@@ -19,6 +18,7 @@ import type { Network } from '../../../operator/core/ports/network.ts'
 import type { DutyMetrics } from '../../../operator/duties/metrics.ts'
 import { DutyService } from '../../../operator/duties/service.ts'
 import type { DutyPool } from '../../../operator/duties/types.ts'
+import { digestOf } from '../../../operator/protocol/messages/operator-messages.ts'
 import { rootToSign } from '../../support/duty-messages.ts'
 import { POOLS } from './spec.ts'
 

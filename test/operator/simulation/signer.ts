@@ -1,7 +1,7 @@
-import { digestOf, placeOf } from '../../../operator/protocol/messages/operator-messages.ts'
 import type { Epoch, MemberIndex, PartialSignature, PoolId, Root } from '../../../client/ids.ts'
 import type { AttestationDataValue } from '../../../ethereum/core/ports/beacon.ts'
 import type { DutyToSign, OperatorKey, RecordedMessage, ShareSigner } from '../../../operator/core/ports/signer.ts'
+import { digestOf, placeOf } from '../../../operator/protocol/messages/operator-messages.ts'
 import type { Announced } from '../../../operator/signer/protection/announcements.ts'
 import { rootToSign } from '../../support/duty-messages.ts'
 import type { SimCrypto, SimPoolKeys } from './crypto.ts'

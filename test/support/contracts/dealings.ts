@@ -17,7 +17,6 @@ import type { Network } from '../network/network.ts'
 import { randomBytes } from '../randomness.ts'
 
 const NO_POINT: Hex = `0x${'00'.repeat(128)}`
-const noProof = { challenge: `0x${'00'.repeat(32)}`, response: `0x${'00'.repeat(32)}` } as const
 export const randomScalar = (): Scalar => scalarFromBigInt(BigInt(`0x${randomBytes(40).toString('hex')}`))
 
 /**

@@ -117,7 +117,10 @@ class Liar {
   /** Signs with the real key. It must have no gate. */
   #sign(place: DutyPlace, statement: SignedStatement): SignedStatement {
     const { operatorKey, settings } = this.#ports
-    return { ...statement, signature: operatorKey.sign({ kind: 'qbft', domainSeparator: settings.domainSeparator, instance: place, statement }) }
+    return {
+      ...statement,
+      signature: operatorKey.sign({ kind: 'qbft', domainSeparator: settings.domainSeparator, instance: place, statement }),
+    }
   }
 }
 

@@ -17,10 +17,10 @@ import { systemClock } from '../../../operator/adapters/clock.ts'
 import { addressToRegister } from '../../../operator/adapters/p2p/identity.ts'
 import { type P2pNetwork, startNetwork } from '../../../operator/adapters/p2p/network.ts'
 import { relaysOf } from '../../../operator/app/relays.ts'
+import type { OperatorKey } from '../../../operator/core/ports/signer.ts'
 import { DutyService, type DutyServicePorts } from '../../../operator/duties/service.ts'
 import type { DutyPool } from '../../../operator/duties/types.ts'
 import { NEWEST_PROTOCOL } from '../../../operator/protocol/state/protocols.ts'
-import type { OperatorKey } from '../../../operator/core/ports/signer.ts'
 import { realCrypto, sha } from '../../operator/simulation/crypto.ts'
 import { gatedKey, newDisk, protectedSigner, ungatedKey } from '../../operator/simulation/signer.ts'
 import { seedOf } from '../adapters/peers.ts'
@@ -146,28 +146,31 @@ export async function startChainCluster(
     const disk = newDisk()
     const network = networks.get(self)?.of(self)
     if (network === undefined) throw new Error(`member ${self} is not connected`)
-    const ports = portsOf({
-      clock: systemClock,
-      stopwatch: () => performance.now(),
-      beacon: node,
-      network,
-      signer: protectedSigner({ disk, shareOf: () => ({ keys, member }), onSigned: nothing, afterWrite: nothing }),
-      operatorKey: gatedKey({ disk, operator: crypto.operator(`operator ${self}`), afterWrite: nothing }),
-      verifyEcdsa: crypto.verifyEcdsa,
-      scheme: crypto.scheme,
-      pools: { at: () => [pool] },
-      witness: { signed: nothing, included: nothing },
-      log: logOf(self),
-      metrics: {
-        ...{ due: nothing, stage: nothing, latency: nothing, decided: nothing, missed: nothing },
-        ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, chainSplit: nothing, completed: nothing },
+    const ports = portsOf(
+      {
+        clock: systemClock,
+        stopwatch: () => performance.now(),
+        beacon: node,
+        network,
+        signer: protectedSigner({ disk, shareOf: () => ({ keys, member }), onSigned: nothing, afterWrite: nothing }),
+        operatorKey: gatedKey({ disk, operator: crypto.operator(`operator ${self}`), afterWrite: nothing }),
+        verifyEcdsa: crypto.verifyEcdsa,
+        scheme: crypto.scheme,
+        pools: { at: () => [pool] },
+        witness: { signed: nothing, included: nothing },
+        log: logOf(self),
+        metrics: {
+          ...{ due: nothing, stage: nothing, latency: nothing, decided: nothing, missed: nothing },
+          ...{ included: nothing, notIncluded: nothing, messageDropped: nothing, chainSplit: nothing, completed: nothing },
+        },
+        settings: {
+          domainSeparator: sha('domain') as Root,
+          firstRoundMs: chain.slotSeconds * 125,
+          relays: relaysOf(BigInt(chain.chainId), options.builderUrl && chain.relayUrl),
+        },
       },
-      settings: {
-        domainSeparator: sha('domain') as Root,
-        firstRoundMs: chain.slotSeconds * 125,
-        relays: relaysOf(BigInt(chain.chainId), options.builderUrl && chain.relayUrl),
-      },
-    }, ungatedKey(crypto.operator(`operator ${self}`)))
+      ungatedKey(crypto.operator(`operator ${self}`)),
+    )
     if (ports === undefined) return []
     const service = new DutyService(ports)
     service.start(end.signal)

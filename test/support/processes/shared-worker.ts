@@ -14,9 +14,9 @@ import { createLog } from '../../../operator/app/log.ts'
 import { assertNoDoppelganger } from '../../../operator/app/node/doppelganger.ts'
 import { live } from '../../../operator/app/node/lifecycle.ts'
 import { openSharedKeys } from '../../../operator/app/node/shared-keys.ts'
-import { prepareOf } from '../signer-chain.ts'
 import { registeredAt } from '../adapters/peers.ts'
 import { attestationRequest, blockRequest, rootToSign } from '../duty-messages.ts'
+import { prepareOf } from '../signer-chain.ts'
 import { NETWORK } from './signer-process.ts'
 
 export type Settings = {

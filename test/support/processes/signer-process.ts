@@ -1,4 +1,3 @@
-import { DEPLOYMENT, HandChain } from '../signer-chain.ts'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
@@ -10,6 +9,7 @@ import { freePorts } from '../../../ethereum/endpoints/free-ports.ts'
 import { createPeerIdentity } from '../../../operator/signer/keys/peer-identity.ts'
 import { createSigner, openSigner } from '../../../operator/signer/open.ts'
 import { depositedPool, password, scryptCost, withShare } from '../../operator/unit/signer/support.ts'
+import { DEPLOYMENT, HandChain } from '../signer-chain.ts'
 
 const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url))
 

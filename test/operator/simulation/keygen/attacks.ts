@@ -195,10 +195,12 @@ export const LIES = {
       },
     })
   },
-  'false result': () => ({ secrets }, member) => ({
-    ...ungated(member),
-    secrets: { ...secrets, endorse: async () => member.keys.signing.sign(`0x${'66'.repeat(32)}` as Root) },
-  }),
+  'false result':
+    () =>
+    ({ secrets }, member) => ({
+      ...ungated(member),
+      secrets: { ...secrets, endorse: async () => member.keys.signing.sign(`0x${'66'.repeat(32)}` as Root) },
+    }),
   'silent from some message on': (dice) => {
     const from = dice.random.pick(KINDS)
     let isSilent = false
@@ -230,7 +232,8 @@ export const LIES = {
             const honest = await secrets.deal(context, joinKeys, signatures)
             return { ...honest, ciphertexts: honest.ciphertexts.with(at, null) }
           },
-          open: async (context, said, signature) => (said.dealer === dice.self ? { dealer: said.dealer, good: true } : secrets.open(context, said, signature)),
+          open: async (context, said, signature) =>
+            said.dealer === dice.self ? { dealer: said.dealer, good: true } : secrets.open(context, said, signature),
         },
         network: {
           ...network,

@@ -1,4 +1,3 @@
-import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
 import { thresholdOf } from '../../../../client/cluster.ts'
 import type { Hex, MemberIndex, Root } from '../../../../client/ids.ts'
@@ -23,6 +22,7 @@ import {
   type Subject,
 } from '../../../../operator/protocol/messages/ceremony-codec.ts'
 import { signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import type { CeremonyState } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
 import { FIRST_ATTEMPT } from '../../unit/keygen/support/chain.ts'
 import type { Random } from '../random.ts'

@@ -1,9 +1,9 @@
 import { memberIndexOf } from '../../../../client/cluster.ts'
 import type { Network } from '../../../../operator/core/ports/network.ts'
+import { attendanceDigest } from '../../../../operator/protocol/messages/attendance.ts'
 import { signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712.ts'
 import { decodePayMessage, encodePayMessage, FULL, type PayMessage } from '../../../../operator/protocol/messages/pay.ts'
-import { attendanceDigest } from '../../../../operator/protocol/messages/attendance.ts'
 import type { Random } from '../random.ts'
 import type { PayCase } from './payroll.ts'
 

@@ -1,9 +1,9 @@
 import { placesIn, thresholdOf } from '../../../../client/cluster.ts'
 import type { Address, EcdsaSignature, Epoch, Hex, PoolId, ProducerId } from '../../../../client/ids.ts'
+import { attendanceDigest, type TermId } from '../../../../operator/protocol/messages/attendance.ts'
 import { addressOf, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../../../operator/protocol/messages/eip712.ts'
 import { type attendanceArgs, FULL } from '../../../../operator/protocol/messages/pay.ts'
-import { attendanceDigest, type TermId } from '../../../../operator/protocol/messages/attendance.ts'
 import { sha } from '../crypto.ts'
 
 export type AttendanceArgs = ReturnType<typeof attendanceArgs>

@@ -1,4 +1,3 @@
-import type { KnowledgeStore } from '../../../../operator/signer/chain/knowledge.ts'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,6 +5,7 @@ import type { Hex } from '../../../../client/ids.ts'
 import { ceremonyNamed } from '../../../../operator/protocol/dkg/context.ts'
 import type { RotationState } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
 import type { SealedStates } from '../../../../operator/signer/ceremonies/sealed-states.ts'
+import type { KnowledgeStore } from '../../../../operator/signer/chain/knowledge.ts'
 import type { Share, ShareStore } from '../../../../operator/signer/keys/share-store.ts'
 import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../../operator/signer/protection/database.ts'
 

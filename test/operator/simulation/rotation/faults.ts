@@ -1,9 +1,7 @@
-import { keysOf } from '../keygen/keys.ts'
-import type { OperatorMessage } from '../../../../operator/core/ports/operator-messages.ts'
-import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import type { Hex, MemberIndex, ProducerId, PublicKey } from '../../../../client/ids.ts'
 import { hexToBytes } from '../../../../ethereum/core/parse.ts'
 import type { AttemptName, Dealing, Dleq } from '../../../../operator/core/ports/ceremony.ts'
+import type { OperatorMessage } from '../../../../operator/core/ports/operator-messages.ts'
 import type { RotationContext } from '../../../../operator/core/ports/rotation.ts'
 import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
 import { G } from '../../../../operator/protocol/bls/generators.ts'
@@ -15,8 +13,10 @@ import { possessionStatement } from '../../../../operator/protocol/dkg/join.ts'
 import { type CeremonyStatement, ceremonyDigest } from '../../../../operator/protocol/messages/ceremony.ts'
 import { peekCeremony } from '../../../../operator/protocol/messages/ceremony-codec.ts'
 import { addressOf, signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import { decodeRotation, encodeRotation, type RotationShape } from '../../../../operator/protocol/messages/rotation-codec.ts'
 import { ADDRESSES, POOL } from '../../unit/keygen/support/chain.ts'
+import { keysOf } from '../keygen/keys.ts'
 import type { Disk } from './disk.ts'
 import type { Tamper } from './node.ts'
 
@@ -186,7 +186,9 @@ export function tamperOf(
           complain: falsely,
         }),
       },
-      ...(fault === 'false-result' && { secrets: { ...ports.secrets, endorse: async () => keysOf(ports.self).signing.sign(`0x${'66'.repeat(32)}` as never) } }),
+      ...(fault === 'false-result' && {
+        secrets: { ...ports.secrets, endorse: async () => keysOf(ports.self).signing.sign(`0x${'66'.repeat(32)}` as never) },
+      }),
       network: {
         ...network,
         send: (to, channel, bytes) => {

@@ -11,12 +11,12 @@ import { createCeremonies } from '../../../../operator/signer/ceremonies/ceremon
 import { createCeremonyStates } from '../../../../operator/signer/ceremonies/ceremony-state.ts'
 import { followChain } from '../../../../operator/signer/chain/follow.ts'
 import { createKnowledge } from '../../../../operator/signer/chain/knowledge.ts'
-import { typedOperatorKey } from '../../../../operator/signer/keys/typed-messages.ts'
-import { lastSignedIn } from '../../../../operator/signer/protection/last-signed.ts'
 import { createOperatorKey } from '../../../../operator/signer/keys/operator-key.ts'
 import { createSigningKey } from '../../../../operator/signer/keys/signing-key.ts'
+import { typedOperatorKey } from '../../../../operator/signer/keys/typed-messages.ts'
 import { openAnnouncements } from '../../../../operator/signer/protection/announcements.ts'
 import { openGate } from '../../../../operator/signer/protection/gate.ts'
+import { lastSignedIn } from '../../../../operator/signer/protection/last-signed.ts'
 import { createShareTerms } from '../../../../operator/signer/protection/share-terms.ts'
 import { createSlashingProtection } from '../../../../operator/signer/protection/slashing-protection.ts'
 import { createValidatorKeys } from '../../../../operator/signer/protection/validator-keys.ts'
@@ -28,7 +28,7 @@ import type { Random } from '../random.ts'
 import { ProcessClock, type Scheduler } from '../scheduler.ts'
 import { scheme, verifyEcdsa } from '../verifiers.ts'
 import { secretKey } from './crypto.ts'
-import { type Disk, newDisk, knowledgeStore, sealedStates, shareStore } from './disk.ts'
+import { type Disk, knowledgeStore, newDisk, sealedStates, shareStore } from './disk.ts'
 
 export type Environment = {
   readonly scheduler: Scheduler

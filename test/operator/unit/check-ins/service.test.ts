@@ -1,4 +1,3 @@
-import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { recoverAddress, Signature, TypedDataEncoder } from 'ethers'
@@ -7,6 +6,7 @@ import { ChainError } from '../../../../client/rpc/errors.ts'
 import mainnet from '../../../../deploy/parameters/mainnet.json' with { type: 'json' }
 import { type CheckInPorts, startCheckIns } from '../../../../operator/check-ins/service.ts'
 import { addressOf, signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import type { Pool, Producer } from '../../../../upkeep/core/network.ts'
 import type { Call, ChainView } from '../../../../upkeep/core/ports/chain.ts'
 import { recordingLog } from '../../../support/adapters/log.ts'

@@ -1,4 +1,3 @@
-import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import { thresholdOf } from '../../../../client/cluster.ts'
 import type { Address, Epoch, MemberIndex, PartialSignature, PoolId, ProducerId, Root } from '../../../../client/ids.ts'
 import { bytesToHex, hexToBytes } from '../../../../ethereum/core/parse.ts'
@@ -23,6 +22,7 @@ import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts
 import { combinePartials } from '../../../../operator/protocol/bls/threshold.ts'
 import { encodePartialFrame, encodeQbftFrame } from '../../../../operator/protocol/messages/duty.ts'
 import { addressOf, signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { digestOf } from '../../../../operator/protocol/messages/operator-messages.ts'
 import { forkAt, rootOfMessage, rootToSign } from '../../../support/duty-messages.ts'
 import { attestationDuty, proposalDuty, recordingLog, recordingMetrics, recordingNetwork, root, TestClock } from '../duties/support.ts'
 import { faultyKey } from '../keygen/support/world.ts'

@@ -1,10 +1,10 @@
-import { keysOf } from '../../simulation/keygen/keys.ts'
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { MemberIndex, Milliseconds, ProducerId } from '../../../../client/ids.ts'
 import { toRoot } from '../../../../ethereum/core/parse.ts'
 import { ceremonyDigest } from '../../../../operator/protocol/messages/ceremony.ts'
 import { decodeCeremony, encodeCeremony, peekCeremony } from '../../../../operator/protocol/messages/ceremony-codec.ts'
+import { keysOf } from '../../simulation/keygen/keys.ts'
 import { Random } from '../../simulation/random.ts'
 import { ADDRESSES, POOL, SLOT_MS } from './support/chain.ts'
 import { anotherKey, anotherProof, BAD, flip, rulesSeenBy, SIZE, shape, sign, tampered, twoFaced } from './support/faulty-member.ts'
@@ -85,7 +85,10 @@ describe('a faulty member of a ceremony', () => {
     [
       'shows its share by another root',
       ({ secrets }) => ({
-        secrets: { ...secrets, commit: async (...args) => ({ ...(await secrets.commit(...args)), partial: keysOf(BAD).signing.sign(OTHER_ROOT) }) },
+        secrets: {
+          ...secrets,
+          commit: async (...args) => ({ ...(await secrets.commit(...args)), partial: keysOf(BAD).signing.sign(OTHER_ROOT) }),
+        },
       }),
     ],
   ] as const satisfies readonly (readonly [string, Tamper])[]) {

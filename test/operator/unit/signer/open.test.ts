@@ -1,7 +1,3 @@
-import { publicKeyToEip2537 } from '../../../../operator/protocol/bls/points.ts'
-import { recoverAddress, TypedDataEncoder } from 'ethers'
-import { toRoot } from '../../../../ethereum/core/parse.ts'
-import { DEPLOYMENT } from '../../../support/signer-chain.ts'
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { chmodSync, copyFileSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -9,8 +5,12 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { recoverAddress, TypedDataEncoder } from 'ethers'
+import { toRoot } from '../../../../ethereum/core/parse.ts'
+import { publicKeyToEip2537 } from '../../../../operator/protocol/bls/points.ts'
 import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
 import { createSigner, openSigner, publicKeysOf } from '../../../../operator/signer/open.ts'
+import { DEPLOYMENT } from '../../../support/signer-chain.ts'
 import { folderOf, newSigner, password, rootOf, scryptCost, withCode } from './support.ts'
 
 const place = { domain: 'QbftMessage', instance: 'i', round: 1, type: 'commit' } as const
@@ -19,10 +19,18 @@ describe('key folder', () => {
   it('is made once, private, and opened again with the same keys', async (test) => {
     const { dataDir, signer } = await newSigner(test)
     await assert.rejects(createSigner({ dataDir, password, scryptCost }), withCode('KEYS_EXIST'))
-    const [owner, operator, signingKey] = [DEPLOYMENT.addresses.cdt, signer.operatorKey.address, publicKeyToEip2537(signer.signingKey.publicKey)]
+    const [owner, operator, signingKey] = [
+      DEPLOYMENT.addresses.cdt,
+      signer.operatorKey.address,
+      publicKeyToEip2537(signer.signingKey.publicKey),
+    ]
     const { signature, possession } = signer.signRegistration({ chainId: 1n, contract: DEPLOYMENT.addresses.producers }, owner)
     const domain = { name: 'Open Pools', version: '1', chainId: 1n, verifyingContract: DEPLOYMENT.addresses.producers }
-    const fields = [['owner', 'address'], ['operator', 'address'], ['signingKey', 'bytes']] as const
+    const fields = [
+      ['owner', 'address'],
+      ['operator', 'address'],
+      ['signingKey', 'bytes'],
+    ] as const
     const types = { ProofOfPossession: fields.map(([name, type]) => ({ name, type })) }
     const digest = toRoot(TypedDataEncoder.hash(domain, types, { owner, operator, signingKey }))
     assert.ok(verifySignature(signer.signingKey.publicKey, digest, possession))

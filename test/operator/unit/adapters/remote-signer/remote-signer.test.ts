@@ -1,7 +1,3 @@
-import { executionClient } from '../../../../support/adapters/signer-client.ts'
-import { poolWith } from '../../../../support/network-state.ts'
-import { digestOf, placeOf } from '../../../../../operator/protocol/messages/operator-messages.ts'
-import { DEPLOYMENT, prepareOf } from '../../../../support/signer-chain.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -18,9 +14,13 @@ import { fromText, toText } from '../../../../../operator/adapters/remote-signer
 import { connectSigner, type RemoteSigner } from '../../../../../operator/adapters/remote-signer/connect.ts'
 import type { ProducerKeys } from '../../../../../operator/core/ports/keys.ts'
 import { verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
+import { digestOf, placeOf } from '../../../../../operator/protocol/messages/operator-messages.ts'
 import { readAccessKey } from '../../../../../operator/signer/keys/access-key.ts'
+import { executionClient } from '../../../../support/adapters/signer-client.ts'
 import { attestationRequest } from '../../../../support/duty-messages.ts'
+import { poolWith } from '../../../../support/network-state.ts'
 import { NETWORK, type SignerProcess, startSigner } from '../../../../support/processes/signer-process.ts'
+import { DEPLOYMENT, prepareOf } from '../../../../support/signer-chain.ts'
 import { depositedPool, newSigner, rootOf, withCode } from '../../signer/support.ts'
 
 const attestation = (target: number, mark: number) => attestationRequest(0, target, { mark })
@@ -114,7 +114,9 @@ describe('a signer process', { timeout: 300_000 }, () => {
     await operatorKey.settled()
     assert.ok(verifyEcdsa({ digest: digestOf(word(2)), signature, address: toAddress(operatorKey.address) }))
     assert.throws(() => operatorKey.sign(word(2, 2)), withCode('CONFLICTING_MESSAGE'))
-    assert.deepEqual(operatorKey.recall(placeOf(word(2)) ?? assert.fail()), [{ round: 1, type: 'prepare', digest: digestOf(word(2)), body: new Uint8Array([1, 2, 3]) }])
+    assert.deepEqual(operatorKey.recall(placeOf(word(2)) ?? assert.fail()), [
+      { round: 1, type: 'prepare', digest: digestOf(word(2)), body: new Uint8Array([1, 2, 3]) },
+    ])
     const attempt = { chainId: 1n, contract: DEPLOYMENT.addresses.ceremonies, poolId: 2 as PoolId, round: 1, attempt: 1 }
     await assert.rejects(ceremony.begin(attempt), { name: 'RemoteSignerError', code: 'NOT_DRAWN' })
     // A value of a wrong type is no failure of the disk.

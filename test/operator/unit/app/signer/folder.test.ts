@@ -19,7 +19,10 @@ it('producers go on while the signing records of another one in their folder are
   const damage = (at: number): void => writeFileSync(join(folders[at] ?? '', 'signer', 'protection.sqlite'), 'a bad sector'.repeat(1_000))
   const open = async () => {
     const closers: (() => unknown)[] = []
-    const { producers, lost } = await openFolder({ dataDir, passwordFile, rpcUrls: [], directory: '0x' as never }, (_, close) => void closers.push(close))
+    const { producers, lost } = await openFolder(
+      { dataDir, passwordFile, rpcUrls: [], directory: '0x' as never },
+      (_, close) => void closers.push(close),
+    )
     const found = [...producers].map(([number, { operatorKey }]) => [number, operatorKey.address])
     for (const close of closers) close()
     return { found, lost }

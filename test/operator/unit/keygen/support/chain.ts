@@ -1,5 +1,3 @@
-import type { SignerBlock, SignerChain } from '../../../../../operator/signer/chain/port.ts'
-import { DEPLOYMENT } from '../../../../support/signer-chain.ts'
 import { AbiCoder } from 'ethers'
 import { placesIn, thresholdOf } from '../../../../../client/cluster.ts'
 import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root, Slot, ValidatorIndex } from '../../../../../client/ids.ts'
@@ -8,6 +6,7 @@ import { publicKeyFromEip2537 } from '../../../../../ethereum/keys/eip2537.ts'
 import type { TermEvidence } from '../../../../../operator/core/ports/term.ts'
 import { resultDigest } from '../../../../../operator/protocol/messages/ceremony.ts'
 import { publicSharesHash } from '../../../../../operator/protocol/messages/public-shares.ts'
+import type { SignerBlock, SignerChain } from '../../../../../operator/signer/chain/port.ts'
 import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
 import { attemptAt, type NetworkState, type Pool, type Producer, TAKEOVER_DELAY, type Term } from '../../../../../upkeep/core/network.ts'
 import type {
@@ -22,6 +21,7 @@ import type {
 } from '../../../../../upkeep/core/ports/chain.ts'
 import { CONTRACTS } from '../../../../../upkeep/core/ports/chain.ts'
 import { poolWith, producerWith, turnoutAmong } from '../../../../support/network-state.ts'
+import { DEPLOYMENT } from '../../../../support/signer-chain.ts'
 import { ChainListeners } from '../../../simulation/listeners.ts'
 import type { Random } from '../../../simulation/random.ts'
 import type { Scheduler } from '../../../simulation/scheduler.ts'
@@ -325,7 +325,13 @@ export class CeremonyChain {
     const { scheduler, random } = this.#options
     const stateOf = ({ pool }: Placed): NetworkState => ({ producers: this.#producers, pools: new Map([[POOL, pool]]) })
     const finalizedTimestamp = (GENESIS_MS + this.#finalizedEpoch * EPOCH_MS) / 1000
-    const view = { head: stateOf(this.head), finalized: stateOf(this.finalized), headBlock: ++this.#announced, finalizedBlock: 1, finalizedTimestamp }
+    const view = {
+      head: stateOf(this.head),
+      finalized: stateOf(this.finalized),
+      headBlock: ++this.#announced,
+      finalizedBlock: 1,
+      finalizedTimestamp,
+    }
     const isTwice = random.chance(0.2)
     // Each node has its own delay. So an older view never comes after a newer one.
     for (const id of this.#producers.keys()) {

@@ -1,4 +1,3 @@
-import { digestOf } from '../../../../../operator/protocol/messages/operator-messages.ts'
 import assert from 'node:assert/strict'
 import { thresholdOf } from '../../../../../client/cluster.ts'
 import type { Hex } from '../../../../../client/ids.ts'
@@ -17,6 +16,7 @@ import {
   peekCeremony,
 } from '../../../../../operator/protocol/messages/ceremony-codec.ts'
 import { addressOf, signEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
+import { digestOf } from '../../../../../operator/protocol/messages/operator-messages.ts'
 import { ADDRESSES, POOL } from './chain.ts'
 import type { Member, Tamper } from './member.ts'
 import { faultyKey } from './world.ts'

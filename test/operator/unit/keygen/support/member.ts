@@ -1,8 +1,8 @@
-import { promptSigner } from '../../../../../operator/app/node/prompt-signer.ts'
 import type { ProducerId } from '../../../../../client/ids.ts'
 import type { CeremonyStage } from '../../../../../client/operator/ceremony-stages.ts'
 import type { BeaconNode } from '../../../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../../../ethereum/core/ports/log.ts'
+import { promptSigner } from '../../../../../operator/app/node/prompt-signer.ts'
 import { startCeremonies } from '../../../../../operator/ceremonies/service.ts'
 import type { CeremonyPorts, CeremonyProgress } from '../../../../../operator/ceremonies/types.ts'
 import type { CeremonySecrets } from '../../../../../operator/core/ports/ceremony.ts'
@@ -57,7 +57,9 @@ export class Member {
 
   async start(): Promise<void> {
     const { scheduler, chain } = this.#world
-    const signer = await scheduler.hold(openSigner({ dataDir: this.dataDir, password, chain: chain.forSigner(this.id), pause: async () => {} }))
+    const signer = await scheduler.hold(
+      openSigner({ dataDir: this.dataDir, password, chain: chain.forSigner(this.id), pause: async () => {} }),
+    )
     this.#signer = signer
     const controller = new AbortController()
     const clock = new ProcessClock(scheduler)
@@ -137,7 +139,7 @@ export class Member {
       check: real(secrets.check),
       deal: real(secrets.deal),
       open: async (...args) => {
-        const { scheduler, chain } = this.#world
+        const { scheduler } = this.#world
         if (this.openMs > 0) await new Promise<void>((resolve) => scheduler.at(scheduler.now + this.openMs, resolve))
         return real(secrets.open)(...args)
       },

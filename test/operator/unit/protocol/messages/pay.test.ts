@@ -3,11 +3,11 @@ import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { Signature, TypedDataEncoder } from 'ethers'
 import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, Root } from '../../../../../client/ids.ts'
+import { attendanceDigest } from '../../../../../operator/protocol/messages/attendance.ts'
 import { CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
 import { compactSignature, signEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
 import { domainSeparatorOf } from '../../../../../operator/protocol/messages/eip712.ts'
 import { decodePayMessage, encodePayMessage, type PayMessage } from '../../../../../operator/protocol/messages/pay.ts'
-import { attendanceDigest } from '../../../../../operator/protocol/messages/attendance.ts'
 
 const term = { poolId: 7 as PoolId, termStart: 100 as Epoch }
 const signature = `0x${'ab'.repeat(64)}1b` as EcdsaSignature

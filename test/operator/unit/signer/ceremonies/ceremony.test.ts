@@ -5,7 +5,7 @@ import { describe, it, type TestContext } from 'node:test'
 import { thresholdOf } from '../../../../../client/cluster.ts'
 import type { Address, Epoch, Hex, MemberIndex, PublicKey } from '../../../../../client/ids.ts'
 import { bytesToHex, hexToBytes, toAddress, toPoolId, toProducerId } from '../../../../../ethereum/core/parse.ts'
-import type { CeremonyContext, Dealing, Reveal, CeremonyResult } from '../../../../../operator/core/ports/ceremony.ts'
+import type { CeremonyContext, CeremonyResult, Dealing, Reveal } from '../../../../../operator/core/ports/ceremony.ts'
 import { proveDleq } from '../../../../../operator/protocol/bls/dleq.ts'
 import { G } from '../../../../../operator/protocol/bls/generators.ts'
 import { g1ToEip2537, multiply } from '../../../../../operator/protocol/bls/points.ts'
@@ -66,7 +66,8 @@ async function dealAll(members: readonly Member[]) {
 
 async function openAll(members: readonly Member[], dealings: readonly Dealing[]) {
   for (const { signer, context } of members) {
-    for (const dealing of dealings) assert.deepEqual(await signer.inner.keygen.open(context, dealing), { dealer: dealing.dealer, good: true })
+    for (const dealing of dealings)
+      assert.deepEqual(await signer.inner.keygen.open(context, dealing), { dealer: dealing.dealer, good: true })
   }
 }
 

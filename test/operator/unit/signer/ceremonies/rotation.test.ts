@@ -121,7 +121,10 @@ describe('a rotation, behind its port', () => {
     await assert.rejects(node.signer.inner.rotation.combine(context, dealings.slice(1)), withCode('CONFLICTING_STEP'))
     await node.signer.inner.rotation.sign(context, rootOf(1))
     await assert.rejects(node.signer.inner.rotation.sign(context, rootOf(2)), withCode('CONFLICTING_STEP'))
-    await assert.rejects(node.signer.inner.rotation.commit(context, { publicShares: old.publicShares, members: [] }), withCode('BAD_RESULT'))
+    await assert.rejects(
+      node.signer.inner.rotation.commit(context, { publicShares: old.publicShares, members: [] }),
+      withCode('BAD_RESULT'),
+    )
   })
 
   it('A33 keeps its share also when another’s is zero', async (test) => {
