@@ -151,7 +151,7 @@ function readRequest(line: string): Request | undefined {
 }
 
 /** Returns the listed functions of a producer's keys, by their names. Each checks its arguments. */
-function callsOf(keys: ProducerKeys): ReadonlyMap<string, Run> {
+export function callsOf(keys: ProducerKeys): ReadonlyMap<string, Run> {
   const parts = { ...keys, records: keys } as unknown as Record<string, Record<string, (...args: unknown[]) => unknown>>
   const listed = Object.entries<Record<string, Call>>(CALLS).flatMap(([part, calls]) =>
     Object.entries(calls).map(([name, { shapes }]): [string, Run] => [
