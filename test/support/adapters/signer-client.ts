@@ -1,4 +1,4 @@
-import { AbiCoder, type Result, toBeHex } from 'ethers'
+import { AbiCoder, type ParamType, toBeHex } from 'ethers'
 import { CLUSTER_STAGES, POOL_STAGES } from '../../../client/stages.ts'
 import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import type { Pool } from '../../../upkeep/core/network.ts'
@@ -7,24 +7,30 @@ import type { TestServer } from './http.ts'
 import { rpcServer } from './json-rpc.ts'
 
 const { directory, views } = INTERFACES
-const zerosOf = (types: Parameters<AbiCoder['getDefaultValue']>[0] = []): Result => AbiCoder.defaultAbiCoder().getDefaultValue(types)
+
+/** Returns a struct of this type with zeros in all fields. */
+function zerosOf(type: ParamType | null | undefined): object {
+  const fields = type?.components ?? []
+  const zeros = AbiCoder.defaultAbiCoder().getDefaultValue(fields)
+  return Object.fromEntries(fields.map(({ name }, at) => [name, zeros[at]]))
+}
 
 function deployment(): string {
-  const [, chain, parameters] = zerosOf(directory.getFunction('deployment')?.outputs)
-  const structs = [DEPLOYMENT.addresses, { ...chain.toObject(), ...DEPLOYMENT }, { ...parameters.toObject(), ...DEPLOYMENT }]
+  const [, chain, parameters] = directory.getFunction('deployment')?.outputs.map(zerosOf) ?? []
+  const structs = [DEPLOYMENT.addresses, { ...chain, ...DEPLOYMENT }, { ...parameters, ...DEPLOYMENT }]
   return directory.encodeFunctionResult('deployment', structs)
 }
 
 /** Returns the stages, the tweak and the terms of a pool as `NetworkViews` has them. */
 function viewOf(poolId: bigint, pool: Pool | undefined) {
-  const [zeros] = zerosOf(views.getFunction('pools')?.outputs.map((list) => list.arrayChildren ?? list))
+  const [, noPool, , noCluster] = views.getFunction('pools')?.outputs[0]?.arrayChildren?.components?.map(zerosOf) ?? []
   const key = `0x${'00'.repeat(48)}`
   const { round = 0, from = 0 } = pool?.terms.at(-1) ?? {}
   return {
     poolId,
-    pool: { ...zeros.pool.toObject(), stage: POOL_STAGES.indexOf(pool?.stage ?? 'none'), deposited: pool?.tweak === undefined ? 0 : 1 },
+    pool: { ...noPool, stage: POOL_STAGES.indexOf(pool?.stage ?? 'none'), deposited: pool?.tweak === undefined ? 0 : 1 },
     keys: { groupKey: key, publicKey: key, tweak: pool?.tweak ?? 0 },
-    cluster: { ...zeros.cluster.toObject(), stage: CLUSTER_STAGES.indexOf(pool?.clusterStage ?? 'none'), round, takeover: from },
+    cluster: { ...noCluster, stage: CLUSTER_STAGES.indexOf(pool?.clusterStage ?? 'none'), round, takeover: from },
   }
 }
 

@@ -8,7 +8,7 @@ import type { Node } from './node.ts'
 type Attestation = { readonly round: number; readonly source: number; readonly target: number; readonly signers: Set<ProducerId> }
 
 /** What a cluster is asked to sign in an epoch: each its own, so that two clusters signing for one epoch is a double vote. */
-const attestationOf = (round: number, target: number, source = target - 1) =>
+const attestationOf = (round: number, target: number, source = Math.max(0, target - 1)) =>
   attestationRequest(source, target, { poolId: POOL, round, mark: round })
 
 /** Asks everybody to sign whatever could hurt, and writes down every rule that is broken. */
@@ -33,7 +33,7 @@ export class RotationInvariants {
   }
 
   /** Every honest process is asked to sign with every share that it holds, also where it is not its cluster's turn. */
-  ask(nodes: readonly Node[], target: number, source = target - 1): void {
+  ask(nodes: readonly Node[], target: number, source = Math.max(0, target - 1)): void {
     for (const { id, shares } of nodes) {
       if (shares === undefined || this.#faulty.has(id)) continue
       for (const { round } of shares.pools()) {
