@@ -5,9 +5,8 @@
  * Stands for:
  *   operator/signer/protection/share-terms.ts  `isBound`, `mayHaveForgotten`, `presentMaySign`
  *   operator/protocol/state/terms.ts           `lastCertain`, `takesOver`, `isOver`
- *   operator/ceremonies/service.ts             a member takes part in final attempts only
- *   operator/ceremonies/publish.ts             `pledge`: only while finality is close
- *   operator/ceremonies/service.ts             no `pledge` in an attempt from before a restore
+ *   operator/signer/ceremonies/seats.ts        final attempts only, none from before a restore
+ *   operator/signer/ceremonies/ceremonies.ts   `pledge`: only if all that is signed is certain
  *   contracts/pools/Ceremonies.sol             `chain`
  *
  * The model watches the signatures for one epoch, WATCHED. The draw of the next cluster is final in
@@ -22,7 +21,10 @@
  * It assumes:
  * - What is final stays final. A head that is newer than a restore has all that was final then.
  * - A member signs for an epoch at most one epoch early, by a clock that never goes back.
- * - A member that has erased a pledge does not forget the finality for which it did so.
+ * - After a restore, the floors of the records cover all that was signed.
+ *
+ * A member that has erased a pledge does not forget the finality for which it did so: the signer
+ * stores that first, and erases the old share before the pledge.
  */
 #define keyOf(m) ((restoredIn[m] * 4 + pledges[m]) * 2 + hasSigned[m])
 #define swapWithNext(m) swap(restoredIn, m); swap(pledges, m); swap(hasSigned, m)
@@ -87,13 +89,13 @@ hidden byte view, isAllowed;
 #endif
 
 #ifdef FAULT_PLEDGES_WITHOUT_FINALITY
-#define isFinalityClose true
+#define isSignedCertain true
 #else
-#define isFinalityClose (now < lastCertain(final))
+#define isSignedCertain (!hasSigned[me] || WATCHED <= lastCertain(final))
 #endif
 
 inline pledge(attempt) {
-  (attempt == 0 || isFailureFinal) && isFinalityClose && (pledges[me] & (1 << attempt)) == 0 &&
+  (attempt == 0 || isFailureFinal) && isSignedCertain && (pledges[me] & (1 << attempt)) == 0 &&
   (restoredIn[me] == NEVER || restoredIn[me] < since(attempt)) ->
   pledges[me] = pledges[me] | (1 << attempt);
   count(results[attempt]);
