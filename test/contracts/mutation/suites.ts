@@ -6,6 +6,7 @@ const ELSEWHERE: Readonly<Record<string, readonly string[]>> = {
   'libraries/ClusterSignatures': ['pools/Ceremonies', 'staking/TermPay'],
   'libraries/DkgProofs': ['pools/DkgDisputes'],
   'libraries/HashToField': ['libraries/Bls12381'],
+  'libraries/Shares': ['staking/StakingPool', 'staking/WithdrawalQueue', 'tokens/WrappedBondEther', 'producers/Bonds', 'attacks/price'],
   'libraries/Ssz': ['libraries/BeaconStates', 'libraries/DepositData'],
   'libraries/TypedData': ['producers/Producers', 'pools/Ceremonies'],
   'libraries/WithdrawalRequests': ['pools/PoolWithdrawals'],

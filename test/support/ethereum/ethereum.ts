@@ -187,13 +187,19 @@ export class Ethereum {
 
   async #endBlock(timestamp: number): Promise<void> {
     const { networkHelpers, ethers } = this.connection
-    if ((await networkHelpers.time.latest()) < timestamp) await networkHelpers.mine()
-    const block = await ethers.provider.getBlock('latest')
+    // Each request costs time, and tests make tens of thousands of blocks.
+    let block = await ethers.provider.getBlock('latest')
+    if (block !== null && block.timestamp < timestamp) {
+      await networkHelpers.mine()
+      block = await ethers.provider.getBlock('latest')
+    }
     if (block?.hash == null) throw new Error('expected a block')
-    const logsOf = ({ address }: { readonly address: string }) =>
-      ethers.provider.getLogs({ address, fromBlock: this.#seen.number + 1, toBlock: block.number })
-    const deposits = (await logsOf(depositContract)).map(({ data }) => depositOf(data))
-    const requests = (await logsOf(withdrawalRequests)).map(({ data }) => requestOf(data))
+    const filter = { address: [depositContract.address, withdrawalRequests.address], fromBlock: this.#seen.number + 1 }
+    const isEmpty = block.number === filter.fromBlock && block.transactions.length === 0
+    const logs = isEmpty ? [] : await ethers.provider.getLogs({ ...filter, toBlock: block.number })
+    const isDeposit = ({ address }: { readonly address: string }) => address.toLowerCase() === depositContract.address.toLowerCase()
+    const deposits = logs.filter(isDeposit).map(({ data }) => depositOf(data))
+    const requests = logs.filter((log) => !isDeposit(log)).map(({ data }) => requestOf(data))
     this.#seen = { number: block.number, timestamp }
     await networkHelpers.setStorageAt(history.address, toBeHex(block.number, 32), block.hash)
     for (const [address, gwei] of this.beacon.payload({ hash: block.hash, deposits, requests })) {
