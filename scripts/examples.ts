@@ -14,7 +14,7 @@ const { values } = readFlags({
   help: `npm run tool -- examples [--rpc-url URL --directory ADDRESS]: runs the tests of examples/ with the packed package.
 
 They run on a fork of that chain, such as the one of npm start. Nothing is sent to it.
-With "npm start -- --once | npm run tool -- examples --follow" they fork that chain when its stakers have deposited.
+With "npm start -- --once | npm run tool -- examples --follow" they fork that chain when its pools have deposited.
 Without flags they run on a fork of a new Hardhat network, into which a network is deployed first.`,
   options: { 'rpc-url': { type: 'string' }, directory: { type: 'string' }, follow: { type: 'boolean' } },
 })
@@ -30,7 +30,7 @@ async function startChain() {
 
 /** Waits for the chain of the `npm start` that prints into this process. */
 async function followLife() {
-  const { rpcUrl, directory } = await afterStage(process.stdin, 'people deposit').catch(async (error: Error) => {
+  const { rpcUrl, directory } = await afterStage(process.stdin, 'clusters make keys and deposit').catch(async (error: Error) => {
     await finished(process.stdin)
     return refuse('examples', error.message)
   })

@@ -16,7 +16,7 @@ const RISKS: readonly Notice[] = [
 /** Tells a newcomer what is different here, and what can go wrong. */
 export function Reasons() {
   return (
-    <div class="columns reasons">
+    <div class="columns trust">
       <section class="card">
         <h2>What is different here</h2>
         <Notices notices={DIFFERENT} />
