@@ -1,11 +1,9 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
-import { constants, setPriority, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import { finished } from 'node:stream/promises'
 import { network } from 'hardhat'
 import { deployTestNetwork } from '../kit/testing.ts'
 import { readFlags, refuse } from './support/flags.ts'
-import { afterStage } from './support/life.ts'
 import { installPackage, makePackage } from './support/package.ts'
 import { runAll } from './support/steps.ts'
 
@@ -14,9 +12,8 @@ const { values } = readFlags({
   help: `npm run tool -- examples [--rpc-url URL --directory ADDRESS]: runs the tests of examples/ with the packed package.
 
 They run on a fork of that chain, such as the one of npm start. Nothing is sent to it.
-With "npm start -- --once | npm run tool -- examples --follow" they fork that chain when its pools have deposited.
 Without flags they run on a fork of a new Hardhat network, into which a network is deployed first.`,
-  options: { 'rpc-url': { type: 'string' }, directory: { type: 'string' }, follow: { type: 'boolean' } },
+  options: { 'rpc-url': { type: 'string' }, directory: { type: 'string' } },
 })
 if ((values['rpc-url'] === undefined) !== (values.directory === undefined))
   refuse('examples', 'expected --rpc-url and --directory together')
@@ -28,19 +25,6 @@ async function startChain() {
   return { FORK_URL: url, DIRECTORY: (await deployTestNetwork(url)).addresses.directory }
 }
 
-/** Waits for the chain of the `npm start` that prints into this process. */
-async function followLife() {
-  const { rpcUrl, directory } = await afterStage(process.stdin, 'clusters make keys and deposit').catch(async (error: Error) => {
-    await finished(process.stdin)
-    return refuse('examples', error.message)
-  })
-  // The operators have duties meanwhile.
-  setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
-  return { FORK_URL: rpcUrl, DIRECTORY: directory }
-}
-
-const given = values.directory ? { FORK_URL: values['rpc-url'], DIRECTORY: values.directory } : undefined
-Object.assign(process.env, given ?? (await (values.follow ? followLife() : startChain())))
 const folder = mkdtempSync(join(tmpdir(), 'open-pools-examples-'))
 process.on('exit', () => rmSync(folder, { recursive: true }))
 const project = join(folder, 'examples')
@@ -49,7 +33,6 @@ cpSync(new URL('../examples', import.meta.url), project, {
   filter: (path) => !['node_modules', 'artifacts', 'cache'].includes(basename(path)),
 })
 installPackage(makePackage(join(folder, 'package')), project)
+Object.assign(process.env, values.directory ? { FORK_URL: values['rpc-url'], DIRECTORY: values.directory } : await startChain())
 await runAll([{ name: 'examples', command: ['npm', 'test', '--prefix', project] }])
-// The life would fail if nobody read its output.
-if (values.follow) await finished(process.stdin)
 process.exit()

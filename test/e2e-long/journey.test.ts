@@ -4,9 +4,9 @@ import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { JsonRpcProvider, parseEther, Wallet } from 'ethers'
 import { TEST_KEY } from '../../client/local-chain.ts'
-import { afterStage } from '../../scripts/support/life.ts'
 import { CHROMIUM } from '../dapp/support/browser.ts'
 import { makeJourney } from '../dapp/support/journey.ts'
+import { afterStage } from '../dapp/support/life.ts'
 import { openVisit } from '../dapp/support/visit.ts'
 
 const LIFE = fileURLToPath(new URL('../../devnet/life/main.ts', import.meta.url))
