@@ -3,6 +3,7 @@ import type { Address, Epoch, ProducerId, Slot } from '../client/ids.ts'
 import { toEpoch } from '../ethereum/core/parse.ts'
 import type { BeaconNode } from '../ethereum/core/ports/beacon.ts'
 import type { Log } from '../ethereum/core/ports/log.ts'
+import { MOST_VALUE } from '../ethereum/core/ports/transaction-signer.ts'
 import { timeOfSlot } from '../ethereum/core/slots.ts'
 import type { Backoff } from './backoff.ts'
 import { idsUpTo, type Pool } from './core/network.ts'
@@ -149,7 +150,8 @@ export type Measurer = { readonly payer: Address; readonly contracts: Pick<Contr
  */
 export async function affordable({ payer, contracts }: Measurer, value: bigint): Promise<bigint> {
   const half = (await contracts.balance(payer)) / 2n
-  return value < half ? value : half
+  const most = half < MOST_VALUE ? half : MOST_VALUE
+  return value < most ? value : most
 }
 
 /** Returns the call for as much of a batch as fits into one transaction of the payer. */

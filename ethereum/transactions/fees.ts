@@ -1,5 +1,6 @@
 import { ChainError } from '../../client/rpc/errors.ts'
 import { toAmount } from '../../client/rpc/quantity.ts'
+import { MOST_TIP } from '../core/ports/transaction-signer.ts'
 import type { BlockRef } from '../execution/blocks.ts'
 import type { Rpc } from '../execution/rpc.ts'
 
@@ -8,12 +9,8 @@ export type Fees = { readonly maxFeePerGas: bigint; readonly maxPriorityFeePerGa
 
 const GWEI = 10n ** 9n
 const DEFAULT_TIP = GWEI
-const MAX_TIP = 50n * GWEI
-/**
- * The highest tip after an increase. Otherwise a client that hides blocks could make transactions
- * dear without end.
- */
-const MAX_BUMPED_TIP = 4n * MAX_TIP
+/** It leaves room for increases. A client that hides blocks could cause them without end. */
+const MAX_TIP = MOST_TIP / 4n
 // Clients replace a transaction only for at least a tenth more.
 const BUMP_PERCENT = 125n
 
@@ -39,7 +36,7 @@ export function bumpFees(before: Fees, suggested: Fees): Fees | undefined {
   const bumped = (fee: bigint): bigint => (fee * BUMP_PERCENT) / 100n + 1n
   const larger = (a: bigint, b: bigint): bigint => (a > b ? a : b)
   const maxPriorityFeePerGas = larger(bumped(before.maxPriorityFeePerGas), suggested.maxPriorityFeePerGas)
-  if (maxPriorityFeePerGas > MAX_BUMPED_TIP) return undefined
+  if (maxPriorityFeePerGas > MOST_TIP) return undefined
   return { maxFeePerGas: larger(bumped(before.maxFeePerGas), suggested.maxFeePerGas), maxPriorityFeePerGas }
 }
 
@@ -59,7 +56,7 @@ export const leastFee = (head: BlockRef, { maxPriorityFeePerGas }: Fees): bigint
  * would be no higher than before.
  */
 export function outbiddingFees(before: Fees, ceiling: bigint): Fees | undefined {
-  const tip = smaller(2n * before.maxPriorityFeePerGas + DEFAULT_TIP, MAX_BUMPED_TIP)
+  const tip = smaller(2n * before.maxPriorityFeePerGas + DEFAULT_TIP, MOST_TIP)
   const fees = capFees({ maxFeePerGas: ceiling, maxPriorityFeePerGas: tip }, ceiling)
   return fees.maxFeePerGas > before.maxFeePerGas || fees.maxPriorityFeePerGas > before.maxPriorityFeePerGas ? fees : undefined
 }

@@ -8,7 +8,7 @@ import type { Pool } from '../../upkeep/core/network.ts'
 import { decodeDepositMessage } from '../protocol/messages/deposit.ts'
 import { publicSharesHash } from '../protocol/messages/public-shares.ts'
 import { DepositPartials } from './partials.ts'
-import { blockOf, type DepositPorts, domainOf, OUTCOMES, type Outcome, readHistory, type Seat, send, signAndShare } from './pipeline.ts'
+import { blockOf, type DepositPorts, OUTCOMES, type Outcome, readHistory, type Seat, send, signAndShare } from './pipeline.ts'
 import { poolInTurn, restAfter, sendersOf, waitingPools } from './turns.ts'
 
 /** How far the deposit of a waiting pool has come, as this member sees it. */
@@ -40,10 +40,8 @@ export class DepositService {
     this.#ports = ports
   }
 
-  /** Throws `DepositError` if the signer serves another deployment. */
   start(signal: AbortSignal): void {
-    const { signer, contracts, network } = this.#ports
-    signer.serveDeposits(domainOf(contracts))
+    const { network } = this.#ports
     const stop = network.onMessage('deposit', (from, bytes) => this.#receive(from, bytes))
     signal.addEventListener('abort', stop, { once: true })
     this.#tick(signal)

@@ -1,5 +1,6 @@
 import type { Hex } from '../../client/ids.ts'
-import type { DepositDomain, DepositSigner } from '../core/ports/deposit.ts'
+import type { DepositSigner } from '../core/ports/deposit.ts'
+import type { KnownTerms } from '../core/ports/signer.ts'
 import { blst } from '../protocol/bls/backend.ts'
 import { boundKey, boundShare } from '../protocol/bls/bound-key.ts'
 import { boundDeposit } from '../protocol/bls/deposit.ts'
@@ -44,26 +45,21 @@ export function boundSecrets(terms: Pick<ShareTerms, 'tweakOf'>, keys: Pick<Vali
   }
 }
 
-/** Returns the signer for deposits. It keeps no records: no two deposits can be slashed. */
-export function createDepositSigner(shares: Pick<ShareStore, 'get'>, terms: Pick<ShareTerms, 'awaitsDeposit'>): DepositSigner {
-  let served: DepositDomain | undefined
-  const nameOf = ({ chainId, pools, stakingPool, genesisForkVersion }: DepositDomain): string =>
-    `${pools} and ${stakingPool} on chain ${chainId} (${genesisForkVersion})`
+type Deposits = Pick<ShareTerms, 'awaitsDeposit'> & { known(): Pick<KnownTerms, 'domain'> | undefined }
+
+/**
+ * Returns the signer for deposits. It keeps no records: no two deposits can be slashed. Any block
+ * and amount may be named, because each such deposit has our credentials.
+ */
+export function createDepositSigner(shares: Pick<ShareStore, 'get'>, terms: Deposits): DepositSigner {
   return {
-    serveDeposits(domain) {
-      if (served !== undefined && nameOf(served) !== nameOf(domain)) {
-        throw new DepositError('OTHER_DEPLOYMENT', `expected deposits for ${nameOf(served)}, got ${nameOf(domain)}: check --directory`)
-      }
-      served = domain
-    },
     signDeposit(request) {
       const { poolId, round } = request
-      if (served === undefined) throw new DepositError('OTHER_DEPLOYMENT', 'expected the deployment to be named before a deposit is signed')
-      const share = shares.get(poolId, round)
-      if (share === undefined || !terms.awaitsDeposit(share)) {
+      const [share, domain] = [shares.get(poolId, round), terms.known()?.domain]
+      if (share === undefined || domain === undefined || !terms.awaitsDeposit(share)) {
         throw new DepositError('NOT_WAITING', `expected a share of round ${round} of pool ${poolId}, whose final key waits for its deposit`)
       }
-      const { tweak, signingRoot } = boundDeposit(served, share.info.groupKey, request)
+      const { tweak, signingRoot } = boundDeposit(domain, share.info.groupKey, request)
       return signDutyWith(plus(share, tweak), signingRoot)
     },
   }

@@ -12,8 +12,9 @@ export class ProtectionLostError extends OpenPoolsError<'PROTECTION_LOST' | 'CAN
 /**
  * Says why a request leaves no record, so that nothing is signed for it. The records are unharmed.
  * - BAD_VALUE: a value of the request is missing, or of another type: run one release everywhere
+ * - TOO_EARLY: a slot lies after the next epoch: check the clocks and the signer's execution client
  */
-export class RecordError extends OpenPoolsError<'BAD_VALUE'> {}
+export class RecordError extends OpenPoolsError<'BAD_VALUE' | 'TOO_EARLY'> {}
 
 /**
  * Says why the operator key refuses to sign a message to the cluster.
@@ -27,6 +28,8 @@ export type SlashingRule =
   | 'UNKNOWN_POOL'
   | 'NOT_DEPOSITED'
   | 'OTHER_TERM'
+  | 'TOO_EARLY'
+  | 'PAYS_OTHERS'
   | 'CLOCK_JUMPED'
   | 'FINALITY_BEHIND'
   | 'SOURCE_AFTER_TARGET'
@@ -43,6 +46,8 @@ export type SlashingRule =
  * - UNKNOWN_POOL: this node holds no share of the key
  * - NOT_DEPOSITED: the chain shows no deposit of the pool, so it has no validator
  * - OTHER_TERM: another cluster signs for this epoch
+ * - TOO_EARLY: the duty lies too far ahead: check the clocks and the signer's execution client
+ * - PAYS_OTHERS: the message names another fee recipient than the deployment's: check --directory
  * - CLOCK_JUMPED: the clock of this machine jumped, and the records must be marked first
  * - FINALITY_BEHIND: the chain must finalize before it is certain which cluster signs
  * - SOURCE_AFTER_TARGET: the source of the attestation is not before its target
@@ -59,9 +64,14 @@ export class SlashingProtectionError extends OpenPoolsError<SlashingRule> {}
 /**
  * Says why the signer refuses a deposit.
  * - NOT_WAITING: the pool's key is not final, or the pool has deposited or lapsed
- * - OTHER_DEPLOYMENT: the signer serves another deployment, or none yet: check --directory
  */
-export class DepositError extends OpenPoolsError<'NOT_WAITING' | 'OTHER_DEPLOYMENT'> {}
+export class DepositError extends OpenPoolsError<'NOT_WAITING'> {}
+
+/**
+ * Says why the signer refuses a transaction.
+ * - NOT_OUR_WORK: an operator's work needs no such transaction: check --directory of the signer
+ */
+export class TransactionError extends OpenPoolsError<'NOT_OUR_WORK'> {}
 
 /**
  * Says why a slashing protection file cannot be imported.

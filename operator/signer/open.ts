@@ -19,13 +19,15 @@ import { openSealedStates } from './ceremonies/sealed-states.ts'
 import { followChain } from './chain/follow.ts'
 import { createKnowledge, type Knowledge } from './chain/knowledge.ts'
 import type { SignerChain } from './chain/port.ts'
+import { assertNear } from './chain/present.ts'
 import { openKnowledgeStore } from './chain/store.ts'
 import { makePrivateFolder, readIfPresent, syncFolder, writeDurably } from './files.ts'
 import { deriveKey, readKeystore, writeKeystore } from './keys/keystore.ts'
-import { assertPrivateKey, createOperatorKey, createTransactionSigner, type GatedKey, randomOperatorKey } from './keys/operator-key.ts'
+import { assertPrivateKey, createOperatorKey, type GatedKey, randomOperatorKey } from './keys/operator-key.ts'
 import type { ProducerSecrets } from './keys/recovery-phrase.ts'
 import { openShareStore } from './keys/share-store.ts'
 import { createSigningKey } from './keys/signing-key.ts'
+import { createTransactionSigner } from './keys/transactions.ts'
 import { typedOperatorKey } from './keys/typed-messages.ts'
 import { bootId, openAnnouncements } from './protection/announcements.ts'
 import { watchClockJumps } from './protection/clock-jumps.ts'
@@ -166,9 +168,11 @@ export async function openSigner(options: {
   readonly chain?: SignerChain
   /** Resolves when the next reading of the chain may begin. Simulations have their own time. */
   readonly pause?: () => Promise<void>
+  /** Returns whether an account is the operator of another producer of this signer. */
+  readonly isOwn?: (account: Address) => boolean
 }): Promise<Signer> {
   assertNativeBls()
-  const { password, boot = bootId(), chain, pause = () => sleep(PAUSE_MS) } = options
+  const { password, boot = bootId(), chain, pause = () => sleep(PAUSE_MS), isOwn = () => false } = options
   const folder = join(options.dataDir, FOLDER)
   const { databaseId, storage, operatorAddress } = readManifest(folder)
   const database = openDatabase(join(folder, FILES.database), databaseId)
@@ -205,10 +209,18 @@ export async function openSigner(options: {
       ...{ lastSigned: lastSignedIn(database), restoredIn: announcements.restored },
     })
     const shares = createShareSigner({ shares: shareStore, protection, terms, validatorKeys, clockJumps })
+    const deployment = () => knowledge.now()?.deployment
+    // Without a chain the signer serves a command of its own user, and no operator.
+    const near = (scope: SigningScope): void => chain && assertNear(scope, knowledge.now())
+    const signOnce: GatedKey['signOnce'] = (key, digest, body) => {
+      if (key.slot !== undefined) near({ slot: key.slot })
+      return operatorKey.signOnce(key, digest, body)
+    }
     return {
       operatorKey: {
-        ...typedOperatorKey(operatorKey, { deployment: () => knowledge.now()?.deployment, hasMade: ceremonies.hasMade }),
+        ...typedOperatorKey({ ...operatorKey, signOnce }, { deployment, hasMade: ceremonies.hasMade }),
         announce(upTo) {
+          near(upTo)
           operatorKey.announce(upTo)
           // Nothing waits for the disk now.
           gate.forget(upTo.slot)
@@ -216,7 +228,7 @@ export async function openSigner(options: {
           database.tidy()
         },
       },
-      transactionSigner: createTransactionSigner(privateKey),
+      transactionSigner: createTransactionSigner(privateKey, { deployment, isOwn }),
       signingKey: { publicKey: signingKey.publicKey },
       shares: { ...shares, ...followChain(knowledge, { learn: shares.learn, forgetEnded: ceremonies.forgetEnded }) },
       ceremony: yieldBetweenSteps(ceremonies.ceremony),
@@ -236,8 +248,12 @@ export async function openSigner(options: {
         })
       },
       isClockJumpSettled: () => clockJumps.isOver(),
-      noteHeartbeat: announcements.noteHeartbeat,
+      noteHeartbeat(slot) {
+        near({ slot })
+        announcements.noteHeartbeat(slot)
+      },
       resume(present, expected) {
+        near(present)
         const isRecent = !clockJumps.isOver() && announcements.last >= expected.announced && announcements.heartbeat >= expected.heartbeat
         // Keys that nobody knows to have worked look old too. That is no news.
         const isFirstStart = announcements.isUnused() && expected.heartbeat < 0

@@ -1,9 +1,10 @@
 import type { PoolId, Root } from '../../client/ids.ts'
 import { signingRootOf } from '../../ethereum/core/signing-roots.ts'
-import { epochOfMessage } from '../../ethereum/core/validator-messages.ts'
+import { type DutyMessage, epochOfMessage } from '../../ethereum/core/validator-messages.ts'
 import type { DepositSigner } from '../core/ports/deposit.ts'
-import type { DutyToSign, ShareSigner } from '../core/ports/signer.ts'
+import type { DutyToSign, KnownTerms, ShareSigner } from '../core/ports/signer.ts'
 import { boundSecrets, createDepositSigner } from './bound-shares.ts'
+import { tooEarly } from './chain/present.ts'
 import { SlashingProtectionError } from './errors.ts'
 import type { NativeSecretKey } from './keys/keystore.ts'
 import type { ShareStore } from './keys/share-store.ts'
@@ -21,6 +22,29 @@ type Allowed = {
   readonly signingRoot: Root
   readonly judge?: () => Verdict
   readonly record?: () => void
+}
+
+/** Seconds by which a registration may be ahead. Builders would let none replace it until then. */
+const REGISTERED_AHEAD = 600
+
+/**
+ * Refuses what lies ahead. A record of it would silence the key until then, and a later cluster
+ * could contradict it. Preferences are due an epoch early, so what has no record gets an epoch more.
+ */
+function isAhead(message: DutyMessage, epoch: number, known: KnownTerms): Refusal | undefined {
+  if (message.type === 'registration' && message.registration.timestamp > Date.now() / 1_000 + REGISTERED_AHEAD) {
+    return { rule: 'TOO_EARLY', reason: `expected a registration of the present, got one of ${message.registration.timestamp}` }
+  }
+  const last = known.nextEpoch() + (message.type === 'attestation' || message.type === 'block' ? 0 : 1)
+  return epoch > last ? { rule: 'TOO_EARLY', reason: tooEarly(epoch, last) } : undefined
+}
+
+/** Refuses to tell builders that they may pay anybody but the stakers. */
+function paysOthers(message: DutyMessage, { domain: { stakingPool } }: KnownTerms): Refusal | undefined {
+  if (message.type !== 'registration' && message.type !== 'preferences') return undefined
+  const { feeRecipient } = message.type === 'registration' ? message.registration : message.preferences
+  if (feeRecipient.toLowerCase() === stakingPool) return undefined
+  return { rule: 'PAYS_OTHERS', reason: `expected the fee recipient ${stakingPool}, got ${feeRecipient}` }
 }
 
 /**
@@ -55,7 +79,10 @@ export function createShareSigner({
       return { rule: 'CLOCK_JUMPED', reason: 'the clock jumped ahead: a copy of this machine may have signed meanwhile' }
     // The secret comes first: with it, records that were imported for the validator begin to count.
     const secret = secretOf(share)
-    const refusal = terms.refusal(share, epochOfMessage(message, terms.slotsPerEpoch()))
+    const known = terms.known()
+    // Before the first reading no share has a tweak, so the epoch does not matter.
+    const epoch = epochOfMessage(message, known?.slotsPerEpoch ?? 1)
+    const refusal = (known && (isAhead(message, epoch, known) ?? paysOthers(message, known))) ?? terms.refusal(share, epoch)
     if (refusal !== undefined) return refusal
     if (secret === undefined) return { rule: 'NOT_DEPOSITED', reason: `pool ${poolId} has not deposited` }
     const allowed = { secret, signingRoot }

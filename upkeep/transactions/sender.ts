@@ -1,6 +1,6 @@
 import { Transaction } from 'ethers'
 import { reasonOf } from '../../client/errors.ts'
-import type { Hex, Root } from '../../client/ids.ts'
+import type { Root } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
 import { gasLimitOf } from '../../client/rpc/gas-limit.ts'
 import { toAmount, toCount, toQuantity } from '../../client/rpc/quantity.ts'
@@ -245,8 +245,7 @@ export class TransactionSender {
   ): PendingTransaction {
     const { to, data, value, nonce, gasLimit, hashes } = transaction
     const { chainId } = this.#options.rpc.identity
-    const unsigned = Transaction.from({ type: 2, chainId, to, data, value, nonce, gasLimit, maxFeePerGas, maxPriorityFeePerGas })
-    const raw = this.#options.signer.signTransaction(unsigned.unsignedSerialized as Hex)
+    const raw = this.#options.signer.signTransaction({ chainId, to, data, value, nonce, gasLimit, maxFeePerGas, maxPriorityFeePerGas })
     const hash = toRoot(Transaction.from(raw).hash)
     return { ...transaction, maxFeePerGas, maxPriorityFeePerGas, raw, hashes: [...hashes, hash], sentAt: Date.now() }
   }

@@ -1,10 +1,25 @@
-import type { Hex } from '../../../client/ids.ts'
+import type { Address, Hex } from '../../../client/ids.ts'
+
+/** The highest tip that is signed, in wei per gas: 200 gwei. */
+export const MOST_TIP = 200n * 10n ** 9n
+/** The most wei that go with a call of a contract: 1 ETH. */
+export const MOST_VALUE = 10n ** 18n
+
+/** The fields of a transaction of EIP-1559 without an access list. `to` is in lower case. */
+export type UnsignedTransaction = {
+  readonly chainId: bigint
+  readonly nonce: number
+  readonly to: Address
+  readonly data: Hex
+  readonly value: bigint
+  readonly gasLimit: bigint
+  readonly maxFeePerGas: bigint
+  readonly maxPriorityFeePerGas: bigint
+}
 
 /** Signs transactions with the operator key. */
 export type TransactionSigner = {
   readonly address: string
-  /**
-   * Returns the signed form of an unsigned serialized transaction (`unsignedSerialized` of ethers).
-   */
-  signTransaction(unsigned: Hex): Hex
+  /** Returns the signed transaction, ready to be sent. Throws if it is none of an operator's work. */
+  signTransaction(transaction: UnsignedTransaction): Hex
 }

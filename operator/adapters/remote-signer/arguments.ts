@@ -38,6 +38,11 @@ export const scope = record({ slot }, { vote: record(vote) })
 export const expected = record({ announced: integer(Number.MIN_SAFE_INTEGER), heartbeat: integer(-1) })
 export const network = record({ chainId: text(78, /^\d+$/), directory: address }, { genesis: root })
 
+// Transactions. Clients take none of more than 128 KiB.
+const wei = unsigned(256)
+const fees = { gasLimit: unsigned(64), maxFeePerGas: wei, maxPriorityFeePerGas: wei }
+export const transaction = record({ chainId: unsigned(256), nonce: natural, to: address, data: hex(0, 1 << 17), value: wei, ...fees })
+
 // Duties and deposits.
 const validatorIndex = integer<ValidatorIndex>()
 const signature = hex<BlsSignature>(96)
@@ -66,7 +71,6 @@ const message = tagged('type', {
   registration: record({ type: oneOf('registration'), slot, registration }),
 })
 export const duty = record({ poolId, round: natural, message, fork: record({ version: hex(4), genesisValidatorsRoot: root }) })
-export const depositDomain = record({ chainId: unsigned(256), pools: address, stakingPool: address, genesisForkVersion: hex(4) })
 export const deposit = record({ poolId, round: natural, parentHash: root, depositRoot: root, amount: unsigned<Gwei>(64) })
 
 // Ceremonies. A peer has made each dealing, and the signer judges its points.

@@ -1,6 +1,6 @@
 import { OpenPoolsError } from '../../../client/errors.ts'
 import type { Milliseconds } from '../../../client/ids.ts'
-import { bytes, hex, optional, type Shape } from '../../../ethereum/core/shapes.ts'
+import { bytes, optional, type Shape } from '../../../ethereum/core/shapes.ts'
 import type { ProducerKeys } from '../../core/ports/keys.ts'
 import * as is from './arguments.ts'
 
@@ -37,14 +37,13 @@ export const CALLS = {
     settled: later(),
   },
   transactionSigner: {
-    signTransaction: now(hex(1, 1 << 17)),
+    signTransaction: now(is.transaction),
   },
   shares: {
     look: later(),
     pools: now(),
     check: now(is.duty),
     sign: now(is.duty),
-    serveDeposits: now(is.depositDomain),
     signDeposit: now(is.deposit),
   },
   ceremony: {

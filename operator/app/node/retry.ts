@@ -8,7 +8,7 @@ const LAST_PAUSE_MS = 5_000
 /** Codes of errors that end by themselves: a server is down, starting or busy. */
 const PASSING: ReadonlySet<string> = new Set([
   ...['UNREACHABLE', 'TIMEOUT', 'REFUSED', 'NOT_FOUND', 'BEHIND', 'SYNCING'],
-  ...['MALFORMED', 'MALFORMED_EVENT'],
+  ...['MALFORMED', 'MALFORMED_EVENT', 'TOO_EARLY'],
 ])
 
 export type RetryOptions = {

@@ -145,7 +145,12 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   const heard = await assertNoDoppelganger({ ...node, peers: peersOf(chain.view().head, selves) })
   // Everything up to now may count as signed for good. So it must be certain which chain this is.
   const records = { signers: keys.map(({ signer }) => signer), beacon, clock, log }
-  await waitFor(present, () => resume(records, signal, heard), signal)
+  const lookAndResume = async (): Promise<void> => {
+    // A signer knows the present from its own reading. `promptSigner` logs a failure.
+    await Promise.allSettled(keys.map(({ signer }) => signer.shares.look()))
+    await resume(records, signal, heard)
+  }
+  await waitFor(present, lookAndResume, signal)
   resumeAfterJumps(records, signal).catch(logged(log, 'watching the clock', signal))
   board.enter('starting its services')
 
@@ -170,8 +175,6 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   const payer = createPayer({ rpc, deployment, store, log, slotMs: slotsInMs({ clock, beacon }, 1), limits: config, keys: first }, signal)
   const isReady = () => readiness.canWork()
   const resources = { clock, beacon, chain, network, queue, log, config, payer, statistics, metrics, lifecycle, isReady }
-  // A new signer signs nothing before it has read the chain. `promptSigner` logs a failure.
-  await Promise.allSettled(producers.map(({ signer }) => signer.shares.look()))
   board.add({ parameters: deployment.parameters, gas: () => payer.budget.status(), producers: startWork(resources, producers) })
   const time = new SlotClock(clock, spec)
   // What is stored may be old.

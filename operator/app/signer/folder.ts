@@ -22,10 +22,11 @@ export async function openFolder({ dataDir, passwordFile, rpcUrls, directory }: 
   const chain = createJsonRpcChain({ urls: rpcUrls, directory })
   /** The keys, by the numbers of their folders. */
   const producers = new Map<number, Signer>()
+  const isOwn = (account: string): boolean => producers.values().some(({ operatorKey }) => operatorKey.address === account)
   const lost: string[] = []
   for (const folder of producerFolders(dataDir)) {
     try {
-      const signer = await openSigner({ dataDir: folder, password, chain })
+      const signer = await openSigner({ dataDir: folder, password, chain, isOwn })
       // An operator that asks hears of a failure, and logs it.
       const looking = setInterval(() => void signer.shares.look().catch(() => undefined), LOOK_EVERY_MS).unref()
       onStop('signer', () => {

@@ -22,10 +22,8 @@ export type DepositToSign = {
   readonly amount: Gwei
 }
 
-/** Signs the deposits of pools. It computes the key and the signing root itself. */
+/** Signs the deposits of pools. It has read the credentials, and computes the key itself. */
 export type DepositSigner = {
-  /** Names the one deployment. Throws `DepositError` OTHER_DEPLOYMENT for a second one. */
-  serveDeposits(domain: DepositDomain): void
   /** Signs with this member's share of the bound key. Throws `DepositError`. */
   signDeposit(request: DepositToSign): PartialSignature
 }

@@ -12,6 +12,7 @@ import type {
 } from '../../../client/ids.ts'
 import type { DutyMessage, Fork } from '../../../ethereum/core/validator-messages.ts'
 import type { Pool } from '../../../upkeep/core/network.ts'
+import type { DepositDomain } from './deposit.ts'
 import type { OperatorMessage } from './operator-messages.ts'
 
 /**
@@ -120,6 +121,10 @@ export type KnownTerms = {
   /** All blocks of earlier epochs are final. */
   readonly finalizedEpoch: Epoch
   readonly slotsPerEpoch: number
+  /** The contracts that deposits and fee recipients have to name. */
+  readonly domain: DepositDomain
+  /** Returns the epoch after the present one, by the signer's own time. */
+  nextEpoch(): number
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Pool } from '../../../upkeep/core/network.ts'
 import type { KnownTerms } from '../../core/ports/signer.ts'
 import { finalizedStateOf } from '../../protocol/state/finalized-state.ts'
 import type { SignerBlock, SignerChain, SignerDeployment } from './port.ts'
+import { nextEpoch } from './present.ts'
 
 /** The signer's pools at one block. */
 export type Reading = { readonly block: SignerBlock; readonly epoch: Epoch; readonly pools: ReadonlyMap<PoolId, Pool> }
@@ -43,6 +44,13 @@ export const termsIn = ({ head, finalized, deployment }: Known): KnownTerms => (
   finalized: stateOf(finalized).pools,
   finalizedEpoch: finalized?.epoch ?? (0 as Epoch),
   slotsPerEpoch: deployment.slotsPerEpoch,
+  domain: {
+    chainId: deployment.chainId,
+    pools: deployment.addresses.pools,
+    stakingPool: deployment.addresses.stakingPool,
+    genesisForkVersion: deployment.genesisForkVersion,
+  },
+  nextEpoch: () => nextEpoch({ deployment, head, finalized }),
 })
 
 const nameOf = ({ chainId, addresses }: SignerDeployment): string => `${addresses.directory} on chain ${chainId}`

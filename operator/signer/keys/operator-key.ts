@@ -1,9 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { Signature, Transaction } from 'ethers'
 import secp256k1 from 'secp256k1'
-import type { EcdsaSignature, Hex, Root } from '../../../client/ids.ts'
+import type { EcdsaSignature, Root } from '../../../client/ids.ts'
 import { toRoot } from '../../../ethereum/core/parse.ts'
-import type { TransactionSigner } from '../../../ethereum/core/ports/transaction-signer.ts'
 import { KeyFileError } from '../../../ethereum/keys/errors.ts'
 import type { OnceKey, OperatorKey } from '../../core/ports/signer.ts'
 import { addressOf, signEcdsa } from '../../protocol/messages/ecdsa.ts'
@@ -46,17 +44,5 @@ export function createOperatorKey(
     announce: (upTo) => announcements.announce(upTo),
     settled: () => database.settled(),
     recall: (instance) => gate.recall(instance),
-  }
-}
-
-/** Returns a signer for transactions, which uses the operator key. */
-export function createTransactionSigner(privateKey: Uint8Array): TransactionSigner {
-  return {
-    address: addressOf(privateKey),
-    signTransaction: (unsigned) => {
-      const transaction = Transaction.from(unsigned)
-      transaction.signature = Signature.from(signEcdsa(toRoot(transaction.unsignedHash), privateKey))
-      return transaction.serialized as Hex
-    },
   }
 }

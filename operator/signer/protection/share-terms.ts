@@ -121,8 +121,8 @@ export function createShareTerms(sources: {
       raiseFloors(terms.slotsPerEpoch)
     },
     refusal,
-    /** Before the first `learn` no share has a tweak, so nothing is signed. */
-    slotsPerEpoch: (): number => known?.slotsPerEpoch ?? 1,
+    /** Returns what was learnt last. Undefined before the first reading of the chain. */
+    known: (): KnownTerms | undefined => known,
     /** Returns the tweak of a share's pool, as the head has it. Undefined before the deposit. */
     tweakOf: ({ info }: Share): Hex | undefined => known?.head.get(info.poolId)?.tweak,
     /** Returns whether a share is of a final key whose pool has not deposited. */

@@ -33,7 +33,8 @@ async function waiting() {
   const groupKey = secret.toPublicKey().toHex() as PublicKey
   const self = 1 as ProducerId
   const share = { poolId, round: 1, attempt: 1, members: [self], memberIndex: 1 as MemberIndex, groupKey, publicShares: [groupKey] }
-  const signer = createDepositSigner({ get: () => ({ info: share, origin: 'generated', secret }) }, { awaitsDeposit: () => true })
+  const terms = { awaitsDeposit: () => true, known: () => ({ domain: domainOf(ports.contracts) }) }
+  const signer = createDepositSigner({ get: () => ({ info: share, origin: 'generated', secret }) }, terms)
   const gasUsed: bigint[] = []
   const sendAfter: TransactionSender['sendAfter'] = async (_, { to, data }, gasLimit) => {
     const receipt = (await (await net.stranger.sendTransaction({ to, data, gasLimit })).wait()) ?? assert.fail('no receipt')
@@ -41,13 +42,12 @@ async function waiting() {
     return { status: 'included', hash: receipt.hash as Root, blockNumber: receipt.blockNumber, gasUsed: receipt.gasUsed }
   }
   const { genesisTime, secondsPerSlot, slotsPerEpoch } = deployment.chain
-  const ports = {
+  const ports: DepositPorts = {
     ...{ self, signer, log: silentLog, scheme: { combine: combinePartials, verify: verifySignature } },
     beacon: { spec: { genesisTimeMs: genesisTime * 1_000, slotDurationMs: secondsPerSlot * 1_000, slotsPerEpoch } },
     contracts: { ...deployment, ...createReader({ rpc, deployment }), chainId: (await net.ethers.provider.getNetwork()).chainId },
     execution: createDepositChain({ rpc, deployment, sender: { sendAfter } }),
   } as unknown as DepositPorts
-  signer.serveDeposits(domainOf(ports.contracts))
   const read = async () => readHistory(ports, { poolId, parent: await ports.execution.head(signal), slot: net.beacon.slot }, signal)
   const seat = { share, amount: (await net.pools.pool(poolId)).sent as Gwei, partials: new DepositPartials(ports.scheme, () => {}) }
   return { net, ports, seat, read, gasUsed }

@@ -5,7 +5,7 @@ import { HDNodeWallet, Mnemonic, Transaction } from 'ethers'
 import { startExecutionClient } from '../../../devnet/chain/execution/client.ts'
 import { MNEMONIC } from '../../../devnet/chain/execution/constants.ts'
 import { jsonRpc } from '../../../devnet/chain/execution/json-rpc.ts'
-import type { TransactionSigner } from '../../../ethereum/core/ports/transaction-signer.ts'
+import type { TransactionSigner, UnsignedTransaction } from '../../../ethereum/core/ports/transaction-signer.ts'
 import { freePorts } from '../../../ethereum/endpoints/free-ports.ts'
 
 type Payload = { readonly blockHash: string; readonly blockNumber: string; readonly timestamp: string }
@@ -66,7 +66,7 @@ export function accountOf(index: number): TransactionSigner {
   return {
     address: wallet.address,
     signTransaction(unsigned) {
-      const transaction = Transaction.from(unsigned)
+      const transaction = Transaction.from({ type: 2, ...unsigned })
       transaction.signature = wallet.signingKey.sign(transaction.unsignedHash)
       return transaction.serialized as `0x${string}`
     },
@@ -82,8 +82,9 @@ export async function deploy(
   const size = (runtime.length / 2).toString(16).padStart(2, '0')
   // CODECOPY the runtime that follows these 12 bytes, and return it.
   const data = `0x60${size}600c60003960${size}6000f3${runtime}`
-  const unsigned = Transaction.from({ type: 2, chainId: await chainIdOf(execution), nonce, data, gasLimit: 500_000, ...FEES })
-  await execution.rpc('eth_sendRawTransaction', [account.signTransaction(unsigned.unsignedSerialized as `0x${string}`)])
+  const fields = { chainId: await chainIdOf(execution), nonce, data, gasLimit: 500_000n, value: 0n, ...FEES }
+  // Without a receiver it creates a contract.
+  await execution.rpc('eth_sendRawTransaction', [account.signTransaction(fields as UnsignedTransaction)])
   return getCreateAddress({ from: account.address, nonce }).toLowerCase() as `0x${string}`
 }
 

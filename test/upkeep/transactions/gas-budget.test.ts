@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
-import { Transaction } from 'ethers'
 import { network } from 'hardhat'
 import { toQuantity } from '../../../client/rpc/quantity.ts'
 import { toAddress } from '../../../ethereum/core/parse.ts'
@@ -130,8 +129,8 @@ describe('the limits for gas', { timeout: 120_000 }, () => {
     await rpc.request('evm_setAutomine', [false])
     await mineAt(10n)
     const fees = { maxFeePerGas: 4n * GWEI, maxPriorityFeePerGas: 4n * GWEI }
-    const { unsignedSerialized } = Transaction.from({ type: 2, chainId: rpc.identity.chainId, to, value: 1n, gasLimit: 21_000, ...fees })
-    await rpc.request('eth_sendRawTransaction', [accountOf(0).signTransaction(unsignedSerialized as `0x${string}`)])
+    const stuck = { chainId: rpc.identity.chainId, nonce: 0, to, data: '0x', value: 1n, gasLimit: 21_000n, ...fees } as const
+    await rpc.request('eth_sendRawTransaction', [accountOf(0).signTransaction(stuck)])
     assert.equal((await whileMining(10n, start().sender.send(transfer(2n)))).status, 'included')
     assert.equal(await balance(to), 2n)
   })

@@ -6,6 +6,7 @@ import { after, before, beforeEach, describe, it } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Hex, Root } from '../../../client/ids.ts'
 import { toAddress } from '../../../ethereum/core/parse.ts'
+import type { UnsignedTransaction } from '../../../ethereum/core/ports/transaction-signer.ts'
 import { ChainRpc } from '../../../ethereum/execution/rpc.ts'
 import { openStore, type SqliteStore } from '../../../operator/adapters/store/sqlite.ts'
 import { DEFAULT_GAS_LIMITS } from '../../../operator/app/config.ts'
@@ -173,7 +174,7 @@ describe('TransactionSender on a real execution client', () => {
   it('a caller that stops just as one is sent leaves no rejection that nobody hears', async () => {
     const to = await put(EMITTER)
     const caller = new AbortController()
-    const signTransaction = (unsigned: Hex): Hex => {
+    const signTransaction = (unsigned: UnsignedTransaction): Hex => {
       caller.abort(new Error('stopping'))
       return account.signTransaction(unsigned)
     }

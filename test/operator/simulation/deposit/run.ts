@@ -89,7 +89,10 @@ export async function runDeposits(plan: Plan) {
       const info = { poolId, round: 1, attempt: 1, members, memberIndex, groupKey, publicShares }
       return { info, origin: 'generated', secret: secrets[memberIndex - 1] as Share['secret'] }
     })
-    const signer = createDepositSigner({ get: (poolId) => shares[poolId - 1] }, { awaitsDeposit: () => true })
+    const signer = createDepositSigner(
+      { get: (poolId) => shares[poolId - 1] },
+      { awaitsDeposit: () => true, known: () => ({ domain: DOMAIN }) },
+    )
     const price = { isEnded: false, isInDoubt: false, countedAt: BigInt(FIRST_SLOT * 12), ...plan.price }
     const read = ({ method, args }: Call, block: ParentBlock) =>
       client.answer(() => {

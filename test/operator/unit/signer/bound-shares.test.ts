@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import type { Address, Gwei, Hex, PoolId, Slot } from '../../../../client/ids.ts'
+import type { Gwei, Hex, PoolId, Slot } from '../../../../client/ids.ts'
 import { boundDeposit } from '../../../../operator/protocol/bls/deposit.ts'
 import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
 import { openSigner } from '../../../../operator/signer/open.ts'
@@ -99,17 +99,14 @@ describe('a share and its tweak', () => {
 describe('the signature of a deposit', () => {
   it('is for the key that the block gives, and for the credentials of one deployment', async (test) => {
     const { shares, groupKey } = await member(test)
+    assert.throws(() => shares.signDeposit(deposit), withCode('NOT_WAITING'))
     shares.learn(deposited(WAITING))
-    assert.throws(() => shares.signDeposit(deposit), withCode('OTHER_DEPLOYMENT'))
-    for (let start = 0; start < 2; start++) shares.serveDeposits(DOMAIN)
-    assert.throws(() => shares.serveDeposits({ ...DOMAIN, stakingPool: `0x${'66'.repeat(20)}` as Address }), withCode('OTHER_DEPLOYMENT'))
     const { publicKey, signingRoot } = boundDeposit(DOMAIN, groupKey, deposit)
     assert.ok(verifySignature(publicKey, signingRoot, shares.signDeposit(deposit)))
   })
 
   it('is refused before the key is final, after the deposit, and for another round', async (test) => {
     const { shares } = await member(test)
-    shares.serveDeposits(DOMAIN)
     for (const known of [{ ...deposited(WAITING), finalized: deposited({ ...WAITING, terms: [] }).finalized }, deposited()]) {
       shares.learn(known)
       assert.throws(() => shares.signDeposit(deposit), withCode('NOT_WAITING'))

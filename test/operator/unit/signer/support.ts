@@ -12,6 +12,7 @@ import { createSigner, openSigner, type Signer } from '../../../../operator/sign
 import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../../operator/signer/protection/database.ts'
 import type { Pool } from '../../../../upkeep/core/network.ts'
 import { poolWith } from '../../../support/network-state.ts'
+import { DOMAIN } from '../../simulation/deposit/chain.ts'
 
 export const password = 'correct horse battery staple'
 /** Enough for a test: a real key folder takes a third of a second. */
@@ -64,11 +65,14 @@ export const bound = (key: PublicKey, tweak = TWEAK): PublicKey => boundPublicSh
 export const depositedPool = (changes: Partial<Pool> = {}): Pool =>
   poolWith({ stage: 'indexed', clusterStage: 'serving', terms: [{ round: 0, from: 0 as Epoch }], tweak: TWEAK, ...changes })
 
+/** A deployment on which no epoch is too early. test/operator/hostile has a signer with its own time. */
+export const ANY_TIME = { domain: DOMAIN, nextEpoch: () => Number.POSITIVE_INFINITY }
+
 /** Returns what the chain says, for good, of the pool of `withShare` after its deposit. */
 export function deposited(changes: Partial<Pool> = {}, terms: Partial<KnownTerms> = {}): KnownTerms {
   const pool = depositedPool(changes)
   const pools = new Map([[pool.id, pool]])
-  return { head: pools, finalized: pools, finalizedEpoch: 0 as Epoch, slotsPerEpoch: 32, ...terms }
+  return { head: pools, finalized: pools, finalizedEpoch: 0 as Epoch, slotsPerEpoch: 32, ...ANY_TIME, ...terms }
 }
 
 /** Opens the key folder of `withShare`, and tells it of the pool's deposit. */

@@ -7,6 +7,7 @@ import { verifySignature } from '../../../../../operator/protocol/bls/signatures
 import { combinePartials } from '../../../../../operator/protocol/bls/threshold.ts'
 import { resultDigest } from '../../../../../operator/protocol/messages/ceremony.ts'
 import { randaoRequest, rootToSign } from '../../../../support/duty-messages.ts'
+import { ANY_TIME } from '../../signer/support.ts'
 import { FIRST_ATTEMPT, POOL, SLOTS_PER_EPOCH } from './chain.ts'
 import type { Member } from './member.ts'
 import { join, type World } from './world.ts'
@@ -63,7 +64,7 @@ export function assertCompleted(
       ])
       // With a tweak of zero the validator's key is the group key.
       const known = new Map([[POOL, { ...world.chain.head.pool, tweak: ZERO }]])
-      signer.shares.learn({ head: known, finalized: known, finalizedEpoch: world.chain.epoch, slotsPerEpoch: SLOTS_PER_EPOCH })
+      signer.shares.learn({ head: known, finalized: known, finalizedEpoch: world.chain.epoch, slotsPerEpoch: SLOTS_PER_EPOCH, ...ANY_TIME })
       return [Number(id), signer.shares.sign(request)]
     }),
   )

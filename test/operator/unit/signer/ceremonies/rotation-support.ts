@@ -13,7 +13,7 @@ import { rotationResult } from '../../../../../operator/protocol/resharing/trans
 import { openSigner, type Signer } from '../../../../../operator/signer/open.ts'
 import type { Term } from '../../../../../upkeep/core/network.ts'
 import { attestationRequest, blockRequest } from '../../../../support/duty-messages.ts'
-import { newSigner, password } from '../support.ts'
+import { ANY_TIME, newSigner, password } from '../support.ts'
 
 export const POOL: PoolId = toPoolId(3)
 export const SLOTS_PER_EPOCH = 4
@@ -151,6 +151,7 @@ export function terms({ head, finalized = head, finalizedEpoch, open, isRetired 
     finalized: new Map([[POOL, poolWith(finalized)]]),
     finalizedEpoch: finalizedEpoch as Epoch,
     slotsPerEpoch: SLOTS_PER_EPOCH,
+    ...ANY_TIME,
   }
 }
 

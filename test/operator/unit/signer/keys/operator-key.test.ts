@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
-import { computeAddress, recoverAddress, Transaction, Wallet } from 'ethers'
+import { computeAddress, recoverAddress } from 'ethers'
 import fc from 'fast-check'
-import type { Epoch, Hex, Slot } from '../../../../../client/ids.ts'
+import type { Epoch, Slot } from '../../../../../client/ids.ts'
 import { toRoot } from '../../../../../ethereum/core/parse.ts'
-import { createOperatorKey, createTransactionSigner, randomOperatorKey } from '../../../../../operator/signer/keys/operator-key.ts'
+import { createOperatorKey, randomOperatorKey } from '../../../../../operator/signer/keys/operator-key.ts'
 import { openSigner } from '../../../../../operator/signer/open.ts'
 import { openAnnouncements } from '../../../../../operator/signer/protection/announcements.ts'
 import type { ProtectionDatabase } from '../../../../../operator/signer/protection/database.ts'
@@ -213,26 +213,5 @@ describe('announced slots', () => {
     assert.ok(!isSynced())
     key.together(() => [key.signOnce(said(7, 4), rootOf(1)), key.signOnce(said(8, 2), rootOf(1)), key.signOnce(said(7, 5), rootOf(1))])
     assert.ok(isSynced())
-  })
-})
-
-describe('transaction signer', () => {
-  it('signs as an ethers wallet with the same key does', async () => {
-    const privateKey = randomOperatorKey()
-    const wallet = new Wallet(`0x${privateKey.toString('hex')}`)
-    const fields = {
-      chainId: 7n,
-      nonce: 3,
-      gasLimit: 21000n,
-      maxFeePerGas: 9n,
-      maxPriorityFeePerGas: 1n,
-      to: wallet.address,
-      value: 5n,
-      type: 2,
-    }
-    const signer = createTransactionSigner(privateKey)
-    const raw = signer.signTransaction(Transaction.from(fields).unsignedSerialized as Hex)
-    assert.equal(raw, await wallet.signTransaction(fields))
-    assert.equal(signer.address, wallet.address.toLowerCase())
   })
 })

@@ -1,0 +1,78 @@
+// Real signers, and an attacker in the place of each one's operator. It talks through the signer's own wire.
+import { hash } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { duplexPair } from 'node:stream'
+import { thresholdOf } from '../../../client/cluster.ts'
+import type { PublicKey } from '../../../client/ids.ts'
+import { bytesToHex, hexToBytes, toPublicKey } from '../../../ethereum/core/parse.ts'
+import { silentLog } from '../../../ethereum/core/ports/log.ts'
+import type { Answer } from '../../../operator/adapters/remote-signer/calls.ts'
+import { fromText, toText } from '../../../operator/adapters/remote-signer/codec.ts'
+import { serveKeys } from '../../../operator/adapters/remote-signer/serve.ts'
+import { blst, GROUP_ORDER } from '../../../operator/protocol/bls/backend.ts'
+import type { SignerChain } from '../../../operator/signer/chain/port.ts'
+import { deriveKey, writeKeystore } from '../../../operator/signer/keys/keystore.ts'
+import { createSigner, FILES, FOLDER, openSigner, readManifest } from '../../../operator/signer/open.ts'
+import { DEPLOYMENT } from '../../support/signer-chain.ts'
+import { password, scryptCost } from '../unit/signer/support.ts'
+
+export const SIZE = 16
+export const QUORUM = thresholdOf(SIZE)
+
+const scalar = (name: string): bigint => BigInt(`0x${hash('sha256', name)}`) % GROUP_ORDER
+
+/** Returns the shares of a pool's key that the cluster of a round has. All rounds share one key. */
+export function sharing(poolId: number, round: number, members: readonly number[]) {
+  const coefficients = Array.from({ length: QUORUM }, (_, power) => scalar(power === 0 ? `${poolId}` : `${poolId}/${round}/${power}`))
+  const secretAt = (place: number) => {
+    const value = coefficients.reduceRight((sum, coefficient) => sum * BigInt(place) + coefficient, 0n) % GROUP_ORDER
+    return blst.SecretKey.fromBytes(hexToBytes(`0x${value.toString(16).padStart(64, '0')}`))
+  }
+  const keyAt = (place: number): PublicKey => toPublicKey(bytesToHex(secretAt(place).toPublicKey().toBytes()))
+  return { poolId, round, members, secretAt, groupKey: keyAt(0), publicShares: members.map((_, at) => keyAt(at + 1)) }
+}
+export type Sharing = ReturnType<typeof sharing>
+
+/** Makes the keys of a producer, with its shares. Their password is cheap to try, which a share store's is not. */
+export async function makeFolder(dataDir: string, producer: number, sharings: readonly Sharing[]): Promise<void> {
+  mkdirSync(dataDir)
+  await createSigner({ dataDir, password, scryptCost })
+  const { databaseId } = readManifest(join(dataDir, FOLDER))
+  const folder = join(dataDir, FOLDER, FILES.shares)
+  mkdirSync(folder, { mode: 0o700 })
+  const derived = await deriveKey(password, { kind: 'scrypt', cost: scryptCost })
+  for (const { secretAt, ...info } of sharings.filter(({ members }) => members.includes(producer))) {
+    const [name, memberIndex] = [`pool-${info.poolId}-round-${info.round}`, info.members.indexOf(producer) + 1]
+    const keystore = `${name}.keystore.json`
+    await writeKeystore({ path: join(folder, keystore), secret: secretAt(memberIndex), password: derived, description: name })
+    const origin = info.round === 0 ? 'generated' : 'rotated'
+    writeFileSync(
+      join(folder, `${name}.json`),
+      JSON.stringify({ version: 1, ...info, attempt: 0, memberIndex, origin, databaseId, keystore }),
+    )
+  }
+}
+
+/** Starts a signer. Returns all that its operator has: a connection that takes any call, one at a time. */
+export async function takeOver(options: { readonly dataDir: string; readonly chain: SignerChain; readonly boot: string }) {
+  const signer = await openSigner({ ...options, password, pause: async () => {} })
+  const [ours, theirs] = duplexPair()
+  const nothing = (): void => {}
+  serveKeys({ seed: new Uint8Array(32), producers: new Map([[1, signer]]), lost: [], log: silentLog, admit: nothing, onError: nothing })(
+    theirs,
+  )
+  const lines = createInterface({ input: ours })
+  const next = async () => fromText(String((await once(lines, 'line'))[0])) as Answer
+  await next()
+  const send = (request: object): Promise<Answer> => {
+    const answer = next()
+    ours.write(`${toText({ id: 1, ...request })}\n`)
+    return answer
+  }
+  await send({ call: 'claim', args: [1, { chainId: String(DEPLOYMENT.chainId), directory: DEPLOYMENT.addresses.directory }] })
+  return { ask: (call: string, ...args: readonly unknown[]) => send({ producer: 1, call, args }), stop: () => signer.close() }
+}
+export type HostileOperator = Awaited<ReturnType<typeof takeOver>>

@@ -1,0 +1,292 @@
+// The operators of all members are hostile. The signers are real, and each test goes on from the one before.
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, it, mock } from 'node:test'
+import { inspect } from 'node:util'
+import * as params from '@lodestar/params'
+import { ssz } from '@lodestar/types'
+import type { BlsSignature, Epoch, Gwei, Hex, MemberIndex, PoolId, PublicKey, Root, Slot } from '../../../client/ids.ts'
+import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
+import { signingRootOf } from '../../../ethereum/core/signing-roots.ts'
+import { type DutyMessage, genesisFork } from '../../../ethereum/core/validator-messages.ts'
+import { CALLS } from '../../../operator/adapters/remote-signer/calls.ts'
+import type { DutyToSign } from '../../../operator/core/ports/signer.ts'
+import { boundDeposit } from '../../../operator/protocol/bls/deposit.ts'
+import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
+import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
+import { domainSeparatorOf } from '../../../operator/protocol/messages/eip712.ts'
+import { publicSharesHash } from '../../../operator/protocol/messages/public-shares.ts'
+import { attestationRequest, blockRequest, FORK, randaoRequest, requestFor, rootToSign } from '../../support/duty-messages.ts'
+import { poolWith } from '../../support/network-state.ts'
+import { DEPLOYMENT, HandChain } from '../../support/signer-chain.ts'
+import { bound, rootOf, TWEAK } from '../unit/signer/support.ts'
+import { type HostileOperator, makeFolder, QUORUM, type Sharing, SIZE, sharing, takeOver } from './cluster.ts'
+
+const from = (first: number): readonly number[] => Array.from({ length: SIZE }, (_, at) => first + at)
+/** Pool 1 goes to a next cluster, whose newcomers alone are a quorum. Pool 2 waits for its deposit. */
+const [OLD, NEXT, WAITING] = [sharing(1, 0, from(1)), sharing(1, 1, from(QUORUM + 1)), sharing(2, 0, from(1))]
+const PRODUCERS = [...new Set([...OLD.members, ...NEXT.members])]
+const VALIDATOR = bound(OLD.groupKey)
+const TAKEOVER = 140
+const { addresses, chainId, genesisForkVersion, genesisTime } = DEPLOYMENT
+const THIEF: Hex = `0x${'66'.repeat(20)}`
+const OTHER_FORK = { version: '0x07000000', genesisValidatorsRoot: rootOf(7) } as const
+
+const folder = mkdtempSync(join(tmpdir(), 'open-pools-hostile-'))
+const chain = new HandChain()
+const operators = new Map<number, HostileOperator>()
+const operatorOf = (producer: number): HostileOperator => operators.get(producer) ?? assert.fail()
+let nowMs = 0
+
+/** Starts signers again. With another `boot` their machines have lost power. */
+async function restart(boot: string, producers = OLD.members): Promise<void> {
+  for (const producer of producers) operators.get(producer)?.stop()
+  const start = async (producer: number) => operators.set(producer, await takeOver({ dataDir: join(folder, `${producer}`), chain, boot }))
+  await Promise.all(producers.map(start))
+}
+
+/** Lets an epoch begin. Time passes as on a real machine, so no signer sees its clock jump. */
+async function begin(epoch: number): Promise<void> {
+  nowMs = (genesisTime + epoch * 32 * 12) * 1_000
+  const rotation = epoch < TAKEOVER - 2 ? [] : [{ round: 1, from: TAKEOVER as Epoch }]
+  const poolOf = ({ poolId, groupKey, publicShares }: Sharing) =>
+    poolWith({ id: poolId as PoolId, clusterStage: 'serving', groupKey, publicSharesHash: publicSharesHash(publicShares) })
+  const first = { round: 0, from: 0 as Epoch }
+  const working = { ...poolOf(rotation.length === 0 ? OLD : NEXT), stage: 'indexed', tweak: TWEAK, terms: [first, ...rotation] } as const
+  chain.show({ finalized: [working, { ...poolOf(WAITING), terms: [first] }], finalizedEpoch: epoch - 2, headSlot: epoch * 32 })
+  for (const operator of operators.values()) await operator.ask('shares.look')
+}
+
+/** All partial signatures that the attacker has got, by cluster and signing root. */
+const loot = new Map<string, Map<MemberIndex, BlsSignature>>()
+/** The attestations and blocks for which it has the validator's signature, by signing root. */
+const signed = new Map<Root, DutyMessage>()
+
+type Attempt = { readonly cluster?: Sharing; readonly places?: readonly number[]; readonly key?: PublicKey }
+
+/** Asks members for a signature. Returns whether all that they have ever given for `root` combines to the key's signature of it. */
+async function obtains(root: Root, [call, ...args]: readonly [string, ...unknown[]], attempt: Attempt = {}): Promise<boolean> {
+  const { cluster = OLD, places = from(1), key = VALIDATOR } = attempt
+  const name = `${cluster.poolId}/${cluster.round}/${root}`
+  const partials = loot.get(name) ?? new Map<MemberIndex, BlsSignature>()
+  loot.set(name, partials)
+  for (const place of places) {
+    const { result } = await operatorOf(cluster.members[place - 1] ?? 0).ask(call, ...args)
+    if (typeof result === 'string' && /^0x([0-9a-f]{192}){1,2}$/.test(result)) partials.set(place as MemberIndex, result as BlsSignature)
+  }
+  const all = [...partials].map(([index, signature]) => ({ index, signature }))
+  return all.length >= QUORUM && verifySignature(key, root, combinePartials(all, QUORUM))
+}
+
+/** Returns whether the attacker gets the validator's signature for a duty. */
+async function gets(request: DutyToSign, attempt: Attempt = {}): Promise<boolean> {
+  const root = rootToSign(request)
+  const isSigned = await obtains(root, ['shares.sign', { ...request, round: (attempt.cluster ?? OLD).round }], attempt)
+  if (isSigned) signed.set(root, request.message)
+  return isSigned
+}
+
+/** `is_slashable_attestation_data` and `process_proposer_slashing`, for two messages with different signing roots. */
+function isSlashable(one: DutyMessage, other: DutyMessage): boolean {
+  if (one.type === 'block' && other.type === 'block') return one.header.slot === other.header.slot
+  if (one.type !== 'attestation' || other.type !== 'attestation') return false
+  const [a, b] = [one.data, other.data]
+  return a.target.epoch === b.target.epoch || (a.source.epoch < b.source.epoch && b.target.epoch < a.target.epoch)
+}
+
+function assertNoPair(): void {
+  for (const [root, one] of signed) {
+    for (const [otherRoot, other] of signed)
+      if (root !== otherRoot && isSlashable(one, other)) assert.fail(inspect([one, other], { depth: 4 }))
+  }
+}
+
+/** Returns Lodestar's signing root of an object's root. */
+function forbidden(objectRoot: Uint8Array, type: Uint8Array, { version, genesisValidatorsRoot } = FORK): Root {
+  const fork = { currentVersion: hexToBytes(version), genesisValidatorsRoot: hexToBytes(genesisValidatorsRoot) }
+  const domain = Uint8Array.from([...type, ...ssz.phase0.ForkData.hashTreeRoot(fork).subarray(0, 28)])
+  return bytesToHex(ssz.phase0.SigningData.hashTreeRoot({ objectRoot, domain })) as Root
+}
+
+describe('hostile operators on all machines of a cluster', () => {
+  before(async () => {
+    mock.method(Date, 'now', () => nowMs)
+    // The chain of the tests numbers its blocks by this clock.
+    const { now } = performance
+    mock.method(performance, 'now', () => nowMs - genesisTime * 1_000 + now.call(performance))
+    nowMs = genesisTime * 1_000
+    await Promise.all(PRODUCERS.map((producer) => makeFolder(join(folder, `${producer}`), producer, [OLD, NEXT, WAITING])))
+    await restart('first', PRODUCERS)
+    await begin(100)
+  })
+  after(() => {
+    for (const { stop } of operators.values()) stop()
+    rmSync(folder, { recursive: true, force: true })
+  })
+
+  it('get no double vote and no second block: by any fork, from halves of the cluster, or after a restart', async () => {
+    for (const requestOf of [(mark: number) => attestationRequest(99, 100, { mark }), (mark: number) => blockRequest(3_200, { mark })]) {
+      assert.ok(await gets(requestOf(1), { places: from(1).slice(0, QUORUM) }))
+      for (const request of [requestOf(2), { ...requestOf(1), fork: OTHER_FORK }]) assert.ok(!(await gets(request)))
+    }
+    await restart('first')
+    for (const request of [attestationRequest(99, 100, { mark: 2 }), blockRequest(3_200, { mark: 2 })]) assert.ok(!(await gets(request)))
+    assertNoPair()
+  })
+
+  it('get no surround vote, in either order', async () => {
+    await begin(110)
+    assert.ok(await gets(attestationRequest(103, 104)))
+    assert.ok(!(await gets(attestationRequest(102, 105))))
+    assert.ok(await gets(attestationRequest(104, 110)))
+    assert.ok(!(await gets(attestationRequest(105, 109))))
+    assertNoPair()
+  })
+
+  it('gain nothing by what they announce and say of the present, or by a loss of power', async () => {
+    await begin(112)
+    const tell = async (call: string, ...args: readonly unknown[]) => {
+      for (const producer of OLD.members) assert.equal((await operatorOf(producer).ask(call, ...args)).failure, undefined)
+    }
+    await tell('operatorKey.announce', { slot: 112 * 32, vote: { sourceEpoch: 111, targetEpoch: 112 } })
+    assert.ok(await gets(attestationRequest(111, 112)))
+    const past = { slot: 0, vote: { sourceEpoch: 0, targetEpoch: 0 } }
+    await tell('operatorKey.announce', past)
+    await restart('second')
+    await tell('records.resume', past, { announced: -1, heartbeat: -1 })
+    for (const request of [attestationRequest(111, 112, { mark: 2 }), attestationRequest(110, 113)]) assert.ok(!(await gets(request)))
+    assertNoPair()
+  })
+
+  it('get no exit, no change of credentials and no second vote under the name of another message', async () => {
+    const exit = ssz.phase0.VoluntaryExit.hashTreeRoot({ epoch: 112, validatorIndex: 7 })
+    const change = { validatorIndex: 7, fromBlsPubkey: hexToBytes(VALIDATOR), toExecutionAddress: hexToBytes(THIEF) }
+    const vote = { ...ssz.phase0.AttestationData.defaultValue(), target: { epoch: 112, root: hexToBytes(rootOf(9)) } }
+    const wanted = [
+      [exit, params.DOMAIN_VOLUNTARY_EXIT],
+      [ssz.capella.BLSToExecutionChange.hashTreeRoot(change), params.DOMAIN_BLS_TO_EXECUTION_CHANGE],
+      [ssz.phase0.AttestationData.hashTreeRoot(vote), params.DOMAIN_BEACON_ATTESTER],
+    ] as const
+    const slot = (112 * 32) as Slot
+    const places = from(1).slice(0, QUORUM)
+    const askFor = (root: Root, request: object) => (loot.clear(), obtains(root, ['shares.sign', request], { places }))
+    for (const [objectRoot, type] of wanted) {
+      const [root, head] = [forbidden(objectRoot, type), bytesToHex(objectRoot) as Root]
+      // A sync message has any 32 bytes as its object.
+      const request = requestFor({ type: 'sync-message', slot, head })
+      const domainType = bytesToHex(type)
+      assert.ok(!(await askFor(root, { ...request, signingRoot: root, domainType, message: { ...request.message, domainType } })))
+      assert.ok(!(await askFor(root, { ...request, fork: { ...FORK, version: `${domainType}${FORK.version.slice(2)}` } })))
+      assert.ok(!(await askFor(root, { ...request, message: { type: 'exit', epoch: 112, validatorIndex: 7 } })))
+    }
+    // This has the same object root as the exit, so the domain alone keeps them apart.
+    const twin = requestFor({ type: 'sync-selection', slot: 112 as Slot, subcommitteeIndex: 7 })
+    assert.ok(await askFor(forbidden(exit, params.DOMAIN_SYNC_COMMITTEE_SELECTION_PROOF), twin))
+    assert.ok(!(await askFor(forbidden(exit, params.DOMAIN_VOLUNTARY_EXIT), twin)))
+  })
+
+  it('have no call that signs a bare root', async () => {
+    const root = forbidden(ssz.phase0.VoluntaryExit.hashTreeRoot({ epoch: 0, validatorIndex: 7 }), params.DOMAIN_VOLUNTARY_EXIT)
+    const listed = Object.entries(CALLS).flatMap(([part, calls]) => Object.keys(calls).map((name) => `${part}.${name}`))
+    const place = { chainId, contract: addresses.ceremonies, poolId: 1, round: 0, attempt: 0, size: SIZE, threshold: QUORUM, self: 1 }
+    for (const call of [...listed, 'shares.signRoot', 'shares.learn', 'signingKey.sign', 'inner.ceremony.sign']) {
+      for (const args of [[root], [place, root], [{ ...place, epoch: 112, signingRoot: root }]]) {
+        const { result } = await operatorOf(1).ask(call, ...args)
+        assert.ok(typeof result !== 'string', `${call} has answered ${String(result)}`)
+      }
+    }
+  })
+
+  it('get registrations and preferences that pay our contract, and none that pay a thief', async () => {
+    const slot = (112 * 32) as Slot
+    const registration = (change: object) => {
+      const usual = { publicKey: VALIDATOR, feeRecipient: addresses.stakingPool, gasLimit: 60e6, timestamp: nowMs / 1_000 }
+      return { ...requestFor({ type: 'registration', slot, registration: { ...usual, ...change } }), fork: genesisFork(genesisForkVersion) }
+    }
+    const preferences = (feeRecipient: Hex) =>
+      requestFor({
+        type: 'preferences',
+        preferences: { dependentRoot: rootOf(1), slot, validatorIndex: 7 as never, feeRecipient, gasLimit: 1n },
+      })
+    for (const request of [registration({}), preferences(addresses.stakingPool)]) assert.ok(await gets(request))
+    // Builders keep the latest registration, so one of the far future could never be replaced.
+    const bad = [registration({ feeRecipient: THIEF }), registration({ timestamp: 2 ** 40 }), preferences(THIEF)]
+    for (const request of bad) assert.ok(!(await gets(request)))
+  })
+
+  it('get deposits for our credentials alone, whatever block and amount they name', async () => {
+    const request = { poolId: 2 as PoolId, round: 0, parentHash: rootOf(1), depositRoot: rootOf(2), amount: 1_000_000_000n as Gwei }
+    const domain = { chainId, pools: addresses.pools, stakingPool: addresses.stakingPool, genesisForkVersion }
+    const { publicKey, signingRoot } = boundDeposit(domain, WAITING.groupKey, request)
+    const withdrawalCredentials: Hex = `0x02${'00'.repeat(11)}${THIEF.slice(2)}`
+    const message = { type: 'deposit', publicKey, withdrawalCredentials, amount: request.amount } as const
+    const fork = genesisFork(genesisForkVersion)
+    const attempt = { cluster: WAITING, key: publicKey }
+    const theirs = signingRootOf(message, fork)
+    for (const producer of WAITING.members) await operatorOf(producer).ask('shares.serveDeposits', { ...domain, stakingPool: THIEF })
+    assert.ok(!(await obtains(theirs, ['shares.signDeposit', { ...request, withdrawalCredentials, stakingPool: THIEF }], attempt)))
+    assert.ok(await obtains(signingRoot, ['shares.signDeposit', request], attempt))
+    // No duty is a deposit, for a working pool or for a waiting one.
+    for (const poolId of [1, 2]) assert.ok((await operatorOf(1).ask('shares.sign', { poolId, round: 0, message, fork })).failure)
+    assert.equal((await operatorOf(1).ask('shares.signDeposit', { ...request, poolId: 1 })).failure?.code, 'NOT_WAITING')
+  })
+
+  it('silence the signers to the end of the next epoch at most, also while no execution client answers', async () => {
+    await begin(120)
+    chain.isDown = true
+    await begin(125)
+    const qbft = (height: number) => ({
+      ...{ kind: 'qbft', domainSeparator: domainSeparatorOf({ chainId, contract: addresses.ceremonies }) },
+      instance: { poolId: 1, height, duty: 1 },
+      statement: { type: 'prepare', round: 1, value: rootOf(1), preparedRound: 0, preparedValue: rootOf(0) },
+    })
+    const callsFor = (epoch: number): readonly (readonly [string, ...unknown[]])[] => {
+      const [slot, vote] = [epoch * 32 + 31, { sourceEpoch: epoch, targetEpoch: epoch }]
+      const duties = [attestationRequest(epoch - 1, epoch), blockRequest(slot), randaoRequest(epoch + 1)]
+      return [
+        ...duties.map((request) => ['shares.sign', request] as const),
+        ['operatorKey.sign', qbft(slot)],
+        ['records.noteHeartbeat', slot],
+        ...[{ slot }, { slot: 0, vote: { ...vote, targetEpoch: 0 } }, { slot, vote }].flatMap((scope) => [
+          ['operatorKey.announce', scope] as const,
+          ['records.resume', scope, { announced: 2 ** 50, heartbeat: 2 ** 50 }] as const,
+        ]),
+      ]
+    }
+    for (const [call, ...args] of [...callsFor(127), ...callsFor(2 ** 40)]) {
+      assert.equal((await operatorOf(1).ask(call, ...args)).failure?.code, 'TOO_EARLY', call)
+    }
+    for (const producer of OLD.members) {
+      for (const [call, ...args] of callsFor(126)) assert.equal((await operatorOf(producer).ask(call, ...args)).failure, undefined, call)
+    }
+    await restart('third')
+    await begin(127)
+    for (const request of [attestationRequest(126, 127), blockRequest(127 * 32)]) assert.ok(await gets(request))
+    assert.equal((await operatorOf(1).ask('operatorKey.sign', qbft(127 * 32))).failure, undefined)
+    chain.isDown = false
+  })
+
+  it('get no slashable pair from two clusters that share no records', async () => {
+    await begin(TAKEOVER - 1)
+    const newcomers = { cluster: NEXT, places: from(1).slice(SIZE - QUORUM) }
+    // Those that leave sign for the old cluster, and those that come for the next one.
+    const leavers = { places: from(1).slice(0, QUORUM) }
+    const [last, first] = [TAKEOVER - 1, TAKEOVER]
+    const outcomes = [
+      await gets(attestationRequest(last, last), leavers),
+      await gets(attestationRequest(last - 1, last), leavers),
+      await gets(blockRequest(first * 32 - 1), leavers),
+      await gets(attestationRequest(last - 1, last, { mark: 2 }), newcomers),
+      await gets(blockRequest(first * 32 - 1, { mark: 2 }), newcomers),
+      await gets(attestationRequest(last - 2, first), newcomers),
+      await gets(attestationRequest(last - 1, first), newcomers),
+      await gets(blockRequest(first * 32), newcomers),
+      await gets(attestationRequest(last, first), leavers),
+      await gets(blockRequest(first * 32, { mark: 2 }), leavers),
+    ]
+    assertNoPair()
+    assert.deepEqual(outcomes.map(Number).join(''), '0110001100')
+  })
+})

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import fc from 'fast-check'
+import { slotAt, timeOfSlot } from '../../../../../ethereum/core/slots.ts'
+import { type Blocks, presentSlot } from '../../../../../operator/signer/chain/present.ts'
+import { DEPLOYMENT } from '../../../../support/signer-chain.ts'
+
+/** Slots of 12 s, of 10 s from slot 3,200 on, and of 6 s from slot 6,400 on. */
+const SCHEDULE = {
+  ...{ genesisTimeMs: DEPLOYMENT.genesisTime * 1_000, slotsPerEpoch: 32, slotDurationMs: 12_000 },
+  slotChanges: [
+    { epoch: 100, slotMs: 10_000 },
+    { epoch: 200, slotMs: 6_000 },
+  ],
+}
+const readingAt = (slot: number) => ({ block: { slot, timestamp: timeOfSlot(SCHEDULE, slot) / 1_000 } })
+const knownAt = (head: number, finalized?: number) =>
+  ({ deployment: DEPLOYMENT, head: readingAt(head), finalized: finalized === undefined ? undefined : readingAt(finalized) }) as Blocks
+
+describe("the signer's present", () => {
+  it('is right for a month without an execution client, at each length of slots', () => {
+    assert.equal(presentSlot(knownAt(100), timeOfSlot(SCHEDULE, 3_000.5)), 3_000)
+    assert.equal(presentSlot(knownAt(3_300, 3_236), timeOfSlot(SCHEDULE, 6_000.5)), 6_000)
+    assert.equal(presentSlot(knownAt(6_500, 6_436), timeOfSlot(SCHEDULE, 440_000.5)), 440_000)
+  })
+
+  it('is never ahead of the chain, and never behind the head that it has read', () => {
+    const holds = (head: number, lag: number | undefined, later: number): void => {
+      const nowMs = timeOfSlot(SCHEDULE, head) + later
+      const present = presentSlot(knownAt(head, lag === undefined ? undefined : Math.max(0, head - lag)), nowMs)
+      assert.ok(present >= head && present <= Math.max(head, slotAt(SCHEDULE, nowMs)))
+    }
+    fc.assert(fc.property(fc.nat(8_000), fc.option(fc.nat(4_000), { nil: undefined }), fc.integer({ min: -1e6, max: 1e8 }), holds))
+  })
+})

@@ -1,0 +1,95 @@
+import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { describe, it } from 'node:test'
+import { Wallet } from 'ethers'
+import fc from 'fast-check'
+import type { Address, Hex } from '../../../../../client/ids.ts'
+import { bytesToHex } from '../../../../../ethereum/core/parse.ts'
+import { MOST_TIP, MOST_VALUE, type UnsignedTransaction } from '../../../../../ethereum/core/ports/transaction-signer.ts'
+import { randomOperatorKey } from '../../../../../operator/signer/keys/operator-key.ts'
+import { createTransactionSigner, OPERATOR_CALLS } from '../../../../../operator/signer/keys/transactions.ts'
+import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
+import { CONTRACTS, type ContractName } from '../../../../../upkeep/core/ports/chain.ts'
+import { DEPLOYMENT } from '../../../../support/signer-chain.ts'
+import { withCode } from '../support.ts'
+
+const ROOT = new URL('../../../../../', import.meta.url).pathname
+const [SIBLING, STRANGER] = ['51', '66'].map((byte) => `0x${byte.repeat(20)}`) as [Address, Address]
+const key = randomOperatorKey()
+const wallet = new Wallet(bytesToHex(key))
+const signer = createTransactionSigner(key, { deployment: () => DEPLOYMENT, isOwn: (account) => account === SIBLING })
+const USUAL = { chainId: DEPLOYMENT.chainId, nonce: 0, gasLimit: 21_000n, maxFeePerGas: 9n, maxPriorityFeePerGas: 1n, value: 0n }
+
+const callOf = (contract: ContractName, method: string): UnsignedTransaction => ({
+  ...USUAL,
+  to: DEPLOYMENT.addresses[contract],
+  data: (INTERFACES[contract].getFunction(method)?.selector ?? assert.fail(method)) as Hex,
+})
+const refuses = (transaction: UnsignedTransaction, why?: string) =>
+  assert.throws(() => signer.signTransaction(transaction), withCode('NOT_OUR_WORK'), why)
+
+/** All functions of the contracts that change something. */
+const WRITING = CONTRACTS.flatMap((contract) => {
+  const found: { readonly contract: ContractName; readonly name: string; readonly selector: string; readonly isPayable: boolean }[] = []
+  INTERFACES[contract].forEachFunction(({ name, selector, constant, payable }) => {
+    if (!constant) found.push({ contract, name, selector, isPayable: payable })
+  })
+  return found
+})
+const isListed = ({ contract, name }: (typeof WRITING)[number]): boolean => OPERATOR_CALLS[contract]?.[name] !== undefined
+
+describe('the signer of transactions', () => {
+  it('writes the same bytes as ethers, whatever the lengths are', () => {
+    const upTo = (bits: bigint) => fc.oneof(fc.bigInt(0n, 300n), fc.bigInt(0n, 2n ** bits - 1n))
+    const numbers = { gasLimit: upTo(64n), maxPriorityFeePerGas: upTo(37n), value: upTo(59n), nonce: fc.nat() }
+    const length = fc.oneof(fc.nat(300), fc.constant(70_000))
+    const agrees = async (fields: Pick<UnsignedTransaction, keyof typeof numbers>, bytes: number): Promise<void> => {
+      const call = callOf('poolWithdrawals', 'exitAll')
+      const data: Hex = `${call.data}${'07'.repeat(bytes)}`
+      const transaction = { ...call, ...fields, maxFeePerGas: 2n * fields.maxPriorityFeePerGas, data }
+      assert.equal(signer.signTransaction(transaction), await wallet.signTransaction({ type: 2, ...transaction }))
+    }
+    return fc.assert(fc.asyncProperty(fc.record(numbers), length, agrees), { numRuns: 40 })
+  })
+
+  it("lists the functions that the operator's code calls, and no others", () => {
+    const files = globSync(['operator/**/*.ts', 'upkeep/**/*.ts'], { cwd: ROOT, exclude: ['operator/signer', 'upkeep/rescue'] })
+    const code = files.map((file) => readFileSync(`${ROOT}${file}`, 'utf8')).join()
+    const named = [...code.matchAll(/(?:method: |callTask\('\w+', |\bcall\()'(\w+)'/g)].map(([, name]) => name)
+    const called = new Set(WRITING.map(({ name }) => name).filter((name) => named.includes(name)))
+    assert.deepEqual(new Set(Object.values(OPERATOR_CALLS).flatMap((calls) => Object.keys(calls))), called)
+  })
+
+  it('signs those functions and no other, so no bond, right of an owner or token moves', () => {
+    for (const one of WRITING) {
+      const call = { ...USUAL, to: DEPLOYMENT.addresses[one.contract], data: one.selector as Hex }
+      if (!isListed(one)) refuses(call, `${one.contract}.${one.name}`)
+      else if (one.isPayable) signer.signTransaction({ ...call, value: MOST_VALUE })
+      else {
+        signer.signTransaction(call)
+        refuses({ ...call, value: 1n })
+      }
+    }
+    const owners = ['leaveNetwork', 'offerOwner', 'acceptOwner', 'takeBond', 'addBond', 'register', 'approve', 'transfer', 'transferShares']
+    assert.deepEqual(
+      WRITING.filter((one) => isListed(one) && owners.includes(one.name)),
+      [],
+    )
+  })
+
+  it('sends ETH only to accounts of its own producers, and calls nobody else', () => {
+    for (const to of [signer.address as Address, SIBLING]) signer.signTransaction({ ...USUAL, to, data: '0x', value: 5n })
+    for (const to of [STRANGER, DEPLOYMENT.addresses.stakingPool]) refuses({ ...USUAL, to, data: '0x' })
+    for (const to of [STRANGER, SIBLING, DEPLOYMENT.addresses.producers]) refuses({ ...callOf('counts', 'snapshot'), to })
+  })
+
+  it('refuses another chain, too much ETH, too high a tip, and all before it has read the chain', () => {
+    const call = callOf('poolWithdrawals', 'exitPool')
+    signer.signTransaction({ ...call, maxPriorityFeePerGas: MOST_TIP })
+    for (const change of [{ chainId: 0n }, { chainId: 10n }, { value: MOST_VALUE + 1n }, { maxPriorityFeePerGas: MOST_TIP + 1n }]) {
+      refuses({ ...call, ...change })
+    }
+    const blind = createTransactionSigner(key, { deployment: () => undefined, isOwn: () => true })
+    assert.throws(() => blind.signTransaction(call), /check its execution client/)
+  })
+})
