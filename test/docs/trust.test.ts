@@ -14,6 +14,7 @@ const CAPTURED = [
   'somebody that keeps members offline',
   'all producers, when they vanish',
   'a staker or a stranger',
+  'the operators of all members',
   'the last k proposers of a seed’s epoch',
   'one beacon or execution node',
   'one relay',

@@ -171,7 +171,10 @@ describe('hostile operators on all machines of a cluster', () => {
     ] as const
     const slot = (112 * 32) as Slot
     const places = from(1).slice(0, QUORUM)
-    const askFor = (root: Root, request: object) => (loot.clear(), obtains(root, ['shares.sign', request], { places }))
+    const askFor = (root: Root, request: object): Promise<boolean> => {
+      loot.clear()
+      return obtains(root, ['shares.sign', request], { places })
+    }
     for (const [objectRoot, type] of wanted) {
       const [root, head] = [forbidden(objectRoot, type), bytesToHex(objectRoot) as Root]
       // A sync message has any 32 bytes as its object.
