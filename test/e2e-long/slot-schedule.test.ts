@@ -61,5 +61,8 @@ describe('a cluster on a chain whose slots change their length twice', { timeout
     const last = await node.executionPayload(head.root)
     assert.ok(last)
     assert.equal(Number(await provider.call({ data: ASK_SLOT, blockTag: last.number })), head.slot)
+    // A signer reads its time there.
+    const { slotNumber } = await provider.send('eth_getBlockByHash', [last.hash, false])
+    assert.equal(Number(slotNumber), head.slot)
   })
 })

@@ -8,10 +8,16 @@ const { EVM, EVMError } = await import(import.meta.resolve('@ethereumjs/evm'))
 
 let plan
 
-function pushSlot({ interpreter, stack }) {
+/** Returns the slot of a time in seconds. Undefined while the chain does not have the opcode. */
+export function slotNumberAt(timestamp) {
   plan ??= existsSync(SLOTNUM_FILE) ? JSON.parse(readFileSync(SLOTNUM_FILE, 'utf8')) : undefined
-  const slot = plan && slotOf(plan.times, Number(interpreter.getBlockTimestamp()) * 1000)
-  if (plan === undefined || slot < plan.from) throw new EVMError(EVMError.errorMessages.INVALID_OPCODE)
+  const slot = plan && slotOf(plan.times, Number(timestamp) * 1000)
+  return plan === undefined || slot < plan.from ? undefined : slot
+}
+
+function pushSlot({ interpreter, stack }) {
+  const slot = slotNumberAt(interpreter.getBlockTimestamp())
+  if (slot === undefined) throw new EVMError(EVMError.errorMessages.INVALID_OPCODE)
   stack.push(BigInt(slot))
 }
 

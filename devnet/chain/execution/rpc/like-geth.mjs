@@ -1,4 +1,5 @@
 // Makes the client's JSON-RPC answer as geth does, in all that wallets and libraries ask.
+import { slotNumberAt } from '../slot-number.mjs'
 import { callMethods } from './calls.mjs'
 import { blockOf, findBlock, load, quantity, RpcError } from './client.mjs'
 import { feeMethods } from './fees.mjs'
@@ -19,6 +20,8 @@ function byNumber(service, own) {
     if (found === undefined) return null
     const id = name === 'eth_getBlockByHash' ? params[0] : quantity(found.header.number)
     const { totalDifficulty: _, ...json } = await own[name]([id, false])
+    const slot = slotNumberAt(found.header.timestamp)
+    if (slot !== undefined) json.slotNumber = quantity(slot)
     return params[1] ? { ...json, transactions: found.transactions.map((tx, at) => transactionOf(tx, found, at)) } : json
   }
   const count = async ([named]) => {
