@@ -27,8 +27,6 @@ const [SIGNER_USER, OPERATOR_USER] = [61_001, 61_002]
  * add one. docs/decisions/0061-few-packages-in-the-signer.md says what each is for.
  */
 const PACKAGES = ['@chainsafe/blst', '@chainsafe/blst-<platform>', 'bls-eth-wasm', 'hash-wasm', 'node-gyp-build', 'secp256k1']
-  .concat('ethers', '@adraffy/ens-normalize', '@noble/curves', '@noble/hashes', 'aes-js', 'ws')
-  .sort()
 
 type Line = Readonly<Record<string, unknown>>
 
