@@ -29,7 +29,7 @@ const PAYING: ReadonlySet<string> = new Set(['exitPool', 'exitAll', 'withdrawFro
 
 type Sources = {
   /** Returns the deployment as the signer has read it. Undefined before the first reading. */
-  readonly deployment: () => SignerDeployment | undefined
+  readonly deployment: () => Pick<SignerDeployment, 'chainId' | 'addresses'> | undefined
   /** Returns whether this signer has the key of an account, for another of its producers. */
   readonly isOwn: (account: Address) => boolean
 }

@@ -61,9 +61,8 @@ export async function takeOver(options: { readonly dataDir: string; readonly cha
   const signer = await openSigner({ ...options, password, pause: async () => {} })
   const [ours, theirs] = duplexPair()
   const nothing = (): void => {}
-  serveKeys({ seed: new Uint8Array(32), producers: new Map([[1, signer]]), lost: [], log: silentLog, admit: nothing, onError: nothing })(
-    theirs,
-  )
+  const shell = { seed: new Uint8Array(32), lost: [], backups: () => [], log: silentLog, admit: nothing, onError: nothing }
+  serveKeys({ ...shell, producers: new Map([[1, signer]]) })(theirs)
   const lines = createInterface({ input: ours })
   const next = async () => fromText(String((await once(lines, 'line'))[0])) as Answer
   await next()

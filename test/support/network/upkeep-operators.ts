@@ -11,7 +11,7 @@ import { openDerivedStore } from '../../../operator/adapters/store/sqlite.ts'
 import { DEFAULT_GAS_LIMITS } from '../../../operator/app/config.ts'
 import { createBeaconHub } from '../../../operator/app/node/beacon-hub.ts'
 import { createFinalPayload } from '../../../operator/app/node/final-payload.ts'
-import { createTransactionSigner } from '../../../operator/signer/keys/operator-key.ts'
+import { createTransactionSigner } from '../../../operator/signer/keys/transactions.ts'
 import { createContracts } from '../../../upkeep/contracts/contracts.ts'
 import { readDeployment } from '../../../upkeep/contracts/deployment.ts'
 import { createProofs, proveInThread } from '../../../upkeep/proofs/prover.ts'
@@ -67,7 +67,8 @@ export async function startOperators(
   const done = new Map<string, number>()
   for (const [at, { id, operatorKey }] of members.entries()) {
     const store = own[at] ?? common
-    const signer = createTransactionSigner(hexToBytes(operatorKey))
+    const sources = { deployment: () => ({ ...deployment, chainId: rpc.identity.chainId }), isOwn: () => false }
+    const signer = createTransactionSigner(hexToBytes(operatorKey), sources)
     const sender = new TransactionSender(
       {
         rpc,

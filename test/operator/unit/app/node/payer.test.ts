@@ -11,7 +11,7 @@ import { openStore } from '../../../../../operator/adapters/store/sqlite.ts'
 import { DEFAULT_GAS_LIMITS } from '../../../../../operator/app/config.ts'
 import { createPayer } from '../../../../../operator/app/node/payer.ts'
 import type { OwnKeys } from '../../../../../operator/app/node/producers.ts'
-import { createTransactionSigner } from '../../../../../operator/signer/keys/operator-key.ts'
+import { createTransactionSigner } from '../../../../../operator/signer/keys/transactions.ts'
 import type { Deployment } from '../../../../../upkeep/contracts/deployment.ts'
 import { accountOf, deploy, EMITTER, startTestExecution } from '../../../../support/adapters/execution.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
@@ -33,9 +33,10 @@ it('one account pays for all producers, also for what only another one’s opera
 
   const keysOf = (transactionSigner: TransactionSigner) =>
     ({ operator: toAddress(transactionSigner.address), signer: { transactionSigner } }) as unknown as OwnKeys
-  const [first, second] = [keysOf(accountOf(0)), keysOf(createTransactionSigner(hexToBytes(Wallet.createRandom().privateKey)))]
   const rpc = await ChainRpc.connect({ url: execution.url })
   const deployment = { addresses: { producers } } as unknown as Deployment
+  const sources = { deployment: () => ({ ...deployment, chainId: rpc.identity.chainId }), isOwn: () => false }
+  const [first, second] = [keysOf(accountOf(0)), keysOf(createTransactionSigner(hexToBytes(Wallet.createRandom().privateKey), sources))]
   const payer = createPayer(
     { rpc, deployment, store, log: recordingLog(), slotMs: 100, limits: DEFAULT_GAS_LIMITS, keys: first },
     stop.signal,

@@ -107,7 +107,7 @@ describe('the signer’s process', { timeout: 600_000 }, () => {
     // A module that is loaded only later would escape the hook.
     const own = [...modules].filter((url) => url.startsWith('file:') && !url.includes('/node_modules/') && !url.endsWith('cli/main.ts'))
     const late = own.flatMap((url) =>
-      [...readFileSync(new URL(url), 'utf8').matchAll(/\b(?:import|createRequire)\(([^)]*)\)/g)].map(([, name]) => [url, name]),
+      [...readFileSync(new URL(url), 'utf8').matchAll(/\b(?:import|createRequire)\((?!\w+: )([^)]*)\)/g)].map(([, name]) => [url, name]),
     )
     for (const [url, name = ''] of late) assert.ok(modules.has(new URL(name.slice(1, -1), url).href), `${url} loads ${name} later`)
   })
