@@ -20,7 +20,12 @@ if ((values['rpc-url'] === undefined) !== (values.directory === undefined))
 
 /** Serves a chain with a new network, for as long as this process runs. */
 async function startChain() {
-  const server = await network.createServer({ override: { initialDate: new Date(), loggingEnabled: false } }, '127.0.0.1', 0)
+  // This is the id of npm start's chain. Hardhat is kinder to forks of its own id.
+  const server = await network.createServer(
+    { override: { chainId: 32_382, initialDate: new Date(), loggingEnabled: false } },
+    '127.0.0.1',
+    0,
+  )
   const url = `http://127.0.0.1:${(await server.listen()).port}`
   return { FORK_URL: url, DIRECTORY: (await deployTestNetwork(url)).addresses.directory }
 }

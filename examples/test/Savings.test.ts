@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, beforeEach, it } from 'node:test'
-import { BrowserProvider, Contract, ContractFactory, parseEther, Wallet } from 'ethers'
+import { BrowserProvider, Contract, ContractFactory, JsonRpcProvider, parseEther, Wallet } from 'ethers'
 import { artifacts, network as hardhat } from 'hardhat'
 import { stakingPoolAbi, withdrawalQueueAbi } from 'open-pools-client/abis'
 import { openTestNetwork } from 'open-pools-client/testing'
@@ -8,7 +8,9 @@ import { openTestNetwork } from 'open-pools-client/testing'
 const ETH = parseEther('1')
 const DAY = 86_400
 
-const fork = await hardhat.create('fork')
+// Without a number Hardhat forks an older block. A young network may have had no bonds yet.
+const blockNumber = await new JsonRpcProvider(process.env.FORK_URL).getBlockNumber()
+const fork = await hardhat.create({ network: 'fork', override: { forking: { blockNumber } } })
 after(() => fork.close())
 const openPools = await openTestNetwork(fork.provider, process.env.DIRECTORY)
 const { stakingPool, wrappedBondEther, withdrawalQueue, rateAdapter } = openPools.addresses
