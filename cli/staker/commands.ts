@@ -12,7 +12,7 @@ function parseProjectId(text: string): string {
   throw new InvalidArgumentError('Expected 32 hexadecimal digits, as the dashboard of WalletConnect shows them.')
 }
 
-/** The host of this URL goes into the page's policy, and a page on the web may ask no plain HTTP. */
+/** Its host goes into the page's policy. Browsers let a web page ask no plain HTTP. */
 function parsePublicUrl(text: string): string {
   if (/^https:\/\/[a-z0-9.-]+(:\d+)?([/?]|$)/i.test(text) && URL.canParse(text)) return text
   throw new InvalidArgumentError('Expected a URL that begins with https://, without a password.')
