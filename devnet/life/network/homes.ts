@@ -91,7 +91,8 @@ ROUTER
       ip address add ${host}/24 dev nodes
       ip route add ${CHAIN_HOST} via ${nodes}
 MACHINE`)
-  return { host, listenHost: '0.0.0.0', launcher: ['nsenter', `--net=${machine}`] }
+  // The chain and the internet stand for other machines, so they do not queue behind 17 operators.
+  return { host, listenHost: '0.0.0.0', launcher: ['nice', '-n', '10', 'nsenter', `--net=${machine}`] }
 }
 
 /**

@@ -24,7 +24,7 @@ function sumOfWords(packet: Buffer, from: number, to: number): number {
 
 /**
  * Does the work of a network card, in place. The kernel leaves the checksums of TCP and UDP to the
- * card (RFC 1071). It also drops frames that come from its own MAC address, which all routers share.
+ * card (RFC 1071). It also drops frames that come from its own MAC address. All routers share one.
  */
 export function completePacket(packet: Buffer): void {
   packet.writeUInt8(packet.readUInt8(SOURCE_MAC + 5) ^ 1, SOURCE_MAC + 5)
