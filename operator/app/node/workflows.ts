@@ -12,6 +12,7 @@ import { startCheckIns } from '../../check-ins/service.ts'
 import type { JobQueue } from '../../core/ports/queue.ts'
 import { DepositService } from '../../deposit/service.ts'
 import { startDisputes } from '../../disputes/service.ts'
+import { firstRoundMs } from '../../duties/deadlines.ts'
 import { DutyService } from '../../duties/service.ts'
 import { Attendance } from '../../pay/attendance.ts'
 import { startPay } from '../../pay/service.ts'
@@ -42,9 +43,6 @@ const bls = {
   verifyEach,
   aggregate: aggregateSignatures,
 }
-
-/** Milliseconds of QBFT's first round: a sixth of a slot, or an eighth of a local chain's. */
-const firstRoundMs = (slotMs: number): number => (slotMs < 8_000 ? slotMs / 8 : Math.min(2_000, Math.round(slotMs / 6)))
 
 /** Everything that a node has before it starts to work. All its producers share it. */
 export type NodeResources = {

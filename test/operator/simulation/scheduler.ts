@@ -1,7 +1,7 @@
 import type { Milliseconds } from '../../../client/ids.ts'
 import type { Clock } from '../../../ethereum/core/ports/clock.ts'
 
-type Event = { readonly time: number; readonly order: number; run: (() => void) | undefined }
+type Event = { readonly time: number; readonly order: number; readonly isQuiet: boolean; run: (() => void) | undefined }
 
 /** Virtual time: events in order of time, then of creation. Between two events every pending promise runs to its end. */
 export class Scheduler {
@@ -20,11 +20,16 @@ export class Scheduler {
 
   /** Runs a callback at a time. Returns a function that cancels it. */
   at(time: number, run: () => void): () => void {
-    const event: Event = { time: Math.max(time, this.#now), order: this.#order++, run }
+    const event: Event = { time: Math.max(time, this.#now), order: this.#order++, isQuiet: false, run }
     this.#push(event)
     return () => {
       event.run = undefined
     }
+  }
+
+  /** Runs a callback that touches no promise, which takes a tenth of the time. */
+  quietlyAt(time: number, run: () => void): void {
+    this.#push({ time: Math.max(time, this.#now), order: this.#order++, isQuiet: true, run })
   }
 
   /** Time stands still while this work of the real world (a disk, a key derivation) is under way. */
@@ -46,6 +51,7 @@ export class Scheduler {
       if (event.run === undefined) continue
       this.#now = event.time
       event.run()
+      if (event.isQuiet) continue
       await this.#settle()
       if (isDone()) return
     }

@@ -1,94 +1,153 @@
-import type { ProducerId } from '../../../../client/ids.ts'
-import type { MessageHandler, Network } from '../../../../operator/core/ports/network.ts'
 import type { Random } from '../random.ts'
 import type { Scheduler } from '../scheduler.ts'
 
-/** The lines between members. Each pair has a round trip between `least` and `most`. */
-export type Lines = {
-  readonly roundTripMs: { readonly least: number; readonly most: number }
+const SEGMENT_BYTES = 1_448
+/** What Ethernet, IP and TCP add to each packet. */
+const HEADER_BYTES = 90
+/** Packets of a window after a pause, at most (RFC 6928), and what a loss leaves (RFC 9438). */
+const FIRST_WINDOW = 10
+const AFTER_LOSS = 0.7
+const LEAST_WINDOW = 2
+/** Linux waits so many milliseconds longer than a round trip before it sends a last packet again. */
+const TIMEOUT_MS = 200
+
+/** A sender's line to the internet. All its connections wait in one queue. */
+export class Uplink {
+  readonly #bytesPerMs: number
+  #freeAt = 0
+  /** Bytes that were sent, with headers and repetitions. */
+  bytes = 0
+
+  constructor(mbit: number) {
+    this.#bytesPerMs = mbit * 125
+  }
+
+  /** Queues a packet. Returns when it has left. */
+  send(now: number, bytes: number): number {
+    this.bytes += bytes
+    this.#freeAt = Math.max(this.#freeAt, now) + bytes / this.#bytesPerMs
+    return this.#freeAt
+  }
+}
+
+export type Path = {
+  readonly scheduler: Scheduler
+  readonly random: Random
+  readonly uplink: Uplink
   /** The part of all packets that is lost. */
   readonly loss: number
-  readonly uplinkMbit: number
+  /** A packet waits up to so many milliseconds behind other programs' traffic. */
+  readonly jitterMs: number
+  readonly roundTripMs: () => number
 }
 
-const SEGMENT = 1_448
-/** TCP's window after a pause (RFC 6928), and what a loss leaves of a window (RFC 9438). */
-const FIRST_WINDOW = 10 * SEGMENT
-const AFTER_LOSS = 0.7
-/** Linux sends a lost last packet again after this many milliseconds at the earliest. */
-const LEAST_TIMEOUT_MS = 200
-const BURST = 5 * SEGMENT
-/** Smaller messages pass the queue of the sender's uplink, as with fq_codel. */
-const SMALL = 2_000
-const HEADERS = 50
+/** `end` is the place of its last byte in the stream. */
+type Packet = { readonly end: number; readonly bytes: number; tries: number; sentAt: number; isLost: boolean; hasArrived: boolean }
 
-type Connection = {
-  readonly from: number
-  readonly to: number
-  readonly roundTripMs: number
-  readonly queue: { readonly bytes: Uint8Array; left: number }[]
-  flying: number
-  window: number
-  isSlowStart: boolean
-  sentAt: number
-  deliveredAt: number
-  cutAt: number
-}
+/**
+ * One direction of a TCP connection, packet by packet, as Linux runs it. A lost packet holds up all
+ * bytes behind it. The sender notices the loss when a later packet is acknowledged (RFC 8985), or by
+ * a timeout. The window grows only while it is full (RFC 7661). So a connection that carries small
+ * messages over a lossy line for days has the least window. Acknowledgements are never lost.
+ */
+export class TcpStream {
+  readonly #path: Path
+  readonly #messages: { readonly end: number; readonly deliver: () => void }[] = []
+  /** Packets that the receiver has not passed on, in the order of their bytes. */
+  readonly #unread: Packet[] = []
+  /** Packets on their way, as the sender believes, in the order in which they left. */
+  #flying: Packet[] = []
+  readonly #again: Packet[] = []
+  #written = 0
+  #sent = 0
+  #window: number
+  #threshold: number
+  #wasFull = false
+  #sentAt = 0
+  #arrivesAt = 0
+  #cutAt = 0
 
-/** Returns each member's network: a plain model of TCP, with one ordered stream for each pair. */
-export function tcpLines(scheduler: Scheduler, random: Random, { roundTripMs, loss, uplinkMbit }: Lines): (self: ProducerId) => Network {
-  const handlers = new Map<number, MessageHandler>()
-  const uplinkFreeAt = new Map<number, number>()
-  const connections = new Map<string, Connection>()
-
-  function connect(from: number, to: number): Connection {
-    const ms = connections.get(`${to}/${from}`)?.roundTripMs ?? random.int(roundTripMs.least, roundTripMs.most)
-    const times = { sentAt: 0, deliveredAt: 0, cutAt: 0 }
-    const connection = { from, to, roundTripMs: ms, queue: [], flying: 0, window: FIRST_WINDOW, isSlowStart: true, ...times }
-    connections.set(`${from}/${to}`, connection)
-    return connection
+  constructor(path: Path) {
+    this.#path = path
+    this.#window = path.loss > 0 ? LEAST_WINDOW : FIRST_WINDOW
+    this.#threshold = path.loss > 0 ? LEAST_WINDOW : Number.POSITIVE_INFINITY
   }
 
-  function acknowledge(connection: Connection, size: number, isLost: boolean): void {
-    connection.flying -= size
-    if (isLost && scheduler.now > connection.cutAt + connection.roundTripMs) {
-      Object.assign(connection, { window: Math.max(2 * SEGMENT, connection.window * AFTER_LOSS), isSlowStart: false, cutAt: scheduler.now })
-    } else if (size >= SMALL) connection.window += connection.isSlowStart ? size : (SEGMENT * size) / connection.window
-    pump(connection)
+  /** Sends a message. `deliver` is called when it has arrived, with all bytes before it. */
+  write(bytes: number, deliver: () => void): void {
+    const { scheduler, roundTripMs } = this.#path
+    if (this.#flying.length === 0) this.#wasFull = false
+    if (scheduler.now - this.#sentAt > roundTripMs() + TIMEOUT_MS) this.#window = Math.min(this.#window, FIRST_WINDOW)
+    this.#written += bytes
+    this.#messages.push({ end: this.#written, deliver })
+    this.#pump()
   }
 
-  function pump(connection: Connection): void {
-    const { from, to, queue, roundTripMs: ms } = connection
-    for (let message = queue[0]; message !== undefined && connection.flying < connection.window; message = queue[0]) {
-      const { bytes } = message
-      const size = Math.min(message.left, BURST)
-      message.left -= size
-      if (message.left === 0) queue.shift()
-      const waitsUntil = size < SMALL ? 0 : (uplinkFreeAt.get(from) ?? 0)
-      const sentAt = Math.max(scheduler.now, waitsUntil) + size / (uplinkMbit * 125)
-      if (size >= SMALL) uplinkFreeAt.set(from, sentAt)
-      const isLost = random.chance(1 - (1 - loss) ** Math.ceil(size / SEGMENT))
-      const againMs = isLost ? ms + (queue.length === 0 ? Math.max(LEAST_TIMEOUT_MS, ms) : 0) : 0
-      connection.deliveredAt = Math.max(connection.deliveredAt, sentAt + ms / 2 + againMs)
-      if (message.left === 0) scheduler.at(connection.deliveredAt, () => handlers.get(to)?.(from as ProducerId, bytes))
-      connection.flying += size
-      connection.sentAt = sentAt
-      scheduler.at(sentAt + ms, () => acknowledge(connection, size, isLost))
+  #pump(): void {
+    while (this.#again.length > 0 || this.#sent < this.#written) {
+      if (this.#flying.length + 1 > this.#window) {
+        this.#wasFull = true
+        return
+      }
+      this.#transmit(this.#again.shift() ?? this.#nextPacket())
     }
   }
 
-  return (self) => ({
-    self,
-    send(to, _, bytes) {
-      const connection = connections.get(`${self}/${to}`) ?? connect(self, to)
-      const hasPaused = connection.flying === 0 && scheduler.now - connection.sentAt > connection.roundTripMs + LEAST_TIMEOUT_MS
-      if (hasPaused) Object.assign(connection, { window: FIRST_WINDOW, isSlowStart: true })
-      connection.queue.push({ bytes, left: bytes.length + HEADERS })
-      pump(connection)
-    },
-    onMessage(_, handler) {
-      handlers.set(self, handler)
-      return () => handlers.delete(self)
-    },
-  })
+  #nextPacket(): Packet {
+    const bytes = Math.min(SEGMENT_BYTES, this.#written - this.#sent)
+    this.#sent += bytes
+    const packet = { end: this.#sent, bytes, tries: 0, sentAt: 0, isLost: false, hasArrived: false }
+    this.#unread.push(packet)
+    return packet
+  }
+
+  #transmit(packet: Packet): void {
+    const { scheduler, random, uplink, loss, jitterMs } = this.#path
+    const roundTripMs = this.#path.roundTripMs()
+    const leftAt = uplink.send(scheduler.now, packet.bytes + HEADER_BYTES)
+    const tries = ++packet.tries
+    packet.sentAt = this.#sentAt = scheduler.now
+    packet.isLost = random.chance(loss)
+    this.#flying.push(packet)
+    if (packet.isLost) {
+      scheduler.quietlyAt(leftAt + (roundTripMs + TIMEOUT_MS) * 2 ** (tries - 1), () => this.#timeOut(packet, tries))
+      return
+    }
+    this.#arrivesAt = Math.max(this.#arrivesAt, leftAt + roundTripMs / 2 + random.next() * jitterMs)
+    scheduler.quietlyAt(this.#arrivesAt, () => this.#arrive(packet))
+    scheduler.quietlyAt(this.#arrivesAt + roundTripMs / 2, () => this.#acknowledge(packet))
+  }
+
+  #arrive(packet: Packet): void {
+    packet.hasArrived = true
+    let read = 0
+    while (this.#unread[0]?.hasArrived) read = this.#unread.shift()?.end ?? read
+    while ((this.#messages[0]?.end ?? Number.POSITIVE_INFINITY) <= read) this.#messages.shift()?.deliver()
+  }
+
+  #acknowledge(packet: Packet): void {
+    const at = this.#flying.indexOf(packet)
+    this.#flying.splice(at, 1)
+    const lost = this.#flying.slice(0, at).filter(({ isLost }) => isLost)
+    for (const one of lost) this.#sendAgain(one)
+    if (lost.length === 0 && this.#wasFull) this.#window += this.#window < this.#threshold ? 1 : 1 / this.#window
+    this.#pump()
+  }
+
+  #timeOut(packet: Packet, tries: number): void {
+    if (packet.tries !== tries || !this.#flying.includes(packet)) return
+    this.#sendAgain(packet)
+    // The first timeout is a probe for a lost tail. Each later one begins a slow start.
+    if (tries > 1) this.#window = 1
+    this.#pump()
+  }
+
+  /** Shrinks the window once for all losses of a round trip. */
+  #sendAgain(packet: Packet): void {
+    this.#flying = this.#flying.filter((one) => one !== packet)
+    this.#again.push(packet)
+    if (packet.sentAt < this.#cutAt) return
+    this.#cutAt = this.#path.scheduler.now
+    this.#window = this.#threshold = Math.max(LEAST_WINDOW, this.#window * AFTER_LOSS)
+  }
 }

@@ -1,0 +1,83 @@
+import type { Epoch, Slot, ValidatorIndex } from '../../../../client/ids.ts'
+import type { AttestationDataValue, BeaconNode, HeadEvent } from '../../../../ethereum/core/ports/beacon.ts'
+import { POOLS } from '../spec.ts'
+import { blockOf, Cluster, DEPENDENT_ROOT, DUE_MS, FIRST_SLOT, headerOf, numberOf, rootOf, type Setting, SLOT_MS } from './cluster.ts'
+
+/** The part of slots without a block, and of those whose block comes around the time to attest. */
+const [EMPTY, LATE] = [0.01, 0.1]
+/** Milliseconds from a block's publication until it is the head of a member's beacon node. */
+const IMPORT_MS = { least: 200, most: 900 }
+const COMMITTEE = { committeeIndex: 0, committeeLength: 480, committeesAtSlot: 64, validatorCommitteeIndex: 0 }
+
+export type Attesting = Setting & {
+  /** The part of blocks that come around the time to attest, and so split the cluster. */
+  readonly late?: number
+}
+
+/**
+ * Has a cluster attest in each slot. Returns the milliseconds into each slot at which a beacon node
+ * first had the attestation. Infinity if none had it within the slot.
+ */
+export async function attest(setting: Attesting): Promise<readonly number[]> {
+  const { slots, fork, late = LATE } = setting
+  const cluster = new Cluster(setting)
+  const { scheduler, random, internet } = cluster
+  const times = Array.from({ length: slots }, () => Number.POSITIVE_INFINITY)
+  const empty = new Set<number>()
+  const importers: ((slot: Slot) => void)[] = []
+  const upTo = (slot: number): number => (empty.has(slot) ? upTo(slot - 1) : slot)
+
+  function beaconOf(self: number): Partial<BeaconNode> {
+    let head = FIRST_SLOT - 1
+    let onHead: (event: HeadEvent) => void = () => {}
+    importers.push((slot) => {
+      head = slot
+      onHead({ slot, block: blockOf(slot), previousDutyDependentRoot: DEPENDENT_ROOT, currentDutyDependentRoot: DEPENDENT_ROOT })
+    })
+    const checkpoint = (epoch: number) => ({ epoch: epoch as Epoch, root: blockOf(Math.min(head, upTo(epoch * POOLS))) })
+    const dataOf = (slot: Slot): AttestationDataValue => {
+      const epoch = Math.floor(slot / POOLS)
+      const index = fork === 'gloas' && head < slot ? 1 : 0
+      return { slot, index, beaconBlockRoot: blockOf(head), source: checkpoint(epoch - 1), target: checkpoint(epoch) }
+    }
+    const headerAt = (slot: number) => (slot > head || empty.has(slot) ? undefined : headerOf(slot))
+    return {
+      attesterDuties: async (epoch) => ({
+        dependentRoot: DEPENDENT_ROOT,
+        duties: cluster.slotsOf(epoch).map((slot) => ({ validatorIndex: (slot % POOLS) as ValidatorIndex, slot, ...COMMITTEE })),
+      }),
+      aggregates: { selectionRoot: ({ slot }) => rootOf(4, slot), isSelected: () => false } as Partial<BeaconNode['aggregates']> as BeaconNode['aggregates'],
+      attestationData(slot) {
+        const data = dataOf(slot)
+        return cluster.answer(() => data)
+      },
+      publishAttestation: ({ data: { slot } }) =>
+        cluster.answer(() => {
+          if (internet.isDown(self) || slot !== cluster.slot) return
+          times[slot - FIRST_SLOT] = Math.min(times[slot - FIRST_SLOT] ?? 0, Math.round(scheduler.now - slot * SLOT_MS))
+        }),
+      header: (id) => cluster.answer(() => headerAt(id === 'head' ? head : id.startsWith('0x') ? numberOf(id) : Number(id))),
+      async finality() {
+        const epoch = Math.floor(head / POOLS)
+        const [justified, previousJustified] = [checkpoint(epoch - 1), checkpoint(Math.max(0, epoch - 2))]
+        return { justified, previousJustified, finalized: previousJustified, isOptimistic: false }
+      },
+      follow(handlers) {
+        onHead = handlers.onHead
+      },
+    }
+  }
+
+  function onSlot(slot: Slot): readonly number[] {
+    const due = DUE_MS[fork].attestation
+    const publishedMs = random.chance(late) ? random.int(due - IMPORT_MS.most, due) : random.int(due / 5, due - IMPORT_MS.most)
+    if (random.chance(EMPTY)) empty.add(slot)
+    for (const importBlock of empty.has(slot) ? [] : importers) {
+      scheduler.at(slot * SLOT_MS + publishedMs + random.int(IMPORT_MS.least, IMPORT_MS.most), () => importBlock(slot))
+    }
+    return []
+  }
+
+  await cluster.run({ beaconOf, onSlot })
+  return times
+}

@@ -1,0 +1,159 @@
+import type { ProducerId } from '../../../../client/ids.ts'
+import type { MessageHandler, Network } from '../../../../operator/core/ports/network.ts'
+import type { Random } from '../random.ts'
+import type { Scheduler } from '../scheduler.ts'
+import { TcpStream, Uplink } from './tcp.ts'
+
+export type Lines = {
+  /** Each pair of members has a round trip between `least` and `most`. */
+  readonly roundTripMs: { readonly least: number; readonly most: number }
+  /** The part of all packets that is lost. */
+  readonly loss: number
+  readonly uplinkMbit: number
+  /** The part of the members that have no open port. */
+  readonly closed: number
+  /** The part of its time for which each member is down. */
+  readonly down: number
+}
+
+export const HOME_LINES: Lines = { roundTripMs: { least: 40, most: 300 }, loss: 0.01, uplinkMbit: 25, closed: 1 / 2, down: 0.05 }
+export const GOOD_LINES: Lines = { ...HOME_LINES, roundTripMs: { least: 40, most: 160 }, loss: 0, uplinkMbit: 100 }
+
+const JITTER_MS = 20
+/** The mean length of an outage. With 5 % of the time, a member goes down every 3.2 hours. */
+const OUTAGE_MS = 10 * 60_000
+/** A relay that loses its power closes no connection. Its users have another one after this time. */
+const FAIL_OVER_MS = 30_000
+/** What envelope, multiplexer and encryption add to a message. A relayed one has it twice. */
+const FRAME_BYTES = 45
+/**
+ * Milliseconds of a member's one core. Each new message needs a signature, the way to the signer,
+ * and a synced record. One that arrives is decrypted, decoded and verified.
+ */
+const WORK_MS = { say: 8, send: 0.1, hear: 0.5 }
+
+type Host = {
+  readonly id: number
+  readonly uplink: Uplink
+  readonly streams: (TcpStream | undefined)[]
+  readonly roundTripMs: number[]
+  /** The members that relay for it, in the order in which it asks them. None if its port is open. */
+  relays: readonly Host[]
+  downFrom: number
+  busyUntil: number
+  lastSaid: Uint8Array | undefined
+  handler: MessageHandler | undefined
+}
+
+/**
+ * The members' lines, routers and processors. Each pair has one TCP connection. Two members without
+ * an open port talk through a third, on the connections that both have with it anyway.
+ */
+export class Internet {
+  readonly #scheduler: Scheduler
+  readonly #random: Random
+  readonly #lines: Lines
+  readonly #hosts: readonly Host[]
+
+  constructor({ scheduler, random, lines, size }: { scheduler: Scheduler; random: Random; lines: Lines; size: number }) {
+    this.#scheduler = scheduler
+    this.#random = random
+    this.#lines = lines
+    this.#hosts = Array.from({ length: size }, (_, at) => ({
+      ...{ id: at + 1, uplink: new Uplink(lines.uplinkMbit), streams: [], roundTripMs: [], relays: [] },
+      ...{ downFrom: Number.POSITIVE_INFINITY, busyUntil: 0, lastSaid: undefined, handler: undefined },
+    }))
+    this.drawLines()
+  }
+
+  /** Bytes that each member has sent, with headers, repetitions and what it relayed. */
+  get bytes(): readonly number[] {
+    return this.#hosts.map(({ uplink }) => uplink.bytes)
+  }
+
+  /** Draws the round trips again, and who has no open port. */
+  drawLines(): void {
+    const { roundTripMs, closed } = this.#lines
+    for (const one of this.#hosts) {
+      for (const other of this.#hosts.slice(one.id)) {
+        one.roundTripMs[other.id] = other.roundTripMs[one.id] = this.#random.int(roundTripMs.least, roundTripMs.most)
+      }
+    }
+    const shuffled = this.#random.shuffle(this.#hosts)
+    const open = shuffled.slice(Math.round(closed * shuffled.length))
+    for (const host of shuffled) host.relays = open.includes(host) ? [] : this.#random.shuffle(open)
+  }
+
+  /**
+   * Draws who is down in the next milliseconds, as a look at a random moment of a long life would
+   * find it. The members in `away` are down in any case.
+   */
+  drawOutages(ms: number, away: readonly number[] = []): void {
+    const { down } = this.#lines
+    const { now } = this.#scheduler
+    const random = this.#random
+    for (const host of this.#hosts) {
+      if (away.includes(host.id) || random.chance(down)) host.downFrom = now + OUTAGE_MS * Math.log(1 - random.next())
+      else if (random.chance((ms * down) / (OUTAGE_MS * (1 - down)))) host.downFrom = now + random.next() * ms
+      else host.downFrom = Number.POSITIVE_INFINITY
+    }
+  }
+
+  isDown(member: number): boolean {
+    return this.#hostOf(member).downFrom <= this.#scheduler.now
+  }
+
+  /** Returns a member's network. `isAlive` ends it with the process. */
+  port(self: ProducerId, isAlive: () => boolean = () => true): Network {
+    const host = this.#hostOf(self)
+    return {
+      self,
+      send: (to, _, bytes) => {
+        if (!isAlive() || this.isDown(self)) return
+        const readyAt = this.#work(host, WORK_MS.send + (bytes === host.lastSaid ? 0 : WORK_MS.say))
+        host.lastSaid = bytes
+        this.#scheduler.quietlyAt(readyAt, () => this.#route(host, this.#hostOf(to), bytes))
+      },
+      onMessage(_, handler) {
+        const guarded: MessageHandler = (from, bytes) => void (isAlive() && handler(from, bytes))
+        host.handler = guarded
+        return () => {
+          if (host.handler === guarded) host.handler = undefined
+        }
+      },
+    }
+  }
+
+  #route(from: Host, to: Host, bytes: Uint8Array): void {
+    const scheduler = this.#scheduler
+    const hear = (): void => void scheduler.at(this.#work(to, WORK_MS.hear), () => to.handler?.(from.id as ProducerId, bytes))
+    if (from.relays.length === 0 || to.relays.length === 0) return this.#write(from, to, bytes.length + FRAME_BYTES, hear)
+    // One of the two has dialed the other, at the relay of the other.
+    const { relays } = (from.id + to.id) % 2 === Number(from.id < to.id) ? from : to
+    const relay = relays.find(({ downFrom }) => scheduler.now < downFrom + FAIL_OVER_MS)
+    if (relay === undefined) return
+    const size = bytes.length + 2 * FRAME_BYTES
+    this.#write(from, relay, size, () => scheduler.quietlyAt(this.#work(relay, WORK_MS.hear), () => this.#write(relay, to, size, hear)))
+  }
+
+  #write(from: Host, to: Host, bytes: number, deliver: () => void): void {
+    if (this.isDown(from.id) || this.isDown(to.id)) return
+    from.streams[to.id] ??= new TcpStream({
+      ...{ scheduler: this.#scheduler, random: this.#random, uplink: from.uplink, loss: this.#lines.loss, jitterMs: JITTER_MS },
+      roundTripMs: () => from.roundTripMs[to.id] ?? 0,
+    })
+    from.streams[to.id]?.write(bytes, () => this.isDown(to.id) || deliver())
+  }
+
+  /** Returns when a member's core has done this work, after all earlier work. */
+  #work(host: Host, ms: number): number {
+    host.busyUntil = Math.max(host.busyUntil, this.#scheduler.now) + ms
+    return host.busyUntil
+  }
+
+  #hostOf(member: number): Host {
+    const host = this.#hosts[member - 1]
+    if (host === undefined) throw new Error(`expected one of ${this.#hosts.length} members, got ${member}`)
+    return host
+  }
+}
