@@ -35,6 +35,28 @@ export function figure(what: string, samples: readonly number[], unit: Unit = 'm
   return { what, unit, samples: sorted.length, p50: at(0.5), p95: at(0.95), p99: at(0.99), mean: rounded(mean) }
 }
 
+/**
+ * Returns the rate below which failures are, with a confidence of 95 % (Clopper and Pearson 1934).
+ * The trials have to be independent.
+ */
+export function upperBound(failures: number, trials: number): number {
+  const chanceOfSoFew = (rate: number): number => {
+    let [term, sum] = [(1 - rate) ** trials, 0]
+    for (let count = 0; count <= failures; count++) {
+      sum += term
+      term *= ((trials - count) / (count + 1)) * (rate / (1 - rate))
+    }
+    return sum
+  }
+  let [low, high] = [0, 1]
+  while (high - low > 1e-9) {
+    const middle = (low + high) / 2
+    if (chanceOfSoFew(middle) > 0.05) low = middle
+    else high = middle
+  }
+  return high
+}
+
 /** Milliseconds that each of `runs` calls takes, after some that do not count. */
 export async function timed(runs: number, work: () => unknown): Promise<readonly number[]> {
   const samples: number[] = []
@@ -57,5 +79,5 @@ export function tableOf({ title, figures, notes }: BenchResult): string {
   const widths = header.map((name, column) => Math.max(name.length, ...cells.map((row) => row[column]?.length ?? 0)))
   const line = (row: readonly string[]): string =>
     row.map((cell, column) => (column === 0 ? cell.padEnd(widths[0] ?? 0) : cell.padStart(widths[column] ?? 0))).join('  ')
-  return [title, line(header), ...cells.map(line), ...notes.map((note) => `  ${note}`)].join('\n')
+  return [title, ...(cells.length > 0 ? [header, ...cells] : []).map(line), ...notes.map((note) => `  ${note}`)].join('\n')
 }

@@ -11,6 +11,7 @@ import {
   type Checkpoint,
   type Duties,
   type HeadEvent,
+  type ProducedBlock,
   type ValidatorInfo,
 } from '../core/ports/beacon.ts'
 import type { EndpointHealth } from '../core/ports/health.ts'
@@ -22,11 +23,10 @@ import { follow } from './api/follow.ts'
 import { BeaconSession } from './api/session.ts'
 import { attestationDataFromSsz, attestationDataToSsz } from './attestations.ts'
 import { isBidValid } from './blocks/bid-check.ts'
-import { signBlinded, signContents, withBid } from './blocks/blocks.ts'
+import { decodeBlock, signBlinded, signContents, withBid } from './blocks/blocks.ts'
 import { BlockReader } from './blocks/cache.ts'
-import { detachBlobs } from './blocks/contents.ts'
 import { payloadCalls, produceSeparate } from './blocks/payload-calls.ts'
-import { type BlockReading, readBlocksInThread } from './blocks/read-block.ts'
+import { type BlockReading, type EncodedBlock, readBlocksInThread } from './blocks/read-block.ts'
 import type { Relay } from './blocks/relay.ts'
 import { isSeparate, signSeparate } from './blocks/separate-payloads.ts'
 import { registrationToSsz } from './domains.ts'
@@ -66,13 +66,19 @@ export function createBeaconNode({ url, spec, log, reading = readBlocksInThread(
   const blocks = new BlockReader(session)
   const hasSeparatePayloads = (slot: Slot): boolean => session.config.getForkSeq(slot) >= ForkSeq.gloas
 
+  /** Reads a block that this beacon node has built. `value` is what it pays, in wei. */
+  async function readOwn(encoded: EncodedBlock & { readonly value: bigint }): Promise<ProducedBlock> {
+    return { ...decodeBlock({ ...encoded, ssz: await reading.summarize(encoded) }, spec), value: encoded.value, whole: encoded.ssz }
+  }
+
   const node: BeaconNodeClient = {
     spec,
     forkAt: (epoch) => ({
       version: bytesToHex(session.config.getForkInfoAtEpoch(epoch).version),
       genesisValidatorsRoot: spec.genesisValidatorsRoot,
     }),
-    ...reading,
+    readBlock: async (summary) => decodeBlock(summary, spec),
+    expectBlock: reading.expectBlock,
     ...syncCommitteeCalls(session, blocks),
     ...payloadCalls(session),
     hasSeparatePayloads,
@@ -142,7 +148,7 @@ export function createBeaconNode({ url, spec, log, reading = readBlocksInThread(
     },
 
     async produceBlock(slot, randaoReveal, fromBuilders = false, signal) {
-      if (hasSeparatePayloads(slot)) return produceSeparate({ session, reading }, { slot, randaoReveal, fromBuilders }, signal)
+      if (hasSeparatePayloads(slot)) return readOwn(await produceSeparate(session, { slot, randaoReveal, fromBuilders }, signal))
       const mayBlind = fromBuilders && relay !== undefined
       const encoded = await session.call({
         name: 'produce block',
@@ -159,15 +165,14 @@ export function createBeaconNode({ url, spec, log, reading = readBlocksInThread(
       })
       if (encoded.blinded) {
         const proven = relay && withBid(encoded, relay)
-        if (proven !== undefined) return { ...(await reading.readBlock(proven)), value: encoded.value }
+        if (proven !== undefined) return readOwn({ ...proven, value: encoded.value })
         // The other members would refuse it.
         const advice = 'give the beacon node the HTTP address of this operator as its builder'
         if (!mayBlind) throw new BeaconError('REFUSED', `the beacon node has only a builder's block: ${advice}`, { slot })
         log.warn(`builder's block not used: ${advice}`, { slot })
         return node.produceBlock(slot, randaoReveal, false, signal)
       }
-      const { ssz, blobs } = detachBlobs(encoded.ssz)
-      return { ...(await reading.readBlock({ ...encoded, ssz })), value: encoded.value, ...(blobs !== undefined && { blobs }) }
+      return readOwn(encoded)
     },
 
     isBidValid: (block) => isBidValid({ session, blocks, spec }, block),

@@ -1,25 +1,25 @@
 import type { MemberIndex, Milliseconds, Root, Slot } from '../../client/ids.ts'
 import { logged } from '../../ethereum/core/background.ts'
-import type { BeaconNode, Bid, ProducedBlock } from '../../ethereum/core/ports/beacon.ts'
+import type { BeaconNode, ProducedBlock } from '../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import { orAbort } from '../../ethereum/core/time.ts'
 import type { Network } from '../core/ports/network.ts'
 import { decodeBlockValue, encodeBlock } from '../protocol/messages/block.ts'
 import { encodeBidFrame } from '../protocol/messages/duty.ts'
+import { leaderOf } from '../protocol/qbft/identity.ts'
 import { valueRoot } from '../protocol/qbft/session.ts'
 import type { BeaconView } from './beacon-view.ts'
 import type { Builders } from './builders.ts'
+import { instanceOf, MAX_VALUE_BYTES } from './consensus.ts'
 import { dueIn } from './deadlines.ts'
 import { DutyError } from './reasons.ts'
 import type { SlotClock } from './time.ts'
 import type { DutyKey, ProposalDuty } from './types.ts'
 import { DUTY_CODES, dutyId } from './types.ts'
 
-/** Bytes of the largest builder's block that members pass on. Full attestations take 130 kB. */
-export const MOST_BID_BYTES = 192 * 1024
 /**
- * When members stop passing on bids, and when they choose, as parts of the time until attestations
- * are due. The time in between is for the way. So honest members choose among the same bids.
+ * When members stop passing on blocks, and when they choose, as parts of the time until attestations
+ * are due. The time in between is for the way. So honest members choose among the same blocks.
  */
 const LAST_CALL = 1 / 3
 const CLOSE = 5 / 12
@@ -37,18 +37,19 @@ type Ports = {
 
 /** A value that may be a block. */
 type Entry = {
-  readonly root: Root
   readonly value: Uint8Array
   reading?: Promise<ProducedBlock>
   checking?: Promise<void>
   block?: ProducedBlock
   /** This node's beacon node has made or checked the block's bid. */
   isBidValid?: boolean
-  /** The member that passed it on first. Only such blocks take part in the auction. */
-  from?: MemberIndex
+  /** A trusted member has passed it on, or prepared it. Only such blocks take part. */
+  isOffered?: boolean
+  /** The trusted members that have passed it on as their own. */
+  readonly sources: Set<MemberIndex>
   isOwn?: boolean
 }
-type Offer = Entry & { readonly block: ProducedBlock & { readonly bid: Bid } }
+type Offer = Entry & { readonly block: ProducedBlock }
 
 /**
  * Collects the blocks of one proposal, and says which of them this member would sign. The best bid
@@ -67,7 +68,7 @@ export class Auction {
   /** Members whose answer has not been judged yet, with this node. */
   #missing: number
   #own: ProducedBlock | undefined
-  /** The best bid at the close. Later bids bind nobody: other members may not have them. */
+  /** The best block at the close. Later bids bind nobody: other members may not have them. */
   #winner: Offer | undefined
 
   constructor(duty: ProposalDuty, ports: Ports) {
@@ -77,12 +78,11 @@ export class Auction {
   }
 
   /**
-   * Passes on the block of this node if it has a bid. Resolves when all members have answered, or
-   * when the time for bids is over. Rejects with `DutyError` when the signal aborts.
+   * Passes on the summary of this node's block. Resolves when all members have answered, or when
+   * the time for bids is over. Rejects with `DutyError` when the signal aborts.
    */
   async run(building: Promise<ProducedBlock>, signal: AbortSignal): Promise<void> {
-    const { builders, time } = this.#ports
-    if (!builders.mayBid(this.duty.slot)) return
+    const { time } = this.#ports
     const cancels = [
       time.clock.at(this.#timeOf(LAST_CALL), () => this.#answer(undefined)),
       time.clock.at(this.#timeOf(CLOSE), this.#closing.resolve),
@@ -107,7 +107,7 @@ export class Auction {
   }
 
   /**
-   * Takes a builder's block that a member passes on, or prepares. Empty bytes say that it has none.
+   * Takes a block that a member passes on, or prepares. Empty bytes say that it has none in time.
    * Looks at one of each kind for each member.
    */
   receive(from: MemberIndex, value: Uint8Array, kind: 'bid' | 'prepare'): void {
@@ -116,16 +116,17 @@ export class Auction {
     if (!isTrusted) this.#suspect.add(value)
     if (this.#heard[kind].has(from)) return
     this.#heard[kind].add(from)
-    const counts = isTrusted && value.length > 0 && value.length <= MOST_BID_BYTES
+    const counts = isTrusted && value.length > 0 && value.length <= MAX_VALUE_BYTES.proposal
     const entry = counts ? this.#entryOf(value) : undefined
-    if (entry !== undefined) entry.from ??= from
+    if (entry !== undefined) entry.isOffered = true
+    if (kind === 'bid') entry?.sources.add(from)
     const judging = entry === undefined ? Promise.resolve() : this.#check(entry)
     if (kind === 'bid') judging.then(() => this.#answered()).catch(logged(this.#ports.log, 'judging a bid'))
   }
 
-  /** Whether this member refuses all blocks that pay less than the best bid at the close. */
-  get isWon(): boolean {
-    return this.#floor() !== undefined
+  /** Whether this member had a block to prepare at the close. Otherwise it follows the leader. */
+  get hasWinner(): boolean {
+    return this.#winner !== undefined
   }
 
   /** Returns whether a member has not answered, though a quorum has. */
@@ -133,10 +134,9 @@ export class Auction {
     return this.#heard.bid.size >= this.duty.pool.quorum && !this.#heard.bid.has(member)
   }
 
-  /** Returns the block with the best bid so far. Undefined if this node's own block is better. */
+  /** Returns the best block so far. Undefined if there is none that this node would take. */
   best(): Uint8Array | undefined {
-    const best = this.#best()
-    return best !== undefined && this.#beatsOwn(best) ? best.value : undefined
+    return this.#best()?.value
   }
 
   /**
@@ -148,7 +148,7 @@ export class Auction {
     this.#check(entry).catch(logged(this.#ports.log, 'judging a bid'))
     const { block } = entry
     if (block === undefined || !this.fits(block)) return undefined
-    const isSuspect = block.bid !== undefined && entry.from === undefined && this.#suspect.has(value)
+    const isSuspect = block.bid !== undefined && !entry.isOffered && this.#suspect.has(value)
     return vouched || (!isSuspect && this.#isGood(entry, block)) ? block : undefined
   }
 
@@ -173,13 +173,17 @@ export class Auction {
     return entry.reading
   }
 
-  /** Blames the source of a builder's block that the cluster has signed, and that did not come. */
+  /**
+   * Blames the source of a block that the cluster has signed, and that did not come. A member that
+   * has only prepared it may be honest.
+   */
   failed(block: ProducedBlock): void {
     const { pool, slot } = this.duty
-    const { from = pool.self, isOwn } = this.#entryOf(encodeBlock(block))
-    const source = pool.members[from - 1]
-    if (isOwn) this.#ports.builders.pause(slot)
-    if (from !== pool.self && source !== undefined) this.#ports.builders.distrust(source, slot)
+    const { sources, isOwn } = this.#entryOf(encodeBlock(block))
+    if (isOwn && block.bid !== undefined) this.#ports.builders.pause(slot)
+    for (const [at, producer] of pool.members.entries()) {
+      if (!isOwn && sources.has((at + 1) as MemberIndex)) this.#ports.builders.distrust(producer, slot)
+    }
   }
 
   /** Calls back when a refused block may be acceptable. Returns a function that stops it. */
@@ -203,27 +207,35 @@ export class Auction {
 
   #floor(): bigint | undefined {
     const winner = this.#winner
-    return winner !== undefined && this.#isOffer(winner) && this.#beatsOwn(winner) ? winner.block.bid.value : undefined
+    return winner !== undefined && this.#isOffer(winner) && this.#beatsOwn(winner) ? winner.block.bid?.value : undefined
   }
 
   /** A bid that came to this node after the last call counts less: the others do not know it. */
-  #beatsOwn({ block }: Offer): boolean {
-    return block.bid.value * (this.#own?.bid === undefined ? 1n : LEAST_PART) >= this.#ownWorth()
+  #beatsOwn({ block: { bid } }: Offer): boolean {
+    return bid === undefined || bid.value * (this.#own?.bid === undefined ? 1n : LEAST_PART) >= this.#ownWorth()
   }
 
   #ownWorth(): bigint {
     return this.#own?.bid?.value ?? this.#own?.value ?? 0n
   }
 
-  /** Returns the highest bid. Among equal bids all members choose the lowest root. */
+  /**
+   * Returns the highest bid, and otherwise a block without one. Among equals the earlier leader
+   * wins. A liar could choose the root of its block, but not its turn.
+   */
   #best(): Offer | undefined {
-    const offers = [...this.#byRoot.values()].filter((entry) => this.#isOffer(entry))
-    return offers.sort((a, b) => Number(b.block.bid.value - a.block.bid.value) || (a.root < b.root ? -1 : 1))[0]
+    const size = this.duty.pool.members.length
+    const first = leaderOf(instanceOf(this.duty), size)(1)
+    const turnOf = ({ sources }: Offer): number => Math.min(size, ...[...sources].map((member) => (member - first + size) % size))
+    const worthOf = ({ block }: Offer): bigint => block.bid?.value ?? -1n
+    const offers = [...this.#byRoot.values()].filter((entry) => this.#isOffer(entry)).filter((offer) => this.#beatsOwn(offer))
+    return offers.sort((a, b) => Number(worthOf(b) - worthOf(a)) || turnOf(a) - turnOf(b))[0]
   }
 
   #isOffer(entry: Entry): entry is Offer {
-    const { block, from, isBidValid = false } = entry
-    return from !== undefined && isBidValid && block?.bid !== undefined && this.fits(block) && block.parentRoot === this.#head()
+    const { block, isOffered, isBidValid } = entry
+    if (block === undefined || !isOffered || (block.bid !== undefined && !isBidValid)) return false
+    return this.fits(block) && block.parentRoot === this.#head()
   }
 
   #head(): Root | undefined {
@@ -242,13 +254,12 @@ export class Auction {
     return entry.checking
   }
 
-  /** Tells the members of this node's bid, or that it has none in time. Does so once. */
+  /** Tells the members of this node's block, or that it has none in time. Does so once. */
   #answer(block: ProducedBlock | undefined): void {
     const { network } = this.#ports
     const { pool, slot } = this.duty
     if (this.#heard.bid.has(pool.self)) return
-    const bid = block?.bid === undefined ? undefined : encodeBlock(block)
-    const value = bid !== undefined && bid.length <= MOST_BID_BYTES ? bid : new Uint8Array(0)
+    const value = block === undefined ? new Uint8Array(0) : encodeBlock(block)
     const frame = encodeBidFrame({ poolId: pool.poolId, height: slot, duty: DUTY_CODES.proposal, protocol: pool.protocol }, value)
     for (const [at, producer] of pool.members.entries()) if (at + 1 !== pool.self) network.send(producer, 'duty', frame)
     this.receive(pool.self, value, 'bid')
@@ -268,7 +279,7 @@ export class Auction {
     const known = this.#byValue.get(value)
     if (known !== undefined) return known
     const root = valueRoot(value)
-    const entry = this.#byRoot.get(root) ?? { root, value }
+    const entry: Entry = this.#byRoot.get(root) ?? { value, sources: new Set() }
     this.#byRoot.set(root, entry)
     this.#byValue.set(value, entry)
     return entry

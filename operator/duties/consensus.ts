@@ -17,14 +17,14 @@ import { dutyId } from './types.ts'
 
 /**
  * The largest value that members accept from each other, in bytes. An attestation is an SSZ
- * AttestationData, and a payload attestation its data. A proposal is a block of 10 MiB without its
- * blobs (docs/decisions/0009-blocks-of-any-size.md). Aggregates have a bit for each
- * validator: at most 2,048 in a committee.
+ * AttestationData, and a payload attestation its data. A proposal is the summary of a block
+ * (docs/decisions/0070-summaries-of-blocks.md). Aggregates have a bit for each validator: at most
+ * 2,048 in a committee.
  */
 export const MAX_VALUE_BYTES = {
   attestation: 128,
   'payload-attestation': 42,
-  proposal: 11 * 1024 * 1024,
+  proposal: 2048,
   'sync-contribution': 256,
   aggregate: 1024,
 } as const
@@ -33,17 +33,13 @@ export const MAX_VALUE_BYTES = {
  * largest cluster.
  */
 const EARLY_SLACK_BYTES = 64 * 1024
-/**
- * Bytes that all early messages of a producer may take: one of the largest blocks, or five usual
- * ones.
- */
-const EARLY_BYTES_PER_PRODUCER = MAX_VALUE_BYTES.proposal + EARLY_SLACK_BYTES
-
+/** Bytes that all early messages of a producer may take: those of some hundred duties. */
+const EARLY_BYTES_PER_PRODUCER = 1024 * 1024
 /** Bytes that all early messages may take, whoever sent them. */
-const EARLY_BYTES = 8 * EARLY_BYTES_PER_PRODUCER
+const EARLY_BYTES = 64 * EARLY_BYTES_PER_PRODUCER
 /**
- * Bytes that each producer has beside that, for early attestations. Otherwise eight liars could
- * take the room of all others.
+ * Bytes that each producer has beside that, for early attestations. Otherwise 64 liars could take
+ * the room of all others.
  */
 const EARLY_BYTES_OF_ATTESTATIONS = 2 * EARLY_SLACK_BYTES
 
@@ -54,15 +50,18 @@ const EARLY_BYTES_OF_ATTESTATIONS = 2 * EARLY_SLACK_BYTES
 const RETRY = { first: 1 / 8, longest: 4 } as const
 
 /**
- * Longest first round of a block, ms. The members have a bid already, while a leader's own block is
- * twenty times as large, and still has to travel (docs/decisions/0050-blobs-stay-at-home.md).
+ * Longest first round of a block, ms. Usually the auction has a winner. Otherwise the leader's
+ * beacon node is still building.
  */
-const BLOCK_ROUND_MS = { bid: 700, own: 2_000 } as const
+const BLOCK_ROUND_MS = { known: 700, awaited: 2_000 } as const
 /**
  * Rounds that last as long as the first. By then the third leader has a block. And an attestation
  * is decided before aggregators need it, though the second leader lacked a late block.
  */
 const EVEN_ROUNDS: Partial<Record<ConsensusType, number>> = { proposal: 2, attestation: 3 }
+
+/** Duties whose first round has no leader (docs/decisions/0019-no-leader-first.md). */
+const ALL_PROPOSE: ReadonlySet<ConsensusType> = new Set(['attestation', 'payload-attestation', 'proposal'])
 
 /** Bytes that an early message takes in memory beside its content, at most. */
 const EARLY_FRAME_BYTES = 1024
@@ -199,8 +198,10 @@ export class Consensus {
       this.#ports.log[level]('the operator key’s gate refused a consensus message', { duty: dutyId(duty), reason: reasonOf(refusal) })
       progress.silenced = refusal
     }
+    // If all members speak in round 1, a later leader that has not spoken is most likely down.
+    const isSilent = (member: MemberIndex): boolean => (always && ALL_PROPOSE.has(duty.type)) || question.isSilent?.(member) === true
     const isAway = (member: MemberIndex): boolean =>
-      this.#isAway(duty.pool.members[member - 1]) || (!progress.heard.has(member) && question.isSilent?.(member) === true)
+      this.#isAway(duty.pool.members[member - 1]) || (member !== duty.pool.self && !progress.heard.has(member) && isSilent(member))
     const session = this.#openSession(duty, { isValid, isAway, onDecided: resolve, onRound, onRefused, always })
     const stop = onChange(() => session.reconsider())
     instance.receive = (from, body) => {
@@ -287,10 +288,10 @@ export class Consensus {
       isAway: callbacks.isAway,
       firstRoundMs:
         duty.type === 'proposal'
-          ? Math.min(settings.firstRoundMs, BLOCK_ROUND_MS[callbacks.always ? 'bid' : 'own'])
+          ? Math.min(settings.firstRoundMs, BLOCK_ROUND_MS[callbacks.always ? 'known' : 'awaited'])
           : settings.firstRoundMs,
       evenRounds: EVEN_ROUNDS[duty.type] ?? 1,
-      allPropose: duty.type === 'attestation' || duty.type === 'payload-attestation' || duty.type === 'proposal',
+      allPropose: ALL_PROPOSE.has(duty.type),
       followsLeader: !callbacks.always,
       isValid: callbacks.isValid,
       identity,
@@ -346,7 +347,8 @@ export class Consensus {
   }
 }
 
-function instanceOf({ type, pool, slot }: ConsensusDuty): QbftInstance {
+/** Returns the name of a duty's agreement. */
+export function instanceOf({ type, pool, slot }: ConsensusDuty): QbftInstance {
   return { poolId: pool.poolId, height: slot, duty: INSTANCE_CODES[type] }
 }
 

@@ -84,9 +84,7 @@ export class Partials {
     collection.partials.set(duty.pool.self, signed)
     this.#broadcast(collection, signed, false)
     this.#resendAfter(collection, this.#ports.resendMs, signal)
-    // The others wait for this signature. So it leaves first, because combining takes a
-    // millisecond.
-    queueMicrotask(() => this.#tryCombine(collection))
+    this.#tryCombine(collection)
   }
 
   /**

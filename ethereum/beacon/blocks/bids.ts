@@ -6,6 +6,7 @@ import type { ChainSpec, RelayBid } from '../../core/ports/beacon.ts'
 import { ssz } from '../../ssz.ts'
 import { isJson } from '../api/rest.ts'
 import { builderDomain, signingRoot } from '../domains.ts'
+import { kept, summaryOf } from './summaries.ts'
 
 // A relay signs the header of a payload, its value, and the relay's own key. The header is in the
 // blinded block. So the rest goes in front of the block: value, key, signature.
@@ -16,6 +17,7 @@ const HEAD_BYTES = VALUE_BYTES + KEY_BYTES + SIGNATURE_BYTES
 
 /** Electra's bids have not changed in Fulu. */
 const { SignedBuilderBid, BuilderBid } = ssz.electra
+const BID = summaryOf(BuilderBid, { pubkey: kept(ssz.BLSPubkey) })
 
 /** Returns a blinded block with the relay's bid for its payload in front. */
 export function attachBid(block: Uint8Array, { message, signature }: electra.SignedBuilderBid): Uint8Array {
@@ -25,17 +27,24 @@ export function attachBid(block: Uint8Array, { message, signature }: electra.Sig
 /** Returns the block behind a bid. */
 export const blockBehind = (bytes: Uint8Array): Uint8Array => bytes.subarray(HEAD_BYTES)
 
+/** Returns the bid in front of `bytes`, with another form of its block behind it. */
+export const withOtherBlock = (bytes: Uint8Array, block: Uint8Array): Uint8Array => Buffer.concat([bytes.subarray(0, HEAD_BYTES), block])
+
+/** What a bid is for: two fields of the payload, and the roots of the parts that a relay signs. */
+type Payload = Pick<electra.ExecutionPayloadHeader, 'parentHash' | 'timestamp'> & {
+  readonly roots: Readonly<Record<'header' | 'blobKzgCommitments' | 'executionRequests', Uint8Array>>
+}
+
 /** Reads the bid in front of a blinded block. Throws if the relay has not signed it. */
-export function readBid(bytes: Uint8Array, { body }: electra.BlindedBeaconBlock, spec: Pick<ChainSpec, 'genesisForkVersion'>): RelayBid {
+export function readBid(bytes: Uint8Array, { parentHash, timestamp, roots }: Payload, spec: Pick<ChainSpec, 'genesisForkVersion'>): RelayBid {
   const value = ssz.UintBn256.deserialize(bytes.subarray(0, VALUE_BYTES))
   const pubkey = bytes.subarray(VALUE_BYTES, VALUE_BYTES + KEY_BYTES)
   const signature = blst.Signature.fromBytes(bytes.subarray(VALUE_BYTES + KEY_BYTES, HEAD_BYTES), true)
-  const { executionPayloadHeader: header, blobKzgCommitments, executionRequests } = body
-  const root = BuilderBid.hashTreeRoot({ header, blobKzgCommitments, executionRequests, value, pubkey })
+  const root = BID.type.hashTreeRoot({ ...roots, value, pubkey })
   const relay = toPublicKey(bytesToHex(pubkey))
   const signed = hexToBytes(signingRoot(root, builderDomain(spec)))
   if (!blst.verify(signed, blst.PublicKey.fromBytes(pubkey, true), signature)) throw new Error(`relay ${relay} has not signed the bid`)
-  return { relay, value, parentHash: toRoot(bytesToHex(header.parentHash)), timestamp: header.timestamp }
+  return { relay, value, parentHash: toRoot(bytesToHex(parentHash)), timestamp }
 }
 
 /** Returns the bid for a payload among a relay's answers. Undefined if there is none. */

@@ -3,11 +3,10 @@ import type { BeaconConfig } from '@lodestar/config'
 import type { gloas } from '@lodestar/types'
 import type { BlsSignature, Slot } from '../../../client/ids.ts'
 import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
-import type { BeaconNode, PayloadStatus, ProducedBlock, ProposerPreferences } from '../../core/ports/beacon.ts'
+import type { BeaconNode, PayloadStatus, ProposerPreferences } from '../../core/ports/beacon.ts'
 import { type Route, withFallback } from '../api/client.ts'
 import type { BeaconSession } from '../api/session.ts'
-import { detachBlobs } from './contents.ts'
-import type { BlockReading } from './read-block.ts'
+import type { EncodedBlock } from './read-block.ts'
 import { signPayload } from './separate-payloads.ts'
 
 type PayloadCalls = Pick<
@@ -48,15 +47,15 @@ function postForBlock(
 }
 
 /** Has the node build a block of Gloas, with its payload or a bid. Throws `BeaconError`. */
-export async function produceSeparate(
-  { session, reading }: { readonly session: BeaconSession; readonly reading: BlockReading },
+export function produceSeparate(
+  session: BeaconSession,
   { slot, randaoReveal, fromBuilders }: { readonly slot: Slot; readonly randaoReveal: BlsSignature; readonly fromBuilders: boolean },
   signal?: AbortSignal,
-): Promise<ProducedBlock> {
+): Promise<EncodedBlock & { readonly value: bigint }> {
   const builderBoostFactor = fromBuilders ? 100n : 0n
-  // The other members check the payload, so it has to come with the block.
+  // The other members check whom the payload pays, so it has to come with the block.
   const wish = { slot, randaoReveal: hexToBytes(randaoReveal), graffiti: 'Open Pools', includePayload: true, builderBoostFactor }
-  const { blobs, value, ...encoded } = await session.call({
+  return session.call({
     name: 'produce block',
     request: (client, init) =>
       withFallback(
@@ -65,11 +64,10 @@ export async function produceSeparate(
       ),
     read(answer) {
       const { version: fork, executionPayloadIncluded: isOwn, executionPayloadValue: value } = answer.meta()
-      return { fork, value, blinded: !isOwn, ...(isOwn ? detachBlobs(answer.ssz()) : { ssz: answer.ssz(), blobs: undefined }) }
+      return { fork, value, blinded: !isOwn, ssz: answer.ssz() }
     },
     signal,
   })
-  return { ...(await reading.readBlock(encoded)), value, ...(blobs !== undefined && { blobs }) }
 }
 
 /** Returns what a beacon node does about payloads that come apart from blocks (EIP-7732). */

@@ -8,12 +8,11 @@ if (parentPort === null) throw new Error('this module runs as a worker thread on
 const port = parentPort
 
 applyPreset(workerData)
-const { decodeBlock } = await import('./blocks.ts')
+const { summarize } = await import('./blocks.ts')
 
 function answer(encoded: EncodedBlock): BlockAnswer {
   try {
-    const { ssz: _, ...facts } = decodeBlock(encoded, workerData)
-    return { facts }
+    return { summary: summarize(encoded) }
   } catch (error) {
     return { reason: reasonOf(error) }
   }

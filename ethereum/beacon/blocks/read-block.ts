@@ -1,10 +1,10 @@
 import { BeaconError, type ChainSpec, type ProducedBlock } from '../../core/ports/beacon.ts'
 import { openThread } from '../../worker-thread.ts'
 
-/** A block as SSZ that a peer has chosen. */
+/** A block or its summary, as SSZ. */
 export type EncodedBlock = Pick<ProducedBlock, 'fork' | 'blinded' | 'ssz'>
-/** The facts of a block, or why the bytes are none. */
-export type BlockAnswer = { readonly facts: Omit<ProducedBlock, 'ssz'> } | { readonly reason: string }
+/** The summary of a block, or why the bytes are none. */
+export type BlockAnswer = { readonly summary: Uint8Array } | { readonly reason: string }
 
 const HEAP_MB = 512
 /** Milliseconds. A block of 10 MiB takes 100. */
@@ -14,7 +14,7 @@ const IDLE_MS = 15 * 60_000
 
 export type BlockReading = ReturnType<typeof readBlocksInThread>
 
-/** Reads blocks in a thread, within a time limit. A peer may have made them slow to read. */
+/** Hashes blocks in a thread, within a time limit. Strangers may have filled them to the brim. */
 export function readBlocksInThread(spec: ChainSpec) {
   const module = new URL('./read-block-thread.ts', import.meta.url)
   const thread = openThread<EncodedBlock, BlockAnswer>({
@@ -26,10 +26,10 @@ export function readBlocksInThread(spec: ChainSpec) {
      * Rejects with `BeaconError` MALFORMED if it is no block, and with `ThreadError` if it takes
      * too long.
      */
-    async readBlock({ fork, blinded, ssz }: EncodedBlock): Promise<ProducedBlock> {
+    async summarize({ fork, blinded, ssz }: EncodedBlock): Promise<Uint8Array> {
       const answer = await thread.ask({ fork, blinded, ssz })
       if ('reason' in answer) throw new BeaconError('MALFORMED', answer.reason)
-      return { ...answer.facts, ssz }
+      return answer.summary
     },
     /** Starts the thread, so that the next block need not wait for it. */
     expectBlock: (): void => thread.prepare(),

@@ -5,94 +5,84 @@ import type { BlsSignature } from '../../../client/ids.ts'
 import { bytesToHex, hexToBytes, toRoot } from '../../core/parse.ts'
 import type { ProducedBlock } from '../../core/ports/beacon.ts'
 import { ssz } from '../../ssz.ts'
-import { assertBounded, headerFacts, parse } from './block-bytes.ts'
-import { attachBlobs } from './contents.ts'
+import { headerFacts, kept, summaryOf, wholeOf } from './summaries.ts'
 
 // From Gloas on a block has a bid for its payload alone (EIP-7732). The payload is signed and
 // published on its own, in an envelope. A builder does that for the payload that it has sold.
-const { BeaconBlock, BlockContents, ExecutionPayload, ExecutionPayloadBid, ExecutionPayloadEnvelope, ExecutionRequests } = ssz.gloas
+const { BeaconBlock, BeaconBlockBody, BlockContents, ExecutionRequests, SignedExecutionPayloadBid } = ssz.gloas
+
+const BID = summaryOf(ssz.gloas.ExecutionPayloadBid, {})
+const SIGNED_BID = summaryOf(SignedExecutionPayloadBid, { message: BID, signature: kept(ssz.BLSSignature) })
+const BODY = summaryOf(BeaconBlockBody, { signedExecutionPayloadBid: SIGNED_BID })
+const BLOCK = summaryOf(BeaconBlock, { body: BODY })
+const PAYLOAD = summaryOf(ssz.gloas.ExecutionPayload, {})
 
 type Facts = Omit<ProducedBlock, 'fork' | 'blinded' | 'ssz'>
-
-const PAYLOAD = {
-  path: [
-    [BlockContents, 'executionPayloadEnvelope'],
-    [ExecutionPayloadEnvelope, 'payload'],
-  ],
-  payload: ExecutionPayload,
-  // Gossip carries 10 MiB, and so fewer than 100,000 transactions with usual signatures.
-  most: 2 ** 17,
-} as const
 
 /** Returns whether blocks of a fork come without their payloads. */
 export const isSeparate = (fork: string): boolean => fork === ForkName.gloas
 
-function readContents(bytes: Uint8Array): gloas.BlockContents {
-  return parse(() => {
-    assertBounded(bytes, PAYLOAD)
-    return BlockContents.deserialize(bytes)
+/** Returns the summary of a block whose payload a builder has. */
+export const summarizeBought = (bytes: Uint8Array): Uint8Array => BLOCK.type.serialize(BLOCK.of(BeaconBlock.deserialize(bytes)))
+
+/** Returns the summaries of a block and of its payload. Throws if the envelope is another block's. */
+export function summarizeSeparate(bytes: Uint8Array): Uint8Array {
+  const { block: whole, executionPayloadEnvelope: envelope } = BlockContents.deserialize(bytes)
+  const block = BLOCK.of(whole)
+  const requests = block.body.signedExecutionPayloadBid.message.executionRequestsRoot
+  assertSame({
+    builder: [envelope.builderIndex, BUILDER_INDEX_SELF_BUILD],
+    'block root': [bytesToHex(envelope.beaconBlockRoot), bytesToHex(BLOCK.type.hashTreeRoot(block))],
+    'parent root': [bytesToHex(envelope.parentBeaconBlockRoot), bytesToHex(block.parentRoot)],
+    requests: [bytesToHex(ExecutionRequests.hashTreeRoot(envelope.executionRequests)), bytesToHex(requests)],
   })
+  return Buffer.concat([BLOCK.type.serialize(block), PAYLOAD.type.serialize(PAYLOAD.of(envelope.payload))])
 }
 
 /**
- * Reads the facts of a block with its payload that a peer may have chosen. Throws `BeaconError`
- * MALFORMED, also if the payload is not the one that the block names.
+ * Reads the summaries of a block and of its payload. Throws if the payload would not be taken for
+ * this block, as far as that shows without a state (`verify_execution_payload_envelope` of the
+ * consensus specification).
  */
 export function decodeSeparate(bytes: Uint8Array): Facts {
-  const { block, executionPayloadEnvelope: envelope } = readContents(bytes)
-  const facts = factsOf(block)
-  parse(() => assertOwn(block, facts.blockRoot, envelope))
+  const block = BLOCK.type.deserialize(bytes.subarray(0, BLOCK.type.maxSize))
+  const payload = PAYLOAD.type.deserialize(bytes.subarray(BLOCK.type.maxSize))
+  const bid = block.body.signedExecutionPayloadBid.message
+  assertSame({
+    'builder of the bid': [bid.builderIndex, BUILDER_INDEX_SELF_BUILD],
+    slot: [payload.slotNumber, block.slot],
+    'block hash': [bytesToHex(payload.blockHash), bytesToHex(bid.blockHash)],
+    'parent hash': [bytesToHex(payload.parentHash), bytesToHex(bid.parentBlockHash)],
+    'RANDAO mix': [bytesToHex(payload.prevRandao), bytesToHex(bid.prevRandao)],
+    'gas limit': [BigInt(payload.gasLimit), bid.gasLimit],
+  })
   return {
-    ...facts,
+    ...headerFacts(block, BODY.type.hashTreeRoot(block.body)),
     envelope: {
-      payloadRoot: toRoot(bytesToHex(ExecutionPayload.hashTreeRoot(envelope.payload))),
-      requestsRoot: toRoot(bytesToHex(block.body.signedExecutionPayloadBid.message.executionRequestsRoot)),
+      payloadRoot: toRoot(bytesToHex(PAYLOAD.type.hashTreeRoot(payload))),
+      requestsRoot: toRoot(bytesToHex(bid.executionRequestsRoot)),
     },
     // The bid names an address too. It gets what builders pay, and here nobody pays anything.
-    feeRecipient: bytesToHex(envelope.payload.feeRecipient),
-    hasBlobs: block.body.signedExecutionPayloadBid.message.blobKzgCommitments.length > 0,
+    feeRecipient: bytesToHex(payload.feeRecipient),
   }
 }
 
 /**
- * Reads the facts of a block whose payload a builder has. Only the part of the bid that the chain
- * enforces counts as its value. Throws `BeaconError` MALFORMED.
+ * Reads the summary of a block whose payload a builder has. Only the part of the bid that the chain
+ * enforces counts as its value.
  */
 export function decodeBought(bytes: Uint8Array): Facts {
-  return parse(() => {
-    const block = BeaconBlock.deserialize(bytes)
-    const { message, signature } = block.body.signedExecutionPayloadBid
-    const { builderIndex, slot, parentBlockRoot } = message
-    if (builderIndex === BUILDER_INDEX_SELF_BUILD) throw new Error("expected a builder's bid or a payload, got neither")
-    if (slot !== block.slot || Buffer.compare(parentBlockRoot, block.parentRoot) !== 0) throw new Error('the bid is for another block')
-    const signed = { builderIndex, root: toRoot(bytesToHex(ExecutionPayloadBid.hashTreeRoot(message))), signature: bytesToHex(signature) }
-    const bid = { ...signed, value: BigInt(message.value) * WEI_PER_GWEI, parentHash: toRoot(bytesToHex(message.parentBlockHash)) }
-    return { ...factsOf(block), bid, feeRecipient: bytesToHex(message.feeRecipient), hasBlobs: false }
-  })
+  const block = BLOCK.type.deserialize(bytes)
+  const { message, signature } = block.body.signedExecutionPayloadBid
+  const { builderIndex, slot, parentBlockRoot } = message
+  if (builderIndex === BUILDER_INDEX_SELF_BUILD) throw new Error("expected a builder's bid or a payload, got neither")
+  if (slot !== block.slot || Buffer.compare(parentBlockRoot, block.parentRoot) !== 0) throw new Error('the bid is for another block')
+  const signed = { builderIndex, root: toRoot(bytesToHex(BID.type.hashTreeRoot(message))), signature: bytesToHex(signature) }
+  const bid = { ...signed, value: BigInt(message.value) * WEI_PER_GWEI, parentHash: toRoot(bytesToHex(message.parentBlockHash)) }
+  return { ...headerFacts(block, BODY.type.hashTreeRoot(block.body)), bid, feeRecipient: bytesToHex(message.feeRecipient) }
 }
 
-const factsOf = (block: gloas.BeaconBlock) => headerFacts(block, ssz.gloas.BeaconBlockBody.hashTreeRoot(block.body))
-
-/**
- * Throws if the payload would not be taken for this block, as far as that shows without a state
- * (`verify_execution_payload_envelope` of the consensus specification).
- */
-function assertOwn(block: gloas.BeaconBlock, blockRoot: string, envelope: gloas.ExecutionPayloadEnvelope): void {
-  const { payload } = envelope
-  const bid = block.body.signedExecutionPayloadBid.message
-  const hex = bytesToHex
-  const pairs: Readonly<Record<string, readonly [got: unknown, expected: unknown]>> = {
-    'builder of the bid': [bid.builderIndex, BUILDER_INDEX_SELF_BUILD],
-    builder: [envelope.builderIndex, BUILDER_INDEX_SELF_BUILD],
-    'block root': [hex(envelope.beaconBlockRoot), blockRoot],
-    'parent root': [hex(envelope.parentBeaconBlockRoot), hex(block.parentRoot)],
-    slot: [payload.slotNumber, block.slot],
-    'block hash': [hex(payload.blockHash), hex(bid.blockHash)],
-    'parent hash': [hex(payload.parentHash), hex(bid.parentBlockHash)],
-    'RANDAO mix': [hex(payload.prevRandao), hex(bid.prevRandao)],
-    'gas limit': [BigInt(payload.gasLimit), bid.gasLimit],
-    requests: [hex(ExecutionRequests.hashTreeRoot(envelope.executionRequests)), hex(bid.executionRequestsRoot)],
-  }
+function assertSame(pairs: Readonly<Record<string, readonly [got: unknown, expected: unknown]>>): void {
   for (const [what, [got, expected]] of Object.entries(pairs)) {
     if (got !== expected) throw new Error(`the payload is of another block: expected ${what} ${String(expected)}, got ${String(got)}`)
   }
@@ -100,16 +90,12 @@ function assertOwn(block: gloas.BeaconBlock, blockRoot: string, envelope: gloas.
 
 /** Returns a block with its signature, as the Beacon API publishes it. */
 export function signSeparate(block: ProducedBlock, signature: BlsSignature): { readonly signedBlock: gloas.SignedBeaconBlock } {
-  const message = block.blinded ? parse(() => BeaconBlock.deserialize(block.ssz)) : readContents(block.ssz).block
+  const message = block.blinded ? BeaconBlock.deserialize(wholeOf(block)) : BlockContents.deserialize(wholeOf(block)).block
   return { signedBlock: { message, signature: hexToBytes(signature) } }
 }
 
 /** Returns the payload of a block with its signature and blobs, as the Beacon API takes it. */
 export function signPayload(block: ProducedBlock, signature: BlsSignature): gloas.SignedExecutionPayloadEnvelopeContents {
-  const contents = readContents(block.blobs === undefined ? block.ssz : attachBlobs(block.ssz, block.blobs))
-  return {
-    signedExecutionPayloadEnvelope: { message: contents.executionPayloadEnvelope, signature: hexToBytes(signature) },
-    kzgProofs: contents.kzgProofs,
-    blobs: contents.blobs,
-  }
+  const { executionPayloadEnvelope: message, kzgProofs, blobs } = BlockContents.deserialize(wholeOf(block))
+  return { signedExecutionPayloadEnvelope: { message, signature: hexToBytes(signature) }, kzgProofs, blobs }
 }

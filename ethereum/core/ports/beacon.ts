@@ -84,9 +84,8 @@ export type BuilderBid = Promised & {
 export type Bid = RelayBid | BuilderBid
 
 /**
- * A block to agree on. `ssz` holds the BlockContents without blobs. If the block is blinded, `ssz`
- * holds a relay's bid and the BlindedBeaconBlock. From Gloas on, BlockContents have the payload
- * beside the block, and a blinded block is the BeaconBlock alone, with a builder's bid in it.
+ * A block to agree on. `ssz` holds its summary, which has the same root and some 1,000 bytes
+ * (docs/decisions/0070-summaries-of-blocks.md). A block is blinded if a builder has its payload.
  */
 export type ProducedBlock = BlockHeader & {
   readonly fork: string
@@ -99,12 +98,10 @@ export type ProducedBlock = BlockHeader & {
   /** The payload's envelope, which is signed and published on its own (Gloas). */
   readonly envelope?: Envelope
   readonly ssz: Uint8Array
-  /** The block names blobs. Nobody can publish it, or its separate payload, without them. */
-  readonly hasBlobs: boolean
   /** Wei that the block pays. Only a block that this node's beacon node gave has it. */
   readonly value?: bigint
-  /** The blobs with their proofs. Undefined if this node does not have them, or there are none. */
-  readonly blobs?: Uint8Array
+  /** All that it takes to publish the block, with blobs. Only such a block has it, too. */
+  readonly whole?: Uint8Array
 }
 
 export type HeadEvent = {
@@ -234,10 +231,7 @@ export type BeaconNode = {
   publishPayload(block: ProducedBlock, signature: BlsSignature, signal?: AbortSignal): Promise<void>
   /** Returns the fork of an epoch, by the schedule of this chain. */
   forkAt(epoch: Epoch): Fork
-  /**
-   * Reads a block that a peer proposed, in a thread and within a time limit. Rejects if the bytes
-   * are no block of that fork.
-   */
+  /** Reads the summary of a peer's block. Rejects if the bytes are none of that fork. */
   readBlock(block: { readonly fork: string; readonly blinded: boolean; readonly ssz: Uint8Array }): Promise<ProducedBlock>
   /** Prepares the thread that reads blocks, because a proposal is near. */
   expectBlock(): void

@@ -1,5 +1,4 @@
 import type { Epoch, Slot } from '../../../client/ids.ts'
-import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
 import type { AttestationDataValue } from '../../../ethereum/core/ports/beacon.ts'
 import { orAbort } from '../../../ethereum/core/time.ts'
 import * as ssz from '../../protocol/messages/ssz.ts'
@@ -8,11 +7,6 @@ import { DutyError } from '../reasons.ts'
 import type { AttestationDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
 import { broadcasting, noAttestation, signMessage, toSign } from './ports.ts'
-
-/**
- * Values that are remembered. Members may propose different ones, and several slots are under way.
- */
-const VALUES_KEPT = 64
 
 const checkpoint = ssz.container({ epoch: ssz.uint<Epoch>(8), root: ssz.root })
 const attestationData = ssz.container({
@@ -38,16 +32,9 @@ export function attestationStages(ports: StagePorts): DutyStages<AttestationDuty
 
   const asked = new WeakSet<AttestationDuty>()
 
-  // All pools attest to the same data in a slot. So each value is read once.
-  const readings = new BoundedMap<string, AttestationDataValue>(VALUES_KEPT)
-
   function read({ slot }: AttestationDuty, value: Uint8Array): AttestationDataValue | undefined {
-    if (value.length !== attestationData.type.maxSize) return undefined
-    const content = Buffer.from(value.buffer, value.byteOffset, attestationData.type.maxSize).toString('latin1')
-    const data = readings.get(content) ?? decodeAttestationData(value)
-    if (data?.slot !== slot) return undefined
-    readings.set(content, data)
-    return data
+    const data = decodeAttestationData(value)
+    return data?.slot === slot ? data : undefined
   }
 
   /**

@@ -4,7 +4,7 @@ import { DutyError } from '../reasons.ts'
 import type { PayloadDuty } from '../types.ts'
 import { knownMessageStages } from './known-message.ts'
 import type { StagePorts } from './ports.ts'
-import { hasBlobsOf, hasBlock, publishOrWait, waitFor } from './publishing.ts'
+import { hasBlock, publishOrWait, waitFor } from './publishing.ts'
 
 /**
  * Returns the stages that sign and publish the payload of a block, where it comes apart from the
@@ -24,7 +24,7 @@ export function payloadStages(ports: StagePorts): DutyStages<PayloadDuty, DutyMe
       const missing = (): DutyError => new DutyError('BROADCAST_REFUSED', 'the beacon node does not have the block of this payload')
       await waitFor(time, { isThere: () => hasBlock(ports, block, signal), missing }, signal)
       const publish = (): Promise<void> => beacon.publishPayload(block, signature, signal)
-      await publishOrWait(time, { what: 'payload', isWhole: hasBlobsOf(block), publish, isThere }, signal)
+      await publishOrWait(time, { what: 'payload', isWhole: block.whole !== undefined, publish, isThere }, signal)
     },
   }
 }

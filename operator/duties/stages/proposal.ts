@@ -7,11 +7,11 @@ import { DutyError } from '../reasons.ts'
 import type { PayloadDuty, ProposalDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
 import { signMessage, toSign } from './ports.ts'
-import { hasBlobsOf, hasBlock, publishOrWait, waitFor } from './publishing.ts'
+import { hasBlock, publishOrWait, waitFor } from './publishing.ts'
 
 /**
  * Returns the stages of a proposal. Each member has its beacon node build a block. The best bid
- * among these blocks wins. Without a bid the members take the leader's block.
+ * among these blocks wins. Without a bid the members take the first leader's block that they have.
  */
 export function proposalStages(
   ports: StagePorts & {
@@ -67,7 +67,7 @@ export function proposalStages(
           return block !== undefined && signer.check(toSign(ports, duty, { type: 'block', header: headerOf(block) })) === undefined
         },
         input: async () => auction.best() ?? auction.keep(await fetch()),
-        always: auction.isWon,
+        always: auction.hasWinner,
         isSilent: (member) => auction.isSilent(member),
         onMessage(from, { value }) {
           // A liar may have shown its bid to some members alone. The next leader has to know it.
@@ -98,15 +98,21 @@ export function proposalStages(
     broadcast(duty, block, signature, signal) {
       const publish = (): Promise<void> => beacon.publishBlock(block, signature, signal)
       const isThere = (): Promise<boolean> => hasBlock(ports, block, signal)
-      // A separate payload takes the blobs with it.
-      const isWhole = block.envelope !== undefined || hasBlobsOf(block)
-      if (!block.blinded) return publishOrWait(time, { what: 'block', isWhole, publish, isThere }, signal)
-      // The relays of some members may not know a builder's block. So a refusal is no failure yet.
       const auction = auctions.of(duty)
-      let refusal: string | undefined
-      publish().catch((cause: unknown) => {
-        refusal = reasonOf(cause)
-      })
+      const isWhole = block.whole !== undefined
+      if (!block.blinded) {
+        return publishOrWait(time, { what: 'block', isWhole, publish, isThere }, signal).catch((failure: unknown) => {
+          auction.failed(block)
+          throw failure
+        })
+      }
+      // A relay may publish the block though it gives no answer. So a refusal is no failure yet.
+      let refusal = isWhole ? undefined : 'another member has bought the block'
+      if (isWhole) {
+        publish().catch((cause: unknown) => {
+          refusal = reasonOf(cause)
+        })
+      }
       const missing = (): DutyError => {
         auction.failed(block)
         return new DutyError('NO_PAYLOAD', refusal)

@@ -25,9 +25,6 @@ export async function hasBlock(
   return (await beacon.header(blockRoot, signal).catch(() => undefined)) !== undefined
 }
 
-/** Returns whether this node has all blobs that a block names. */
-export const hasBlobsOf = ({ hasBlobs, blobs }: ProducedBlock): boolean => !hasBlobs || blobs !== undefined
-
 /** Waits until the beacon node has something. Rejects with `missing()` when the signal aborts. */
 export async function waitFor(
   time: SlotClock,
@@ -38,13 +35,13 @@ export async function waitFor(
 }
 
 /**
- * Publishes a block or a payload. A member that lacks its blobs waits for the member that has them
- * (docs/decisions/0050-blobs-stay-at-home.md). Rejects with `DutyError`.
+ * Publishes a block or a payload. The other members wait for the member that has built it
+ * (docs/decisions/0070-summaries-of-blocks.md). Rejects with `DutyError`.
  */
 export function publishOrWait(time: SlotClock, { what, isWhole, publish, isThere }: Publication, signal: AbortSignal): Promise<void> {
-  const missing = (): DutyError => new DutyError('BROADCAST_REFUSED', `the member that has the blobs has not published the ${what}`)
+  const missing = (): DutyError => new DutyError('BROADCAST_REFUSED', `the member that has built the ${what} has not published it`)
   if (!isWhole) return waitFor(time, { isThere, missing }, signal)
-  // Several members publish the same. A beacon node that has it already may refuse it.
+  // Several members may have built the same. A beacon node that has it already may refuse it.
   const publishOnce = (): Promise<void> =>
     publish().catch(async (refusal: unknown) => {
       if (!(await isThere())) throw refusal

@@ -1,6 +1,6 @@
 import { anyBytes, bool, container, decode, encode } from './ssz.ts'
 
-/** A block as a cluster agrees on it: the name of its fork, whether it is blinded, and its SSZ. */
+/** A block as a cluster agrees on it: its fork's name, whether it is blinded, and its summary. */
 export type BlockValue = { readonly fork: string; readonly blinded: boolean; readonly ssz: Uint8Array }
 
 const blockValue = container({ fork: anyBytes, blinded: bool, ssz: anyBytes })

@@ -30,7 +30,7 @@ const frame = (place: DutyPlace, kind: DutyFrame['kind'], body: Uint8Array): Uin
 export const encodeQbftFrame = (place: DutyPlace, message: QbftMessage): Uint8Array => frame(place, 'qbft', encode(qbftMessage, message))
 export const encodePartialFrame = (place: DutyPlace, message: PartialMessage): Uint8Array =>
   frame(place, 'partial', encode(partial, message))
-/** `value` is a builder's block (`encodeBlock`). It is empty if the sender has no bid. */
+/** `value` is the sender's block (`encodeBlock`). It is empty if the sender has none in time. */
 export const encodeBidFrame = (place: DutyPlace, value: Uint8Array): Uint8Array => frame(place, 'bid', value)
 
 /** Reads the beginning of a message. Throws `CodecError`, as the readers of its body do. */

@@ -133,7 +133,9 @@ describe('a beacon node that gives the least', () => {
   })
 
   it('takes a block as JSON, however it refuses SSZ', async () => {
-    const block = await node.readBlock({ fork: 'gloas', blinded: false, ssz: ssz.gloas.BlockContents.serialize(gloasContents()) })
+    const { summarize } = await import('../../../ethereum/beacon/blocks/blocks.ts')
+    const own = { fork: 'gloas', blinded: false, ssz: ssz.gloas.BlockContents.serialize(gloasContents()) }
+    const block = { ...(await node.readBlock({ ...own, ssz: summarize(own) })), whole: own.ssz }
     for (const status of [400, 500, 415]) {
       routes.set('POST /eth/v2/beacon/blocks', (response, body) => response.writeHead(body.startsWith('{') ? 202 : status).end())
       await node.publishBlock(block, SIGNATURE)

@@ -129,10 +129,11 @@ describe('BeaconNode over the standard REST API', () => {
       assert.equal(fromJson.blockRoot, bytesToHex(ssz[fork].BeaconBlock.hashTreeRoot(contents.block)))
       assert.equal(fromJson.feeRecipient, `0x${'fe'.repeat(20)}`)
       assert.equal(fromJson.proposerIndex, 5)
-      // What members agree on has no blobs, and is the same block.
-      assert.ok(fromSsz.hasBlobs && fromSsz.blobs !== undefined && fromSsz.ssz.length < fromSsz.blobs.length)
-      const alone = await node.readBlock({ fork, blinded: false, ssz: fromSsz.ssz })
-      assert.deepEqual([alone.blockRoot, alone.hasBlobs, alone.blobs], [fromSsz.blockRoot, true, undefined])
+      // What members agree on is short, and is the same block. They cannot publish it.
+      const { whole, value: paid, ...agreed } = fromSsz
+      assert.deepEqual([await node.readBlock(agreed), paid], [agreed, 12n])
+      assert.ok(whole !== undefined && whole.length > 131_072 && agreed.ssz.length < 1_000)
+      await assert.rejects(async () => node.publishBlock(agreed, SIGNATURE), { code: 'NOT_FOUND' })
 
       let published: unknown
       routes.set('POST /eth/v2/beacon/blocks', (response, body) => {
@@ -155,10 +156,11 @@ describe('BeaconNode over the standard REST API', () => {
 
   it('refuses what is no block: garbage, cut, other forks, an impossible slot', async () => {
     const { ssz } = await import('@lodestar/types')
-    const block = ssz.electra.BlockContents.defaultValue()
-    const good = ssz.electra.BlockContents.serialize(block)
+    const { summarize } = await import('../../../ethereum/beacon/blocks/blocks.ts')
+    const { BlockContents } = ssz.electra
+    const good = summarize({ fork: 'electra', blinded: false, ssz: BlockContents.serialize(BlockContents.defaultValue()) })
     const huge = good.slice()
-    huge.fill(0xff, 12, 20)
+    huge.fill(0xff, 0, 8)
     const bad = [
       { fork: 'electra', blinded: false, ssz: new Uint8Array(0) },
       { fork: 'electra', blinded: false, ssz: crypto.getRandomValues(new Uint8Array(5000)) },

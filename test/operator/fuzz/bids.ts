@@ -15,7 +15,7 @@ export const BIDS: Target = {
   async open(after) {
     // A chain must be able to set Lodestar's preset before these modules are loaded.
     const { ssz } = await import('../../../ethereum/ssz.ts')
-    const { decodeBlock, withBid } = await import('../../../ethereum/beacon/blocks/blocks.ts')
+    const { decodeBlock, summarize, withBid } = await import('../../../ethereum/beacon/blocks/blocks.ts')
     const { builderDomain, signingRoot } = await import('../../../ethereum/beacon/domains.ts')
     const { BuilderBid, SignedBuilderBid, BlindedBeaconBlock } = ssz.electra
     const key = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(1))
@@ -57,7 +57,7 @@ export const BIDS: Target = {
       try {
         const bought = withBid(block, relay)
         if (bought === undefined) return 'refused'
-        const { relay: signer, value } = decodeBlock(bought, SPEC).bid ?? {}
+        const { relay: signer, value } = decodeBlock({ ...bought, ssz: summarize(bought) }, SPEC).bid ?? {}
         assert.deepEqual([signer, value], [bytesToHex(message.pubkey), message.value])
         return 'read'
       } catch (error) {

@@ -168,7 +168,7 @@ export function simBeacon(options: SimBeaconOptions): BeaconNode {
         const blinded = fromBuilders === true && !plan.hasSeparatePayloads && random.chance(0.5)
         const bought = { feeRecipient: `0x${'b0'.repeat(20)}`, relay: options.feeRecipient === FEE_RECIPIENT ? RELAY : NOBODY }
         const ssz = Buffer.from(JSON.stringify({ ...facts, ...(blinded ? bought : { feeRecipient: options.feeRecipient }) }))
-        return { ...decodeBlock({ fork: plan.hasSeparatePayloads ? 'gloas' : 'fulu', blinded, ssz }), value: VALUE }
+        return { ...decodeBlock({ fork: plan.hasSeparatePayloads ? 'gloas' : 'fulu', blinded, ssz }), value: VALUE, whole: ssz }
       }),
     prepareProposers: () => answer(() => undefined),
     registerWithBuilders: () => answer(() => undefined),
@@ -245,7 +245,6 @@ function decodeBlock({ fork, blinded, ssz }: Pick<ProducedBlock, 'fork' | 'blind
     ssz,
     ...facts,
     ...(relay && { bid: { relay, value: VALUE, parentHash: facts.parentRoot, timestamp: 0 } }),
-    hasBlobs: false,
     blockRoot,
     stateRoot: sha('state', blockRoot) as Root,
     bodyRoot: sha('body', blockRoot) as Root,

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { LIARS } from '../../../bench/proposals.ts'
-import { HOME_LINES, type Lie, partOfBestBids, propose } from './lines/proposing.ts'
+import { HOME_LINES } from './lines/internet.ts'
+import { LIARS, type Lie, partOfBestBids, propose } from './lines/proposing.ts'
 
 // Each member leads first once. All clocks and lines are simulated, so the machine does not matter.
-const withLiars = (lie: Lie) => propose({ size: 16, slots: 16, lines: HOME_LINES, hasBids: true, liars: { members: LIARS, lie } })
+// Nobody is down, because the liars have taken all five seats that a cluster can spare.
+const withLiars = (lie: Lie) =>
+  propose({ slots: 16, fork: 'gloas', lines: { ...HOME_LINES, down: 0 }, builders: 'bids', liars: { members: LIARS, lie } })
 
 describe('a cluster of 16 on home lines, with five liars', () => {
   it('gets at least 95 % of the best bids, whatever the liars say that their blocks are worth', async () => {
@@ -14,7 +16,7 @@ describe('a cluster of 16 on home lines, with five liars', () => {
       'a bid on an old parent',
       'a bid that was made for another slot',
     ] as const) {
-      const part = partOfBestBids(await withLiars(lie))
+      const part = partOfBestBids(await withLiars(lie), 'gloas')
       assert.ok(part >= 0.95, `${lie}: ${part}`)
     }
   })

@@ -38,8 +38,8 @@ export const RELAY = wide(48, 'relay') as PublicKey
 
 // Signatures that anyone could make, of the right size: no key, no record, nothing kept.
 const operatorOf = (member: number): Address => wide(20, 'operator', member) as Address
-const said = (address: string, digest: string): EcdsaSignature => wide(65, address, digest) as EcdsaSignature
-const partial = (group: string, root: string): PartialSignature => wide(192, group, root) as PartialSignature
+const said = (address: string, digest: string): EcdsaSignature => `${address}${digest.slice(2)}`.padEnd(2 + 2 * 65, '0') as EcdsaSignature
+const partial = (group: string, root: string): PartialSignature => `${group}${root.slice(2)}`.padEnd(2 + 2 * 192, '0') as PartialSignature
 const whole = (signature: string): BlsSignature => signature.slice(0, 2 + 2 * 96) as BlsSignature
 const signed = (group: string, root: string): BlsSignature => whole(partial(group, root))
 
@@ -56,7 +56,7 @@ export type KeylessMember = {
   readonly metrics?: Partial<DutyMetrics>
 }
 
-/** Starts the shipped duty service of a member in every pool. Its signatures are hashes. */
+/** Starts the shipped duty service of a member in every pool. Its signatures need no key. */
 export function startKeyless(
   { self, size, quorum, clock, beacon, network, firstRoundMs, onDone, metrics }: KeylessMember,
   signal: AbortSignal,

@@ -73,7 +73,7 @@ class Chain {
     const readBlock = async ({ ssz }: { readonly ssz: Uint8Array }) => {
       const text = Buffer.from(ssz).toString()
       const header = { ...JSON.parse(text), stateRoot: sha('state'), bodyRoot: sha('body', text) }
-      return { ...header, fork: 'fulu', blinded: false, hasBlobs: false, feeRecipient: FEES, ssz, blockRoot: sha(text) }
+      return { ...header, fork: 'fulu', blinded: false, feeRecipient: FEES, ssz, blockRoot: sha(text) }
     }
     return {
       ...{ spec, forkAt, readBlock, attesterDuties: duties, proposerDuties: duties },

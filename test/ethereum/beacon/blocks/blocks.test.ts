@@ -1,69 +1,96 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
+import { SecretKey } from '@chainsafe/blst'
 import { applyPreset } from '../../../../ethereum/beacon/api/preset.ts'
+import type { EncodedBlock } from '../../../../ethereum/beacon/blocks/read-block.ts'
+import { bytesToHex, hexToBytes } from '../../../../ethereum/core/parse.ts'
 import { BeaconError, type ChainSpec } from '../../../../ethereum/core/ports/beacon.ts'
+import { MAX_VALUE_BYTES } from '../../../../operator/duties/consensus.ts'
+import { encodeBlock } from '../../../../operator/protocol/messages/block.ts'
 import { spoil } from '../../../operator/fuzz/mutations.ts'
+import { SUMMARY_BYTES } from '../../../operator/simulation/lines/proposing.ts'
 import { Random } from '../../../operator/simulation/random.ts'
 
-const MAINNET_GAS = 60_000_000
 const SPEC = { genesisForkVersion: '0x00000000' } as const
+/** Nearly `MAX_PAYLOAD_SIZE` of the consensus specification: no larger block is passed on. */
+const TRANSACTIONS = Array.from({ length: 85 }, () => new Uint8Array(120_000).fill(1))
+const COMMITMENTS = Array.from({ length: 21 }, (_, at) => new Uint8Array(48).fill(at))
+const RELAY_KEY = SecretKey.fromKeygen(new Uint8Array(32).fill(1))
 
-describe('blocks that a member proposes', () => {
-  let decodeBlock: typeof import('../../../../ethereum/beacon/blocks/blocks.ts').decodeBlock
-  let ssz: typeof import('../../../../ethereum/ssz.ts').ssz
+type Sample = EncodedBlock & { readonly fork: 'fulu' | 'gloas'; readonly root: Uint8Array }
+
+/** Returns an own and a bought block of each fork, as full as strangers can make them. */
+async function fullBlocks(): Promise<readonly Sample[]> {
+  const { ssz } = await import('../../../../ethereum/ssz.ts')
+  const { attachBid } = await import('../../../../ethereum/beacon/blocks/bids.ts')
+  const { builderDomain, signingRoot } = await import('../../../../ethereum/beacon/domains.ts')
+  const { fulu, gloas } = ssz
+  const own = fulu.BlockContents.defaultValue()
+  Object.assign(own.block.body.executionPayload, { transactions: TRANSACTIONS, extraData: new Uint8Array(5).fill(7) })
+  own.block.body.blobKzgCommitments = COMMITMENTS
+
+  const blinded = fulu.BlindedBeaconBlock.defaultValue()
+  blinded.body.blobKzgCommitments = COMMITMENTS
+  const { executionPayloadHeader: header, executionRequests } = blinded.body
+  const message = { header, blobKzgCommitments: COMMITMENTS, executionRequests, value: 7n, pubkey: RELAY_KEY.toPublicKey().toBytes() }
+  const signature = RELAY_KEY.sign(hexToBytes(signingRoot(fulu.BuilderBid.hashTreeRoot(message), builderDomain(SPEC)))).toBytes()
+  const promised = attachBid(fulu.BlindedBeaconBlock.serialize(blinded), { message, signature })
+
+  const separate = gloas.BlockContents.defaultValue()
+  const { block, executionPayloadEnvelope: envelope } = separate
+  envelope.payload.transactions = TRANSACTIONS.slice(0, 3)
+  const executionRequestsRoot = gloas.ExecutionRequests.hashTreeRoot(envelope.executionRequests)
+  Object.assign(block.body.signedExecutionPayloadBid.message, { builderIndex: Infinity, executionRequestsRoot })
+  Object.assign(envelope, { builderIndex: Infinity, beaconBlockRoot: gloas.BeaconBlock.hashTreeRoot(block) })
+
+  const bought = gloas.BeaconBlock.defaultValue()
+  bought.body.signedExecutionPayloadBid.message.blobKzgCommitments = COMMITMENTS
+  return [
+    { fork: 'fulu', blinded: false, ssz: fulu.BlockContents.serialize(own), root: fulu.BeaconBlock.hashTreeRoot(own.block) },
+    { fork: 'fulu', blinded: true, ssz: promised, root: fulu.BlindedBeaconBlock.hashTreeRoot(blinded) },
+    { fork: 'gloas', blinded: false, ssz: gloas.BlockContents.serialize(separate), root: envelope.beaconBlockRoot },
+    { fork: 'gloas', blinded: true, ssz: gloas.BeaconBlock.serialize(bought), root: gloas.BeaconBlock.hashTreeRoot(bought) },
+  ]
+}
+
+describe('summaries of blocks', () => {
+  let blocks: typeof import('../../../../ethereum/beacon/blocks/blocks.ts')
+  let summaries: readonly Sample[]
   before(async () => {
     applyPreset({ presetBase: 'mainnet', values: {} } as unknown as ChainSpec)
-    ;({ decodeBlock } = await import('../../../../ethereum/beacon/blocks/blocks.ts'))
-    ;({ ssz } = await import('../../../../ethereum/ssz.ts'))
+    blocks = await import('../../../../ethereum/beacon/blocks/blocks.ts')
+    summaries = (await fullBlocks()).map((whole) => ({ ...whole, ssz: blocks.summarize(whole) }))
   })
 
-  function block({ transactions, bytes = 110, gasLimit = MAINNET_GAS }: { transactions: number; bytes?: number; gasLimit?: number }) {
-    const contents = ssz.fulu.BlockContents.defaultValue()
-    const payload = contents.block.body.executionPayload
-    payload.gasLimit = gasLimit
-    const transaction = new Uint8Array(bytes)
-    payload.transactions = Array.from({ length: transactions }, () => transaction)
-    return { fork: 'fulu', blinded: false, ssz: ssz.fulu.BlockContents.serialize(contents) }
-  }
-
-  it('are not decoded when they have too many transactions to hash in time', (test) => {
-    const stuffed = [block({ transactions: 2 ** 20, bytes: 1 }), block({ transactions: 50_001, bytes: 1 })]
-    const decode = test.mock.method(ssz.fulu.BlockContents, 'deserialize')
-    const hash = test.mock.method(ssz.fulu.BeaconBlock, 'hashTreeRoot')
-    for (const encoded of stuffed)
-      assert.throws(() => decodeBlock(encoded, SPEC), { code: 'MALFORMED', message: /expected at most \d+ transactions/ })
-    assert.deepEqual([decode.mock.callCount(), hash.mock.callCount()], [0, 0])
+  it('have the roots of their blocks', () => {
+    for (const summary of summaries) assert.equal(blocks.decodeBlock(summary, SPEC).blockRoot, bytesToHex(summary.root))
   })
 
-  it('are read when they are as full as a chain allows, whatever a transaction costs', () => {
-    for (const [gasLimit, gas] of [
-      [MAINNET_GAS, 12_000],
-      [MAINNET_GAS, 4_500],
-      [5 * MAINNET_GAS, 21_000],
-    ] as const) {
-      assert.equal(decodeBlock(block({ transactions: Math.floor(gasLimit / gas), gasLimit }), SPEC).slot, 0)
+  it('are values that a cluster can agree on, however full the block is, and as long as the simulation takes them to be', () => {
+    assert.ok(summaries.every((summary) => encodeBlock(summary).length <= MAX_VALUE_BYTES.proposal))
+    assert.deepEqual(
+      summaries.map(({ ssz }) => ssz.length),
+      summaries.map(({ fork, blinded }) => SUMMARY_BYTES[fork][blinded ? 'bought' : 'own']),
+    )
+  })
+
+  it('are refused with a typed error, or are another block or payload, however they are spoiled', () => {
+    const signedOf = (summary: EncodedBlock) => {
+      const { blockRoot, envelope } = blocks.decodeBlock(summary, SPEC)
+      return [blockRoot, envelope?.payloadRoot]
     }
-    assert.equal(decodeBlock(block({ transactions: 0 }), SPEC).slot, 0)
-  })
-
-  it('are refused with a typed error, or read, however they are spoiled', () => {
-    const { fulu, gloas } = ssz
-    const samples = [
-      block({ transactions: 3 }),
-      { fork: 'fulu', blinded: true, ssz: fulu.BlindedBeaconBlock.serialize(fulu.BlindedBeaconBlock.defaultValue()) },
-      { fork: 'gloas', blinded: false, ssz: gloas.BlockContents.serialize(gloas.BlockContents.defaultValue()) },
-    ]
     let refused = 0
     for (let seed = 0; seed < 600; seed++) {
       const random = new Random(seed)
-      const sample = random.pick(samples)
+      const sample = random.pick(summaries)
       const bytes = spoil(
         random,
         sample.ssz,
-        samples.map((each) => each.ssz),
+        summaries.map((each) => each.ssz),
       )
       try {
-        decodeBlock({ ...sample, ssz: new Uint8Array(bytes) }, SPEC)
+        const signed = signedOf({ ...sample, ssz: new Uint8Array(bytes) })
+        if (Buffer.compare(bytes, sample.ssz) !== 0) assert.notDeepEqual(signed, signedOf(sample))
       } catch (error) {
         assert.ok(error instanceof BeaconError, `seed ${seed}: ${error}`)
         refused++

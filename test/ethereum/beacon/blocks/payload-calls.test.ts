@@ -48,10 +48,13 @@ describe('payloads that come apart from blocks', () => {
     envelope.beaconBlockRoot = ssz.gloas.BeaconBlock.hashTreeRoot(block)
     return contents
   }
-  const read = (contents: ReturnType<typeof contentsOf>) =>
-    node.readBlock({ fork: 'gloas', blinded: false, ssz: ssz.gloas.BlockContents.serialize(contents) })
+  async function readSummary(blinded: boolean, bytes: Uint8Array) {
+    const { summarize } = await import('../../../../ethereum/beacon/blocks/blocks.ts')
+    return node.readBlock({ fork: 'gloas', blinded, ssz: summarize({ fork: 'gloas', blinded, ssz: bytes }) })
+  }
+  const read = (contents: ReturnType<typeof contentsOf>) => readSummary(false, ssz.gloas.BlockContents.serialize(contents))
 
-  it('are built with their block, agreed on without blobs, and published after it with them', async () => {
+  it('are built with their block, agreed on as a summary, and published after it with their blobs', async () => {
     const contents = contentsOf()
     const meta = { version: 'gloas', execution_payload_value: '12', consensus_block_value: '34', execution_payload_included: true }
     routes.set(`POST /eth/v4/validator/blocks/${SLOT}`, (response) =>
@@ -65,9 +68,8 @@ describe('payloads that come apart from blocks', () => {
       bytesToHex(getExecutionPayloadEnvelopeSigningRoot(await configOf(), contents.executionPayloadEnvelope)),
     )
     assert.equal(block.feeRecipient, `0x${'fe'.repeat(20)}`)
-    assert.ok(block.hasBlobs && block.blobs !== undefined && block.ssz.length < block.blobs.length)
     // Another member reads the same from what the cluster agrees on.
-    const { blobs: _, value, ...agreed } = block
+    const { whole: _, value, ...agreed } = block
     assert.equal(value, 12n)
     assert.deepEqual(await node.readBlock(block), agreed)
 
@@ -128,7 +130,7 @@ describe('payloads that come apart from blocks', () => {
     return block
   }
   const readBought = async (change: object = {}) =>
-    node.readBlock({ fork: 'gloas', blinded: true, ssz: ssz.gloas.BeaconBlock.serialize(await bought(change)) })
+    readSummary(true, ssz.gloas.BeaconBlock.serialize(await bought(change)))
 
   it('are bought from builders, and worth what the chain enforces', async () => {
     const message = await bought()
@@ -170,16 +172,6 @@ describe('payloads that come apart from blocks', () => {
     for (const bad of [...bids, { status: 'exited' }, { key: SecretKey.fromKeygen(new Uint8Array(32).fill(8)) }]) {
       assert.ok(!(await check(bad)), Object.keys(bad).join())
     }
-  })
-
-  it('may have many cheap transactions, but not more than gossip carries', async () => {
-    const withTransactions = (length: number, bytes: number) => {
-      const contents = contentsOf()
-      contents.executionPayloadEnvelope.payload.transactions = Array.from({ length }, () => new Uint8Array(bytes))
-      return read(contents)
-    }
-    for (const length of [2_858, 5_000]) assert.equal((await withTransactions(length, 110)).slot, SLOT)
-    await assert.rejects(withTransactions(2 ** 17 + 1, 1), { code: 'MALFORMED', message: /expected at most \d+ transactions/ })
   })
 
   it('have a committee, which the node names, informs and hears', async () => {

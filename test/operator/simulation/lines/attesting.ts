@@ -1,7 +1,8 @@
 import type { Epoch, Slot, ValidatorIndex } from '../../../../client/ids.ts'
 import type { AttestationDataValue, BeaconNode, HeadEvent } from '../../../../ethereum/core/ports/beacon.ts'
+import { NEVER_SELECTED } from '../../../support/duty-messages.ts'
 import { POOLS } from '../spec.ts'
-import { blockOf, Cluster, DEPENDENT_ROOT, DUE_MS, FIRST_SLOT, headerOf, numberOf, rootOf, type Setting, SLOT_MS } from './cluster.ts'
+import { blockOf, Cluster, DEPENDENT_ROOT, DUE_MS, FIRST_SLOT, headerOf, numberOf, type Setting, SLOT_MS } from './cluster.ts'
 
 /** The part of slots without a block, and of those whose block comes around the time to attest. */
 const [EMPTY, LATE] = [0.01, 0.1]
@@ -46,7 +47,7 @@ export async function attest(setting: Attesting): Promise<readonly number[]> {
         dependentRoot: DEPENDENT_ROOT,
         duties: cluster.slotsOf(epoch).map((slot) => ({ validatorIndex: (slot % POOLS) as ValidatorIndex, slot, ...COMMITTEE })),
       }),
-      aggregates: { selectionRoot: ({ slot }) => rootOf(4, slot), isSelected: () => false } as Partial<BeaconNode['aggregates']> as BeaconNode['aggregates'],
+      aggregates: NEVER_SELECTED,
       attestationData(slot) {
         const data = dataOf(slot)
         return cluster.answer(() => data)

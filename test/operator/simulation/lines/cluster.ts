@@ -4,7 +4,7 @@ import mainnet from '../../../../deploy/parameters/mainnet.json' with { type: 'j
 import type { BeaconHeaderInfo, BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Network } from '../../../../operator/core/ports/network.ts'
 import { firstRoundMs } from '../../../../operator/duties/deadlines.ts'
-import { signingRoots } from '../beacon.ts'
+import { forkAt } from '../../../support/duty-messages.ts'
 import { startKeyless } from '../keyless.ts'
 import { Random } from '../random.ts'
 import { ProcessClock, Scheduler } from '../scheduler.ts'
@@ -100,7 +100,7 @@ export class Cluster {
     return {
       spec: benchSpec({ genesisTimeMs: 0, slotMs: SLOT_MS }),
       hasSeparatePayloads: () => this.#setting.fork === 'gloas',
-      signingRoots,
+      forkAt,
       ...{ attesterDuties: none, proposerDuties: none, payloadCommitteeDuties: none },
       ...{ prepareProposers: nothing, registerWithBuilders: nothing, subscribeToCommittees: nothing, publishPreferences: nothing },
       syncPeriod: async (epoch) => ({ from: epoch, until: epoch, duties: [] }),

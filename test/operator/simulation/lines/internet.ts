@@ -1,8 +1,7 @@
 import type { ProducerId } from '../../../../client/ids.ts'
 import type { MessageHandler, Network } from '../../../../operator/core/ports/network.ts'
 import type { Random } from '../random.ts'
-import type { Scheduler } from '../scheduler.ts'
-import { TcpStream, Uplink } from './tcp.ts'
+import { type Events, TcpStream, Uplink } from './tcp.ts'
 
 export type Lines = {
   /** Each pair of members has a round trip between `least` and `most`. */
@@ -41,7 +40,6 @@ type Host = {
   relays: readonly Host[]
   downFrom: number
   busyUntil: number
-  lastSaid: Uint8Array | undefined
   handler: MessageHandler | undefined
 }
 
@@ -50,18 +48,20 @@ type Host = {
  * an open port talk through a third, on the connections that both have with it anyway.
  */
 export class Internet {
-  readonly #scheduler: Scheduler
+  readonly #scheduler: Events
   readonly #random: Random
   readonly #lines: Lines
   readonly #hosts: readonly Host[]
+  /** Messages that cost no signature any more: they are repeated, or passed on. */
+  readonly #said = new WeakSet<Uint8Array>()
 
-  constructor({ scheduler, random, lines, size }: { scheduler: Scheduler; random: Random; lines: Lines; size: number }) {
+  constructor({ scheduler, random, lines, size }: { scheduler: Events; random: Random; lines: Lines; size: number }) {
     this.#scheduler = scheduler
     this.#random = random
     this.#lines = lines
     this.#hosts = Array.from({ length: size }, (_, at) => ({
       ...{ id: at + 1, uplink: new Uplink(lines.uplinkMbit), streams: [], roundTripMs: [], relays: [] },
-      ...{ downFrom: Number.POSITIVE_INFINITY, busyUntil: 0, lastSaid: undefined, handler: undefined },
+      ...{ downFrom: Number.POSITIVE_INFINITY, busyUntil: 0, handler: undefined },
     }))
     this.drawLines()
   }
@@ -110,8 +110,8 @@ export class Internet {
       self,
       send: (to, _, bytes) => {
         if (!isAlive() || this.isDown(self)) return
-        const readyAt = this.#work(host, WORK_MS.send + (bytes === host.lastSaid ? 0 : WORK_MS.say))
-        host.lastSaid = bytes
+        const readyAt = this.#work(host, WORK_MS.send + (this.#said.has(bytes) ? 0 : WORK_MS.say))
+        this.#said.add(bytes)
         this.#scheduler.quietlyAt(readyAt, () => this.#route(host, this.#hostOf(to), bytes))
       },
       onMessage(_, handler) {

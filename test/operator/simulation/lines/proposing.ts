@@ -12,9 +12,10 @@ import { blockOf, Cluster, DEPENDENT_ROOT, DUE_MS, FIRST_SLOT, headerOf, numberO
 export const BUILD_MS = { least: 300, most: 2_200 }
 /** Milliseconds after which a beacon node gives up on a silent relay. */
 const RELAY_TIMEOUT_MS = 1_000
-/** Milliseconds to hash a block, and to check a signature in it. */
-const READ_MS = 10
-const BYTES = { fulu: { own: 150_000, bought: 12_000 }, gloas: { own: 150_000, bought: 12_000 } } as const
+/** Milliseconds to hash a summary, and to check a signature in it. */
+const READ_MS = 3
+/** Bytes of a summary. `test/ethereum/beacon/blocks/blocks.test.ts` compares them with real ones. */
+export const SUMMARY_BYTES = { fulu: { own: 852, bought: 1_028 }, gloas: { own: 1_240, bought: 812 } } as const
 /** Worth in thousandths of a slot's best price. Members' bids differ: relays and moments do. */
 const WORTH = { own: 300, least: 900, most: 1_000 }
 const PRICE_PART = 10n ** 15n
@@ -80,14 +81,16 @@ export async function propose(setting: Proposing): Promise<readonly Outcome[]> {
   function read(ssz: Uint8Array): ProducedBlock {
     const { slot, by, bid, age = 1, isUnknown } = madeOf(ssz)
     const blockRoot = rootOf(256 + by, slot)
-    const facts = { fork, ssz, slot, proposerIndex: proposerOf(slot), parentRoot: blockOf(slot - age), blockRoot, feeRecipient: FEES }
-    if (bid === undefined) return { ...facts, blinded: false, hasBlobs: true, ...(fork === 'gloas' && { payloadRoot: blockRoot }) }
+    const header = { slot, proposerIndex: proposerOf(slot), parentRoot: blockOf(slot - age), stateRoot: blockRoot, bodyRoot: blockRoot }
+    const facts = { fork, ssz, ...header, blockRoot, feeRecipient: FEES }
+    const envelope = { payloadRoot: blockRoot, requestsRoot: blockRoot }
+    if (bid === undefined) return { ...facts, blinded: false, ...(fork === 'gloas' && { envelope }) }
     const promised = { value: BigInt(bid) * PRICE_PART, parentHash: DEPENDENT_ROOT }
     const signed: Bid =
       fork === 'gloas'
         ? { ...promised, builderIndex: 1, root: blockRoot, signature: '0x' }
         : { ...promised, relay: isUnknown ? UNKNOWN_RELAY : RELAY, timestamp: 0 }
-    return { ...facts, blinded: true, hasBlobs: false, bid: signed }
+    return { ...facts, blinded: true, bid: signed }
   }
 
   function build(self: number, slot: Slot, fromBuilders: boolean): Promise<ProducedBlock> {
@@ -98,16 +101,16 @@ export async function propose(setting: Proposing): Promise<readonly Outcome[]> {
     const made: Made = lie === undefined ? honest : LIES[lie]
     const outcome = outcomes[slot - FIRST_SLOT]
     if (outcome !== undefined && lie === undefined && builders === 'bids') outcome.bestBid = Math.max(outcome.bestBid, bid)
-    const ssz = Buffer.alloc(BYTES[fork][made.bid === undefined ? 'own' : 'bought'])
+    const ssz = Buffer.alloc(SUMMARY_BYTES[fork][made.bid === undefined ? 'own' : 'bought'])
     ssz.write(JSON.stringify({ slot, by: self, ...made }))
     const value = BigInt(lie === undefined ? made.pays : 1_000 * WORTH.most) * PRICE_PART
-    const block = { ...read(ssz), value, ...(made.bid === undefined && { blobs: new Uint8Array(1) }) }
+    const block = { ...read(ssz), value, whole: ssz }
     const leastMs = fromBuilders && builders === 'silent relay' ? RELAY_TIMEOUT_MS : 0
     return cluster.answer(() => block, lie === undefined ? Math.max(leastMs, random.int(BUILD_MS.least, BUILD_MS.most)) : 1)
   }
 
-  function publish(self: number, { slot, ssz, hasBlobs, blobs, blockRoot }: ProducedBlock): void {
-    if (fork === 'fulu' && hasBlobs && blobs === undefined) throw new Error('nobody can publish this block without its blobs')
+  function publish(self: number, { slot, ssz, whole, blockRoot }: ProducedBlock): void {
+    if (whole === undefined) throw new Error('nobody can publish a summary')
     const { by, pays } = madeOf(ssz)
     if (lieOf(by) === 'the best bid, in a block that the chain refuses') throw new Error('wrong state root')
     if (internet.isDown(self) || slot !== cluster.slot || onChain.has(blockRoot)) return

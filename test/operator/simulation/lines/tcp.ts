@@ -30,8 +30,10 @@ export class Uplink {
   }
 }
 
+export type Events = Pick<Scheduler, 'now' | 'at' | 'quietlyAt'>
+
 export type Path = {
-  readonly scheduler: Scheduler
+  readonly scheduler: Events
   readonly random: Random
   readonly uplink: Uplink
   /** The part of all packets that is lost. */

@@ -6,7 +6,7 @@ import type { OperatorKey, ShareSigner } from '../../../../operator/core/ports/s
 import { Auctions } from '../../../../operator/duties/auction.ts'
 import { BeaconView } from '../../../../operator/duties/beacon-view.ts'
 import { Builders } from '../../../../operator/duties/builders.ts'
-import { Consensus } from '../../../../operator/duties/consensus.ts'
+import { Consensus, MAX_VALUE_BYTES } from '../../../../operator/duties/consensus.ts'
 import { DroppedMessages } from '../../../../operator/duties/dropped-messages.ts'
 import { HeadChoice } from '../../../../operator/duties/head-choice.ts'
 import { Partials } from '../../../../operator/duties/partials.ts'
@@ -130,7 +130,7 @@ type DutyKind = `attestation: ${QbftKind}` | `block: ${'proposal' | 'round-chang
 export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
   const floodsOf = (duty: number, valueBytes: number) =>
     Array.from({ length: POOLS }, (_, at) => qbftFloods(DOMAIN, instanceAt(at, duty), valueBytes))
-  const [attestations, blocks] = [floodsOf(DUTY_CODES.attestation, 128), floodsOf(DUTY_CODES.proposal, 1 << 20)]
+  const [attestations, blocks] = [floodsOf(DUTY_CODES.attestation, 128), floodsOf(DUTY_CODES.proposal, MAX_VALUE_BYTES.proposal)]
   const of =
     (floods: typeof attestations, duty: number, kind: QbftKind): Flood<Uint8Array> =>
     (at) => {

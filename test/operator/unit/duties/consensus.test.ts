@@ -4,7 +4,7 @@ import type { ProducerId, Slot } from '../../../../client/ids.ts'
 import type { Network } from '../../../../operator/core/ports/network.ts'
 import type { OperatorKey } from '../../../../operator/core/ports/signer.ts'
 import type { AgreeQuestion } from '../../../../operator/duties/consensus.ts'
-import { Consensus, MAX_VALUE_BYTES } from '../../../../operator/duties/consensus.ts'
+import { Consensus } from '../../../../operator/duties/consensus.ts'
 import { DutyError } from '../../../../operator/duties/reasons.ts'
 import type { DutyPool } from '../../../../operator/duties/types.ts'
 import { encodeQbftFrame, openDutyFrame } from '../../../../operator/protocol/messages/duty.ts'
@@ -188,20 +188,18 @@ describe('consensus of duties', () => {
       assert.ok(replayed > 16 && replayed < 100, `${replayed} were kept`)
     })
 
-    it('of one producer take no more than one of the largest proposals in all, until they are forgotten', async () => {
+    it('of one producer take no more than a mebibyte in all, until they are forgotten', async () => {
       const { at, duty, agree } = setUp()
       replayed = 0
       const { pool } = duty(1)
       const proposal = (slot: number) => proposalDuty(pool, slot)
-      const large = new Uint8Array(MAX_VALUE_BYTES.proposal / 2)
-      for (let slot = 98; slot <= 110; slot++) at(1).receive(proposal(slot), member(2), new Counted(large))
-      // Two of them have taken all its room; another producer has its own.
-      at(1).receive(duty(1), member(2), new Counted(new Uint8Array(60_000)))
-      at(1).receive(duty(1), member(2), new Counted(new Uint8Array(60_000)))
+      const large = new Uint8Array(63 * 1024)
+      for (let slot = 98; slot <= 130; slot++) at(1).receive(proposal(slot), member(2), new Counted(large))
+      // Sixteen of them have taken all its room; another producer has its own.
       at(1).receive(duty(1), member(2), new Counted(new Uint8Array(60_000)))
       at(1).receive(duty(1), member(3), new Counted(new Uint8Array(60_000)))
       await assert.rejects(agree(1, {}, aborted()), stopped)
-      assert.equal(replayed, 2)
+      assert.equal(replayed, 1)
       at(1).prune((type) => (type === 'proposal' ? 200 : 0))
       at(1).receive(proposal(200), member(2), new Counted(large))
       at(1).receive(proposal(201), member(2), new Counted(large))
@@ -214,17 +212,17 @@ describe('consensus of duties', () => {
       assert.equal(replayed, 1)
     })
 
-    it('of many producers take no more than eight of the largest proposals, and leave room for the attestations of others', async () => {
+    it('of many producers take no more than 64 MiB, and leave room for the attestations of others', async () => {
       const { at, duty } = setUp(proposalDuty)
       const { pool } = duty(1)
-      const [large, rest] = [new Uint8Array(MAX_VALUE_BYTES.proposal), new Uint8Array(62 * 1024)]
+      const large = new Uint8Array(63 * 1024)
       /** A duty of another pool, in whose cluster this producer is. */
-      const dutyWith = (producer: number) =>
-        proposalDuty({ ...pool, poolId: producer as DutyPool['poolId'], members: pool.members.with(1, producer as ProducerId) })
-      for (let producer = 100; producer < 120; producer++) {
-        for (const bytes of [large, rest]) at(1).receive(dutyWith(producer), member(2), new Counted(bytes))
+      const dutyWith = (producer: number, slot = 100) =>
+        proposalDuty({ ...pool, poolId: producer as DutyPool['poolId'], members: pool.members.with(1, producer as ProducerId) }, slot)
+      for (let producer = 100; producer < 170; producer++) {
+        for (let slot = 115; slot >= 100; slot--) at(1).receive(dutyWith(producer, slot), member(2), new Counted(large))
       }
-      at(1).receive(dutyWith(120), member(2), new Counted(new Uint8Array(1_000)))
+      at(1).receive(dutyWith(170), member(2), new Counted(new Uint8Array(1_000)))
       const replayedOf = async (producer: number): Promise<number> => {
         replayed = 0
         const question = {
@@ -237,7 +235,7 @@ describe('consensus of duties', () => {
         await assert.rejects(at(1).agree(question, aborted().signal), stopped)
         return replayed
       }
-      assert.deepEqual([await replayedOf(107), await replayedOf(108), await replayedOf(120)], [2, 1, 1])
+      assert.deepEqual([await replayedOf(163), await replayedOf(164), await replayedOf(170)], [1, 0, 1])
     })
   })
 

@@ -83,7 +83,7 @@ function setUp(
   const { attestAt, proposeAt, payloadAttestationAt } = options
   const block = (of: Slot): ProducedBlock => ({
     ...{ fork: 'fulu', blinded: false, slot: of, proposerIndex: pool.validatorIndex, parentRoot: root('parent'), ssz: new Uint8Array(10) },
-    ...{ hasBlobs: false, ...HEADER_ROOTS, blockRoot: root(`block ${of}`), feeRecipient: FEE_RECIPIENT },
+    ...{ whole: new Uint8Array(1), ...HEADER_ROOTS, blockRoot: root(`block ${of}`), feeRecipient: FEE_RECIPIENT },
     ...(payloadAttestationAt !== undefined && { envelope: { payloadRoot: root(`payload ${of}`), requestsRoot: root('requests') } }),
   })
   const isSigned = (message: DutyMessage, signature: BlsSignature): boolean => {

@@ -3,13 +3,14 @@ import { describe, it } from 'node:test'
 import type { Hex, ProducerId, PublicKey, Root, ValidatorIndex } from '../../../../../client/ids.ts'
 import type { BeaconNode, ProducedBlock } from '../../../../../ethereum/core/ports/beacon.ts'
 import { BeaconError } from '../../../../../ethereum/core/ports/beacon.ts'
-import { Auctions, MOST_BID_BYTES } from '../../../../../operator/duties/auction.ts'
+import { Auctions } from '../../../../../operator/duties/auction.ts'
 import { Builders, DISTRUST_EPOCHS, LOCAL_EPOCHS } from '../../../../../operator/duties/builders.ts'
-import type { AgreeQuestion } from '../../../../../operator/duties/consensus.ts'
+import { type AgreeQuestion, instanceOf, MAX_VALUE_BYTES } from '../../../../../operator/duties/consensus.ts'
 import { proposalStages } from '../../../../../operator/duties/stages/proposal.ts'
 import { SlotClock } from '../../../../../operator/duties/time.ts'
 import { decodeBlockValue, encodeBlock } from '../../../../../operator/protocol/messages/block.ts'
 import { openDutyFrame } from '../../../../../operator/protocol/messages/duty.ts'
+import { leaderOf } from '../../../../../operator/protocol/qbft/identity.ts'
 import type { QbftMessage } from '../../../../../operator/protocol/qbft/types.ts'
 import { forkAt, HEADER_ROOTS } from '../../../../support/duty-messages.ts'
 import { FEE_RECIPIENT, member, proposalDuty, recordingLog, recordingNetwork, root, settle, slot, TestClock, testPool } from '../support.ts'
@@ -28,11 +29,12 @@ type Facts = {
   proposerIndex: number
   parentRoot: Root
   feeRecipient: Hex
-  hasBlobs: boolean
+  /** Tells equal blocks apart. */
+  mark?: number
   /** Without a relay it is a bid of Gloas. */
   bid?: { relay?: PublicKey; wei: number; isForged?: boolean }
 }
-const good: Facts = { slot: 100, proposerIndex: 77, parentRoot: root('parent'), feeRecipient: FEE_RECIPIENT, hasBlobs: false }
+const good: Facts = { slot: 100, proposerIndex: 77, parentRoot: root('parent'), feeRecipient: FEE_RECIPIENT }
 
 /** A builder's block, which names the builder, with a relay's promise to pay us. */
 const built = (wei: number, relay = RELAY) => block({ feeRecipient: STRANGER, bid: { relay, wei } })
@@ -45,6 +47,7 @@ function block(change: Partial<Facts> = {}): ProducedBlock {
   const promised = bid && { bid: { ...bid, value: BigInt(bid.wei) } as never }
   return { ...facts, ...ids, ...HEADER_ROOTS, ...promised, fork: 'fulu', blinded: bid !== undefined, ssz: Buffer.from(text) }
 }
+const own = (one: ProducedBlock): ProducedBlock => ({ ...one, whole: one.ssz })
 const factsOf = ({ ssz }: Pick<ProducedBlock, 'ssz'>): Facts => JSON.parse(Buffer.from(ssz).toString())
 const weiOf = (value: Uint8Array) => factsOf(decodeBlockValue(value)).bid?.wei
 
@@ -130,11 +133,11 @@ async function proposing({ bids = [], bought, slashable = false, decided = block
 }
 
 describe('the auction of a block', () => {
-  it('passes on the bid of this node, or that it has none', async () => {
+  it('passes on the block of this node, with or without a bid', async () => {
     for (const bought of [built(150), undefined]) {
       const { sent } = await proposing({ ...(bought && { bought }) })
       const frames = sent.map(({ bytes }) => openDutyFrame(bytes)).map(({ kind, body }) => [kind, body.length && weiOf(body)])
-      assert.deepEqual(frames, Array(3).fill(['bid', bought ? 150 : 0]))
+      assert.deepEqual(frames, Array(3).fill(['bid', bought ? 150 : undefined]))
     }
   })
 
@@ -150,9 +153,22 @@ describe('the auction of a block', () => {
     const stolen = block({ feeRecipient: STRANGER, bid: { wei: 900 } })
     for (const bad of [block(forged), built(900, UNKNOWN_RELAY), block(old), stolen, built(49)]) {
       const { question, accepts } = await proposing({ bids: [bad] })
-      assert.deepEqual([question.always, await accepts(bad), await accepts(block())], [false, false, true])
+      assert.deepEqual([weiOf(await question.input()), await accepts(bad), await accepts(block())], [undefined, false, true])
     }
-    assert.ok((await proposing({ bids: [block({ bid: { wei: 900 } })] })).question.always)
+    assert.equal(weiOf(await (await proposing({ bids: [block({ bid: { wei: 900 } })] })).question.input()), 900)
+  })
+
+  it('gives the turn to the earlier leader if bids are equal, or if there are none', async () => {
+    const lead = leaderOf(instanceOf(duty), 4)
+    const turns = [1, 2, 3, 4].map((round) => lead(round))
+    for (const wei of [undefined, 200]) {
+      // The member can choose what its block has, and so its root.
+      for (const salt of [10, 20, 30, 40]) {
+        const [bought, ...bids] = [1, 2, 3, 4].map((by) => block({ mark: salt + by, ...(wei && { bid: { wei } }) }))
+        const { question } = await proposing({ ...(bought && { bought }), bids })
+        assert.deepEqual([question.always, factsOf(decodeBlockValue(await question.input())).mark], [true, salt + (turns[0] ?? 0)])
+      }
+    }
   })
 
   it('binds nobody by a bid that comes late, but the next leader proposes it', async () => {
@@ -175,7 +191,7 @@ describe('the auction of a block', () => {
     const { world, offer } = await proposing()
     const before = world.read
     for (let wei = 200; wei < 300; wei++) offer(2, built(wei))
-    offer(3, { ...built(400), ssz: new Uint8Array(MOST_BID_BYTES) })
+    offer(3, { ...built(400), ssz: new Uint8Array(MAX_VALUE_BYTES.proposal) })
     await settle()
     assert.equal(world.read - before, 1)
   })
@@ -228,7 +244,7 @@ describe('the proposal stages', () => {
   it('build at home for a day when a builder’s block does not come', async () => {
     const { builders, world, publish } = await proposing({ bought: built(150) })
     world.refusal = 'the relay has no payload'
-    await assert.rejects(publish(built(150)), { code: 'NO_PAYLOAD', message: /the relay has no payload/ })
+    await assert.rejects(publish(own(built(150))), { code: 'NO_PAYLOAD', message: /the relay has no payload/ })
     assert.deepEqual([builders.isWanted(101), builders.isWanted(100 + LOCAL_EPOCHS * 32)], [false, true])
   })
 
@@ -249,24 +265,32 @@ describe('the proposal stages', () => {
     assert.ok(trusted(100 + DISTRUST_EPOCHS * 32).every(Boolean))
   })
 
+  it('blame no member that has only prepared the block that did not come', async () => {
+    const { builders, publish, question } = await proposing()
+    question.onMessage?.(member(2), { value: encodeBlock(built(200)) } as QbftMessage)
+    await assert.rejects(publish(built(200)), { code: 'NO_PAYLOAD' })
+    assert.ok(pool.members.every((producer: ProducerId) => builders.trusts(producer, 101)))
+  })
+
   it('take a refusal for success when the node has the block from another member', async () => {
-    for (const one of [block(), built(150)]) {
+    for (const one of [own(block()), own(built(150))]) {
       const { world, publish } = await proposing()
       Object.assign(world, { refusal: 'no such block', isKnown: true })
       await publish(one)
     }
     const { world, publish } = await proposing()
     world.refusal = 'no such block'
-    await assert.rejects(publish(block()), { code: 'BROADCAST_REFUSED' })
+    await assert.rejects(publish(own(block())), { code: 'BROADCAST_REFUSED', message: /no such block/ })
   })
 
-  it('leave a block with blobs to the member that has them', async () => {
-    const [holder, other, forsaken] = [await proposing(), await proposing(), await proposing()]
-    const withBlobs = block({ hasBlobs: true })
-    await holder.publish({ ...withBlobs, blobs: new Uint8Array(1) })
+  it('leave a block to the member that has built it, and ignore that member if the block does not come', async () => {
+    const theirs = block({ mark: 2 })
+    const [holder, other, forsaken] = [await proposing(), await proposing({ bids: [theirs] }), await proposing({ bids: [theirs] })]
+    await holder.publish(own(block()))
     other.world.isKnown = true
-    await other.publish(withBlobs)
-    await assert.rejects(forsaken.publish(withBlobs), { code: 'BROADCAST_REFUSED', message: /the member that has the blobs/ })
+    await other.publish(theirs)
+    await assert.rejects(forsaken.publish(theirs), { code: 'BROADCAST_REFUSED', message: /the member that has built the block/ })
     assert.deepEqual([holder.world.published, other.world.published, forsaken.world.published], [1, 0, 0])
+    assert.deepEqual([other.builders.trusts(pool.members[1], 101), forsaken.builders.trusts(pool.members[1], 101)], [true, false])
   })
 })

@@ -1,0 +1,80 @@
+import { ContainerType, ProgressiveContainerType, type Type } from '@chainsafe/ssz'
+import type { phase0 } from '@lodestar/types'
+import { reasonOf } from '../../../client/errors.ts'
+import { bytesToHex, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
+import { BeaconError, type BlockHeader, type ProducedBlock } from '../../core/ports/beacon.ts'
+import { ssz } from '../../ssz.ts'
+
+// A summary of a container has roots in the place of some fields, and so the same root as the
+// container ("Summaries and expansions" in the specification of SSZ). Members agree on summaries of
+// blocks (docs/decisions/0070-summaries-of-blocks.md).
+
+/** Bytes of the largest field that stays as it is. Its root would be no shorter. */
+const ROOT_BYTES = 32
+
+type Fields = Record<string, Type<unknown>>
+/** The type of a summary, whose size is fixed, and the way to it from the whole value. */
+export type Summary<Whole, Short> = { readonly type: Type<Short>; of(whole: Whole): Short }
+type Opened<Whole> = { readonly [Name in keyof Whole]?: Summary<Whole[Name], unknown> }
+type Short<Whole, Open> = {
+  readonly [Name in keyof Whole]: Name extends keyof Open
+    ? Open[Name] extends { of(whole: never): infer Inner }
+      ? Inner
+      : never
+    : Whole[Name] extends number | bigint
+      ? Whole[Name]
+      : Uint8Array
+}
+
+/** Returns the summary of a field that stays whole. */
+export const kept = <Value>(type: Type<Value>): Summary<Value, Value> => ({ type, of: (value) => value })
+
+/** Returns the summary of a container. Each large field becomes its root, unless it is in `open`. */
+export function summaryOf<Whole, Open extends Opened<Whole>>(
+  container: Type<Whole> & { readonly fields: Fields },
+  open: Open,
+): Summary<Whole, Short<Whole, Open>> {
+  const parts = Object.entries(container.fields).map(([name, field]) => {
+    const isSmall = field.fixedSize !== null && field.fixedSize <= ROOT_BYTES
+    const hashed: Summary<unknown, unknown> = { type: ssz.Root, of: (value) => field.hashTreeRoot(value) }
+    const opened = open[name as keyof Whole] as Summary<unknown, unknown> | undefined
+    return [name, opened ?? (isSmall ? kept(field) : hashed)] as const
+  })
+  const fields = Object.fromEntries(parts.map(([name, { type }]) => [name, type]))
+  const type =
+    container instanceof ProgressiveContainerType ? new ProgressiveContainerType(fields, container.activeFields) : new ContainerType(fields)
+  const of = (whole: Whole) => Object.fromEntries(parts.map(([name, part]) => [name, part.of(whole[name as keyof Whole])]))
+  return { type, of } as unknown as Summary<Whole, Short<Whole, Open>>
+}
+
+/** Returns what `read` returns. Throws `BeaconError` MALFORMED if it throws. */
+export function parse<T>(read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof BeaconError) throw error
+    throw new BeaconError('MALFORMED', `not a block: ${reasonOf(error)}`, {}, { cause: error })
+  }
+}
+
+/** Returns the header of a block, and its root. Throws if a number is out of range. */
+export function headerFacts(
+  block: Omit<phase0.BeaconBlockHeader, 'bodyRoot'>,
+  bodyRoot: Uint8Array,
+): BlockHeader & Pick<ProducedBlock, 'blockRoot'> {
+  const { slot, proposerIndex, parentRoot, stateRoot } = block
+  return {
+    slot: toSlot(slot),
+    proposerIndex: toValidatorIndex(proposerIndex),
+    parentRoot: toRoot(bytesToHex(parentRoot)),
+    stateRoot: toRoot(bytesToHex(stateRoot)),
+    bodyRoot: toRoot(bytesToHex(bodyRoot)),
+    blockRoot: toRoot(bytesToHex(ssz.phase0.BeaconBlockHeader.hashTreeRoot({ slot, proposerIndex, parentRoot, stateRoot, bodyRoot }))),
+  }
+}
+
+/** Returns the bytes of a block that this node's beacon node has built. Throws for other blocks. */
+export function wholeOf({ whole, slot }: ProducedBlock): Uint8Array {
+  if (whole === undefined) throw new BeaconError('NOT_FOUND', `another member has built the block of slot ${slot}`, { slot })
+  return whole
+}
