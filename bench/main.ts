@@ -1,6 +1,7 @@
 import { Argument, Command, InvalidArgumentError } from 'commander'
 import { configureOutput, runProgram } from '../cli/support/run-program.ts'
-import { benchProposals } from './proposals.ts'
+import { benchCeremonies } from './ceremonies.ts'
+import { benchBids, benchLines } from './lines.ts'
 import { benchState } from './state.ts'
 import { type BenchResult, tableOf } from './support/figures.ts'
 import { describeMachine } from './support/machine.ts'
@@ -12,13 +13,16 @@ type Amounts = {
 const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Promise<BenchResult>)[]>> = {
   // This starts a chain, and lives through two years on it.
   page: () => [async () => (await import('./page.ts')).benchPage()],
-  proposals: () => [() => benchProposals({ size: 16, slots: 64 })],
+  // This takes a quarter of an hour.
+  lines: () => [benchLines],
+  bids: () => [benchBids],
+  ceremonies: () => [benchCeremonies],
   // This takes 8 minutes for each epoch, and 2 minutes to start.
   seats: ({ epochs }) => [async () => (await import('./seats.ts')).benchSeats({ epochs })],
   state: () => [() => benchState()],
 }
 
-const ON_REQUEST: readonly string[] = ['page', 'seats']
+const ON_REQUEST: readonly string[] = ['lines', 'page', 'seats']
 
 function parseCount(text: string): number {
   const count = Number(text)
@@ -31,7 +35,7 @@ const program = configureOutput(new Command('bench'))
     [
       'Measures clusters of 16 on simulated lines, and what an operator and the web page need of this machine.',
       'Nothing else should run meanwhile: the load when it began is printed with the figures.',
-      'docs/bench.md says what each name measures. "seats" takes 10 minutes.',
+      'docs/bench.md says what each name measures. "seats" takes 10 minutes, and "lines" 15.',
     ].join('\n'),
   )
   .addArgument(

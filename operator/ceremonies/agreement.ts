@@ -1,17 +1,24 @@
-import type { MemberIndex } from '../../client/ids.ts'
+import type { MemberIndex, Milliseconds } from '../../client/ids.ts'
 import { slotsInMs } from '../../ethereum/core/slots.ts'
 import type { AttemptName } from '../core/ports/ceremony.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
 import { leaderOf, type QbftIdentity, qbftIdentity } from '../protocol/qbft/identity.ts'
 import { justifyDecision } from '../protocol/qbft/justify.ts'
 import { QbftSession, valueRoot } from '../protocol/qbft/session.ts'
-import type { DecidedMessage, QbftInstance, QbftMessage } from '../protocol/qbft/types.ts'
+import type { DecidedMessage, QbftInstance, QbftMessage, StatementMessage } from '../protocol/qbft/types.ts'
 import { EarlyMessages } from './early-messages.ts'
 import { levelOf } from './faults.ts'
 import type { Run } from './run.ts'
 
 /** Messages that are kept of each member before this node takes part. */
 const EARLY_MESSAGES = 8
+
+/**
+ * How often the statements of a round are repeated, and the slots between. If only t members take
+ * part, a round needs each message of each. One that is lost would otherwise cost the round.
+ */
+const REPEATS = 4
+const REPEAT_SLOTS = 1 / 2
 
 /** The attempts of one round that have instances of their own: more than any clock reaches. */
 const ATTEMPTS = 2 ** 20
@@ -56,6 +63,9 @@ export class Agreement {
   /** Members that reported a decision without a proof. No other report of theirs is checked. */
   readonly #liars = new Set<MemberIndex>()
   #decision: DecidedMessage | undefined
+  /** This node's statements in its present round. */
+  #said: readonly StatementMessage[] = []
+  #cancelRepeat: () => void = () => {}
   #started = false
   /** A step of the session is running. What this node reads in it may change what it would sign. */
   #stepping = false
@@ -87,7 +97,10 @@ export class Agreement {
       isValid: (value, vouched) => this.#within(() => options.isValid(value, vouched)),
       identity: this.#identity,
       clock: ports.clock,
-      broadcast: (message) => say(message),
+      broadcast: (message) => {
+        say(message)
+        if (message.kind === 'statement') this.#keep(message)
+      },
       send: (to, message) => say(message, to),
       onDecided: ({ proof, value }) => this.#decide({ kind: 'decided', proof, value }),
       onFault: ({ member, fault }) =>
@@ -138,7 +151,28 @@ export class Agreement {
   }
 
   close(): void {
+    this.#cancelRepeat()
     this.#session.close()
+  }
+
+  /** Repeats a new statement, with the others of its round. */
+  #keep(message: StatementMessage): void {
+    const { round, type } = message.signed
+    const earlier = this.#said.filter(({ signed }) => signed.round === round)
+    if (earlier.some(({ signed }) => signed.type === type)) return
+    this.#said = [...earlier, message]
+    this.#repeat(REPEATS)
+  }
+
+  #repeat(times: number): void {
+    const { ports } = this.#options.run
+    this.#cancelRepeat()
+    if (times === 0) return
+    this.#cancelRepeat = ports.clock.at((ports.clock.now() + slotsInMs(ports, REPEAT_SLOTS)) as Milliseconds, () => {
+      if (this.#decision !== undefined) return
+      for (const message of this.#said) this.#options.say(message)
+      this.#repeat(times - 1)
+    })
   }
 
   #step(take: () => void): void {

@@ -23,6 +23,9 @@ function qbftType(bytes: Uint8Array): number | undefined {
   return bytes[0] === 1 ? bytes[14] : undefined
 }
 
+/** Makes a network of another kind for a run. */
+export type NetworkOf = (scheduler: Scheduler, random: Random) => Pick<SimNetwork, 'port'>
+
 /** Loses, delays, doubles and reorders messages, and cuts the cluster in two at times; all of it ends at `healAt`. */
 export class SimNetwork {
   readonly #scheduler: Scheduler

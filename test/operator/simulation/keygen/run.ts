@@ -9,7 +9,7 @@ import { leaderOf } from '../../../../operator/protocol/qbft/identity.ts'
 import { INSTANCE_CODES } from '../../../../operator/protocol/qbft/types.ts'
 import { signRootWith } from '../../../../operator/signer/keys/signing-key.ts'
 import { CeremonyChain, FIRST_ATTEMPT, HALF_TIME_MS, ONE_ATTEMPT, producerOf, SLOT_MS } from '../../unit/keygen/support/chain.ts'
-import { SimNetwork, type Weather } from '../network.ts'
+import { type NetworkOf, SimNetwork, type Weather } from '../network.ts'
 import { Random } from '../random.ts'
 import { Scheduler } from '../scheduler.ts'
 import { LIE_NAMES, LIES, type LieName } from './attacks.ts'
@@ -46,6 +46,7 @@ export type CeremonyRun = {
   readonly trace?: (line: string) => void
   /** Instead of what the seed says. */
   readonly fates?: ReadonlyMap<number, Fate>
+  readonly networkOf?: NetworkOf
 }
 
 /** Returns the member that proposes first when the members agree on the dealers. */
@@ -73,7 +74,7 @@ export async function runCeremonySeed(run: CeremonyRun): Promise<CeremonyOutcome
   const scheduler = new Scheduler(START)
   const weather = random.pick(WEATHERS)
   const healAt = START + 20 * SLOT_MS
-  const network = new SimNetwork({ scheduler, random: random.fork(), weather, start: START, healAt, size })
+  const network = run.networkOf?.(scheduler, random.fork()) ?? new SimNetwork({ scheduler, random: random.fork(), weather, start: START, healAt, size })
   const ids = Array.from({ length: size }, (_, at) => (at + 1) as ProducerId)
   const producers = ids.map((id) => producerOf(id, keysOf(id).operator, keysOf(id).signing.publicKey))
   const chain = new CeremonyChain({ scheduler, random: random.fork(), producers, periods: ONE_ATTEMPT })

@@ -7,7 +7,7 @@ export type SimWorld = {
   readonly seed: number
   readonly size: number
   readonly scheduler: Scheduler
-  readonly network: SimNetwork
+  readonly network: Pick<SimNetwork, 'port'>
   readonly chain: CeremonyChain
   readonly trace: ((line: string) => void) | undefined
 }

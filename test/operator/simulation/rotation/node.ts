@@ -32,7 +32,7 @@ import { type Disk, knowledgeStore, newDisk, sealedStates, shareStore } from './
 
 export type Environment = {
   readonly scheduler: Scheduler
-  readonly network: SimNetwork
+  readonly network: Pick<SimNetwork, 'port'>
   readonly chain: CeremonyChain
   readonly random: Random
 }

@@ -5,7 +5,7 @@ import { disputeCall } from '../../../../operator/disputes/service.ts'
 import { addressOf } from '../../../../operator/protocol/messages/ecdsa.ts'
 import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
 import { CeremonyChain, EPOCH_MS, GENESIS_MS, producerOf, type SendFailure, SLOT_MS } from '../../unit/keygen/support/chain.ts'
-import { SimNetwork } from '../network.ts'
+import { type NetworkOf, SimNetwork } from '../network.ts'
 import { Random } from '../random.ts'
 import { Scheduler } from '../scheduler.ts'
 import { firstShares } from './crypto.ts'
@@ -44,9 +44,11 @@ export type RotationOutcome = {
 export async function runRotations({
   seed,
   change = {},
+  networkOf,
 }: {
   readonly seed: number
   readonly change?: Partial<RotationPlan>
+  readonly networkOf?: NetworkOf
 }): Promise<RotationOutcome> {
   const random = new Random(seed)
   const plan = drawRotationPlan(random.fork(), change)
@@ -54,7 +56,7 @@ export async function runRotations({
   const ids = Array.from({ length: plan.producers }, (_, at) => (at + 1) as ProducerId)
   const { weather } = plan
   const end = GENESIS_MS + plan.epochs * EPOCH_MS
-  const network = new SimNetwork({ scheduler, random: random.fork(), weather, start: GENESIS_MS, healAt: end, size: plan.producers })
+  const network = networkOf?.(scheduler, random.fork()) ?? new SimNetwork({ scheduler, random: random.fork(), weather, start: GENESIS_MS, healAt: end, size: plan.producers })
   const producers = ids.map((id) => ({
     ...producerOf(id, addressOf(operatorKeyOf(seed, id)), toPublicKey(bytesToHex(signingSecretOf(seed, id).toPublicKey().toBytes()))),
     ...(plan.away?.includes(id) && { eligible: { from: end / 1000, until: Infinity } }),

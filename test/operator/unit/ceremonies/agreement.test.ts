@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { MemberIndex } from '../../../../client/ids.ts'
+import { Agreement, type AgreementOptions } from '../../../../operator/ceremonies/agreement.ts'
+import { INSTANCE_CODES } from '../../../../operator/protocol/qbft/types.ts'
+import { wide } from '../../simulation/keyless.ts'
+import { Random } from '../../simulation/random.ts'
+import { ProcessClock, Scheduler } from '../../simulation/scheduler.ts'
+import { recordingLog } from '../duties/support.ts'
+import { FIRST_ATTEMPT, GENESIS_MS, SLOT_MS, SPEC } from '../keygen/support/chain.ts'
+
+const [SIZE, THRESHOLD] = [16, 11]
+const LOSS = 0.2
+/** Half of an attempt on mainnet has 768 slots. */
+const SLOTS = 200
+
+/** Returns how many of t members decide, while the other members are silent. */
+async function decided(seed: number): Promise<number> {
+  const [scheduler, random] = [new Scheduler(GENESIS_MS), new Random(seed)]
+  const members = Array.from({ length: SIZE }, (_, at) => ({ id: at + 1, operator: wide(20, at) }))
+  const present = random.shuffle(members).slice(0, THRESHOLD)
+  const agreements = new Map<number, Agreement>()
+  for (const { id: self } of present) {
+    const operatorKey = { signOnce: () => wide(65, self), together: (work: () => unknown) => work(), recall: () => [] }
+    const ports = { clock: new ProcessClock(scheduler), beacon: { spec: SPEC }, operatorKey, verifyEcdsa: () => true, ...recordingLog() }
+    const ceremony = { members, context: { ...FIRST_ATTEMPT, size: SIZE, threshold: THRESHOLD, self } }
+    const say: AgreementOptions['say'] = (message, to) => {
+      for (const [id, other] of agreements) {
+        if (id === self || (to !== undefined && to !== id) || random.chance(LOSS)) continue
+        scheduler.at(scheduler.now + random.int(1, SLOT_MS / 4), () => other.receive(self as MemberIndex, message))
+      }
+    }
+    const run = { ports, ceremony } as unknown as AgreementOptions['run']
+    const rules = { input: () => Uint8Array.of(self), isValid: () => true }
+    agreements.set(self, new Agreement({ run, subject: INSTANCE_CODES.rotation, maxValueBytes: 1, firstRoundSlots: 2, say, ...rules }))
+  }
+  for (const agreement of agreements.values()) agreement.start()
+  await scheduler.run(GENESIS_MS + SLOTS * SLOT_MS, () => false)
+  return [...agreements.values()].filter(({ decision }) => decision !== undefined).length
+}
+
+it('eleven members of 16 agree, though a fifth of their messages is lost', async () => {
+  for (const seed of [1, 2, 3]) assert.equal(await decided(seed), THRESHOLD, `seed ${seed}`)
+})
