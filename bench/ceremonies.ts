@@ -59,7 +59,8 @@ async function measure(size: number, run: (networkOf: NetworkOf) => Promise<{ re
   return { ms: last - first, bytes: internet?.bytes ?? [] }
 }
 
-const generate = (seed: number): Promise<Sample> => measure(SIZE, (networkOf) => runCeremonySeed({ seed, size: SIZE, fates: new Map(), networkOf }))
+const generate = (seed: number): Promise<Sample> =>
+  measure(SIZE, (networkOf) => runCeremonySeed({ seed, size: SIZE, fates: new Map(), networkOf }))
 
 /** No member of the present cluster is in the next one, as is usual among many producers. */
 function rotate(seed: number): Promise<Sample> {

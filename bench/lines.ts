@@ -1,7 +1,15 @@
 import { attest } from '../test/operator/simulation/lines/attesting.ts'
 import { DUE_MS, type Fork, SIZE, SLOT_MS } from '../test/operator/simulation/lines/cluster.ts'
 import { GOOD_LINES, HOME_LINES } from '../test/operator/simulation/lines/internet.ts'
-import { LIARS, LIES, type Lie, type Outcome, type Proposing, partOfBestBids, propose } from '../test/operator/simulation/lines/proposing.ts'
+import {
+  LIARS,
+  LIES,
+  type Lie,
+  type Outcome,
+  type Proposing,
+  partOfBestBids,
+  propose,
+} from '../test/operator/simulation/lines/proposing.ts'
 import { type BenchResult, figure, upperBound } from './support/figures.ts'
 
 /** Slots of one cluster's life. Each life has the next seed, from 1. */
@@ -33,12 +41,12 @@ function blocks(what: string, lives: number, setting: Omit<Proposing, 'slots'>):
 }
 
 export const ROWS: readonly Row[] = [
-  attestations('', 96, { fork: 'gloas' }),
-  attestations('', 8, { fork: 'fulu' }),
-  attestations(', each block at the last moment', 8, { fork: 'gloas', late: 1 }),
-  ...FORKS.flatMap((fork) => (['bids', 'no bids'] as const).map((builders) => blocks('', 6, { fork, builders, lines: HOME_LINES }))),
-  ...(['unknown relay', 'silent relay'] as const).map((builders) => blocks('', 3, { fork: 'fulu', builders, lines: HOME_LINES })),
-  blocks(', good lines', 48, { fork: 'gloas', builders: 'bids', lines: GOOD_LINES }),
+  attestations('', 60, { fork: 'gloas' }),
+  attestations('', 4, { fork: 'fulu' }),
+  attestations(', each block at the last moment', 6, { fork: 'gloas', late: 1 }),
+  ...FORKS.flatMap((fork) => (['bids', 'no bids'] as const).map((builders) => blocks('', fork === 'gloas' ? 5 : 3, { fork, builders, lines: HOME_LINES }))),
+  ...(['unknown relay', 'silent relay'] as const).map((builders) => blocks('', 1, { fork: 'fulu', builders, lines: HOME_LINES })),
+  blocks(', good lines', 30, { fork: 'gloas', builders: 'bids', lines: GOOD_LINES }),
 ]
 
 /** Returns a sentence about the duties that failed. */
@@ -55,7 +63,12 @@ export async function benchLines(): Promise<BenchResult> {
   for (const row of ROWS) {
     const times: number[] = []
     for (let seed = 1; seed <= row.lives; seed++) times.push(...(await row.live(seed)))
-    figures.push(figure(row.what, times.map((ms) => Math.min(ms, SLOT_MS))))
+    figures.push(
+      figure(
+        row.what,
+        times.map((ms) => Math.min(ms, SLOT_MS)),
+      ),
+    )
     notes.push(failuresOf(row, times))
   }
   return { name: 'lines', title: `Duties of a cluster of ${SIZE} on home lines: the slot's beginning → published`, figures, notes }

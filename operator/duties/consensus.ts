@@ -55,9 +55,11 @@ const RETRY = { first: 1 / 8, longest: 4 } as const
  */
 const BLOCK_ROUND_MS = { known: 700, awaited: 2_000 } as const
 /**
- * Rounds that last as long as the first. By then the third leader has a block. And an attestation
- * is decided before aggregators need it, though the second leader lacked a late block.
+ * Longest second and third round of an attestation, ms. The second leader may lack a late block
+ * that is the others' target. Then the third has to succeed before aggregators need the result.
  */
+const ATTESTATION_ROUND_MS = 800
+/** Rounds before they grow. By then the third leader has a block, or the slot's head. */
 const EVEN_ROUNDS: Partial<Record<ConsensusType, number>> = { proposal: 2, attestation: 3 }
 
 /** Duties whose first round has no leader (docs/decisions/0019-no-leader-first.md). */
@@ -291,6 +293,7 @@ export class Consensus {
           ? Math.min(settings.firstRoundMs, BLOCK_ROUND_MS[callbacks.always ? 'known' : 'awaited'])
           : settings.firstRoundMs,
       evenRounds: EVEN_ROUNDS[duty.type] ?? 1,
+      ...(duty.type === 'attestation' && { laterRoundMs: Math.min(settings.firstRoundMs, ATTESTATION_ROUND_MS) }),
       allPropose: ALL_PROPOSE.has(duty.type),
       followsLeader: !callbacks.always,
       isValid: callbacks.isValid,

@@ -36,7 +36,11 @@ type Payload = Pick<electra.ExecutionPayloadHeader, 'parentHash' | 'timestamp'> 
 }
 
 /** Reads the bid in front of a blinded block. Throws if the relay has not signed it. */
-export function readBid(bytes: Uint8Array, { parentHash, timestamp, roots }: Payload, spec: Pick<ChainSpec, 'genesisForkVersion'>): RelayBid {
+export function readBid(
+  bytes: Uint8Array,
+  { parentHash, timestamp, roots }: Payload,
+  spec: Pick<ChainSpec, 'genesisForkVersion'>,
+): RelayBid {
   const value = ssz.UintBn256.deserialize(bytes.subarray(0, VALUE_BYTES))
   const pubkey = bytes.subarray(VALUE_BYTES, VALUE_BYTES + KEY_BYTES)
   const signature = blst.Signature.fromBytes(bytes.subarray(VALUE_BYTES + KEY_BYTES, HEAD_BYTES), true)

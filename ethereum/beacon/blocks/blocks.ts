@@ -59,7 +59,10 @@ export function decodeBlock({ fork, blinded, ssz: bytes }: EncodedBlock, spec: P
 
 function ownFacts(bytes: Uint8Array) {
   const block = OWN.type.deserialize(bytes)
-  return { ...headerFacts(block, OWN_BODY.type.hashTreeRoot(block.body)), feeRecipient: bytesToHex(block.body.executionPayload.feeRecipient) }
+  return {
+    ...headerFacts(block, OWN_BODY.type.hashTreeRoot(block.body)),
+    feeRecipient: bytesToHex(block.body.executionPayload.feeRecipient),
+  }
 }
 
 function blindedFacts(bytes: Uint8Array, spec: Pick<ChainSpec, 'genesisForkVersion'>) {

@@ -3,7 +3,7 @@ import type { RoundChange } from './round-changes.ts'
 import type { PreparedCertificate, QbftEffect, QbftMessage, QbftSettings, SignedStatement, Statement } from './types.ts'
 import { LONGEST_ROUND, ZERO_ROOT } from './types.ts'
 
-type Settings = Pick<QbftSettings, 'self' | 'sign' | 'firstRoundMs' | 'evenRounds' | 'leaderOf' | 'isAway'>
+type Settings = Pick<QbftSettings, 'self' | 'sign' | 'firstRoundMs' | 'evenRounds' | 'laterRoundMs' | 'leaderOf' | 'isAway'>
 
 /** Collects what a member says, and what it asks of its caller, in order. */
 export class Effects {
@@ -29,8 +29,9 @@ export class Effects {
   }
 
   askForTimer(round: number): void {
-    const { firstRoundMs, evenRounds = 1 } = this.#settings
-    this.ask({ kind: 'timer', round, afterMs: firstRoundMs * Math.min(2 ** Math.max(0, round - evenRounds), LONGEST_ROUND) })
+    const { firstRoundMs, evenRounds = 1, laterRoundMs = firstRoundMs } = this.#settings
+    const grownMs = round === 1 ? firstRoundMs : laterRoundMs * 2 ** Math.max(0, round - evenRounds)
+    this.ask({ kind: 'timer', round, afterMs: Math.min(grownMs, firstRoundMs * LONGEST_ROUND) })
   }
 
   /** Asks for a timer that ends the round at once if its leader is away. */

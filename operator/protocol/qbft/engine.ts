@@ -271,6 +271,7 @@ export class QbftEngine {
   }
 
   #tryPart(): boolean {
+    if (this.#committed && this.#messages.roundChanges.countFrom(this.#round + 1) > 0) this.#first.follow(this.#round)
     if (this.#committed || !this.#first.isSplit(this.#round)) return false
     this.#changeRound(this.#round + 1)
     return true

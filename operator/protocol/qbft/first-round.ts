@@ -12,7 +12,7 @@ export class FirstRound {
   readonly #settings: Settings
   readonly #prepares: Tally
   readonly #effects: Effects
-  /** Whether the round ends early, because no value has a quorum. */
+  /** Whether the round ends early, because no value has a quorum, or members have left. */
   #isParting = false
 
   constructor(settings: Settings, parts: { readonly prepares: Tally; readonly effects: Effects }) {
@@ -39,6 +39,16 @@ export class FirstRound {
     if (!this.#isParting) this.#effects.ask({ kind: 'timer', round, afterMs: firstRoundMs * PARTING })
     this.#isParting = true
     return false
+  }
+
+  /**
+   * Ends the round soon, because this member has committed and another has left. Those that have
+   * left may be too few to draw the others along, and those that stay too few to decide.
+   */
+  follow(round: number): void {
+    if (!this.isOpen(round) || this.#isParting) return
+    this.#isParting = true
+    this.#effects.ask({ kind: 'timer', round, afterMs: this.#settings.firstRoundMs * PARTING })
   }
 
   /** Gives the round its whole time back, because a value has a quorum now. */

@@ -7,7 +7,17 @@ import type { Decision, QbftEffect, QbftFault, QbftMessage, QbftSettings } from 
 
 export type QbftSessionOptions = Pick<
   QbftSettings,
-  'size' | 'quorum' | 'self' | 'leaderOf' | 'isAway' | 'firstRoundMs' | 'evenRounds' | 'allPropose' | 'followsLeader' | 'isValid'
+  | 'size'
+  | 'quorum'
+  | 'self'
+  | 'leaderOf'
+  | 'isAway'
+  | 'firstRoundMs'
+  | 'evenRounds'
+  | 'laterRoundMs'
+  | 'allPropose'
+  | 'followsLeader'
+  | 'isValid'
 > & {
   readonly identity: QbftIdentity
   readonly clock: Clock

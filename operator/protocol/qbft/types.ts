@@ -99,8 +99,10 @@ export type QbftSettings = {
    * `LONGEST_ROUND` times this.
    */
   readonly firstRoundMs: number
-  /** The number of rounds that last as long as the first. It is 1 if undefined. */
+  /** The number of rounds before they grow. It is 1 if undefined. */
   readonly evenRounds?: number
+  /** Milliseconds from which the rounds after the first grow, if these begin shorter. */
+  readonly laterRoundMs?: number
   /**
    * If set, all members propose in round 1 (docs/decisions/0019-no-leader-first.md). All members
    * need the same setting.

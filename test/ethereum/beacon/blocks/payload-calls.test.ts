@@ -129,8 +129,7 @@ describe('payloads that come apart from blocks', () => {
     signed.signature = BUILDER_KEY.sign(getExecutionPayloadBidSigningRoot(await configOf(), signed.message)).toBytes()
     return block
   }
-  const readBought = async (change: object = {}) =>
-    readSummary(true, ssz.gloas.BeaconBlock.serialize(await bought(change)))
+  const readBought = async (change: object = {}) => readSummary(true, ssz.gloas.BeaconBlock.serialize(await bought(change)))
 
   it('are bought from builders, and worth what the chain enforces', async () => {
     const message = await bought()

@@ -74,7 +74,8 @@ export async function runCeremonySeed(run: CeremonyRun): Promise<CeremonyOutcome
   const scheduler = new Scheduler(START)
   const weather = random.pick(WEATHERS)
   const healAt = START + 20 * SLOT_MS
-  const network = run.networkOf?.(scheduler, random.fork()) ?? new SimNetwork({ scheduler, random: random.fork(), weather, start: START, healAt, size })
+  const network =
+    run.networkOf?.(scheduler, random.fork()) ?? new SimNetwork({ scheduler, random: random.fork(), weather, start: START, healAt, size })
   const ids = Array.from({ length: size }, (_, at) => (at + 1) as ProducerId)
   const producers = ids.map((id) => producerOf(id, keysOf(id).operator, keysOf(id).signing.publicKey))
   const chain = new CeremonyChain({ scheduler, random: random.fork(), producers, periods: ONE_ATTEMPT })

@@ -127,7 +127,10 @@ export class Internet {
   #route(from: Host, to: Host, bytes: Uint8Array): void {
     const scheduler = this.#scheduler
     const hear = (): void => void scheduler.at(this.#work(to, WORK_MS.hear), () => to.handler?.(from.id as ProducerId, bytes))
-    if (from.relays.length === 0 || to.relays.length === 0) return this.#write(from, to, bytes.length + FRAME_BYTES, hear)
+    if (from.relays.length === 0 || to.relays.length === 0) {
+      this.#write(from, to, bytes.length + FRAME_BYTES, hear)
+      return
+    }
     // One of the two has dialed the other, at the relay of the other.
     const { relays } = (from.id + to.id) % 2 === Number(from.id < to.id) ? from : to
     const relay = relays.find(({ downFrom }) => scheduler.now < downFrom + FAIL_OVER_MS)

@@ -58,5 +58,8 @@ describe('a cluster of 16 on home lines', () => {
 })
 
 it('the bound of a rate is that of Clopper and Pearson', () => {
-  assert.deepEqual([upperBound(0, 1_000).toFixed(5), upperBound(1, 10).toFixed(3), upperBound(5, 100).toFixed(3)], ['0.00299', '0.394', '0.102'])
+  assert.deepEqual(
+    [upperBound(0, 1_000).toFixed(5), upperBound(1, 10).toFixed(3), upperBound(5, 100).toFixed(3)],
+    ['0.00299', '0.394', '0.102'],
+  )
 })

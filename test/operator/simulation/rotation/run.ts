@@ -56,7 +56,9 @@ export async function runRotations({
   const ids = Array.from({ length: plan.producers }, (_, at) => (at + 1) as ProducerId)
   const { weather } = plan
   const end = GENESIS_MS + plan.epochs * EPOCH_MS
-  const network = networkOf?.(scheduler, random.fork()) ?? new SimNetwork({ scheduler, random: random.fork(), weather, start: GENESIS_MS, healAt: end, size: plan.producers })
+  const network =
+    networkOf?.(scheduler, random.fork()) ??
+    new SimNetwork({ scheduler, random: random.fork(), weather, start: GENESIS_MS, healAt: end, size: plan.producers })
   const producers = ids.map((id) => ({
     ...producerOf(id, addressOf(operatorKeyOf(seed, id)), toPublicKey(bytesToHex(signingSecretOf(seed, id).toPublicKey().toBytes()))),
     ...(plan.away?.includes(id) && { eligible: { from: end / 1000, until: Infinity } }),

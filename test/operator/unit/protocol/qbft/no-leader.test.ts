@@ -78,6 +78,15 @@ describe('QBFT where all propose in round 1', () => {
     assert.deepEqual(typesOf(engine.timeout(1)), ['round-change'])
   })
 
+  it('follows soon if it has committed and another member has left the round: neither side may have enough', () => {
+    const engine = new QbftEngine(settings(2, 4, OPEN))
+    engine.start()
+    engine.propose(bytes('one'))
+    for (const from of [1, 3]) engine.receive(member(from), offer(from, 'one'))
+    const left = engine.receive(member(3), bare(signed(3, { type: 'round-change', round: 2, value: ZERO_ROOT })))
+    assert.deepEqual(left, [{ kind: 'timer', round: 1, afterMs: 100 / 8 }])
+  })
+
   it('takes the leader’s value in the place of its own if it comes first and is valid, nobody else’s', () => {
     const says = (from: number, value: string): string | undefined => {
       const engine = new QbftEngine(settings(3, 4, OPEN))
