@@ -53,7 +53,7 @@ const RETRY = { first: 1 / 8, longest: 4 } as const
  * Longest first round of a block, ms. Usually the auction has a winner. Otherwise the leader's
  * beacon node is still building.
  */
-const BLOCK_ROUND_MS = { known: 700, awaited: 2_000 } as const
+const BLOCK_ROUND_MS = { known: 1_000, awaited: 2_000 } as const
 /**
  * Longest second and third round of an attestation, ms. The second leader may lack a late block
  * that is the others' target. Then the third has to succeed before aggregators need the result.
@@ -204,7 +204,8 @@ export class Consensus {
     const isSilent = (member: MemberIndex): boolean => (always && ALL_PROPOSE.has(duty.type)) || question.isSilent?.(member) === true
     const isAway = (member: MemberIndex): boolean =>
       this.#isAway(duty.pool.members[member - 1]) || (member !== duty.pool.self && !progress.heard.has(member) && isSilent(member))
-    const session = this.#openSession(duty, { isValid, isAway, onDecided: resolve, onRound, onRefused, always })
+    const isPresent = (member: MemberIndex): boolean => question.isSilent?.(member) === false
+    const session = this.#openSession(duty, { isValid, isAway, isPresent, onDecided: resolve, onRound, onRefused, always })
     const stop = onChange(() => session.reconsider())
     instance.receive = (from, body) => {
       progress.heard.add(from)
@@ -260,6 +261,7 @@ export class Consensus {
       readonly onRound: (round: number) => void
       readonly onRefused: (refusal: unknown) => void
       readonly isAway: (member: MemberIndex) => boolean
+      readonly isPresent: (member: MemberIndex) => boolean
       readonly always: boolean
     },
   ): QbftSession {
@@ -288,6 +290,7 @@ export class Consensus {
       self: pool.self,
       leaderOf: leaderOf(instance, size),
       isAway: callbacks.isAway,
+      isPresent: callbacks.isPresent,
       firstRoundMs:
         duty.type === 'proposal'
           ? Math.min(settings.firstRoundMs, BLOCK_ROUND_MS[callbacks.always ? 'known' : 'awaited'])

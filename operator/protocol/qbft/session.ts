@@ -12,6 +12,7 @@ export type QbftSessionOptions = Pick<
   | 'self'
   | 'leaderOf'
   | 'isAway'
+  | 'isPresent'
   | 'firstRoundMs'
   | 'evenRounds'
   | 'laterRoundMs'

@@ -95,6 +95,11 @@ export type QbftSettings = {
    */
   isAway?(member: MemberIndex): boolean
   /**
+   * Returns whether a member is known to take part. If all propose, round 1 waits for such a member
+   * while its prepare can still make a quorum.
+   */
+  isPresent?(member: MemberIndex): boolean
+  /**
    * Milliseconds of round 1. Each round lasts twice as long as the one before, up to
    * `LONGEST_ROUND` times this.
    */

@@ -78,6 +78,17 @@ describe('QBFT where all propose in round 1', () => {
     assert.deepEqual(typesOf(engine.timeout(1)), ['round-change'])
   })
 
+  it('waits for a member that is known to be there, while its prepare can make a quorum', () => {
+    const effectsAfter = (third: string) => {
+      const engine = new QbftEngine(settings(2, 4, { ...OPEN, isPresent: () => true }))
+      engine.start()
+      engine.propose(bytes('one'))
+      engine.receive(member(4), offer(4, 'two'))
+      return engine.receive(member(3), offer(3, third))
+    }
+    assert.deepEqual([effectsAfter('one'), effectsAfter('three')], [[], [{ kind: 'timer', round: 1, afterMs: 100 / 8 }]])
+  })
+
   it('follows soon if it has committed and another member has left the round: neither side may have enough', () => {
     const engine = new QbftEngine(settings(2, 4, OPEN))
     engine.start()
