@@ -85,7 +85,8 @@ class Chain {
       follow: ({ onHead }: { readonly onHead: (head: object) => void }) => void this.#followers.push(onHead),
       produceBlock: async (slot: Slot) => {
         this.#assertPresent(slot)
-        return readBlock({ ssz: Buffer.from(JSON.stringify({ slot, proposerIndex: slot % POOLS, parentRoot: this.#head.root, self })) })
+        const ssz = Buffer.from(JSON.stringify({ slot, proposerIndex: slot % POOLS, parentRoot: this.#head.root, self }))
+        return { ...(await readBlock({ ssz })), whole: ssz }
       },
       publishBlock: async (block: ProducedBlock) => this.#import(block),
       attestationData: async (slot: Slot) => {
