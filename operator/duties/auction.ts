@@ -21,8 +21,8 @@ import { DUTY_CODES, dutyId } from './types.ts'
  * When members stop passing on blocks, and when they choose, as parts of the time until attestations
  * are due. The time in between is for the way. So honest members choose among the same blocks.
  */
-const LAST_CALL = { withRelays: 1 / 3, fromGloas: 3 / 10 } as const
-const CLOSE = 5 / 12
+const LAST_CALL = 1 / 3
+const CLOSE = 4 / 9
 /** A bid must pay a part of what this node's own block would. Nodes know different transactions. */
 const LEAST_PART = 2n
 
@@ -82,10 +82,9 @@ export class Auction {
    * the time for bids is over. Rejects with `DutyError` when the signal aborts.
    */
   async run(building: Promise<ProducedBlock>, signal: AbortSignal): Promise<void> {
-    const { beacon, time } = this.#ports
-    const lastCall = LAST_CALL[beacon.hasSeparatePayloads(this.duty.slot) ? 'fromGloas' : 'withRelays']
+    const { time } = this.#ports
     const cancels = [
-      time.clock.at(this.#timeOf(lastCall), () => this.#answer(undefined)),
+      time.clock.at(this.#timeOf(LAST_CALL), () => this.#answer(undefined)),
       time.clock.at(this.#timeOf(CLOSE), this.#closing.resolve),
     ]
     building

@@ -201,7 +201,7 @@ export class Consensus {
       progress.silenced = refusal
     }
     // If all members speak in round 1, a later leader that has not spoken is most likely down.
-    const isSilent = (member: MemberIndex): boolean => (always && ALL_PROPOSE.has(duty.type)) || question.isSilent?.(member) === true
+    const isSilent = (member: MemberIndex): boolean => question.isSilent?.(member) ?? ALL_PROPOSE.has(duty.type)
     const isAway = (member: MemberIndex): boolean =>
       this.#isAway(duty.pool.members[member - 1]) || (member !== duty.pool.self && !progress.heard.has(member) && isSilent(member))
     const isPresent = (member: MemberIndex): boolean => question.isSilent?.(member) === false
