@@ -9,7 +9,7 @@ import { runRotations } from '../test/operator/simulation/rotation/run.ts'
 import { SLOT_MS as SHORT_SLOT_MS } from '../test/operator/unit/keygen/support/chain.ts'
 import { type BenchResult, figure } from './support/figures.ts'
 
-const RUNS = 3
+const SEED = 1
 /** The simulated chain has short slots. So the lines' clock runs faster, and sees slots of 12 s. */
 const FASTER = SLOT_MS / SHORT_SLOT_MS
 /** Ceremonies wait for members that are down, so nobody is. */
@@ -76,10 +76,9 @@ function rotate(seed: number): Promise<Sample> {
 export async function benchCeremonies(): Promise<BenchResult> {
   const figures = []
   for (const [name, run] of Object.entries({ 'key generation': generate, rotation: rotate })) {
-    const samples: Sample[] = []
-    for (let seed = 1; seed <= RUNS; seed++) samples.push(await run(seed))
-    const [times, megabytes] = [samples.map(({ ms }) => ms), samples.flatMap(({ bytes }) => bytes.map((sent) => sent / 1e6))]
-    figures.push(figure(`${name}: first message → result signed by all`, times), figure(`${name}: sent by a member`, megabytes, 'MB'))
+    const { ms, bytes } = await run(SEED)
+    const megabytes = bytes.map((sent) => sent / 1e6)
+    figures.push(figure(`${name}: first message → result signed by all`, [ms]), figure(`${name}: sent by a member`, megabytes, 'MB'))
   }
   return { name: 'ceremonies', title: `Ceremonies of clusters of ${SIZE} on home lines`, figures, notes: [] }
 }
