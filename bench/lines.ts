@@ -44,7 +44,9 @@ export const ROWS: readonly Row[] = [
   attestations('', 60, { fork: 'gloas' }),
   attestations('', 4, { fork: 'fulu' }),
   attestations(', each block at the last moment', 6, { fork: 'gloas', late: 1 }),
-  ...FORKS.flatMap((fork) => (['bids', 'no bids'] as const).map((builders) => blocks('', fork === 'gloas' ? 5 : 3, { fork, builders, lines: HOME_LINES }))),
+  ...FORKS.flatMap((fork) =>
+    (['bids', 'no bids'] as const).map((builders) => blocks('', fork === 'gloas' ? 5 : 3, { fork, builders, lines: HOME_LINES })),
+  ),
   ...(['unknown relay', 'silent relay'] as const).map((builders) => blocks('', 1, { fork: 'fulu', builders, lines: HOME_LINES })),
   blocks(', good lines', 30, { fork: 'gloas', builders: 'bids', lines: GOOD_LINES }),
 ]

@@ -21,8 +21,8 @@ export const GOOD_LINES: Lines = { ...HOME_LINES, roundTripMs: { least: 40, most
 const JITTER_MS = 20
 /** The mean length of an outage. With 5 % of the time, a member goes down every 3.2 hours. */
 const OUTAGE_MS = 10 * 60_000
-/** A relay that loses its power closes no connection. Its users have another one after this time. */
-const FAIL_OVER_MS = 30_000
+/** A relay that loses its power closes no connection. Pings find that out (`p2p/link.ts`). */
+const FAIL_OVER_MS = 5_000
 /** What envelope, multiplexer and encryption add to a message. A relayed one has it twice. */
 const FRAME_BYTES = 45
 /**
