@@ -108,6 +108,9 @@ export function simBeacon(options: SimBeaconOptions): BeaconNode {
       }),
     payloadStatus: (slot) =>
       answer(() => {
+        const own = chain.published.blocks.find((one) => one.slot === slot)
+        const hasPayload = chain.published.payloads.some((one) => one.kind === 'payload' && one.slot === slot)
+        if (own && hasPayload) return { beaconBlockRoot: own.blockRoot, slot, payloadPresent: true, blobDataAvailable: true }
         const block = view.blocks.get(slot)
         return block && { beaconBlockRoot: block.root, slot, payloadPresent: slot % 2 === 0, blobDataAvailable: true }
       }),
@@ -238,6 +241,8 @@ function decodeBlock({ fork, blinded, ssz }: Pick<ProducedBlock, 'fork' | 'blind
     readonly feeRecipient: Hex
     readonly relay?: PublicKey
   }
+  // SSZ has no missing fields, whatever a garbler does.
+  if (typeof facts.feeRecipient !== 'string' || typeof facts.parentRoot !== 'string') throw new Error('not a block')
   const blockRoot = sha('block root', Buffer.from(ssz).toString('hex')) as Root
   return {
     fork,
