@@ -6,7 +6,7 @@ import { LIARS, type Lie, partOfBestBids, propose } from './lines/proposing.ts'
 // Each member leads first once. All clocks and lines are simulated, so the machine does not matter.
 // Nobody is down, because the liars have taken all five seats that a cluster can spare.
 const withLiars = (lie: Lie) =>
-  propose({ slots: 16, fork: 'gloas', lines: { ...HOME_LINES, down: 0 }, builders: 'bids', liars: { members: LIARS, lie } })
+  propose({ slots: 16, fork: 'fulu', lines: { ...HOME_LINES, down: 0 }, builders: 'bids', liars: { members: LIARS, lie } })
 
 describe('a cluster of 16 on home lines, with five liars', () => {
   it('gets at least 95 % of the best bids, whatever the liars say that their blocks are worth', async () => {
@@ -16,7 +16,7 @@ describe('a cluster of 16 on home lines, with five liars', () => {
       'a bid on an old parent',
       'a bid that was made for another slot',
     ] as const) {
-      const part = partOfBestBids(await withLiars(lie), 'gloas')
+      const part = partOfBestBids(await withLiars(lie), 'fulu')
       assert.ok(part >= 0.95, `${lie}: ${part}`)
     }
   })
