@@ -9,14 +9,16 @@ const REPORT_MS = 1_000
 const BUFFER_BYTES = 2 ** 23
 
 const homes = Array.from({ length: Number(process.argv[2]) }, (_, at) => at + 1)
-const byPublicHost = new Map(homes.map((home) => [publicHostOf(home), home]))
+/** Returns the network of an address. A home may get another address in its network. */
+const networkOf = (host = ''): string => host.slice(0, host.lastIndexOf('.'))
+const byNetwork = new Map(homes.map((home) => [networkOf(publicHostOf(home)), home]))
 const traffic = { packets: 0, lost: 0, bytes: 0 }
 
 // Each cable has a socket, and so a buffer, of its own.
 for (const from of homes) {
   const socket = createSocket({ type: 'udp4', recvBufferSize: BUFFER_BYTES, sendBufferSize: BUFFER_BYTES })
   socket.on('message', (packet) => {
-    const to = byPublicHost.get(destinationOf(packet) ?? '')
+    const to = byNetwork.get(networkOf(destinationOf(packet)))
     if (to === undefined) return
     traffic.packets += 1
     traffic.bytes += packet.length

@@ -102,11 +102,12 @@ export const RELAY_LIMITS = {
   /** Requests for a circuit: that a node sends to one relay, and from one peer to another. */
   ownRequests: { burst: 32, perSecond: 2 },
   requestsOfPair: { burst: 4, perSecond: 0.2 },
-  /** What goes one way through a circuit, and what goes to one peer through all. */
-  ofCircuit: { bytes: { burst: 24 * MIB, perSecond: 2 * MIB }, pieces: { burst: 2_000, perSecond: 300 } },
+  /** What goes one way through a circuit, and to one peer through all. Only small pieces count. */
+  smallPiece: 4 * KIB,
+  ofCircuit: { bytes: { burst: 20 * MIB, perSecond: 2 * MIB }, pieces: { burst: 2_000, perSecond: 300 } },
   toPeer: {
-    bytes: { burst: 48 * MIB, perSecond: 6 * MIB },
-    pieces: { burst: 6_000, perSecond: 1_000 },
+    bytes: { burst: 24 * MIB, perSecond: 3 * MIB },
+    pieces: { burst: 4_000, perSecond: 1_000 },
     requests: { burst: 64, perSecond: 3 },
   },
   /** Bytes that wait for a slow receiver: in one circuit, and in all. */

@@ -22,6 +22,9 @@ export class Link {
   readonly connection: Connection
   /** Milliseconds since the first answer. Undefined before: the other side may still refuse. */
   readyMs: number | undefined
+  /** Milliseconds that the last pings took, smoothed. */
+  delayMs = 0
+  #askedAt = 0
   #stream: Stream | undefined
   #isAsked = false
   #hasSent = false
@@ -90,12 +93,14 @@ export class Link {
   #answered(): void {
     const wasWell = this.isWell
     this.heard()
+    if (this.#isWaiting) this.delayMs += (performance.now() - this.#askedAt - this.delayMs) / (this.readyMs === undefined ? 1 : 4)
     this.#isWaiting = false
     this.readyMs ??= 0
     if (!wasWell) this.#onReady()
   }
 
   #write(byte: number): void {
+    if (byte === ASK) this.#askedAt = performance.now()
     if (this.#stream?.writeStatus !== 'writable') return
     // A peer that asks and never reads gets no more answers.
     if (this.#stream.writeBufferLength < 8) this.#stream.send(Uint8Array.of(byte))

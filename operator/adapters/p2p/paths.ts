@@ -105,12 +105,12 @@ export class Paths {
     const well = links.filter(({ isWell, readyMs }) => isWell || readyMs === undefined).length
     const coming = [...this.#pending.values()].filter((at) => now - at < NEXT_RELAY_MS).length
     // A circuit that is late may recover. It is replaced at once only if it is the last one.
-    if ((well === 0 ? 0 : links.length) + coming >= (isFirst ? CIRCUITS : 1)) return false
+    if ((well === 0 ? 0 : this.#peer.relays.length) + coming >= (isFirst ? CIRCUITS : 1)) return false
     const relay = this.#nextRelay(now, relays())
     if (relay === undefined) return false
     this.#pending.set(relay, now)
     const ended = () => this.#pending.delete(relay)
-    dialThrough(relay, node).then(ended, ended)
+    dialThrough(relay, node).catch((e) => console.log("FAILED", relay.node.producers, node.producers, e.message)).then(ended, ended)
     return true
   }
 

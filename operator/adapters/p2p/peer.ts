@@ -20,6 +20,8 @@ const MAX_CONNECTIONS = 4
 const STREAM_TIMEOUT_MS = 10_000
 /** Milliseconds for which a direct connection must work before the circuits are closed. */
 const CIRCUITS_KEPT_MS = 5_000
+/** Milliseconds by which another circuit must be faster. A change can lose messages. */
+const FASTER_MS = 300
 
 export type PeerStatus = {
   readonly producers: readonly ProducerId[]
@@ -122,7 +124,8 @@ export class Peer {
   }
 
   send(channel: Channel, envelope: Envelope): void {
-    this.#used?.sent()
+    // The second circuit is watched as closely as the first. So it is known to work when it is needed.
+    for (const link of this.links) if (link === this.#used || !link.connection.direct) link.sent()
     if (!this.refused) this.#outboxes.get(laneOf(channel, envelope))?.push(envelope)
   }
 
@@ -187,11 +190,12 @@ export class Peer {
   /**
    * Chooses the connection for messages. Of the direct ones it is the newest: the peer's producers
    * may have moved to another process, and the earlier one may be paused. A doppelganger that only
-   * asks about this peer answers no ping, and so takes no messages.
+   * asks about this peer answers no ping, and so takes no messages. Of circuits it is the fastest.
    */
   #choose(): void {
     const kept = this.links.filter((link) => link === this.#used)
-    const well = [...kept, ...this.links].filter(({ isWell }) => isWell)
+    const delayOf = (link: Link): number => link.delayMs - (link === this.#used ? FASTER_MS : 0)
+    const well = this.links.filter(({ isWell }) => isWell).sort((a, b) => delayOf(a) - delayOf(b))
     const best = this.links.find(({ connection, isWell }) => connection.direct && isWell) ?? well[0] ?? kept[0]
     if (best === this.#used) return
     this.#used = best

@@ -8,6 +8,8 @@ import { beforeData, type Components, type PeerId, type Stream, withMembers } fr
 /** Bytes that may be on their way: on a stream, and on a connection. A node keeps no more. */
 const STREAM_WINDOW = 1 << 20
 const CONNECTION_WINDOW = 3 << 20
+/** Bytes of the largest read. */
+const READ_BYTES = 128 << 10
 /** Handshakes at a time, and milliseconds of rest after each. They run outside of the event loop. */
 const HANDSHAKES = 16
 const REST_MS = 200
@@ -30,17 +32,14 @@ type Listening = {
 export function boundedQuic(find?: (peerId: string) => PeerBudget | undefined): (components: Components) => Transport {
   const make = quic({
     ...{ maxConcurrentStreamLimit: MAX_STREAMS, maxStreamData: STREAM_WINDOW, maxConnectionData: CONNECTION_WINDOW },
-    ...{ maxIdleTimeout: 15_000, keepAliveInterval: 5_000, shutdownTimeout: 100 },
+    ...{ maxIdleTimeout: 20_000, keepAliveInterval: 12_000, shutdownTimeout: 100 },
   })
   const metered = (upgrader: Upgrader): Upgrader => {
     const meteredBy = (socket: Socket, options: Upgrade) => {
-      const { protocol, createStreamMuxer } = options.muxerFactory as Muxers
+      const muxers = readingAtOnce(options.muxerFactory as Muxers)
+      const { protocol } = muxers
       const create: Muxers['createStreamMuxer'] = (connection) =>
-        meteredMuxer(
-          createStreamMuxer.call(options.muxerFactory, connection),
-          socket,
-          find?.(options.remotePeer.toString()) ?? new PeerBudget(),
-        )
+        meteredMuxer(muxers.createStreamMuxer(connection), socket, find?.(options.remotePeer.toString()) ?? new PeerBudget())
       return { ...options, muxerFactory: { protocol, createStreamMuxer: create } }
     }
     return withMembers(upgrader, {
@@ -69,6 +68,32 @@ function acceptingSeveral<L extends object>(listener: L): L {
     await Promise.all(Array.from({ length: HANDSHAKES }, accept))
   }
   return listener
+}
+
+type Reading = { read(bytes: number): Promise<Uint8Array | null> }
+type Opening = Record<'inboundStream' | 'outboundStream', () => Promise<Reading>>
+
+/**
+ * Lets streams read large messages in large pieces. The library asks its thread for 4 KiB at a
+ * time, and on a busy machine each answer takes milliseconds.
+ */
+function readingAtOnce(muxers: Muxers): Muxers {
+  const { connection } = (muxers as Muxers & { readonly init: { readonly connection: Opening } }).init
+  for (const name of ['inboundStream', 'outboundStream'] as const) {
+    const open = connection[name].bind(connection)
+    connection[name] = async () => {
+      const stream = await open()
+      const read = stream.read.bind(stream)
+      let last = 0
+      stream.read = async (bytes) => {
+        const piece = await read(Math.min(READ_BYTES, Math.max(bytes, 4 * last)))
+        last = piece?.byteLength ?? 0
+        return piece
+      }
+      return stream
+    }
+  }
+  return muxers
 }
 
 function meteredMuxer(muxer: Muxer, socket: Socket, budget: PeerBudget): Muxer {

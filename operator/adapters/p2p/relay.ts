@@ -95,11 +95,9 @@ export class Relay {
   readonly #accounts = new WeakMap<RelayedPeer, Account>()
   /** Both ends of all circuits. */
   readonly #ends = new Map<Stream, RelayedPeer>()
-  readonly #limits: typeof RELAY_LIMITS
 
-  constructor(find: Find, limits = RELAY_LIMITS) {
+  constructor(find: Find) {
     this.#find = find
-    this.#limits = limits
   }
 
   /** The number of circuits that pass through this node. */
@@ -109,7 +107,7 @@ export class Relay {
 
   /** Returns the service for libp2p. A peer has a reservation while it is connected. */
   service(components: Components): object {
-    const streams = { maxInboundHopStreams: this.#limits.circuitsOfPeer, maxOutboundStopStreams: this.#limits.circuitsOfPeer }
+    const streams = { maxInboundHopStreams: RELAY_LIMITS.circuitsOfPeer, maxOutboundStopStreams: RELAY_LIMITS.circuitsOfPeer }
     const server = circuitRelayServer({ hopTimeout: HOP_MS, ...streams })(
       withMembers(
         partsFor(components, this.#find, (stream, id) => this.#watch(stream, id)),
@@ -129,7 +127,7 @@ export class Relay {
   #admits(fromId: PeerId, toId: PeerId): boolean {
     const [from, to, now] = [this.#find(fromId.toString()), this.#find(toId.toString()), Date.now()]
     if (from === undefined || to === undefined || from === to) return false
-    const { circuits: most, circuitsOfPeer, requestsOfPair } = this.#limits
+    const { circuits: most, circuitsOfPeer, requestsOfPair } = RELAY_LIMITS
     // Guests cannot use up what the clusters of this node need.
     if (this.circuits >= (from.isMember && to.isMember ? most : most / 2)) return false
     const ends = [...this.#ends.values()]
@@ -141,7 +139,7 @@ export class Relay {
   }
 
   #accountOf(peer: RelayedPeer): Account {
-    const { toPeer } = this.#limits
+    const { toPeer } = RELAY_LIMITS
     const account = this.#accounts.get(peer) ?? {
       ...{ rates: ratesOf(toPeer), requests: new TokenBucket(toPeer.requests, Date.now()) },
       requestsBy: new WeakMap(),
@@ -156,12 +154,12 @@ export class Relay {
     if (peer === undefined || stream.status !== 'open') return false
     this.#ends.set(stream, peer)
     stream.addEventListener('close', () => this.#ends.delete(stream))
-    const all = [ratesOf(this.#limits.ofCircuit), this.#accountOf(peer).rates]
+    const all = [ratesOf(RELAY_LIMITS.ofCircuit), this.#accountOf(peer).rates]
     const send = stream.send.bind(stream)
-    stream.maxWriteBufferLength = this.#limits.waitingOfCircuit
+    stream.maxWriteBufferLength = RELAY_LIMITS.waitingOfCircuit
     stream.send = (data) => {
-      const now = Date.now()
-      if (!all.every(({ bytes, pieces }) => bytes.take(data.byteLength, now) && pieces.take(1, now))) {
+      const [now, small] = [Date.now(), data.byteLength < RELAY_LIMITS.smallPiece ? 1 : 0]
+      if (!all.every(({ bytes, pieces }) => bytes.take(data.byteLength, now) && pieces.take(small, now))) {
         stream.abort(new Error('the circuit carries too much'))
       }
       send(data)
@@ -175,7 +173,7 @@ export class Relay {
 
   #boundWaiting(): void {
     const ends = [...this.#ends.keys()]
-    if (ends.reduce((sum, { writeBufferLength }) => sum + writeBufferLength, 0) <= this.#limits.waiting) return
+    if (ends.reduce((sum, { writeBufferLength }) => sum + writeBufferLength, 0) <= RELAY_LIMITS.waiting) return
     const fullest = ends.reduce((a, b) => (a.writeBufferLength < b.writeBufferLength ? b : a))
     fullest.abort(new Error('too many bytes wait at this relay'))
   }

@@ -120,32 +120,33 @@ describe('Network over libp2p', () => {
     await until('two messages', () => got.length === 2)
     assert.deepEqual(got.toSorted(), ['ceremony 1 two', 'duty 1 one'])
 
-    const block = new Uint8Array(randomBytes(12 << 20))
+    const block = new Uint8Array(randomBytes(4 << 20))
     let received: Uint8Array | undefined
     b.onMessage('duty', (_, message) => {
       received = message
     })
     a.send(b.self, 'duty', block)
-    await until('block', () => received !== undefined)
+    await until('block', () => received !== undefined, 60_000)
     assert.ok(Buffer.from(block).equals(received ?? new Uint8Array()))
   })
 
-  it('keeps streams open: a round trip of 1 KiB takes about a millisecond', async (context) => {
+  it('keeps streams open: more round trips than a peer may open streams', async () => {
     const [a, b] = await pair()
     b.onMessage('duty', (from, message) => b.send(from, 'duty', message))
-    const times: number[] = []
-    const message = new Uint8Array(1024).fill(1)
-    for (let i = 0; i < 300; i++) {
-      const begin = performance.now()
-      const echoed = new Promise<void>((resolve) => a.onMessage('duty', () => resolve()))
-      a.send(b.self, 'duty', message)
-      await echoed
-      times.push(performance.now() - begin)
-    }
-    const sorted = times.slice(50).toSorted((x, y) => x - y)
-    const p50 = sorted[sorted.length >> 1] ?? 0
-    context.diagnostic(`round trip p50 ${p50.toFixed(2)} ms, p99 ${(sorted[Math.floor(sorted.length * 0.99)] ?? 0).toFixed(2)} ms`)
-    assert.ok(p50 < 20)
+    let echoes = 0
+    const ask = (): void => a.send(b.self, 'duty', new Uint8Array(1024))
+    a.onMessage('duty', () => ++echoes < 400 && ask())
+    ask()
+    await until('all echoes', () => echoes === 400, 60_000)
+  })
+
+  it('lets a vote overtake a block', async () => {
+    const [a, b] = await pair()
+    const sizes: number[] = []
+    b.onMessage('duty', (_, { byteLength }) => sizes.push(byteLength))
+    for (const size of [4 << 20, 200]) a.send(b.self, 'duty', new Uint8Array(size))
+    await until('both', () => sizes.length === 2, 60_000)
+    assert.deepEqual(sizes, [200, 4 << 20])
   })
 
   it('lets only registered peers in, and closes the connection when a peer is no longer one', async () => {

@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { describe, it } from 'node:test'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer } from 'node:net'
+import { describe, it, type TestContext } from 'node:test'
+import { freePorts } from '../../../../../ethereum/endpoints/free-ports.ts'
+import { placeOf } from './test-nodes.ts'
+import { registeredAt } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
-import { arrives, type Home, statusOf, town } from './town.ts'
+import { arrives, type Home, statusOf, town, viewOf } from './town.ts'
 
 const SLOW_MS = 60_000
 const meet = (a: Home, b: Home, circuits = 1): Promise<void> =>
@@ -11,6 +16,21 @@ const meet = (a: Home, b: Home, circuits = 1): Promise<void> =>
     () => [statusOf(a, b), statusOf(b, a)].every((status) => status?.by === 'relay' && status.relays.length >= circuits),
     SLOW_MS,
   )
+
+/** Returns an address in front of a node. It passes on only TCP, and nothing once `isCut` says so. */
+async function line(t: TestContext, place: string, isCut: () => boolean): Promise<string> {
+  const server = createServer((near) => {
+    const far = connect(Number(place.split('/')[4]), '127.0.0.1')
+    for (const [from, to] of [[near, far], [far, near]] as const) {
+      from.on('data', (bytes) => isCut() || to.write(bytes)).on('error', () => undefined)
+      from.on('close', () => isCut() || to.destroy())
+      t.after(() => from.destroy())
+    }
+  }).listen(0, '127.0.0.1')
+  t.after(() => server.close())
+  await once(server, 'listening')
+  return `/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}`
+}
 
 describe('nodes without an open port', { concurrency: true }, () => {
   it('meet through two members that have one, and send a block', async (t) => {
@@ -28,6 +48,53 @@ describe('nodes without an open port', { concurrency: true }, () => {
     await meet(a, b, 2)
     await arrives(a, b)
     assert.deepEqual(statusOf(a, b)?.relays.toSorted(), open.map(({ node }) => node.peerId).toSorted())
+    assert.ok(a.node.hasRelay())
+  })
+
+  it('go on when one relay dies, and the next drops everything in silence. Without UDP they take TCP', async (t) => {
+    const cut = new Set<string>()
+    const homes: readonly Home[] = await town(t, ['hidden', 'hidden', 'open', 'open', 'open'], [[1, 2, 3, 4, 5]], (place, self) =>
+      line(t, place, () => cut.has(homes?.[self - 1]?.node.peerId ?? '')),
+    )
+    const [a, b] = homes as [Home, Home]
+    await meet(a, b, 2)
+    const usedRelay = (): Home => homes.find(({ node }) => node.peerId === statusOf(a, b)?.relays[0]) ?? assert.fail('no relay')
+    const first = usedRelay()
+    assert.equal(statusOf(a, first)?.by, 'tcp')
+    await first.node.close()
+    await until('two other relays', () => statusOf(a, b)?.relays.filter((id) => id !== first.node.peerId).length === 2, SLOW_MS)
+    await arrives(a, b)
+    const second = usedRelay()
+    cut.add(second.node.peerId)
+    await Promise.all([arrives(a, b), arrives(b, a)])
+    assert.notEqual(usedRelay(), second)
+    await until('the end of the dead connection', () => statusOf(a, second)?.connected === false, SLOW_MS)
+  })
+
+  it('include one whose registered address is out of date, until the chain has the new one', async (t) => {
+    const [hidden, moved, relay] = await town(t, ['hidden', 'closed', 'open'], [[1, 2, 3]])
+    await meet(hidden, moved)
+    await arrives(hidden, moved)
+    assert.equal(statusOf(relay, moved)?.by, 'quic')
+    const cards = hidden.cards.with(1, await registeredAt(2, placeOf(moved.node)))
+    hidden.node.follow(viewOf(1, cards, [[1, 2, 3]]))
+    await until('a direct connection', () => statusOf(hidden, moved)?.by === 'quic', SLOW_MS)
+    await arrives(moved, hidden)
+  })
+
+  it('reach a member that has not seen the draw yet', async (t) => {
+    const [early, late] = await town(t, ['hidden', 'open'], [])
+    early.node.follow(viewOf(1, early.cards, [[1, 2]]))
+    await arrives(early, late)
+  })
+
+  it('know it when nobody has an open port, and listen once they register one', async (t) => {
+    const [a, b] = await town(t, ['hidden', 'hidden'], [[1, 2]])
+    assert.deepEqual([a.node.hasRelay(), statusOf(a, b)?.connected], [false, false])
+    const [port] = await freePorts({ host: '127.0.0.1', count: 1 })
+    const cards = a.cards.with(1, await registeredAt(2, `/dns/localhost/tcp/${port}`))
+    for (const { node, self } of [b, a]) node.follow(viewOf(self, cards, [[1, 2]]))
+    await arrives(a, b)
     assert.ok(a.node.hasRelay())
   })
 })

@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { ProducerId } from '../../../../../client/ids.ts'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { AddressBook, type RegisteredPeer, type Registry } from '../../../../../operator/adapters/p2p/address-book.ts'
+import { FrameMemory } from '../../../../../operator/adapters/p2p/frame-memory.ts'
+import { addressToRegister } from '../../../../../operator/adapters/p2p/identity.ts'
+import type { Link } from '../../../../../operator/adapters/p2p/link.ts'
+import { Lobby, MOST_WAITING } from '../../../../../operator/adapters/p2p/lobby.ts'
+import { MOST_GUESTS, PeerSet, WITNESSES } from '../../../../../operator/adapters/p2p/peer-set.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { operatorOf, peerIdOf } from '../../../../support/adapters/peers.ts'
+import { until } from '../../../../support/adapters/wait.ts'
+import { viewOf } from './town.ts'
+
+const seedOf = (producer: number): Uint8Array => Buffer.from(String(producer).padStart(32))
+const upTo = (count: number, first = 1): readonly number[] => Array.from({ length: count }, (_, at) => first + at)
+const cards = new Map<number, Promise<RegisteredPeer>>()
+
+/** Returns the card of any producer. Those with odd numbers have no open port. */
+function cardOf(producer: number): Promise<RegisteredPeer> {
+  const [operator, address] = [operatorOf(producer), producer % 2 === 0 ? `/ip4/203.0.113.7/tcp/${producer}` : '']
+  const make = async () => ({ producer: toProducerId(producer), operator, address: await addressToRegister({ address, seed: seedOf(producer), operator }) })
+  cards.set(producer, cards.get(producer) ?? make())
+  return cards.get(producer) as Promise<RegisteredPeer>
+}
+
+function bookOf(self: number, last: number) {
+  const calls: (readonly ProducerId[])[] = []
+  const registry: Registry = { last: async () => last, read: (producers) => Promise.all(producers.filter((id) => id <= last).map(cardOf)) }
+  const read: Registry['read'] = (producers) => (calls.push(producers) > 0 ? registry.read(producers) : assert.fail())
+  return { calls, book: new AddressBook({ selves: [toProducerId(self)], peerId: '', registry: { ...registry, read }, log: recordingLog() }) }
+}
+
+/** Returns the peers of producer 1. Its dials never end. */
+function peersAmong(last: number) {
+  const { book, calls } = bookOf(1, last)
+  const dialed = new Set<string>()
+  const dial = ({ peerId }: { readonly peerId: string }) => new Promise(() => dialed.add(peerId))
+  const nothing = (): void => {}
+  const shell = { onEnvelope: nothing, onOffence: nothing, onKnown: nothing, onForgotten: nothing, serves: () => false, memory: new FrameMemory() }
+  const dialer = { peerId: '', hasPlace: () => false, dial, dialThrough: () => assert.fail('no relay is connected') }
+  return { calls, dialed, peers: new PeerSet({ book, shell, dialer, secret: seedOf(1) }) }
+}
+
+describe('the peers of a node among 10,000 producers', () => {
+  it('are its two clusters, three spare relays and four witnesses, and it reads few others', async () => {
+    const { peers, dialed, calls } = peersAmong(10_000)
+    const members = upTo(32)
+    peers.update(viewOf(1, await Promise.all(members.map(cardOf)), [members]), Date.now())
+    assert.ok(dialed.size <= 8, 'few handshakes at a time')
+    await until('all dials', () => {
+      peers.advance(Date.now())
+      return dialed.size >= 16 + 3 + WITNESSES.wanted
+    })
+    assert.deepEqual([peers.all.length, peers.all.filter(({ isMember }) => isMember).length], [31 + 3 + WITNESSES.wanted, 31])
+    assert.ok(calls.flat().length <= 200, `${calls.flat().length} were read`)
+
+    // The last cluster still signs for some epochs. A message to a member keeps it one.
+    const [later, much] = [Date.now() + 500_000, Date.now() + 700_000]
+    peers.update(viewOf(1, await Promise.all(members.map(cardOf)), []), Date.now())
+    assert.ok(peers.toSend(toProducerId(2), later)?.isMember)
+    peers.advance(much)
+    assert.deepEqual(peers.all.filter(({ isMember }) => isMember).map(({ node }) => node.producers), [[2]])
+    assert.equal(peers.all.length, 1 + WITNESSES.wanted)
+  })
+
+  it('are drawn alike by all members, also when one of them knows more producers', async () => {
+    const draw = async (self: number, last: number, seed = 'pool') =>
+      (await bookOf(self, last).book.draw(Buffer.from(seed), 6)).flatMap(({ producers }) => producers)
+    const drawn = await draw(1, 10_000)
+    assert.deepEqual([drawn.length, drawn.filter((id) => id % 2 === 1)], [6, []])
+    assert.deepEqual(await draw(3, 10_005), drawn)
+    assert.notDeepEqual(await draw(1, 10_000, 'another pool'), drawn)
+  })
+
+  it('include only so many guests, who are looked up together, and keep no member out', async () => {
+    const { peers, calls } = peersAmong(10_000)
+    const admit = async (id: number, says = id) => peers.admit(await peerIdOf(seedOf(id)), toProducerId(says))
+    const guests = await Promise.all(upTo(MOST_GUESTS, 5_000).map((id) => admit(id)))
+    assert.deepEqual([calls.length, await admit(6_000, 5_000)], [1, undefined])
+    for (const one of guests) (one ?? assert.fail('refused')).links = [{ connection: {} } as Link]
+    assert.equal(await admit(6_000), undefined)
+    peers.update(viewOf(1, await Promise.all([1, 6_000].map(cardOf)), [[1, 6_000]]), Date.now())
+    assert.ok((await admit(6_000))?.isMember)
+  })
+})
+
+it('only so many strangers wait, and the oldest gives way', async () => {
+  const lobby = new Lobby(async () => undefined)
+  const ended: number[] = []
+  for (const id of upTo(MOST_WAITING + 2)) {
+    lobby.budgetOf(String(id))
+    assert.ok(lobby.opened({ remotePeer: id, abort: () => ended.push(id) } as never))
+  }
+  await nextTurn()
+  assert.deepEqual(ended, [1, 2])
+})

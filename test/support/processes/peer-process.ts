@@ -1,0 +1,33 @@
+// A node of the peer network alone. It reads the registered producers from its input, sends to all
+// of them twice a second, and then prints a line: how it is connected, and whom it has heard.
+import { createInterface } from 'node:readline'
+import { toProducerId } from '../../../ethereum/core/parse.ts'
+import { silentLog } from '../../../ethereum/core/ports/log.ts'
+import type { RegisteredPeer } from '../../../operator/adapters/p2p/address-book.ts'
+import { startNetwork } from '../../../operator/adapters/p2p/network.ts'
+import type { PeerStatus } from '../../../operator/adapters/p2p/peer.ts'
+import { seedOf } from '../adapters/peers.ts'
+
+/** `heard` has for each producer when it sent its last message that arrived, in Unix milliseconds. */
+export type Seen = { readonly peers: readonly PeerStatus[]; readonly heard: Readonly<Record<number, number>>; readonly cpuMs: number }
+
+const self = toProducerId(Number(process.argv[2]))
+const node = await startNetwork({ selves: [self], seed: seedOf(self), listen: [], log: silentLog })
+const network = node.of(self)
+const heard: Record<number, number> = {}
+let registered: readonly RegisteredPeer[] = []
+
+network.onMessage('duty', (from, bytes) => {
+  heard[from] = Number(Buffer.from(bytes).toString())
+})
+createInterface({ input: process.stdin })
+  .on('line', (line) => {
+    registered = JSON.parse(line)
+    node.setPeers(registered)
+  })
+  .on('close', () => process.exit())
+setInterval(() => {
+  for (const { producer } of registered) network.send(producer, 'duty', Buffer.from(String(Date.now()).padEnd(300)))
+  const { user, system } = process.cpuUsage()
+  process.stdout.write(`${JSON.stringify({ peers: node.status(), heard, cpuMs: (user + system) / 1_000 } satisfies Seen)}\n`)
+}, 500)
