@@ -105,7 +105,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: The operator reaches less than two thirds of the other producers.
+          summary: The operator reaches less than two thirds of the members of its clusters.
           runbook: few-peers
       - alert: OpenPoolsLittleGas
         expr: openpools_operator_balance_eth < 0.05

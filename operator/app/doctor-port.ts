@@ -11,9 +11,9 @@ import { readLastIds, readNetwork } from '../../upkeep/contracts/views.ts'
 import type { Contracts } from '../../upkeep/core/ports/chain.ts'
 import { hasPlace, placeOf } from '../adapters/p2p/identity.ts'
 import { askForDial, DIAL_MS } from '../adapters/p2p/port-check.ts'
-import { Dialable } from '../adapters/p2p/reachability.ts'
+import { Dialable, isLoopback } from '../adapters/p2p/reachability.ts'
 import { callTo } from './node/execution.ts'
-import { portFinding } from './status/table.ts'
+import { LOOPBACK_ADVICE, portFinding } from './status/table.ts'
 
 /** Producers that are drawn, and nodes that are asked. Many producers have no address. */
 const DRAWN = 100
@@ -55,14 +55,15 @@ export async function checkPort(address: string, nodes: readonly Multiaddr[]): P
     const ips = await new Dialable().ipsOf(place)
     const of = answers.filter((ip) => ips.includes(ip ?? '')).length
     if (arrivals < of) await sleep(DIAL_MS)
-    if (of > 0) return portFinding({ by: Math.min(arrivals, of), of })
+    if (of > 0) return portFinding({ by: Math.min(arrivals, of), of, ...(isLoopback(place) && { isLoopback: true }) })
     const other = answers.find((ip) => ip !== undefined)
     const doubt = 'check --address, unless this machine has both'
     if (other !== undefined) return { found: `another operator sees this machine at ${other}, not at ${host}`, advice: doubt }
     const again = answers.length === 0 ? {} : { advice: 'no other operator has answered: try again in a minute' }
     const taken = server.listening ? '' : '. A program here has that port: if it is not this operator, choose another port'
     if (await isOpen(host, Number(port))) return { found: `${host} answers at ${port}, dialed from here alone${taken}`, ...again }
-    const advice = `open TCP port ${port} in the firewall, and forward it in the router. Some routers do not let you dial yourself: then run this command elsewhere`
+    if (isLoopback(place)) return { found: `${host} does not answer at ${port}`, advice: LOOPBACK_ADVICE }
+    const advice = `open port ${port} for TCP and UDP in the firewall, and forward it in the router. Some routers do not let you dial yourself: then run this command elsewhere`
     return { found: `${host} does not answer at ${port}, dialed from here alone`, advice }
   } finally {
     server.close()

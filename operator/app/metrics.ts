@@ -145,8 +145,10 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
   const gauge = (name: string, help: string, labelNames: string[] = []) =>
     new Gauge({ name: `openpools_${name}`, help, labelNames, registers })
   const ready = gauge('ready', '1 when synced, endpoints healthy and the network up')
-  const peers = gauge('peers_connected', 'Nodes of other producers connected')
-  const known = gauge('peers_known', 'Nodes of other producers to connect to')
+  const peers = gauge('peers_connected', 'Nodes of members and witnesses that are connected')
+  const relayed = gauge('peers_relayed', 'Nodes of members that are reached through a relay')
+  const circuits = gauge('relay_circuits', 'Circuits that this node relays for others')
+  const known = gauge('peers_known', 'Nodes of members to connect to, and the witnesses that are connected')
   const endpoint = gauge('endpoint_up', '1 when the server answers for our chain and keeps up', ['endpoint', 'server'])
   const pools = gauge('pools', 'Seats of the producers in clusters', ['producer', 'phase'])
   const block = gauge('synced_block', 'Last execution block that was taken in', ['tag'])
@@ -201,6 +203,8 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
     ready.set(status.ready ? 1 : 0)
     peers.set(status.peersConnected)
     known.set(status.peersKnown)
+    relayed.set(status.peersRelayed)
+    circuits.set(status.circuits)
     for (const [kind, servers] of Object.entries(status.endpoints)) {
       for (const { name: server, state } of servers) endpoint.set({ endpoint: kind, server }, state === 'up' ? 1 : 0)
     }

@@ -12,7 +12,7 @@ function partsOf(known: Network): Readonly<Record<string, readonly Notice[]>> {
   return {
     'You need': [
       [`A bond of ${eth(known.bond)} ETH`, 'It is the same for everybody. Your operator also needs some ETH for gas.'],
-      ['A machine that is always on', 'It runs an execution client, a beacon node and the operator, with one open port.'],
+      ['A machine that is always on', 'It runs an execution client, a beacon node and the operator. It needs no open port.'],
       ['Patience', `You can be drawn after ${time(joinAge)}. Then you serve pools in clusters of ${clusterSize}, for ${time(term)} each.`],
     ],
     'You earn': [

@@ -136,7 +136,7 @@ function MyProducer({ producer, pay, charged, terms }: Mine) {
           <Fact name="Operator">
             <code title={operator}>{`${operator.slice(0, 8)}…${operator.slice(-4)}`}</code>
           </Fact>
-          <Fact name="Reached at">{placeIn(peerAddress)}</Fact>
+          <Fact name="Reached at">{placeIn(peerAddress) || 'Through relays'}</Fact>
         </dl>
       </section>
     </div>
@@ -169,8 +169,7 @@ function Printed({ isFirst }: { readonly isFirst: boolean }) {
         <code>
           {`openpools register --print …
   --owner ${account ?? '0x…'}
-  --directory ${known.addresses.directory}
-  --address /ip4/…/tcp/8640`}
+  --directory ${known.addresses.directory}`}
         </code>
       </pre>
       <div class="amount">
@@ -187,7 +186,7 @@ function Printed({ isFirst }: { readonly isFirst: boolean }) {
         />
       </div>
       {printed?.map(
-        ({ move }) => move && <p key={move.producerId}>{`Others will reach producer ${move.producerId} at ${move.address}`}</p>,
+        ({ move }) => move && <p key={move.producerId}>{`Others will reach producer ${move.producerId} ${move.address ? `at ${move.address}` : 'through relays'}`}</p>,
       )}
       <Action
         refusal={refusal()}

@@ -14,7 +14,7 @@ const NEXT_WAY_MS = 500
 /** IP addresses of one node that are dialed. */
 export const MOST_TARGETS = 4
 /** Milliseconds in which a connection must be made. Through a relay that takes five round trips. */
-export const CONNECT_MS = 8_000
+export const CONNECT_MS = 12_000
 
 /** Returns the address of QUIC that belongs to one of TCP: the same port, of UDP. */
 export const quicOf = (address: Multiaddr): Multiaddr => multiaddr(address.toString().replace(/\/tcp\/(\d+)/, '/udp/$1/quic-v1'))

@@ -20,7 +20,7 @@ import type { Dialer } from './paths.ts'
 import type { Peer, PeerShell, PeerStatus } from './peer.ts'
 import { PeerSet, type Peers } from './peer-set.ts'
 import { servePortChecks } from './port-check.ts'
-import { Dialable, NEARBY } from './reachability.ts'
+import { Dialable, isLoopback, NEARBY } from './reachability.ts'
 import { circuits, Relay } from './relay.ts'
 import type { Components, Connection, Stream } from './types.ts'
 
@@ -215,8 +215,10 @@ export async function startNetwork({ selves, seed, listen, isLocalChain, registr
     hasRelay: (): boolean => peers.all.some((peer) => peer.direct !== undefined && peer.node.places.length > 0),
 
     /** What other nodes say of this one's port. Undefined if none has told. */
-    reached: (): Reached | undefined =>
-      ownPlaces.length > 0 ? dialBack.reached(peers.all.flatMap(({ connections }) => connections)) : undefined,
+    reached(): Reached | undefined {
+      const reached = ownPlaces.length > 0 ? dialBack.reached(peers.all.flatMap(({ connections }) => connections)) : undefined
+      return reached && ownPlaces.every(isLoopback) ? { ...reached, isLoopback: true } : reached
+    },
 
     /** Leaves a heartbeat with the witnesses and some members, and returns what they prove. */
     async beat(slot: Slot, signal: AbortSignal): Promise<HeartbeatReport | undefined> {

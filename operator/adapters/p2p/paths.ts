@@ -17,6 +17,8 @@ const DIRECT_FIRST_MS = 1_500
 const CIRCUITS = 2
 /** Milliseconds after which a relay that has not made a circuit no longer holds up the next one. */
 const NEXT_RELAY_MS = 2_000
+/** Relays that are asked for one peer at a time: more than the members that may lie. */
+const MOST_PENDING = 6
 /** Milliseconds until a relay is asked for the same peer again. They double. */
 const ASK_AGAIN_MS = { first: 2_000, last: 60_000 }
 
@@ -106,11 +108,13 @@ export class Paths {
     const coming = [...this.#pending.values()].filter((at) => now - at < NEXT_RELAY_MS).length
     // A circuit that is late may recover. It is replaced at once only if it is the last one.
     if ((well === 0 ? 0 : this.#peer.relays.length) + coming >= (isFirst ? CIRCUITS : 1)) return false
+    // A direct connection may be about to answer. More dials would only slow a busy machine down.
+    if (this.#pending.size >= MOST_PENDING || links.some(({ connection }) => connection.direct)) return false
     const relay = this.#nextRelay(now, relays())
     if (relay === undefined) return false
     this.#pending.set(relay, now)
     const ended = () => this.#pending.delete(relay)
-    dialThrough(relay, node).catch((e) => console.log("FAILED", relay.node.producers, node.producers, e.message)).then(ended, ended)
+    dialThrough(relay, node).then(ended, ended)
     return true
   }
 

@@ -40,6 +40,12 @@ export function reachOf(ip: string): Reach {
   return LISTS.find(([, list]) => list.check(ip, family === 6 ? 'ipv6' : 'ipv4'))?.[0] ?? 'public'
 }
 
+/** Returns whether an address names this machine itself. */
+export function isLoopback(address: Multiaddr): boolean {
+  const host = address.getComponents()[0]?.value ?? ''
+  return host === 'localhost' || reachOf(host) === 'loopback'
+}
+
 /** Stands for the addresses of a node that has none, on a chain of one machine or one building. */
 export const NEARBY = [multiaddr('/ip4/127.0.0.1'), multiaddr('/ip4/10.0.0.1')]
 

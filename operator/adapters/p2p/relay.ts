@@ -6,7 +6,7 @@ import { RELAY_LIMITS } from './limits.ts'
 import { beforeData, type Components, type Connection, type PeerId, type Stream, withMembers } from './types.ts'
 
 /** Milliseconds in which a circuit must be made. */
-const HOP_MS = 4_000
+const HOP_MS = 10_000
 /** Bytes that a peer may send on the stream of a circuit before that carries anything. */
 const REQUEST_BYTES = 1_024
 

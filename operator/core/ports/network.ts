@@ -26,4 +26,9 @@ export type Network = {
 }
 
 /** How many other operators could dial this one at its registered address, of those that tried. */
-export type Reached = { readonly by: number; readonly of: number }
+export type Reached = {
+  readonly by: number
+  readonly of: number
+  /** The address is of this machine alone, so no firewall and no router stands before it. */
+  readonly isLoopback?: true
+}

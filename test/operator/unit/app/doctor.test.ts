@@ -142,7 +142,7 @@ describe('doctor', () => {
     const operator = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1')
     t.after(() => operator.close())
     assert.equal((await portAt('127.0.0.1'))?.advice, undefined)
-    assert.match((await portAt('127.0.0.2'))?.advice ?? '', /^open TCP port/)
+    assert.match((await portAt('127.0.0.2'))?.advice ?? '', /^the address is of this machine alone/)
   })
 
   it('tells why the running operator is not ready, or does not check in', async (t) => {

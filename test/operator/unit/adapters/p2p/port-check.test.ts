@@ -95,7 +95,7 @@ describe('checkPort', () => {
 
   it('says what to do if no dial arrives, although the port answers from here', async (t) => {
     const { found, advice } = await checkPort(at(await freePort()), [await startBlocked(t, '127.0.0.1')])
-    assert.match(`${found}: ${advice}`, /^reached by 0 of 1 other operators: open it in the firewall/)
+    assert.match(`${found}: ${advice}`, /^reached by 0 of 1 other operators: the address is of this machine alone/)
   })
 
   it('does not count a dial of another IP address than the given one', async (t) => {

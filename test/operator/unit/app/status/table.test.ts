@@ -116,6 +116,7 @@ describe('status table', () => {
 
   it('says what to do when most others do not reach the port', () => {
     const portOf = (reached: object | null) => statusTable(statusWith({ reached })).find((line) => line.startsWith('port'))
+    assert.doesNotMatch(portOf({ by: 0, of: 3, isLoopback: true }) ?? '', /firewall|router/)
     assert.match(portOf({ by: 1, of: 3 }) ?? '', /^port +reached by 1 of 3 other operators: open it in the firewall/)
     assert.match(portOf({ by: 2, of: 3 }) ?? '', /^port +reached by 2 of 3 other operators$/)
     assert.match(portOf(null) ?? '', /^port +–$/)
