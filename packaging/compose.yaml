@@ -59,8 +59,10 @@ services:
       OPENPOOLS_SIGNER_KEY_FILE: /shared/signer-access.key
       # For Prometheus and the beacon node, in Docker's network. The port is not published.
       OPENPOOLS_HTTP_HOST: 0.0.0.0
+    # Only an operator that has registered an address needs them.
     ports: &ports
       - ${OPENPOOLS_PORT:-8640}:8640/tcp
+      - ${OPENPOOLS_PORT:-8640}:8640/udp
     volumes:
       - state:/state
       - shared:/shared:ro

@@ -9,15 +9,18 @@ import { moveToHomes, startHomes } from '../../devnet/life/network/homes.ts'
 import { publicHostOf } from '../../devnet/life/network/lines.ts'
 import { shell } from '../../devnet/life/network/namespaces.ts'
 import { Processes } from '../../devnet/life/processes.ts'
+import { arrives, statusOf, town } from '../operator/unit/adapters/p2p/town.ts'
 import { registeredAt } from '../support/adapters/peers.ts'
 import { until } from '../support/adapters/wait.ts'
 import type { Seen } from '../support/processes/peer-process.ts'
-import { arrives, statusOf, town } from '../operator/unit/adapters/p2p/town.ts'
 
 const noHomes = moveToHomes()
 const PORT = 8640
 const SLOW_MS = 90_000
-const [OPEN, HIDDEN] = [[1, 2, 3], [4, 5]] as const
+const [OPEN, HIDDEN] = [
+  [1, 2, 3],
+  [4, 5],
+] as const
 const ALL = [...OPEN, ...HIDDEN]
 
 describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? false }, async () => {
@@ -27,11 +30,18 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
   const seen = new Map<number, Seen>()
   const inRouter = (home: number, commands: string): void => shell(`nsenter --net=/dev/shm/router-${home} sh -ec '${commands}'`)
   const drop = (home: number, what: string): void =>
-    inRouter(home, `nft "add table ip wall; add chain ip wall through { type filter hook forward priority 0; }; add rule ip wall through ${what} drop"`)
-  const cards = await Promise.all(ALL.map((home) => registeredAt(home, home <= OPEN.length ? `/ip4/${publicHostOf(home)}/tcp/${PORT}` : '')))
+    inRouter(
+      home,
+      `nft "add table ip wall; add chain ip wall through { type filter hook forward priority 0; }; add rule ip wall through ${what} drop"`,
+    )
+  const cards = await Promise.all(
+    ALL.map((home) => registeredAt(home, home <= OPEN.length ? `/ip4/${publicHostOf(home)}/tcp/${PORT}` : '')),
+  )
   const children = ALL.map((home) => {
     const [command = '', ...flags] = site.homeOf(home, { port: PORT, isOpen: home <= OPEN.length }).launcher
-    const child = spawn(command, [...flags, process.execPath, 'test/support/processes/peer-process.ts', String(home)], { stdio: ['pipe', 'pipe', 'inherit'] })
+    const child = spawn(command, [...flags, process.execPath, 'test/support/processes/peer-process.ts', String(home)], {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    })
     createInterface({ input: child.stdout }).on('line', (line) => seen.set(home, JSON.parse(line)))
     return child
   })
@@ -56,7 +66,11 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
     await until('the start', () => seen.size === ALL.length, SLOW_MS)
     for (const child of children) child.stdin.write(`${JSON.stringify(cards)}\n`)
     await allHear(t, 'all have met')
-    await until('two circuits', () => (peerOf(4, 5)?.relays.length ?? 0) >= 2 && peerOf(4, 2)?.by === 'tcp' && peerOf(4, 3)?.by === 'quic', SLOW_MS)
+    await until(
+      'two circuits',
+      () => (peerOf(4, 5)?.relays.length ?? 0) >= 2 && peerOf(4, 2)?.by === 'tcp' && peerOf(4, 3)?.by === 'quic',
+      SLOW_MS,
+    )
     assert.deepEqual([peerOf(4, 5)?.by, peerOf(2, 3)?.by], ['relay', 'relay'])
   })
 
@@ -68,7 +82,10 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
     await allHear(t, 'the relay is back')
   })
 
-  for (const [home, which] of [[4, 'without an open port'], [2, 'whose old address stays registered']] as const) {
+  for (const [home, which] of [
+    [4, 'without an open port'],
+    [2, 'whose old address stays registered'],
+  ] as const) {
     it(`go on when a node ${which} gets a new address`, async (t) => {
       inRouter(home, `ip address flush dev wan; ip address add 11.${home}.0.77/8 dev wan`)
       await allHear(t, 'all hear each other again')
@@ -76,12 +93,19 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
   }
 
   it('have refused nobody', () => {
-    assert.deepEqual([...seen.values()].flatMap(({ peers }) => peers.filter(({ refusedUntil }) => refusedUntil > 0)), [])
+    assert.deepEqual(
+      [...seen.values()].flatMap(({ peers }) => peers.filter(({ refusedUntil }) => refusedUntil > 0)),
+      [],
+    )
   })
 
   it('a node that listens on all addresses is reached by IPv6 and IPv4', async (t) => {
     const [six, four, open] = await town(t, ['hidden', 'hidden', 'hidden'], [])
-    for (const [from, host] of [[open, 'ip4/127.0.0.1'], [six, 'ip6/::1'], [four, 'ip4/127.0.0.1']] as const) {
+    for (const [from, host] of [
+      [open, 'ip4/127.0.0.1'],
+      [six, 'ip6/::1'],
+      [four, 'ip4/127.0.0.1'],
+    ] as const) {
       from.node.setPeers([...open.cards.slice(0, 2), await registeredAt(3, `/${host}/tcp/${PORT}`)])
     }
     for (const from of [six, four]) await arrives(from, open)

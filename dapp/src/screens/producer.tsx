@@ -186,7 +186,12 @@ function Printed({ isFirst }: { readonly isFirst: boolean }) {
         />
       </div>
       {printed?.map(
-        ({ move }) => move && <p key={move.producerId}>{`Others will reach producer ${move.producerId} ${move.address ? `at ${move.address}` : 'through relays'}`}</p>,
+        ({ move }) =>
+          move && (
+            <p
+              key={move.producerId}
+            >{`Others will reach producer ${move.producerId} ${move.address ? `at ${move.address}` : 'through relays'}`}</p>
+          ),
       )}
       <Action
         refusal={refusal()}

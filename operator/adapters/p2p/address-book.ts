@@ -30,6 +30,7 @@ export type PeerNode = {
 const MOST_PLACES = 4
 /** Milliseconds for which the registry's answer about a producer holds. */
 const READ_MS = 600_000
+const ANSWER_MS = 5_000
 /** Milliseconds in which the producers that strangers name are collected for one question. */
 const COLLECT_MS = 100
 /** Producers that a draw reads at a time, and at most. */
@@ -89,7 +90,7 @@ export class AddressBook {
     if (!this.#followed.has(producer) && this.nodeOf(peerId, [producer]) === undefined) {
       const producers = this.#collecting?.producers ?? new Set<ProducerId>()
       producers.add(producer)
-      const ask = (): Promise<void> => {
+      const ask = (): Promise<boolean> => {
         this.#collecting = undefined
         return this.#ask([...producers])
       }
@@ -104,7 +105,9 @@ export class AddressBook {
    * New producers hardly change it, except when their number passes a power of two. Never throws.
    */
   async draw(seed: Uint8Array, count: number): Promise<readonly PeerNode[]> {
-    const last = Math.max((await this.#owner.registry?.last().catch(() => 0)) ?? 0, ...this.#followed.keys())
+    const told = await answerOf(this.#owner.registry?.last())
+    const last = [...this.#followed.keys()].reduce((a: number, b) => Math.max(a, b), told ?? 0)
+    let isAnswering = told !== undefined
     const size = 2 ** Math.ceil(Math.log2(last + 1))
     const random = hash('sha256', seed, 'buffer')
     // An odd step meets each number below a power of two once.
@@ -122,7 +125,7 @@ export class AddressBook {
         const id = (first + at * step) % size
         if (id >= 1 && id <= last) page.push(id as ProducerId)
       }
-      await this.#ask(page.filter((producer) => !this.#followed.has(producer) && !this.#asked.has(producer)))
+      isAnswering &&= await this.#ask(page.filter((producer) => !this.#followed.has(producer) && !this.#asked.has(producer)))
       take(page)
     }
     // These help out while the registry does not answer.
@@ -138,11 +141,13 @@ export class AddressBook {
     await this.#ask(old.filter((producer) => used.has(producer)))
   }
 
-  async #ask(producers: readonly ProducerId[]): Promise<void> {
-    const cards = producers.length === 0 ? undefined : await this.#owner.registry?.read(producers).catch(() => undefined)
-    if (cards === undefined) return
+  /** Returns false if the registry does not answer. */
+  async #ask(producers: readonly ProducerId[]): Promise<boolean> {
+    const cards = producers.length === 0 ? [] : await answerOf(this.#owner.registry?.read(producers))
+    if (cards === undefined) return false
     const at = Date.now()
     for (const producer of producers) this.#asked.set(producer, { card: cards.find((card) => card.producer === producer), at })
+    return true
   }
 
   #cardOf(producer: ProducerId): RegisteredPeer | undefined {
@@ -166,6 +171,10 @@ export class AddressBook {
     return found
   }
 }
+
+/** Returns the registry's answer. Undefined if that fails, or takes long. */
+const answerOf = <T>(question: Promise<T> | undefined): Promise<T | undefined> =>
+  Promise.race([question, sleep(ANSWER_MS, undefined, { ref: false })]).catch(() => undefined)
 
 /** Returns the places that the producers of this node have registered, each once. */
 export function ownPlacesOf(selves: readonly ProducerId[], registered: readonly RegisteredPeer[]): readonly PeerAddress[] {

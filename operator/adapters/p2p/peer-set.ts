@@ -15,8 +15,11 @@ export const MOST_CONNECTIONS = 200
 export const MOST_GUESTS = 128
 /** Nodes that keep the heartbeats of this node, and of how many they are the first that answer. */
 export const WITNESSES = { wanted: 4, drawn: 24 }
-/** Spare relays of a cluster. There are more when a member has been out of reach for a while. */
-const SPARES = { wanted: 3, atMost: 8, drawn: 24, moreAfterMs: 10_000 }
+/**
+ * Spare relays of a pool: at least, and one for so many members without a direct connection. There
+ * are more when a member has been out of reach for a while.
+ */
+const SPARES = { atLeast: 3, membersEach: 3, more: 5, moreAfterMs: 10_000, drawn: 24 }
 /** Milliseconds for which a producer stays a member after its seat, or after a message to it. */
 const MEMBER_MS = 600_000
 /** Milliseconds for which an unwanted node is kept: its connections, its budget and its offences. */
@@ -115,8 +118,8 @@ export class PeerSet {
   }
 
   /**
-   * Returns the peer of a producer that gets a message. It is a member for a while: the chain no
-   * longer names the last cluster, whose shares still sign.
+   * Returns the peer of a producer that gets a message. It is a member for a while, because other
+   * members may read the chain at another block.
    */
   toSend(producer: ProducerId, now: number): Peer | undefined {
     const { book } = this.#options
@@ -174,7 +177,8 @@ export class PeerSet {
     const apart = members.filter(({ paths }) => paths.needsRelay(now))
     if (apart.length === 0) return []
     const isLost = apart.some(({ paths }) => now - (paths.aloneSince ?? now) > SPARES.moreAfterMs)
-    const spares = this.#firstWorking(pool, isLost ? SPARES.atMost : SPARES.wanted, now)
+    const count = Math.max(SPARES.atLeast, Math.ceil(apart.length / SPARES.membersEach)) + (isLost ? SPARES.more : 0)
+    const spares = this.#firstWorking(pool, count, now)
     // A spare that carries a circuit stays, although the first ones may work again.
     const used = new Set(apart.flatMap(({ peer }) => peer.relays))
     return [...spares, ...[...used].flatMap((id) => this.#entries.get(id) ?? [])]

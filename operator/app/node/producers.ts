@@ -1,4 +1,4 @@
-import type { Address, ProducerId } from '../../../client/ids.ts'
+import type { Address, PoolId, ProducerId } from '../../../client/ids.ts'
 import type { Store } from '../../../ethereum/core/ports/store.ts'
 import { readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
 import { isAround, type NetworkState, type Producer, poolsOf } from '../../../upkeep/core/network.ts'
@@ -34,11 +34,19 @@ export function registeredOf<K extends Pick<OwnKeys, 'operator'>>(keys: readonly
 
 const cardOf = ({ id, operator, peerAddress }: Producer): RegisteredPeer => ({ producer: id, operator, address: addressIn(peerAddress) })
 
-/** Returns the clusters in which these producers have a seat, and the producers that a state has. */
-export function peersOf(state: NetworkState, selves: readonly ProducerId[]): Peers {
-  const pools = new Set(selves.flatMap((self) => poolsOf(state, self)))
+/** A share of this node, and the cluster that it belongs to. */
+type Held = { readonly poolId: PoolId; readonly members: readonly ProducerId[] }
+
+/**
+ * Returns the clusters of these producers, and the producers that a state has. Clusters of `held`
+ * count too: the last one signs for some epochs after the chain has ceased to name it.
+ */
+export function peersOf(state: NetworkState, selves: readonly ProducerId[], held: readonly Held[] = []): Peers {
+  const pools = selves.flatMap((self) => poolsOf(state, self))
+  const seats = pools.map(({ id, members, ceremony }) => ({ poolId: id, members: [...members, ...(ceremony?.members ?? [])] }))
+  const byPool = Map.groupBy([...seats, ...held], ({ poolId }) => poolId)
   return {
-    clusters: [...pools].map(({ id, members, ceremony }) => ({ pool: id, members: [...members, ...(ceremony?.members ?? [])] })),
+    clusters: [...byPool].map(([pool, all]) => ({ pool, members: [...new Set(all.flatMap(({ members }) => members))] })),
     registered: [...state.producers.values()].filter((producer) => isAround(state, producer)).map(cardOf),
   }
 }

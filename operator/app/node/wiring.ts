@@ -1,4 +1,5 @@
 import type { RequestListener } from 'node:http'
+import { isDeepStrictEqual } from 'node:util'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Slot } from '../../../client/ids.ts'
 import { toAmount } from '../../../client/rpc/quantity.ts'
@@ -14,6 +15,7 @@ import { systemClock as clock } from '../../adapters/clock.ts'
 import { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../adapters/p2p/identity.ts'
 import { startNetwork } from '../../adapters/p2p/network.ts'
+import type { Peers } from '../../adapters/p2p/peer-set.ts'
 import { openStoreQueue } from '../../adapters/queue/store-queue.ts'
 import { SlotClock } from '../../duties/time.ts'
 import { pollEachMinute } from '../account/earnings.ts'
@@ -142,7 +144,7 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   const listen = config.listen === undefined ? [] : [config.listen]
   const registry = registryAt(createReader({ rpc, deployment }))
   const node = { heartbeats, selves, listen, registry, isLocalChain: !isPublicChain(rpc.identity.chainId), log }
-  const heard = await assertNoDoppelganger({ ...node, peers: peersOf(chain.view().head, selves) })
+  const heard = await assertNoDoppelganger({ ...node, peers: peersOf(chain.view().head, selves, held()) })
   // Everything up to now may count as signed for good. So it must be certain which chain this is.
   const records = { signers: keys.map(({ signer }) => signer), beacon, clock, log }
   const lookAndResume = async (): Promise<void> => {
@@ -157,11 +159,11 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   // Connects to the members of its clusters.
   const network = await startNetwork({ ...node, seed })
   onStop('network', () => network.close())
-  let met: unknown
+  let met: Peers | undefined
   const meet = (): void => {
-    const { head } = chain.view()
-    if (head !== met) network.follow(peersOf(head, selves))
-    met = head
+    const peers = peersOf(chain.view().head, selves, held())
+    if (!isDeepStrictEqual(peers, met)) network.follow(peers)
+    met = peers
   }
   meet()
   chain.onChange(meet)

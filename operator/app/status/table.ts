@@ -68,7 +68,9 @@ export const LOOPBACK_ADVICE = 'the address is of this machine alone: check that
 /** Says whether others reach this operator's port, and what to do if most do not. */
 export function portFinding({ by, of, isLoopback }: Reached): { readonly found: string; readonly advice?: string } {
   const found = `reached by ${by} of ${of} other operators`
-  return 2 * by < of ? { found, advice: isLoopback ? LOOPBACK_ADVICE : 'open it in the firewall, forward it in the router, and check the address' } : { found }
+  return 2 * by < of
+    ? { found, advice: isLoopback ? LOOPBACK_ADVICE : 'open it in the firewall, forward it in the router, and check the address' }
+    : { found }
 }
 
 /** What is said of the port of an operator that has registered no address. */

@@ -69,7 +69,9 @@ async function ask({ connection }: Guest, request: Uint8Array): Promise<{ readon
   if (stream?.writeStatus !== 'writable') return { status: '' }
   stream.send(request)
   const [{ data }] = await Promise.race([once(stream, 'message'), once(stream, 'close')])
-  const status = Buffer.from(data?.subarray() ?? []).toString('hex').slice(6)
+  const status = Buffer.from(data?.subarray() ?? [])
+    .toString('hex')
+    .slice(6)
   if (status !== OK) stream.abort(new Error('refused'))
   return { status, stream }
 }
@@ -104,7 +106,7 @@ describe('a stranger', { concurrency: true }, () => {
 describe('a relay', () => {
   it('joins only peers that are connected, and no pair without end', async (t) => {
     const [home] = await town(t, ['open'], [])
-    const [a, b, gone] = await Promise.all([2, 3, 4].map((id) => welcome(t, home, id))) as [Guest, Guest, Guest]
+    const [a, b, gone] = (await Promise.all([2, 3, 4].map((id) => welcome(t, home, id)))) as [Guest, Guest, Guest]
     await gone.host.stop()
     await until('its end', () => home.node.load().connections === 2)
     stopClock(t)
@@ -120,7 +122,7 @@ describe('a relay', () => {
 
   it('lets guests take only a part of the circuits to one peer', async (t) => {
     const [home] = await town(t, ['open'], [])
-    const [victim, ...others] = await Promise.all([2, 3, 4, 5, 6, 7].map((id) => welcome(t, home, id))) as [Guest, ...Guest[]]
+    const [victim, ...others] = (await Promise.all([2, 3, 4, 5, 6, 7].map((id) => welcome(t, home, id)))) as [Guest, ...Guest[]]
     for (const other of others) for (let times = 0; times < 4; times++) await ask(other, circuitTo(victim))
     assert.equal(victim.circuits.length, (RELAY_LIMITS.circuitsOfPeer * 2) / 3)
   })
@@ -137,7 +139,11 @@ describe('a relay', () => {
       const [far = assert.fail('no circuit')] = b.circuits
       stopClock(t)
       // As in a handshake, both ends say a word first.
-      for (const [from, to] of [[stream, far], [far, stream]] as const) await Promise.all([once(to, 'message'), from.send(Uint8Array.of(1))])
+      for (const [from, to] of [
+        [stream, far],
+        [far, stream],
+      ] as const)
+        await Promise.all([once(to, 'message'), from.send(Uint8Array.of(1))])
       if (!reads) far.pause()
       let sent = 0
       for (; stream.status === 'open' && sent < 2 * most; await nextTurn()) {

@@ -21,7 +21,11 @@ const cards = new Map<number, Promise<RegisteredPeer>>()
 /** Returns the card of any producer. Those with odd numbers have no open port. */
 function cardOf(producer: number): Promise<RegisteredPeer> {
   const [operator, address] = [operatorOf(producer), producer % 2 === 0 ? `/ip4/203.0.113.7/tcp/${producer}` : '']
-  const make = async () => ({ producer: toProducerId(producer), operator, address: await addressToRegister({ address, seed: seedOf(producer), operator }) })
+  const make = async () => ({
+    producer: toProducerId(producer),
+    operator,
+    address: await addressToRegister({ address, seed: seedOf(producer), operator }),
+  })
   cards.set(producer, cards.get(producer) ?? make())
   return cards.get(producer) as Promise<RegisteredPeer>
 }
@@ -30,7 +34,10 @@ function bookOf(self: number, last: number) {
   const calls: (readonly ProducerId[])[] = []
   const registry: Registry = { last: async () => last, read: (producers) => Promise.all(producers.filter((id) => id <= last).map(cardOf)) }
   const read: Registry['read'] = (producers) => (calls.push(producers) > 0 ? registry.read(producers) : assert.fail())
-  return { calls, book: new AddressBook({ selves: [toProducerId(self)], peerId: '', registry: { ...registry, read }, log: recordingLog() }) }
+  return {
+    calls,
+    book: new AddressBook({ selves: [toProducerId(self)], peerId: '', registry: { ...registry, read }, log: recordingLog() }),
+  }
 }
 
 /** Returns the peers of producer 1. Its dials never end. */
@@ -39,30 +46,42 @@ function peersAmong(last: number) {
   const dialed = new Set<string>()
   const dial = ({ peerId }: { readonly peerId: string }) => new Promise(() => dialed.add(peerId))
   const nothing = (): void => {}
-  const shell = { onEnvelope: nothing, onOffence: nothing, onKnown: nothing, onForgotten: nothing, serves: () => false, memory: new FrameMemory() }
+  const shell = {
+    onEnvelope: nothing,
+    onOffence: nothing,
+    onKnown: nothing,
+    onForgotten: nothing,
+    serves: () => false,
+    memory: new FrameMemory(),
+  }
   const dialer = { peerId: '', hasPlace: () => false, dial, dialThrough: () => assert.fail('no relay is connected') }
   return { calls, dialed, peers: new PeerSet({ book, shell, dialer, secret: seedOf(1) }) }
 }
 
 describe('the peers of a node among 10,000 producers', () => {
-  it('are its two clusters, three spare relays and four witnesses, and it reads few others', async () => {
+  it('are its two clusters, some spare relays and four witnesses, and it reads few others', async () => {
     const { peers, dialed, calls } = peersAmong(10_000)
-    const members = upTo(32)
-    peers.update(viewOf(1, await Promise.all(members.map(cardOf)), [members]), Date.now())
+    // Fifteen other members have no open port.
+    const [members, SPARES] = [upTo(32), 5]
+    const now = Date.now()
+    peers.update(viewOf(1, await Promise.all(members.map(cardOf)), [members]), now)
     assert.ok(dialed.size <= 8, 'few handshakes at a time')
     await until('all dials', () => {
-      peers.advance(Date.now())
-      return dialed.size >= 16 + 3 + WITNESSES.wanted
+      peers.advance(now)
+      return dialed.size >= 16 + SPARES + WITNESSES.wanted
     })
-    assert.deepEqual([peers.all.length, peers.all.filter(({ isMember }) => isMember).length], [31 + 3 + WITNESSES.wanted, 31])
+    assert.deepEqual([peers.all.length, peers.all.filter(({ isMember }) => isMember).length], [31 + SPARES + WITNESSES.wanted, 31])
     assert.ok(calls.flat().length <= 200, `${calls.flat().length} were read`)
 
-    // The last cluster still signs for some epochs. A message to a member keeps it one.
+    // The seats end. A message to a member keeps it one.
     const [later, much] = [Date.now() + 500_000, Date.now() + 700_000]
     peers.update(viewOf(1, await Promise.all(members.map(cardOf)), []), Date.now())
     assert.ok(peers.toSend(toProducerId(2), later)?.isMember)
     peers.advance(much)
-    assert.deepEqual(peers.all.filter(({ isMember }) => isMember).map(({ node }) => node.producers), [[2]])
+    assert.deepEqual(
+      peers.all.filter(({ isMember }) => isMember).map(({ node }) => node.producers),
+      [[2]],
+    )
     assert.equal(peers.all.length, 1 + WITNESSES.wanted)
   })
 
@@ -73,6 +92,16 @@ describe('the peers of a node among 10,000 producers', () => {
     assert.deepEqual([drawn.length, drawn.filter((id) => id % 2 === 1)], [6, []])
     assert.deepEqual(await draw(3, 10_005), drawn)
     assert.notDeepEqual(await draw(1, 10_000, 'another pool'), drawn)
+  })
+
+  it('are drawn from those that it follows while the execution client is down', async () => {
+    const down = (): Promise<never> => Promise.reject(new Error('down'))
+    const book = new AddressBook({ selves: [], peerId: '', registry: { last: down, read: down }, log: recordingLog() })
+    book.follow(await Promise.all([7, 9_000].map(cardOf)))
+    assert.deepEqual(
+      (await book.draw(seedOf(1), 4)).map(({ producers }) => producers),
+      [[9_000]],
+    )
   })
 
   it('include only so many guests, who are looked up together, and keep no member out', async () => {

@@ -4,9 +4,9 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { describe, it, type TestContext } from 'node:test'
 import { freePorts } from '../../../../../ethereum/endpoints/free-ports.ts'
-import { placeOf } from './test-nodes.ts'
 import { registeredAt } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
+import { placeOf } from './test-nodes.ts'
 import { arrives, type Home, statusOf, town, viewOf } from './town.ts'
 
 const SLOW_MS = 60_000
@@ -21,7 +21,10 @@ const meet = (a: Home, b: Home, circuits = 1): Promise<void> =>
 async function line(t: TestContext, place: string, isCut: () => boolean): Promise<string> {
   const server = createServer((near) => {
     const far = connect(Number(place.split('/')[4]), '127.0.0.1')
-    for (const [from, to] of [[near, far], [far, near]] as const) {
+    for (const [from, to] of [
+      [near, far],
+      [far, near],
+    ] as const) {
       from.on('data', (bytes) => isCut() || to.write(bytes)).on('error', () => undefined)
       from.on('close', () => isCut() || to.destroy())
       t.after(() => from.destroy())

@@ -32,12 +32,14 @@ describe('registration', () => {
     assert.deepEqual(peers[0], { producer: 1, operator: operator(1), address: '/ip4/127.0.0.1/tcp/1' })
   })
 
-  it('meets only the members of its present and next clusters', () => {
+  it('meets only the members of its present and next clusters, and of one whose share it still holds', () => {
     const [one, two, three] = [1, 2, 3] as [ProducerId, ProducerId, ProducerId]
     const ceremony = { round: 2, isRotation: true, members: [one, two], since: 0 as Epoch }
     const pools = [poolWith({ id: 1 as PoolId, members: [three], ceremony }), poolWith({ id: 2 as PoolId, members: [two, three] })]
     const { clusters } = peersOf({ ...state, pools: new Map(pools.map((pool) => [pool.id, pool])) }, [one])
     assert.deepEqual(clusters, [{ pool: 1, members: [3, 1, 2] }])
+    const last = { poolId: 2 as PoolId, members: [one, three] }
+    assert.deepEqual(peersOf(state, [one], [last]).clusters, [{ pool: 2, members: [1, 3] }])
   })
 
   it('knows a producer whose seat outlasts its bond, until its pool is closed', () => {
