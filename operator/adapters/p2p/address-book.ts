@@ -125,7 +125,7 @@ export class AddressBook {
         const id = (first + at * step) % size
         if (id >= 1 && id <= last) page.push(id as ProducerId)
       }
-      isAnswering &&= await this.#ask(page.filter((producer) => !this.#followed.has(producer) && !this.#asked.has(producer)))
+      if (isAnswering) isAnswering = await this.#ask(page.filter((producer) => !this.#followed.has(producer) && !this.#asked.has(producer)))
       take(page)
     }
     // These help out while the registry does not answer.
