@@ -133,7 +133,9 @@ export function parseDialable(text: string): string {
 /** Stands for the address of an operator without an open port. */
 export const NO_ADDRESS = 'none'
 
-/** The port, of TCP and UDP, at which operators reach each other, unless an address names another. */
+/**
+ * The port, of TCP and UDP, at which operators reach each other, unless an address names another.
+ */
 export const DEFAULT_PORT = 8640
 
 /** Reads a multiaddress, or a host with or without a port. Returns an empty text for "none". */

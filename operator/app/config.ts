@@ -33,7 +33,9 @@ export type OperatorConfig = GasLimits & {
   readonly relayUrl?: string
   /** The directory contract of the deployment. */
   readonly directory: Address
-  /** The multiaddress to listen on for other operators. Undefined: at the registered port, if any. */
+  /**
+   * The multiaddress to listen on for other operators. Undefined: at the registered port, if any.
+   */
   readonly listen?: string
   /** The multiaddress that others dial, if it has changed since the registration. Empty: none. */
   readonly address?: string

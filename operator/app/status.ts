@@ -101,7 +101,9 @@ export interface OperatorStatus extends OperatorSummary {
   readonly peersKnown: number
   /** Those of the connected ones that are reached through a relay. */
   readonly peersRelayed: number
-  /** All connections, also those of guests and relays, and the circuits that it relays for others. */
+  /**
+   * All connections, also those of guests and relays, and the circuits that it relays for others.
+   */
   readonly connections: number
   readonly circuits: number
   /** Whether it has registered an address. Null before the network has started. */

@@ -46,7 +46,9 @@ type Owner = {
   readonly log: Log
 }
 
-/** Reads the addresses that producers have registered: only those that are needed, and each once. */
+/**
+ * Reads the addresses that producers have registered: only those that are needed, and each once.
+ */
 export class AddressBook {
   readonly #owner: Owner
   readonly #read = new Map<ProducerId, { readonly text: string; readonly found: PeerAddress | undefined }>()
@@ -85,7 +87,9 @@ export class AddressBook {
     return this.nodesOf(producers.filter((producer) => this.#cardOf(producer)?.address.includes(peerId))).get(peerId)
   }
 
-  /** Returns the node with this peer id if it serves this producer. Asks the registry if need be. */
+  /**
+   * Returns the node with this peer id if it serves this producer. Asks the registry if need be.
+   */
   async find(peerId: string, producer: ProducerId): Promise<PeerNode | undefined> {
     if (!this.#followed.has(producer) && this.nodeOf(peerId, [producer]) === undefined) {
       const producers = this.#collecting?.producers ?? new Set<ProducerId>()

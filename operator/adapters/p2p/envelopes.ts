@@ -8,7 +8,9 @@ export type Envelope = { readonly from: ProducerId; readonly to: ProducerId; rea
 /** Bytes before the message: the numbers of its sender and its receiver, 4 each, big-endian. */
 export const HEADER_BYTES = 8
 
-/** Each lane has a stream. Large messages of duties have their own, so no vote waits for a block. */
+/**
+ * Each lane has a stream. Large messages of duties have their own, so no vote waits for a block.
+ */
 export const LANES = [...CHANNELS, 'block'] as const
 export type Lane = (typeof LANES)[number]
 const BLOCK_BYTES = 16 << 10

@@ -113,7 +113,8 @@ export function gaterOf(
         return mayConnect(id?.value ?? '') === undefined && !arrivals.admitsStranger(arrival, Date.now())
       }
       limitBytes(arrival)
-      // A relay's streams and requests are limited, and it must not use up the places of its address.
+      // A relay's streams and requests are limited, and it must not use up the places of its
+      // address.
       if (isRelayed(arrival)) return false
       if (!arrivals.admits(arrival, Date.now())) return true
       // A source that is known may be far away, and lose a packet.

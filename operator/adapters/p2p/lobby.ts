@@ -1,4 +1,4 @@
-// A node knows only the producers that concern it. So whoever dials says which producer it serves,
+// A node knows only the producers that concern it. So the dialer says which producer it serves,
 // and the chain confirms that (docs/decisions/0066-peers-by-cluster.md).
 import type { ProducerId } from '../../../client/ids.ts'
 import type { RegisteredPeer } from './address-book.ts'
@@ -39,7 +39,9 @@ type Waiting = {
   hasSpoken?: true
 }
 
-/** Keeps the connections of unknown nodes for a moment. None of their streams is served meanwhile. */
+/**
+ * Keeps the connections of unknown nodes for a moment. None of their streams is served meanwhile.
+ */
 export class Lobby {
   readonly #waiting = new Map<string, Waiting>()
   readonly #identify: (peerId: string, producer: ProducerId) => Promise<Peer | undefined>
@@ -61,7 +63,9 @@ export class Lobby {
     return budget
   }
 
-  /** Takes a connection if its node has a place, and has no other connection. Returns false if not. */
+  /**
+   * Takes a connection if its node has a place, and has no other connection. Returns false if not.
+   */
   opened(connection: Connection): boolean {
     const waiting = this.#waiting.get(connection.remotePeer.toString())
     if (waiting === undefined || waiting.connection !== undefined) return false

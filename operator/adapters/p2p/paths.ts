@@ -34,7 +34,9 @@ export type Dialer = {
 /** What this node has asked of the relay behind a connection. A new connection begins again. */
 const requests = new WeakMap<Connection, TokenBucket>()
 
-/** Decides when and how one peer is dialed: directly if it has an address, otherwise through relays. */
+/**
+ * Decides when and how one peer is dialed: directly if it has an address, otherwise through relays.
+ */
 export class Paths {
   readonly #peer: Peer
   readonly #dialer: Dialer

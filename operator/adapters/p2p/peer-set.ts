@@ -7,7 +7,9 @@ import { Peer, type PeerShell } from './peer.ts'
 /** The producers of a pool in which this node has a seat: its present and its next cluster. */
 export type Cluster = { readonly pool: PoolId; readonly members: readonly ProducerId[] }
 
-/** The clusters of this node, and the producers that it follows: its own, the members, a few more. */
+/**
+ * The clusters of this node, and the producers that it follows: its own, the members, a few more.
+ */
 export type Peers = { readonly clusters: readonly Cluster[]; readonly registered: readonly RegisteredPeer[] }
 
 /** Connections above which no guest is let in, and the most guests. */
@@ -22,7 +24,9 @@ export const WITNESSES = { wanted: 4, drawn: 24 }
 const SPARES = { atLeast: 3, membersEach: 3, more: 5, moreAfterMs: 10_000, drawn: 24 }
 /** Milliseconds for which a producer stays a member after its seat, or after a message to it. */
 const MEMBER_MS = 600_000
-/** Milliseconds for which an unwanted node is kept: its connections, its budget and its offences. */
+/**
+ * Milliseconds for which an unwanted node is kept: its connections, its budget and its offences.
+ */
 const KEEP_MS = 60_000
 /** Milliseconds after which nodes are drawn again. Mostly the same come out. */
 const DRAW_MS = 30_000
@@ -102,7 +106,9 @@ export class PeerSet {
     return guests < MOST_GUESTS && all.reduce((sum, { links }) => sum + links.length, 0) < MOST_CONNECTIONS
   }
 
-  /** Returns the peer that says it serves a producer. Undefined if that is false, or it has no room. */
+  /**
+   * Returns the peer that says it serves a producer. Undefined if that is false, or it has no room.
+   */
   async admit(peerId: string, producer: ProducerId): Promise<Peer | undefined> {
     const node = await this.#options.book.find(peerId, producer)
     const peer = node && this.#entry(node, Date.now()).peer
@@ -172,7 +178,9 @@ export class PeerSet {
     for (const entry of this.#entries.values()) this.#drop(entry)
   }
 
-  /** Returns the spare relays that a cluster needs. Two nodes that miss each other draw the same. */
+  /**
+   * Returns the spare relays that a cluster needs. Two nodes that miss each other draw the same.
+   */
   #sparesOf(pool: PoolId, members: readonly Entry[], now: number): readonly Entry[] {
     const apart = members.filter(({ paths }) => paths.needsRelay(now))
     if (apart.length === 0) return []
@@ -184,7 +192,9 @@ export class PeerSet {
     return [...spares, ...[...used].flatMap((id) => this.#entries.get(id) ?? [])]
   }
 
-  /** Returns drawn nodes, up to the last of `count` that work. Those that do not are tried again. */
+  /**
+   * Returns drawn nodes, up to the last of `count` that work. Those that do not are tried again.
+   */
   #firstWorking(key: PoolId | 'witnesses', count: number, now: number): readonly Entry[] {
     const { book, secret } = this.#options
     const drawn = this.#drawn.get(key) ?? { nodes: [], at: 0, isDrawing: false }

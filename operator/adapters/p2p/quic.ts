@@ -10,7 +10,9 @@ const STREAM_WINDOW = 1 << 20
 const CONNECTION_WINDOW = 3 << 20
 /** Bytes of the largest read. */
 const READ_BYTES = 128 << 10
-/** Handshakes at a time, and milliseconds of rest after each. They run outside of the event loop. */
+/**
+ * Handshakes at a time, and milliseconds of rest after each. They run outside of the event loop.
+ */
 const HANDSHAKES = 16
 const REST_MS = 200
 

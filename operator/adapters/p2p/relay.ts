@@ -52,7 +52,9 @@ function partsFor(components: Components, find: Find, watch: (stream: Stream, pe
   })
 }
 
-/** Returns the transport that dials and accepts connections through the relays that are connected. */
+/**
+ * Returns the transport that dials and accepts connections through the relays that are connected.
+ */
 export function circuits(find: Find) {
   const make = circuitRelayTransport()
   const watch = (stream: Stream): boolean => {

@@ -17,7 +17,9 @@ export function withMembers<T extends object>(original: T, members: { readonly [
   return new Proxy(original, { get })
 }
 
-/** Has `see` look at each piece that comes on a stream. The library gets it if that returns true. */
+/**
+ * Has `see` look at each piece that comes on a stream. The library gets it if that returns true.
+ */
 export function beforeData(stream: object, see: (bytes: number) => boolean): void {
   const receiving = stream as { onData(data: { readonly byteLength: number }): void }
   const pass = receiving.onData.bind(stream)

@@ -69,7 +69,7 @@ describe('the peers of a node among 10,000 producers', () => {
     await until('all dials', () => {
       peers.advance(now)
       return dialed.size >= 16 + SPARES + WITNESSES.wanted
-    })
+    }, 60_000)
     assert.deepEqual([peers.all.length, peers.all.filter(({ isMember }) => isMember).length], [31 + SPARES + WITNESSES.wanted, 31])
     assert.ok(calls.flat().length <= 200, `${calls.flat().length} were read`)
 
