@@ -66,10 +66,11 @@ describe('the peers of a node among 10,000 producers', () => {
     const now = Date.now()
     peers.update(viewOf(1, await Promise.all(members.map(cardOf)), [members]), now)
     assert.ok(dialed.size <= 8, 'few handshakes at a time')
-    await until('all dials', () => {
+    const hasDialedAll = (): boolean => {
       peers.advance(now)
       return dialed.size >= 16 + SPARES + WITNESSES.wanted
-    }, 60_000)
+    }
+    await until('all dials', hasDialedAll, 60_000)
     assert.deepEqual([peers.all.length, peers.all.filter(({ isMember }) => isMember).length], [31 + SPARES + WITNESSES.wanted, 31])
     assert.ok(calls.flat().length <= 200, `${calls.flat().length} were read`)
 
