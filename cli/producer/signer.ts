@@ -4,7 +4,7 @@ import { parseHost } from '../support/arguments.ts'
 import { command } from '../support/command.ts'
 import { dataDir, directory, logLevel, parsePort, passwordFile, rpcUrls, setting } from '../support/flags.ts'
 
-/** Has only the help. The signer reads its flags itself, so that it needs no commander (main.ts). */
+/** Has only the help. The signer reads its flags itself, so that it needs no commander. */
 export function signerCommand(): Command {
   return command('signer', {
     summary: 'keep the keys and sign for "run" processes of another user or machine',
@@ -12,7 +12,7 @@ export function signerCommand(): Command {
       'Keeps the keys, the shares and the signing records of a data folder, and signs for processes that "openpools run --signer" starts.',
       'Plain "openpools run" starts a signer by itself, with the same user. The systemd units and the compose file use this command.',
       'Only one of them works at a time. With --redis-url another one takes over within seconds if it dies.',
-      'Each of them needs the file "signer-access.key" of the data folder. Whoever has it can take their place, so guard it.',
+      'Each of them needs the file "signer-access.key" of the data folder. A thief of it can take their place, so guard it.',
     ],
     flags: [
       dataDir(),

@@ -31,7 +31,7 @@ export function fromText(text: string): unknown {
     const marked = value as Marked
     if (marked.$ === 'map') return new Map(marked.is as [unknown, unknown][])
     if (marked.$ === 'none') return undefined
-    // Of anything but a text, `Buffer.from` would take the length and make so many bytes.
+    // `Buffer.from` would take the length of any other object, and make so many bytes.
     if (typeof marked.is !== 'string') throw new SyntaxError('expected a text in a marked value')
     if (marked.$ === 'bytes') return new Uint8Array(Buffer.from(marked.is, 'base64'))
     if (marked.$ === 'integer' && INTEGER.test(marked.is)) return BigInt(marked.is)

@@ -31,7 +31,7 @@ async function open(settings: SignerSettings, log: Log, lifecycle: Lifecycle) {
   return serveKeys({ ...opened, backups: () => backupsOf(settings.dataDir), log, admit, onError })
 }
 
-/** Signs for operators with the access key, until a signal ends this process. Throws like `live`. */
+/** Signs for operators with the access key, until a signal comes. Throws like `live`. */
 export const runListening = (settings: SignerSettings): Promise<void> =>
   live(createSignerLog(settings.logLevel), async ({ log, lifecycle }) => {
     const { dataDir, host, accessKeyFile } = settings
