@@ -14,6 +14,7 @@ import { createLog } from '../../../operator/app/log.ts'
 import { assertNoDoppelganger } from '../../../operator/app/node/doppelganger.ts'
 import { live } from '../../../operator/app/node/lifecycle.ts'
 import { openSharedKeys } from '../../../operator/app/node/shared-keys.ts'
+import { digestOf } from '../../../operator/protocol/messages/operator-messages.ts'
 import { registeredAt } from '../adapters/peers.ts'
 import { attestationRequest, blockRequest, rootToSign } from '../duty-messages.ts'
 import { prepareOf } from '../signer-chain.ts'
@@ -62,8 +63,8 @@ await live(createLog('warn'), async ({ log, lifecycle }) => {
         say({ said: 'refused', reason: reasonOf(error) })
       }
     }
-    const digest = toRoot(bytesToHex(randomBytes(32)))
-    sign('message', digest, () => keys.operatorKey.sign(prepareOf(slot, digest)))
+    const message = prepareOf(slot, toRoot(bytesToHex(randomBytes(32))))
+    sign('message', digestOf(message), () => keys.operatorKey.sign(message))
     const mark = randomInt(2 ** 47)
     const [attestation, block] = [attestationRequest(0, slot, { mark }), blockRequest(slot, { mark })]
     sign('attestation', rootToSign(attestation), () => keys.shares.sign(attestation))
