@@ -11,6 +11,8 @@ type Amounts = {
 }
 
 const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Promise<BenchResult>)[]>> = {
+  // This plants 10,000 producers, and follows them for an epoch: 10 minutes.
+  crowd: () => [async () => (await import('./crowd.ts')).benchCrowd()],
   // This starts a chain, and lives through two years on it.
   page: () => [async () => (await import('./page.ts')).benchPage()],
   // This takes a quarter of an hour.
@@ -22,7 +24,7 @@ const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Pro
   state: () => [() => benchState()],
 }
 
-const ON_REQUEST: readonly string[] = ['lines', 'page', 'seats']
+const ON_REQUEST: readonly string[] = ['crowd', 'lines', 'page', 'seats']
 
 function parseCount(text: string): number {
   const count = Number(text)

@@ -108,7 +108,7 @@ function blocksOf(chain: BenchChain) {
  * Returns a synced beacon node. `onAttestation` hears how late in its slot an attestation comes, in
  * ms.
  */
-export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[], onAttestation: (ms: number) => void): TestServer {
+export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[], onAttestation: (ms: number) => void, chainId = 1): TestServer {
   const blockOf = blocksOf(chain)
   const listeners = new Set<ServerResponse>()
   const served = ({ epoch, root }: { readonly epoch: number; readonly root: Root }) => ({ epoch: String(epoch), root })
@@ -121,7 +121,7 @@ export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[],
   ])
   const spec = {
     ...{ PRESET_BASE: 'mainnet', CONFIG_NAME: 'mainnet', SECONDS_PER_SLOT: '12', SLOTS_PER_EPOCH: String(SLOTS_PER_EPOCH) },
-    ...{ EPOCHS_PER_HISTORICAL_VECTOR: '65536', DEPOSIT_CHAIN_ID: '1', GENESIS_FORK_VERSION: '0x00000000' },
+    ...{ EPOCHS_PER_HISTORICAL_VECTOR: '65536', DEPOSIT_CHAIN_ID: String(chainId), GENESIS_FORK_VERSION: '0x00000000' },
     ...Object.fromEntries(forks),
   }
   const validator = (index: string) => ({

@@ -12,7 +12,24 @@ import { ADDRESSES, ROUND, rootOf } from './names.ts'
 import type { BenchPool } from './pools.ts'
 
 const TRANSACTIONS = 200
-const hex = (value: number | bigint): string => `0x${value.toString(16)}`
+export const hex = (value: number | bigint): string => `0x${value.toString(16)}`
+
+/** What the contracts know of mainnet. */
+export const FACTS = {
+  ...{ secondsPerSlot: 12, slotsPerEpoch: 32, epochsPerHistoricalVector: 65_536, epochsPerSlashingsVector: 8_192 },
+  ...{ shardCommitteePeriod: 256, pendingPartialWithdrawalsLimit: 2 ** 27, genesisForkVersion: '0x00000000' },
+}
+
+/** Returns the execution block of a slot. It has the same number. */
+export const blockOf = (chain: BenchChain, number: number) => ({
+  ...{ number: hex(number), hash: rootOf(6, number), parentHash: rootOf(6, Math.max(0, number - 1)), gasLimit: hex(60_000_000) },
+  ...{ timestamp: hex(chain.genesisTimeMs / 1_000 + number * 12), baseFeePerGas: hex(10n ** 9n), logsBloom: `0x${'ff'.repeat(256)}` },
+  transactions: Array.from({ length: TRANSACTIONS }, (_, at) => rootOf(7, at)),
+})
+
+/** Returns the number of the block that a request names. */
+export const numberOf = (chain: BenchChain, id: string): number =>
+  id === 'latest' || id === 'pending' ? chain.head() : id === 'finalized' ? chain.finalized() * 32 : Number(id)
 
 /** Returns a value of an ABI type. What is not given is zero. */
 function filled(type: ParamType, value: unknown): unknown {
@@ -51,11 +68,7 @@ export function benchExecution(
     },
   }))
   const byIds = (all: readonly unknown[]) => (ids: readonly bigint[]) => [ids.map((id) => all[Number(id) - 1])]
-  const facts = {
-    ...{ genesisTime: chain.genesisTimeMs / 1_000, secondsPerSlot: 12, slotsPerEpoch: 32, epochsPerHistoricalVector: 65_536 },
-    ...{ epochsPerSlashingsVector: 8_192, shardCommitteePeriod: 256, pendingPartialWithdrawalsLimit: 2 ** 27 },
-    ...{ genesisForkVersion: '0x00000000', genesisValidatorsRoot: chain.genesisValidatorsRoot },
-  }
+  const facts = { ...FACTS, genesisTime: chain.genesisTimeMs / 1_000, genesisValidatorsRoot: chain.genesisValidatorsRoot }
   const answers: Readonly<Record<string, (...args: never[]) => readonly unknown[]>> = {
     'directory.deployment': () => [ADDRESSES, facts, readParameters('mainnet')],
     'views.lastIds': () => [producers.length, pools.length],
@@ -82,16 +95,10 @@ export function benchExecution(
       method.outputs.map((type, at) => filled(type, values[at])),
     )
   }
-  const block = (number: number) => ({
-    ...{ number: hex(number), hash: rootOf(6, number), parentHash: rootOf(6, Math.max(0, number - 1)), gasLimit: hex(60_000_000) },
-    ...{ timestamp: hex(chain.genesisTimeMs / 1_000 + number * 12), baseFeePerGas: hex(10n ** 9n), logsBloom: `0x${'ff'.repeat(256)}` },
-    transactions: Array.from({ length: TRANSACTIONS }, (_, at) => rootOf(7, at)),
-  })
-  const numberOf = (id: string): number => (id === 'latest' ? chain.head() : id === 'finalized' ? chain.finalized() * 32 : Number(id))
   return rpcServer({
     eth_chainId: () => '0x1',
-    eth_getBlockByNumber: (id) => block(numberOf(id)),
-    eth_getBlockByHash: (id) => block(chain.numberIn(id)),
+    eth_getBlockByNumber: (id) => blockOf(chain, numberOf(chain, id)),
+    eth_getBlockByHash: (id) => blockOf(chain, chain.numberIn(id)),
     eth_getLogs: () => [],
     eth_syncing: () => false,
     eth_getBalance: () => hex(10n ** 18n),

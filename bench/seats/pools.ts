@@ -15,7 +15,7 @@ export const SEATS = 200
 /** The producers of the operator that is measured: as many as 100 ETH pay for. */
 export const OWN = Array.from({ length: 25 }, (_, at) => toProducerId(at + 1))
 /** All other producers. Each has a node of its own. */
-export const OTHERS = Array.from({ length: 30 }, (_, at) => toProducerId(OWN.length + at + 1))
+export const OTHERS: readonly ProducerId[] = Array.from({ length: 30 }, (_, at) => toProducerId(OWN.length + at + 1))
 const CLUSTER_SIZE = 16
 
 /** A pool whose key the bench has made. So it can sign for all members. Its keys are bound. */
@@ -32,10 +32,14 @@ export type BenchPool = {
 
 const scalar = (name: string): bigint => BigInt(`0x${hash('sha256', name)}`) % GROUP_ORDER
 
-/** Returns a pool with one member of the measured operator, and 15 others. */
-function poolOf(at: number): BenchPool {
+/** Returns one member of the measured operator, and 15 others. */
+function membersOf(at: number): readonly ProducerId[] {
   const others = Array.from({ length: CLUSTER_SIZE - 1 }, (_, place) => OTHERS[(at * 7 + place) % OTHERS.length] as ProducerId)
-  const members = others.toSpliced(at % CLUSTER_SIZE, 0, OWN[at % OWN.length] as ProducerId)
+  return others.toSpliced(at % CLUSTER_SIZE, 0, OWN[at % OWN.length] as ProducerId)
+}
+
+/** Makes the keys of the pool with the id `at + 1`. */
+export function poolOf(at: number, members = membersOf(at)): BenchPool {
   const coefficients = Array.from({ length: thresholdOf(CLUSTER_SIZE) }, (_, power) => scalar(`${at}/${power}`))
   const keysWith = (offset: bigint): BenchPool['group'] => {
     const secretAt: BenchPool['secretAt'] = (place) => {
@@ -54,13 +58,13 @@ export const makePools = (): readonly BenchPool[] => Array.from({ length: SEATS 
 type DataFolder = { readonly dataDir: string; readonly password: string }
 
 /** Gives the producers of a data folder their shares, as if they had made the keys. */
-export async function storeShares(pools: readonly BenchPool[], { dataDir, password }: DataFolder) {
+export async function storeShares(pools: readonly BenchPool[], { dataDir, password }: DataFolder, own: readonly ProducerId[] = OWN) {
   for (const [at, folder] of producerFolders(dataDir).entries()) {
     const signer = join(folder, 'signer')
     const store = await openShareStore({ folder: join(signer, 'shares'), password, databaseId: readManifest(signer).databaseId })
     for (const { id: poolId, members, group } of pools) {
       const { publicKey: groupKey, publicShares, secretAt } = group
-      const place = members.indexOf(OWN[at] as ProducerId) + 1
+      const place = members.indexOf(own[at] as ProducerId) + 1
       if (place === 0) continue
       const info = { poolId, round: ROUND, attempt: 1, members, memberIndex: place as MemberIndex, groupKey, publicShares }
       await store.add({ info, origin: 'generated', secret: secretAt(place) })

@@ -56,6 +56,10 @@ export class OperatorProcess {
     return this.#url
   }
 
+  get pid(): number {
+    return this.#child.pid ?? 0
+  }
+
   /** All it has written. */
   get said(): string {
     return this.#said

@@ -1,0 +1,187 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import type { ProducerId, PublicKey } from '../client/ids.ts'
+import { freePorts } from '../ethereum/endpoints/free-ports.ts'
+import { systemClock } from '../operator/adapters/clock.ts'
+import { addressToRegister } from '../operator/adapters/p2p/identity.ts'
+import { makeKeys } from '../operator/app/account/keys.ts'
+import { openPeerIdentity } from '../operator/signer/keys/peer-identity.ts'
+import { plantProducers } from '../test/support/network/planted.ts'
+import { OperatorProcess, openpools } from '../test/support/processes/operator-process.ts'
+import { POOLS_FILTERED } from '../upkeep/contracts/views.ts'
+import { idsUpTo } from '../upkeep/core/network.ts'
+import { TURNOUT_PAGE } from '../upkeep/core/turnout.ts'
+import { claimantsOf } from '../upkeep/core/turns.ts'
+import { CHAIN_ID, type CrowdExecution, crowdExecution } from './crowd/execution.ts'
+import { clusterOf, EPOCHS, isEnding, makeEvents, POOLS, PRODUCERS, plantCrowd, plantKeys } from './crowd/network.ts'
+import { socketsOf, usageOf } from './crowd/usage.ts'
+import { type BenchChain, benchBeaconServer, benchChain, SLOT_MS, SLOTS_PER_EPOCH } from './seats/beacon.ts'
+import { poolOf, storeShares } from './seats/pools.ts'
+import { openOtherNodes } from './seats/replay.ts'
+import { type BenchResult, figure } from './support/figures.ts'
+
+const HOST = '127.0.0.1'
+const WATCHED = fileURLToPath(new URL('./crowd/watched.ts', import.meta.url))
+/** Slots from the choice of the operator's ids to its turns at upkeep, and the slots of a turn. */
+const [UNTIL_TURN, TURN] = [24, 8]
+/** Slots that are measured. An epoch becomes final in them. */
+const SLOTS = SLOTS_PER_EPOCH + 1
+const PASSWORD = 'a password of the bench'
+
+/**
+ * Returns two producers that soon have the dearest turns: the count, and a lane of pools. Otherwise
+ * the bench would wait days for them.
+ */
+function selvesAt(chain: BenchChain): readonly ProducerId[] {
+  const ending = new Set(idsUpTo<number>(POOLS).filter(isEnding).flatMap((id) => [...clusterOf(id), ...clusterOf(`next ${id}`)]))
+  for (let turn = Math.ceil((chain.head() + UNTIL_TURN) / TURN); ; turn++) {
+    const selves = ['count', 'pools/1'].flatMap((task) => claimantsOf(task, turn, PRODUCERS)[0] ?? [])
+    if (!selves.some((id) => ending.has(id))) return selves
+  }
+}
+
+/** Measures one operator among 10,000 producers. It is the shipped program, with its signer. */
+export async function benchCrowd(): Promise<BenchResult> {
+  const folder = mkdtempSync(join(tmpdir(), 'open-pools-crowd-'))
+  const [dataDir, passwordFile] = [join(folder, 'operator'), join(folder, 'password')]
+  mkdirSync(dataDir)
+  writeFileSync(passwordFile, PASSWORD, { mode: 0o600 })
+  const chain = benchChain(Math.floor(Date.now() / 1_000) * 1_000 - EPOCHS * SLOTS_PER_EPOCH * SLOT_MS, systemClock)
+  const execution = await crowdExecution(chain)
+  // All strangers have registered this port. It takes their calls, and answers none.
+  let dials = 0
+  const strangers = createServer((socket) => void socket.on('error', () => undefined).resume()).on('connection', () => dials++)
+  await new Promise<void>((resolve) => strangers.listen(0, HOST, resolve))
+  await plantCrowd(execution, chain, `/ip4/${HOST}/tcp/${(strangers.address() as AddressInfo).port}`)
+
+  const keys = await makeKeys({ dataDir, passwordFile, count: 2, lightKdf: false })
+  const selves = selvesAt(chain)
+  const seated = idsUpTo<number>(POOLS).filter((id) => clusterOf(id).some((member) => selves.includes(member)))
+  const pools = seated.map((id) => poolOf(id - 1, clusterOf(id)))
+  const members = [...new Set(pools.flatMap((pool) => pool.members))].filter((id) => !selves.includes(id))
+  await storeShares(pools, { dataDir, password: PASSWORD }, selves)
+  const [port = 0, httpPort = 0] = await freePorts({ host: HOST, count: 2 })
+  const [listen, seed] = [`/ip4/${HOST}/tcp/${port}`, openPeerIdentity({ dataDir, password: PASSWORD })]
+  const measured = await Promise.all(
+    keys.map(async ({ operator }, at) => ({
+      ...{ producer: selves[at] as ProducerId, operator },
+      address: await addressToRegister({ address: listen, seed, operator }),
+    })),
+  )
+  const others = await openOtherNodes(members)
+  const cards = [...measured, ...others.map(({ card }) => card)]
+  await plantProducers(execution, cards.map(({ producer: id, operator, address }) => ({ id, operator, peerAddress: address })), PRODUCERS)
+  await plantKeys(execution, chain, pools)
+  await execution.connection.networkHelpers.setBalance(keys[0]?.operator ?? '', 10n ** 18n)
+  await execution.connection.networkHelpers.mine()
+  await execution.endSlot(execution.firstSlot)
+
+  const publicKeys: PublicKey[] = []
+  for (const { id, publicKey } of pools) publicKeys[id - 1] = publicKey
+  const beacon = benchBeaconServer(chain, publicKeys, () => undefined, CHAIN_ID)
+  await Promise.all([beacon.start(), execution.server.start()])
+  for (const { node } of others) node.setPeers(measured)
+  const nodes = ['--directory', execution.addresses.directory, '--rpc-url', execution.server.url]
+  const flags = ['--data-dir', dataDir, ...nodes, '--beacon-url', beacon.url]
+  const operator = new OperatorProcess({ args: [...flags, '--password-file', passwordFile, '--listen', listen], httpPort, program: WATCHED })
+  try {
+    const { figures, notes } = await measure({ operator, execution, chain, members })
+    const commands = await commandsOf(execution, [
+      ['status', '--url', operator.url],
+      ['doctor', ...flags, '--url', operator.url],
+      [...(await newcomerIn(folder)), ...nodes, '--address', listen, '--print', '--owner', execution.addresses.directory],
+    ])
+    return {
+      name: 'crowd',
+      title: `One operator with ${selves.length} producers and ${pools.length} seats, among ${PRODUCERS} producers and ${POOLS} pools`,
+      figures,
+      notes: [...notes, `${members.length} other members; ${dials} dials to strangers`, commands, await gasOfViews(execution, selves)],
+    }
+  } finally {
+    await operator.stop('SIGKILL')
+    strangers.close()
+    await Promise.all([beacon.stop(), execution.server.stop(), execution.connection.close(), ...others.map(({ node }) => node.close())])
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+type Running = {
+  readonly operator: OperatorProcess
+  readonly execution: CrowdExecution
+  readonly chain: BenchChain
+  readonly members: readonly ProducerId[]
+}
+
+/** Waits until the operator is ready, and then makes blocks. Throws if it misses its turns. */
+async function measure({ operator, execution, chain, members }: Running): Promise<Pick<BenchResult, 'figures' | 'notes'>> {
+  const { asked } = execution
+  await operator.until('ready', ({ ready }) => ready, 600)
+  const [ready, readyAt, atStart] = [usageOf(operator.pid), Date.now(), asked.length]
+  const [cpu, calls, sockets] = [[ready.cpuMs], [atStart], [] as number[]]
+  const [first, strangers] = [chain.head() + 2, idsUpTo<ProducerId>(PRODUCERS).filter((id) => !members.includes(id))]
+  const hasHadTurns = (): boolean => asked.includes('pools.pools') && asked.includes('payroll.upkeepOf')
+  for (let nth = 0; nth < SLOTS || (nth < 2 * SLOTS && !hasHadTurns()); nth++) {
+    // Under load the bench may be late. A block that is there stays as it is.
+    const slot = Math.max(first + nth, chain.head() + 1)
+    await delay(chain.genesisTimeMs + slot * SLOT_MS - 2_000 - Date.now())
+    const checkingIn = [members[nth % members.length], strangers[nth]].flatMap((id) => id ?? [])
+    await makeEvents(execution, chain, { slot, nth, checkingIn })
+    await delay(chain.genesisTimeMs + slot * SLOT_MS + 3_000 - Date.now())
+    await Promise.all([operator.status(), operator.metrics()])
+    cpu.push(usageOf(operator.pid).cpuMs)
+    calls.push(asked.length)
+    sockets.push(socketsOf(operator.pid))
+  }
+  const { peersConnected } = await operator.until('the end', ({ head }) => head.block !== null && head.block >= chain.head() - 1, 60)
+  if (!hasHadTurns() || peersConnected < members.length) {
+    throw new Error(`expected the turn at the count and ${members.length} peers, got ${peersConnected}:\n${operator.said.slice(-4_000)}`)
+  }
+  const stalls = [...operator.said.matchAll(/^stall of (\S+) ms at (\d+)/gm)].map(([, ms, at]) => ({ ms: Number(ms), at: Number(at) }))
+  const longest = (isReady: boolean): number => Math.max(0, ...stalls.filter(({ at }) => at > readyAt === isReady).map(({ ms }) => ms))
+  const each = (sums: readonly number[]): readonly number[] => sums.slice(1).map((sum, at) => sum - (sums[at] ?? 0))
+  const warned = new Set([...operator.said.matchAll(/"level":"(?:warn|error)".*?"msg":"([^"]*)"/g)].map(([, message]) => message))
+  return {
+    figures: [
+      figure('CPU time until ready', [ready.cpuMs]),
+      figure('CPU time in a slot', each(cpu)),
+      figure('longest stall while it starts', [longest(false)]),
+      figure('longest stall when it is ready', [longest(true)]),
+      figure('memory, at most', [usageOf(operator.pid).peakMb], 'MB'),
+      figure('requests until ready', [atStart], 'requests'),
+      figure('requests in a slot', each(calls), 'requests'),
+    ],
+    notes: [`${peersConnected} peers, and at most ${Math.max(...sockets)} sockets`, `it has warned of: ${[...warned].join('; ')}`],
+  }
+}
+
+/** Makes keys in another folder. Returns the words that register them. */
+async function newcomerIn(folder: string): Promise<readonly string[]> {
+  const [dataDir, passwordFile] = [join(folder, 'newcomer'), join(folder, 'password')]
+  mkdirSync(dataDir)
+  await makeKeys({ dataDir, passwordFile, count: 1, lightKdf: true })
+  return ['register', '--data-dir', dataDir, '--password-file', passwordFile]
+}
+
+/** Runs commands. Returns how many requests the client got meanwhile, the operator's included. */
+async function commandsOf({ asked }: CrowdExecution, commands: readonly (readonly string[])[]): Promise<string> {
+  const counts: string[] = []
+  for (const words of commands) {
+    const before = asked.length
+    const { stdout, stderr } = await openpools(words)
+    if (stdout === '') throw new Error(`expected an answer of "${words[0]}", got: ${stderr}`)
+    counts.push(`${words[0]} ${asked.length - before}`)
+  }
+  return `requests during a command: ${counts.join(', ')}`
+}
+
+/** Returns what the execution client does for the two views that grow with the network. */
+async function gasOfViews({ gasOf }: CrowdExecution, selves: readonly ProducerId[]): Promise<string> {
+  const now = Math.floor(Date.now() / 1_000)
+  const filter = await gasOf('views', 'poolsFor', selves.toSorted((a, b) => a - b), idsUpTo(POOLS_FILTERED))
+  const turnout = await gasOf('producers', 'turnout', now, now, 1, TURNOUT_PAGE)
+  return `gas: ${Math.round(filter / POOLS_FILTERED)} to filter a pool, ${Math.round(turnout / TURNOUT_PAGE)} to count a producer`
+}

@@ -1,0 +1,100 @@
+import { network } from 'hardhat'
+import { readParameters } from '../../deploy/parameters.ts'
+import { planCreations, predictAddresses } from '../../deploy/plan.ts'
+import systemContracts from '../../ethereum/execution/system-contracts.json' with { type: 'json' }
+import { sendJson, TestServer } from '../../test/support/adapters/http.ts'
+import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
+import { CONTRACTS, type ContractName } from '../../upkeep/core/ports/chain.ts'
+import { type BenchChain, SLOT_MS, SLOTS_PER_EPOCH } from '../seats/beacon.ts'
+import { blockOf, FACTS, hex, numberOf } from '../seats/execution.ts'
+import { rootOf } from '../seats/names.ts'
+
+export const CHAIN_ID = 31_337
+/** Gas of an `eth_call`. No client allows less. */
+const CALL_GAS = 25_000_000
+/** Milliseconds between the deployment and now. It counts as a count, so none is due. */
+const AGE_MS = 3 * 3_600_000
+
+type Request = { readonly id: number; readonly method: string; readonly params?: readonly unknown[] }
+type Filter = { readonly blockHash?: string; readonly fromBlock?: string; readonly toBlock?: string }
+type Failure = { readonly code?: number; readonly message: string; readonly data?: unknown }
+
+export type CrowdExecution = Awaited<ReturnType<typeof crowdExecution>>
+
+/**
+ * Deploys the real contracts with mainnet.json on Hardhat's EVM. Returns an execution client with
+ * their answers and events. Its headers are those of the bench's chain, one in each slot.
+ */
+export async function crowdExecution(chain: BenchChain) {
+  const connection = await network.create({ override: { initialDate: new Date(Date.now() - AGE_MS), throwOnCallFailures: true } })
+  const ask = (method: string, ...params: unknown[]): Promise<unknown> => connection.provider.request({ method, params })
+  const [deployer] = await connection.ethers.getSigners()
+  if (deployer === undefined) throw new Error('expected an account')
+  const addresses = predictAddresses(deployer.address, 0)
+  const { depositContract, withdrawalRequests } = systemContracts
+  for (const { address, code } of [depositContract, withdrawalRequests]) await ask('hardhat_setCode', address, code)
+  const facts = { ...FACTS, genesisTime: chain.genesisTimeMs / 1_000, genesisValidatorsRoot: chain.genesisValidatorsRoot }
+  const plan = { addresses, chain: { ...facts, depositContract: depositContract.address } as never, parameters: readParameters('mainnet') }
+  for (const creation of Object.values(planCreations(plan))) await deployer.sendTransaction(creation)
+
+  /** The last block of the EVM in each slot that has transactions. */
+  const ends: { readonly slot: number; readonly block: number }[] = []
+  const endOf = (slot: number): number => ends.findLast((end) => end.slot <= slot)?.block ?? 0
+  const slotOf = (at: unknown): number =>
+    typeof at === 'string' ? numberOf(chain, at) : chain.numberIn((at as { readonly blockHash: string }).blockHash)
+
+  /** Ends a slot. The first slot that is ended has all that was planted. */
+  async function endSlot(slot: number): Promise<void> {
+    ends.push({ slot, block: Number(await ask('eth_blockNumber')) })
+  }
+
+  async function logsOf({ blockHash, fromBlock, toBlock, ...filter }: Filter): Promise<unknown> {
+    const [from, to] = blockHash === undefined ? [slotOf(fromBlock), slotOf(toBlock)] : [chain.numberIn(blockHash), chain.numberIn(blockHash)]
+    if (endOf(from - 1) === endOf(to)) return []
+    const logs = await ask('eth_getLogs', { ...filter, fromBlock: hex(endOf(from - 1) + 1), toBlock: hex(endOf(to)) })
+    return (logs as readonly { readonly blockNumber: string }[]).map((log) => {
+      const slot = ends.find(({ block }) => block >= Number(log.blockNumber))?.slot ?? 0
+      return { ...log, blockNumber: hex(slot), blockHash: rootOf(6, slot) }
+    })
+  }
+
+  /** What was asked, in order. A call is named by its contract and method. */
+  const asked: string[] = []
+  function answer({ method, params: [first, second = 'latest'] = [] }: Request): unknown {
+    const { to = '', data = '' } = method === 'eth_call' ? (first as { readonly to?: string; readonly data?: string }) : {}
+    const name = CONTRACTS.find((one) => addresses[one].toLowerCase() === to.toLowerCase())
+    asked.push(name === undefined ? method : `${name}.${INTERFACES[name].getFunction(data.slice(0, 10))?.name}`)
+    if (method === 'eth_getBlockByNumber') return blockOf(chain, slotOf(first))
+    if (method === 'eth_getBlockByHash') return blockOf(chain, chain.numberIn(String(first)))
+    if (method === 'eth_blockNumber') return hex(chain.head())
+    if (method === 'eth_getLogs') return logsOf(first as Filter)
+    if (method === 'eth_call') return ask(method, { ...(first as object), gas: hex(CALL_GAS) }, hex(endOf(slotOf(second))))
+    return first === undefined ? ask(method) : ask(method, first)
+  }
+  const server = new TestServer((_, response, body) => {
+    const request = JSON.parse(body) as Request
+    void Promise.try(answer, request)
+      .then(
+        (result) => ({ result }),
+        ({ code = 3, message, data }: Failure) => ({ error: { code, message, data } }),
+      )
+      .then((outcome) => sendJson(response, { jsonrpc: '2.0', id: request.id, ...outcome }))
+  })
+
+  /** Sends a transaction from any account, a contract too. */
+  async function send(from: string, [contract, method, ...args]: readonly [ContractName, string, ...unknown[]]): Promise<void> {
+    await ask('hardhat_impersonateAccount', from)
+    await ask('hardhat_setBalance', from, hex(10n ** 20n))
+    await ask('eth_sendTransaction', { from, to: addresses[contract], data: INTERFACES[contract].encodeFunctionData(method, args) })
+  }
+
+  /** Returns the gas of a view. */
+  async function gasOf(contract: ContractName, method: string, ...args: readonly unknown[]): Promise<number> {
+    return Number(await ask('eth_estimateGas', { to: addresses[contract], data: INTERFACES[contract].encodeFunctionData(method, args) }))
+  }
+
+  /** Gives the next transaction the time of a slot. Each further one takes a second. */
+  const beginSlot = (slot: number) => ask('evm_setNextBlockTimestamp', (chain.genesisTimeMs + slot * SLOT_MS) / 1_000)
+  const firstSlot = (chain.finalized() - 1) * SLOTS_PER_EPOCH
+  return { connection, addresses, server, asked, firstSlot, send, gasOf, beginSlot, endSlot }
+}
