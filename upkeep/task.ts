@@ -18,6 +18,7 @@ import {
 } from './core/ports/chain.ts'
 import type { ProofCall, Proofs } from './core/ports/proofs.ts'
 import type { SnapshotChoice } from './core/snapshots.ts'
+import { GOLDEN } from './core/turns.ts'
 
 /** Attempts at a ceremony that clusters get after an outage. */
 const ATTEMPTS = 3
@@ -103,11 +104,11 @@ export const timeOf = (work: Pick<Work, 'beacon' | 'slot'>, slot: number = work.
   Math.floor(timeOfSlot(work.beacon.spec, slot) / 1_000)
 
 /**
- * Returns up to `size` ids in a row, among those up to `last`. Each slot has the next row. So a
- * task that is about all ids reads only a few at a time.
+ * Returns up to `size` ids in a row, among those up to `last`. Slots choose rows in an order that
+ * never repeats. So a task reads few ids at a time, and even a lone operator comes to all.
  */
 export function rowAt<Id extends number>({ slot }: Pick<Work, 'slot'>, last: number, size: number): readonly Id[] {
-  const before = last === 0 ? 0 : (slot % Math.ceil(last / size)) * size
+  const before = Math.floor(((slot * GOLDEN) % 1) * Math.ceil(last / size)) * size
   return idsUpTo<Id>(Math.min(last, before + size), before + 1)
 }
 

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
+import { toSlot } from '../../ethereum/core/parse.ts'
 import { idsUpTo } from '../../upkeep/core/network.ts'
 import { claimantsOf, TURN_BLOCKS } from '../../upkeep/core/turns.ts'
+import { rowAt } from '../../upkeep/task.ts'
 import { laneTasks, POOLS_A_LANE } from '../../upkeep/tasks/lanes.ts'
 import { networkOf, producerOf, UpkeepWorld } from './support.ts'
 
@@ -94,6 +96,12 @@ describe('Upkeep', () => {
         idsUpTo(last),
       )
     }
+  })
+
+  it('comes to all ids row by row, also for a lone operator whose turns come at a fixed distance', () => {
+    const rows = idsUpTo<number>(100).map((turn) => rowAt({ slot: toSlot(2_000 * turn) }, 990, 50))
+    assert.deepEqual([...new Set(rows.flat())].sort((a, b) => a - b), idsUpTo(990))
+    assert.deepEqual(rowAt({ slot: toSlot(7) }, 0, 50), [])
   })
 
   it('goes on when clients fail, and logs each reason once', async () => {

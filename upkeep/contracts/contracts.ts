@@ -65,12 +65,15 @@ export function createContracts({
   }
 }
 
+/** Returns the calldata of a call. That of a large count takes a tenth of a second to encode. */
+export const calldataOf = ({ contract, method, args, data }: Call): Hex => data ?? (INTERFACES[contract].encodeFunctionData(method, args) as Hex)
+
 /** Encodes a call as a transaction. */
 export function requestOf({ addresses }: Source['deployment'], call: Call): TransactionRequest {
-  const { contract, method, args, value = 0n, urgency } = call
+  const { contract, method, value = 0n, urgency } = call
   return {
     to: addresses[contract],
-    data: INTERFACES[contract].encodeFunctionData(method, args) as Hex,
+    data: calldataOf(call),
     value,
     label: `${contract}.${method}`,
     ...(urgency !== undefined && { urgency }),

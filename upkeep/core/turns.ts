@@ -3,7 +3,7 @@ import type { ProducerId } from '../../client/ids.ts'
 import { toProducerId } from '../../ethereum/core/parse.ts'
 
 /** The golden ratio less 1. Steps of this part of a circle spread most evenly over it. */
-const GOLDEN = (Math.sqrt(5) - 1) / 2
+export const GOLDEN = (Math.sqrt(5) - 1) / 2
 
 const gcd = (a: number, b: number): number => (b === 0 ? a : gcd(b, a % b))
 

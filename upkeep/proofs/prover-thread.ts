@@ -7,6 +7,7 @@ import type { Root } from '../../client/ids.ts'
 import { openBeaconNodes } from '../../ethereum/beacon/connect.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { ProvableState } from '../../ethereum/proofs/provable-state.ts'
+import { calldataOf } from '../contracts/contracts.ts'
 import type { Question, StateSource, ThreadAnswer } from './prover.ts'
 
 if (parentPort === null) throw new Error('this module runs as a worker thread only')
@@ -56,7 +57,9 @@ async function answer(question: Question): Promise<ThreadAnswer> {
   if (state === undefined) return { isMissing: true }
   const from = { ...question.anchor, state }
   const { about } = question
-  return { answer: typeof about === 'number' ? balanceProof(from, about) : callWith(from, about) }
+  if (typeof about === 'number') return { answer: balanceProof(from, about) }
+  const call = callWith(from, about)
+  return { answer: call && { ...call, data: calldataOf(call) } }
 }
 
 const post = (said: ThreadAnswer): void => port.postMessage(said)

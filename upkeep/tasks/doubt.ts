@@ -1,16 +1,13 @@
 import { WEI_PER_GWEI } from '../../client/amounts.ts'
 import type { PackedPool } from '../../client/pool-lifecycle.ts'
 import { toValidatorIndex } from '../../ethereum/core/parse.ts'
-import { pagesOf } from '../core/network.ts'
 import { read, type Work } from '../task.ts'
-import { allLive } from './pools.ts'
+import { allLive, validatorsOf } from './pools.ts'
 
 /** A price is in doubt while one of this many slashed pools waits for its penalty (`Counts`). */
 const MASS = 3
 /** They have to hold more than this part of all ETH. */
 const PART = 10n
-/** Validators in one question to the beacon node. */
-const VALIDATORS_A_CALL = 250
 
 /** What changes in an epoch: the slashed pools, their penalties that are due, and their gwei. */
 type Change = { readonly epoch: number; readonly pools: number; readonly due: number; readonly gwei: bigint }
@@ -41,13 +38,9 @@ export async function doubtEnd(work: Work): Promise<number | undefined> {
 }
 
 /** Returns the gwei of the pools that have an index, by their ids. */
-async function balancesOf({ beacon, slot, signal }: Work, pools: readonly PackedPool[]): Promise<ReadonlyMap<number | undefined, bigint>> {
+async function balancesOf(work: Work, pools: readonly PackedPool[]): Promise<ReadonlyMap<number | undefined, bigint>> {
   const idOf = new Map(pools.filter(({ stage }) => stage !== 'deposited').map(({ id, index }) => [toValidatorIndex(index), id]))
-  const balances = new Map<number | undefined, bigint>()
-  for (const page of pagesOf([...idOf.keys()], VALIDATORS_A_CALL)) {
-    for (const { index, balance } of await beacon.validators(page, String(slot), signal)) balances.set(idOf.get(index), balance)
-  }
-  return balances
+  return new Map((await validatorsOf(work, [...idOf.keys()])).map(({ index, balance }) => [idOf.get(index), balance]))
 }
 
 /** Returns the first epoch whose changes leave no doubt. `assets` is all ETH, in wei. */

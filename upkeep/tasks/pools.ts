@@ -1,12 +1,14 @@
-import type { PublicKey } from '../../client/ids.ts'
+import type { PublicKey, ValidatorIndex } from '../../client/ids.ts'
 import type { PackedPool } from '../../client/pool-lifecycle.ts'
 import type { ValidatorInfo } from '../../ethereum/core/ports/beacon.ts'
-import { isClosed, type Pool } from '../core/network.ts'
+import { isClosed, type Pool, pagesOf } from '../core/network.ts'
 import { isNews, standingOf } from '../core/validators.ts'
 import { type PoolWork, sendProven, urgently, type Work } from '../task.ts'
 
 /** The most slashings that an operator reports in a turn. It sends them side by side. */
 const SLASHINGS_A_TURN = 8
+/** Validators in one question to the beacon node. Its answer is read without a pause. */
+const VALIDATORS_A_CALL = 250
 
 /** A pool that has deposited and is not closed. */
 export type LivePool = Pool & { readonly publicKey: PublicKey }
@@ -21,14 +23,20 @@ export const livePools = ({ pools }: Pick<PoolWork, 'pools'>): readonly LivePool
 export const allLive = async ({ registry }: Pick<Work, 'registry'>): Promise<readonly PackedPool[]> =>
   (await registry.packed()).filter((pool) => pool.deposited !== 0n && !isClosed(pool))
 
+/** Returns those of the validators that the newest provable state has. */
+export async function validatorsOf({ beacon, slot, signal }: Work, ids: readonly (ValidatorIndex | PublicKey)[]) {
+  const found: ValidatorInfo[] = []
+  for (const page of pagesOf(ids, VALIDATORS_A_CALL)) found.push(...(await beacon.validators(page, String(slot), signal)))
+  return found
+}
+
 /**
  * Returns pools with their validators, as the newest state has them that can be proven. Leaves out
  * the pools in the entry queue.
  */
-export async function withValidators({ beacon, slot, signal }: Work, pools: readonly LivePool[]): Promise<readonly Staked[]> {
-  if (pools.length === 0) return []
+export async function withValidators(work: Work, pools: readonly LivePool[]): Promise<readonly Staked[]> {
   const ids = pools.map(({ validatorIndex, publicKey }) => validatorIndex ?? publicKey)
-  const found = new Map((await beacon.validators(ids, String(slot), signal)).map((validator) => [validator.publicKey, validator]))
+  const found = new Map((await validatorsOf(work, ids)).map((validator) => [validator.publicKey, validator]))
   return pools.flatMap((pool) => {
     const validator = found.get(pool.publicKey)
     return validator === undefined ? [] : [{ pool, validator }]

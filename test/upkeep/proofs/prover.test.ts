@@ -3,6 +3,7 @@ import { after, before, beforeEach, describe, it } from 'node:test'
 import { applyPreset } from '../../../ethereum/beacon/api/preset.ts'
 import { bytesToHex, toEpoch, toRoot, toSlot, toValidatorIndex } from '../../../ethereum/core/parse.ts'
 import type { BeaconHeaderInfo, BeaconNode, ChainSpec } from '../../../ethereum/core/ports/beacon.ts'
+import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
 import type { ProofCall } from '../../../upkeep/core/ports/proofs.ts'
 import { type AskThread, createProofs, proveInThread, type Question } from '../../../upkeep/proofs/prover.ts'
 import { sendJson, TestServer } from '../../support/adapters/http.ts'
@@ -75,7 +76,8 @@ describe('The thread of proofs', () => {
     const [balance, drawn] = await Promise.all([ask(questionOf()), ask(questionOf(there, call))])
     assert.deepEqual(balance, { answer: { timestamp: 1_492, state: proven, proof: state.balances([VALIDATOR]) } })
     const args = [{ timestamp: 1_492, state: proven, randao: state.randaoMix(toEpoch(1)), finality: state.finalizedEpoch() }, 128]
-    assert.deepEqual(drawn, { answer: { contract: 'clusters', method: 'draw', args } })
+    const data = INTERFACES.clusters.encodeFunctionData('draw', args)
+    assert.deepEqual(drawn, { answer: { contract: 'clusters', method: 'draw', args, data } })
     assert.deepEqual(served, [there])
   })
 

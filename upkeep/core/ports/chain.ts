@@ -133,6 +133,8 @@ export type Call = {
   readonly contract: ContractName
   readonly method: string
   readonly args: readonly unknown[]
+  /** The calldata of these arguments, if another thread has encoded them. */
+  readonly data?: Hex
   readonly value?: bigint
   /** How many times the usual `GasLimits` the call may take. Only a call with a deadline has it. */
   readonly urgency?: number
