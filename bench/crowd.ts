@@ -10,6 +10,7 @@ import { systemClock } from '../operator/adapters/clock.ts'
 import { addressToRegister } from '../operator/adapters/p2p/identity.ts'
 import { makeKeys } from '../operator/app/account/keys.ts'
 import { openPeerIdentity } from '../operator/signer/keys/peer-identity.ts'
+import { until } from '../test/support/adapters/wait.ts'
 import { plantProducers } from '../test/support/network/planted.ts'
 import { OperatorProcess, openpools } from '../test/support/processes/operator-process.ts'
 import { POOLS_FILTERED } from '../upkeep/contracts/views.ts'
@@ -119,7 +120,9 @@ type Running = {
 /** Waits until the operator is ready, and then makes blocks. Throws if it misses its turns. */
 async function measure({ operator, execution, chain, members }: Running): Promise<Pick<BenchResult, 'figures' | 'notes'>> {
   const { asked } = execution
-  await operator.until('ready', ({ ready }) => ready, 600)
+  // Each request for the status would cost the operator time.
+  await until('the start', () => operator.said.includes('operator runs'), 600_000)
+  await operator.until('ready', ({ ready }) => ready, 120)
   const [ready, readyAt, atStart] = [usageOf(operator.pid), Date.now(), asked.length]
   const [cpu, calls, sockets] = [[ready.cpuMs], [atStart], [] as number[]]
   const [first, strangers] = [chain.head() + 2, idsUpTo<ProducerId>(PRODUCERS).filter((id) => !members.includes(id))]

@@ -228,6 +228,8 @@ export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[],
       response.once('close', () => listeners.delete(response))
       return
     }
+    // An operator is ready only if its node offers states. No bench has a proof due.
+    if (pathname === '/eth/v2/debug/beacon/states/head') return void response.end()
     if (pathname.startsWith('/eth/v2/beacon/blocks/')) {
       const headers = { 'content-type': 'application/octet-stream', 'eth-consensus-version': 'fulu' }
       response.writeHead(200, headers).end(blockOf(slotOf(parts[5])))
