@@ -38,7 +38,11 @@ const PASSWORD = 'a password of the bench'
  * the bench would wait days for them.
  */
 function selvesAt(chain: BenchChain): readonly ProducerId[] {
-  const ending = new Set(idsUpTo<number>(POOLS).filter(isEnding).flatMap((id) => [...clusterOf(id), ...clusterOf(`next ${id}`)]))
+  const ending = new Set(
+    idsUpTo<number>(POOLS)
+      .filter(isEnding)
+      .flatMap((id) => [...clusterOf(id), ...clusterOf(`next ${id}`)]),
+  )
   for (let turn = Math.ceil((chain.head() + UNTIL_TURN) / TURN); ; turn++) {
     const selves = ['count', 'pools/1'].flatMap((task) => claimantsOf(task, turn, PRODUCERS)[0] ?? [])
     if (!selves.some((id) => ending.has(id))) return selves
@@ -75,7 +79,11 @@ export async function benchCrowd(): Promise<BenchResult> {
   )
   const others = await openOtherNodes(members)
   const cards = [...measured, ...others.map(({ card }) => card)]
-  await plantProducers(execution, cards.map(({ producer: id, operator, address }) => ({ id, operator, peerAddress: address })), PRODUCERS)
+  await plantProducers(
+    execution,
+    cards.map(({ producer: id, operator, address }) => ({ id, operator, peerAddress: address })),
+    PRODUCERS,
+  )
   await plantKeys(execution, chain, pools)
   await execution.connection.networkHelpers.setBalance(keys[0]?.operator ?? '', 10n ** 18n)
   await execution.connection.networkHelpers.mine()
@@ -88,7 +96,11 @@ export async function benchCrowd(): Promise<BenchResult> {
   for (const { node } of others) node.setPeers(measured)
   const nodes = ['--directory', execution.addresses.directory, '--rpc-url', execution.server.url]
   const flags = ['--data-dir', dataDir, ...nodes, '--beacon-url', beacon.url]
-  const operator = new OperatorProcess({ args: [...flags, '--password-file', passwordFile, '--listen', listen], httpPort, program: WATCHED })
+  const operator = new OperatorProcess({
+    args: [...flags, '--password-file', passwordFile, '--listen', listen],
+    httpPort,
+    program: WATCHED,
+  })
   try {
     const { figures, notes } = await measure({ operator, execution, chain, members })
     const commands = await commandsOf(execution, [
@@ -184,7 +196,12 @@ async function commandsOf({ asked }: CrowdExecution, commands: readonly (readonl
 /** Returns what the execution client does for the two views that grow with the network. */
 async function gasOfViews({ gasOf }: CrowdExecution, selves: readonly ProducerId[]): Promise<string> {
   const now = Math.floor(Date.now() / 1_000)
-  const filter = await gasOf('views', 'poolsFor', selves.toSorted((a, b) => a - b), idsUpTo(POOLS_FILTERED))
+  const filter = await gasOf(
+    'views',
+    'poolsFor',
+    selves.toSorted((a, b) => a - b),
+    idsUpTo(POOLS_FILTERED),
+  )
   const turnout = await gasOf('producers', 'turnout', now, now, 1, TURNOUT_PAGE)
   return `gas: ${Math.round(filter / POOLS_FILTERED)} to filter a pool, ${Math.round(turnout / TURNOUT_PAGE)} to count a producer`
 }

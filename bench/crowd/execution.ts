@@ -49,7 +49,8 @@ export async function crowdExecution(chain: BenchChain) {
   }
 
   async function logsOf({ blockHash, fromBlock, toBlock, ...filter }: Filter): Promise<unknown> {
-    const [from, to] = blockHash === undefined ? [slotOf(fromBlock), slotOf(toBlock)] : [chain.numberIn(blockHash), chain.numberIn(blockHash)]
+    const [from, to] =
+      blockHash === undefined ? [slotOf(fromBlock), slotOf(toBlock)] : [chain.numberIn(blockHash), chain.numberIn(blockHash)]
     if (endOf(from - 1) === endOf(to)) return []
     const logs = await ask('eth_getLogs', { ...filter, fromBlock: hex(endOf(from - 1) + 1), toBlock: hex(endOf(to)) })
     return (logs as readonly { readonly blockNumber: string }[]).map((log) => {

@@ -48,7 +48,11 @@ export async function plantCrowd(execution: CrowdExecution, chain: BenchChain, a
     producers.push({ id, operator, peerAddress: await addressToRegister({ address, seed, operator }) })
   }
   await plantProducers(execution, producers, PRODUCERS)
-  await plantPools(execution, idsUpTo<number>(POOLS).map((id) => plantedPool(chain, id)), POOLS)
+  await plantPools(
+    execution,
+    idsUpTo<number>(POOLS).map((id) => plantedPool(chain, id)),
+    POOLS,
+  )
 }
 
 /** Gives pools the keys that the bench has made. */
@@ -71,7 +75,10 @@ export async function makeEvents(execution: CrowdExecution, chain: BenchChain, {
   await send(addresses.ceremonies, ['producers', 'checkIn', ...signCheckIn(judge, members, (chain.genesisTimeMs + slot * SLOT_MS) / 1_000)])
   const poolId = nth + 1
   if (isEnding(poolId)) {
-    await send(addresses.ceremonies, poolId % 2 === 0 ? ['clusters', 'requestDraw', poolId] : ['clusters', 'beginTerm', poolId, chain.genesisValidatorsRoot])
+    await send(
+      addresses.ceremonies,
+      poolId % 2 === 0 ? ['clusters', 'requestDraw', poolId] : ['clusters', 'beginTerm', poolId, chain.genesisValidatorsRoot],
+    )
   }
   await execution.endSlot(slot)
 }

@@ -108,7 +108,12 @@ function blocksOf(chain: BenchChain) {
  * Returns a synced beacon node. `onAttestation` hears how late in its slot an attestation comes, in
  * ms.
  */
-export function benchBeaconServer(chain: BenchChain, keys: readonly PublicKey[], onAttestation: (ms: number) => void, chainId = 1): TestServer {
+export function benchBeaconServer(
+  chain: BenchChain,
+  keys: readonly PublicKey[],
+  onAttestation: (ms: number) => void,
+  chainId = 1,
+): TestServer {
   const blockOf = blocksOf(chain)
   const listeners = new Set<ServerResponse>()
   const served = ({ epoch, root }: { readonly epoch: number; readonly root: Root }) => ({ epoch: String(epoch), root })

@@ -100,7 +100,10 @@ describe('Upkeep', () => {
 
   it('comes to all ids row by row, also for a lone operator whose turns come at a fixed distance', () => {
     const rows = idsUpTo<number>(100).map((turn) => rowAt({ slot: toSlot(2_000 * turn) }, 990, 50))
-    assert.deepEqual([...new Set(rows.flat())].sort((a, b) => a - b), idsUpTo(990))
+    assert.deepEqual(
+      [...new Set(rows.flat())].sort((a, b) => a - b),
+      idsUpTo(990),
+    )
     assert.deepEqual(rowAt({ slot: toSlot(7) }, 0, 50), [])
   })
 

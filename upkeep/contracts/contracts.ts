@@ -66,7 +66,8 @@ export function createContracts({
 }
 
 /** Returns the calldata of a call. That of a large count takes a tenth of a second to encode. */
-export const calldataOf = ({ contract, method, args, data }: Call): Hex => data ?? (INTERFACES[contract].encodeFunctionData(method, args) as Hex)
+export const calldataOf = ({ contract, method, args, data }: Call): Hex =>
+  data ?? (INTERFACES[contract].encodeFunctionData(method, args) as Hex)
 
 /** Encodes a call as a transaction. */
 export function requestOf({ addresses }: Source['deployment'], call: Call): TransactionRequest {
