@@ -63,7 +63,7 @@ export async function benchCrowd(): Promise<BenchResult> {
   await new Promise<void>((resolve) => strangers.listen(0, HOST, resolve))
   await plantCrowd(execution, chain, `/ip4/${HOST}/tcp/${(strangers.address() as AddressInfo).port}`)
 
-  const keys = await makeKeys({ dataDir, passwordFile, count: 2, lightKdf: false })
+  const keys = await makeKeys({ dataDir, passwordFile, count: 2 })
   const selves = selvesAt(chain)
   const seated = idsUpTo<number>(POOLS).filter((id) => clusterOf(id).some((member) => selves.includes(member)))
   const pools = seated.map((id) => poolOf(id - 1, clusterOf(id)))

@@ -61,7 +61,7 @@ export async function crowdExecution(chain: BenchChain) {
 
   /** What was asked, in order. A call is named by its contract and method. */
   const asked: string[] = []
-  function answer({ method, params: [first, second = 'latest'] = [] }: Request): unknown {
+  async function answer({ method, params: [first, second = 'latest'] = [] }: Request): Promise<unknown> {
     const { to = '', data = '' } = method === 'eth_call' ? (first as { readonly to?: string; readonly data?: string }) : {}
     const name = CONTRACTS.find((one) => addresses[one].toLowerCase() === to.toLowerCase())
     asked.push(name === undefined ? method : `${name}.${INTERFACES[name].getFunction(data.slice(0, 10))?.name}`)
@@ -74,7 +74,7 @@ export async function crowdExecution(chain: BenchChain) {
   }
   const server = new TestServer((_, response, body) => {
     const request = JSON.parse(body) as Request
-    void Promise.try(answer, request)
+    void answer(request)
       .then(
         (result) => ({ result }),
         ({ code = 3, message, data }: Failure) => ({ error: { code, message, data } }),
