@@ -1,10 +1,10 @@
-import { Transaction } from 'ethers'
 import { reasonOf } from '../../client/errors.ts'
 import type { Root } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
 import { gasLimitOf } from '../../client/rpc/gas-limit.ts'
 import { toAmount, toCount, toQuantity } from '../../client/rpc/quantity.ts'
 import { untilIncluded, type Watch } from '../../client/rpc/receipt.ts'
+import { keccak256 } from '../../ethereum/core/keccak.ts'
 import { toAddress, toRoot } from '../../ethereum/core/parse.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { Store } from '../../ethereum/core/ports/store.ts'
@@ -246,7 +246,7 @@ export class TransactionSender {
     const { to, data, value, nonce, gasLimit, hashes } = transaction
     const { chainId } = this.#options.rpc.identity
     const raw = this.#options.signer.signTransaction({ chainId, to, data, value, nonce, gasLimit, maxFeePerGas, maxPriorityFeePerGas })
-    const hash = toRoot(Transaction.from(raw).hash)
+    const hash = toRoot(keccak256(raw))
     return { ...transaction, maxFeePerGas, maxPriorityFeePerGas, raw, hashes: [...hashes, hash], sentAt: Date.now() }
   }
 
