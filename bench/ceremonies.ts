@@ -72,7 +72,7 @@ function rotate(seed: number): Promise<Sample> {
   })
 }
 
-/** Time and bytes of both ceremonies on home lines, with real cryptography and a simulated clock. */
+/** Measures time and bytes of both ceremonies on home lines, with real cryptography. */
 export async function benchCeremonies(): Promise<BenchResult> {
   const figures = []
   for (const [name, run] of Object.entries({ 'key generation': generate, rotation: rotate })) {

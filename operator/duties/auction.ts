@@ -18,7 +18,7 @@ import type { DutyKey, ProposalDuty } from './types.ts'
 import { DUTY_CODES, dutyId } from './types.ts'
 
 /**
- * When members stop passing on blocks, and when they choose, as parts of the time until attestations
+ * When members stop passing on blocks and when they choose, as parts of the time until attestations
  * are due. The time in between is for the way. So honest members choose among the same blocks.
  */
 const LAST_CALL = 1 / 3

@@ -25,7 +25,7 @@ export const isSeparate = (fork: string): boolean => fork === ForkName.gloas
 /** Returns the summary of a block whose payload a builder has. */
 export const summarizeBought = (bytes: Uint8Array): Uint8Array => BLOCK.type.serialize(BLOCK.of(BeaconBlock.deserialize(bytes)))
 
-/** Returns the summaries of a block and of its payload. Throws if the envelope is another block's. */
+/** Returns the summaries of a block and its payload. Throws if the envelope does not fit. */
 export function summarizeSeparate(bytes: Uint8Array): Uint8Array {
   const { block: whole, executionPayloadEnvelope: envelope } = BlockContents.deserialize(bytes)
   const block = BLOCK.of(whole)

@@ -29,7 +29,7 @@ type Short<Whole, Open> = {
 /** Returns the summary of a field that stays whole. */
 export const kept = <Value>(type: Type<Value>): Summary<Value, Value> => ({ type, of: (value) => value })
 
-/** Returns the summary of a container. Each large field becomes its root, unless it is in `open`. */
+/** Returns the summary of a container. Large fields become roots, unless they are in `open`. */
 export function summaryOf<Whole, Open extends Opened<Whole>>(
   container: Type<Whole> & { readonly fields: Fields },
   open: Open,

@@ -43,7 +43,7 @@ export class FirstRound {
     return false
   }
 
-  /** Returns whether a value gets a quorum if the present members that have not spoken prepare it. */
+  /** Returns whether the present members that have not spoken can give a value its quorum. */
   #isQuorumNear(): boolean {
     const { size, quorum, isPresent } = this.#settings
     const members = Array.from({ length: size }, (_, at) => (at + 1) as MemberIndex)
