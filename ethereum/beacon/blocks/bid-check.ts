@@ -1,4 +1,4 @@
-import blst from '@chainsafe/blst'
+import bls from '@chainsafe/bls/blst-native'
 import { DOMAIN_BEACON_BUILDER, MIN_DEPOSIT_AMOUNT, PAYLOAD_BUILDER_VERSION } from '@lodestar/params'
 import { WEI_PER_GWEI } from '../../../client/amounts.ts'
 import { bytesToHex, hexToBytes } from '../../core/parse.ts'
@@ -41,8 +41,8 @@ async function isCovered(session: BeaconSession, bid: BuilderBid, domain: Uint8A
   if (version !== PAYLOAD_BUILDER_VERSION || BigInt(balance - MIN_DEPOSIT_AMOUNT) * WEI_PER_GWEI < bid.value) return false
   try {
     const signed = hexToBytes(signingRoot(hexToBytes(bid.root), domain))
-    return blst.verify(signed, blst.PublicKey.fromBytes(pubkey, true), blst.Signature.fromBytes(hexToBytes(bid.signature), true))
+    return bls.verify(bls.PublicKey.fromBytes(pubkey), signed, hexToBytes(bid.signature))
   } catch {
-    return false // The signature is no point of the curve.
+    return false // The key is no point of the group.
   }
 }

@@ -1,5 +1,5 @@
 // Blocks are read in a thread. It starts faster without the other library of `protocol/bls`.
-import blst from '@chainsafe/blst'
+import bls from '@chainsafe/bls/blst-native'
 import type { electra } from '@lodestar/types'
 import { bytesToHex, hexToBytes, toPublicKey, toRoot } from '../../core/parse.ts'
 import type { ChainSpec, RelayBid } from '../../core/ports/beacon.ts'
@@ -43,11 +43,11 @@ export function readBid(
 ): RelayBid {
   const value = ssz.UintBn256.deserialize(bytes.subarray(0, VALUE_BYTES))
   const pubkey = bytes.subarray(VALUE_BYTES, VALUE_BYTES + KEY_BYTES)
-  const signature = blst.Signature.fromBytes(bytes.subarray(VALUE_BYTES + KEY_BYTES, HEAD_BYTES), true)
+  const signature = bytes.subarray(VALUE_BYTES + KEY_BYTES, HEAD_BYTES)
   const root = BID.type.hashTreeRoot({ ...roots, value, pubkey })
   const relay = toPublicKey(bytesToHex(pubkey))
   const signed = hexToBytes(signingRoot(root, builderDomain(spec)))
-  if (!blst.verify(signed, blst.PublicKey.fromBytes(pubkey, true), signature)) throw new Error(`relay ${relay} has not signed the bid`)
+  if (!bls.verify(bls.PublicKey.fromBytes(pubkey), signed, signature)) throw new Error(`relay ${relay} has not signed the bid`)
   return { relay, value, parentHash: toRoot(bytesToHex(parentHash)), timestamp }
 }
 
