@@ -29,7 +29,7 @@ const REGISTERED_AHEAD = 600
 
 /**
  * Refuses what lies ahead. A record of it would silence the key until then, and a later cluster
- * could contradict it. Preferences are due an epoch early, so what has no record gets an epoch more.
+ * could contradict it. Preferences are due an epoch early, so other messages get an epoch more.
  */
 function isAhead(message: DutyMessage, epoch: number, known: KnownTerms): Refusal | undefined {
   if (message.type === 'registration' && message.registration.timestamp > Date.now() / 1_000 + REGISTERED_AHEAD) {

@@ -20,6 +20,6 @@ export type UnsignedTransaction = {
 /** Signs transactions with the operator key. */
 export type TransactionSigner = {
   readonly address: string
-  /** Returns the signed transaction, ready to be sent. Throws if it is none of an operator's work. */
+  /** Returns the signed transaction. Throws if it is none of an operator's work. */
   signTransaction(transaction: UnsignedTransaction): Hex
 }
