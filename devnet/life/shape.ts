@@ -17,7 +17,7 @@ export type Shape = {
 export const smallShape = (): Shape => ({
   operators: 7,
   producersEach: 1,
-  hidden: 0,
+  hidden: 2,
   slotSeconds: undefined,
   parameters: readParameters('devnet'),
 })
