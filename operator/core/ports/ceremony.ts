@@ -95,7 +95,7 @@ export type CeremonySecrets = {
   begin(attempt: AttemptName): Promise<Hex>
   /** Returns the proof that this node holds the secret of the key of `begin`. */
   possession(attempt: AttemptName): Promise<Dleq>
-  /** Returns this node's dealing. Makes it at the first call. `signatures` are those of the joins. */
+  /** Returns this node's dealing. Makes it at the first call. Each join has a signature. */
   deal(attempt: AttemptName, joinKeys: readonly (Hex | null)[], signatures: readonly (EcdsaSignature | null)[]): Promise<Dealing>
   /** Decrypts and checks this node's share of a dealing, which its dealer has signed. */
   open(attempt: AttemptName, dealing: Dealing, signature: EcdsaSignature): Promise<OpenedDealing>

@@ -32,8 +32,8 @@ export type RotationContext = RotationView & {
 
 /**
  * The secret half of a rotation. Shares, polynomials and ephemeral keys never leave it. Steps are
- * checked, recorded and can be repeated, like those of `CeremonySecrets`. Of a view, the signer
- * believes nothing: it only reads the name of the attempt.
+ * checked, recorded and can be repeated, like those of `CeremonySecrets`. The signer reads only
+ * the name of the attempt from a view.
  */
 export type RotationSecrets = {
   /** Returns this producer's public ephemeral key (G1). Makes it at the first call. */

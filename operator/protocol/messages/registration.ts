@@ -4,7 +4,7 @@ import { domainSeparatorOf, type SigningDomain, structHasher, typedDigest } from
 
 const hashPossession = structHasher('ProofOfPossession(address owner,address operator,bytes signingKey)')
 
-/** Returns what both keys of a producer sign to be registered. The domain is that of `Producers`. */
+/** Returns what both keys of a producer sign to register. The domain is that of `Producers`. */
 export const registrationDigest = (
   domain: SigningDomain,
   { owner, operator, signingKey }: { readonly owner: Address; readonly operator: Address; readonly signingKey: PublicKey },

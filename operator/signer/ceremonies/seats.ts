@@ -21,8 +21,7 @@ export type DrawnSeat = Seat & {
 export type Seats = ReturnType<typeof createSeats>
 
 /**
- * Finds the seats of this producer on the chain. Of what the operator says, only the name of the
- * attempt is read.
+ * Finds the seats of this producer on the chain. The operator gives only the name of the attempt.
  */
 export function createSeats(sources: {
   readonly knowledge: Pick<Knowledge, 'now' | 'look' | 'operators'>
