@@ -40,6 +40,9 @@ export async function createHost(more: Libp2pOptions, findBudget?: (peerId: stri
     connectionMonitor: { enabled: false },
   })
   const { transportManager } = parts as Components
+  // The library would keep a record of each stranger for ever, and write it again for each stream.
+  const keepNothing = async (): Promise<void> => {}
+  Object.assign(node.peerStore, { merge: keepNothing, patch: keepNothing })
 
   // The queue of libp2p would join dials to one peer, and try their addresses one after the other.
   const dial = (address: Multiaddr, signal: AbortSignal): Promise<Connection> => transportManager.dial(address, { signal })

@@ -4,7 +4,7 @@ import { isRelayed, limitBytes } from './encryption.ts'
 
 /** Milliseconds in which a connection from an unknown address must prove whose it is. */
 export const HANDSHAKE_MS = 2_000
-/** Handshakes at a time from the address of a registered producer. Many nodes may share one. */
+/** Handshakes at a time from the address of a wanted peer. Many nodes may share one. */
 const PLACES_OF_KNOWN = 64
 /** Handshakes within `HANDSHAKE_MS` from any other address, and from all of them together. */
 const PLACES_OF_STRANGER = 8
@@ -21,7 +21,7 @@ export type Arrival = {
 
 /**
  * Decides which new connections may begin a handshake. Places are given by source address. So
- * strangers who hold connections open take no place of a registered producer.
+ * strangers who hold connections open take no place of a member.
  */
 export class InboundLimiter {
   readonly #sourcesOf = new Map<string, Set<string>>()
@@ -32,8 +32,14 @@ export class InboundLimiter {
    * handshake ends earlier.
    */
   readonly #strangers: { readonly source: string; readonly at: number }[] = []
+  readonly #isWanted: (peerId: string) => boolean
 
-  /** Gives places to the addresses of a registered producer. */
+  /** Only wanted peers have places. Otherwise one bond would buy handshakes without end. */
+  constructor(isWanted: (peerId: string) => boolean) {
+    this.#isWanted = isWanted
+  }
+
+  /** Notes the addresses of a registered producer. */
   know(peerId: string, addresses: readonly Multiaddr[]): void {
     const sources = this.#sourcesOf.get(peerId) ?? new Set<string>()
     this.#sourcesOf.set(peerId, sources)
@@ -52,10 +58,10 @@ export class InboundLimiter {
     this.#sourcesOf.delete(peerId)
   }
 
-  /** Returns whether a connection comes from the address of a peer. */
+  /** Returns whether a connection comes from the address of a wanted peer. */
   knows({ remoteAddr }: Arrival): boolean {
     const source = sourceOf(remoteAddr) ?? ''
-    return [...this.#sourcesOf.values()].some((sources) => sources.has(source))
+    return [...this.#sourcesOf].some(([peerId, sources]) => sources.has(source) && this.#isWanted(peerId))
   }
 
   /** Returns whether a connection may begin its handshake, and takes its place. */

@@ -91,23 +91,27 @@ export const STRANGER_LIMITS = {
 export const SMALL_PACKET = 512
 
 /**
- * The limits of a relay. What it passes on to a peer stays below `CONNECTION_LIMITS`. So nobody can
- * make a peer refuse its relay.
+ * The limits of circuits. What they carry on a connection stays below `CONNECTION_LIMITS`. So
+ * nobody can make a peer refuse its relay, or a relay its peer.
  */
 export const RELAY_LIMITS = {
   /** Circuits in all. Half of them are only for members of the relay's own clusters. */
   circuits: 256,
-  /** Circuits to one peer, and as many from it. A third of the first are only for members. */
+  /** Circuits of one peer. A third of them are only for members. */
   circuitsOfPeer: 24,
   /** Requests for a circuit: that a node sends to one relay, and from one peer to another. */
   ownRequests: { burst: 32, perSecond: 2 },
-  requestsOfPair: { burst: 4, perSecond: 0.2 },
+  requestsOfPair: { burst: 4, perSecond: 0.05 },
+  /** The part of `toPeer.requests` that guests may use. */
+  requestsOfGuests: { burst: 32, perSecond: 2 },
   /** What goes one way through a circuit, and to one peer through all. Only small pieces count. */
   smallPiece: 4 * KIB,
   ofCircuit: { bytes: { burst: 20 * MIB, perSecond: 2 * MIB }, pieces: { burst: 2_000, perSecond: 300 } },
+  /** What a circuit may carry beside `toPeer`, which liars can use up. All pieces count. */
+  alwaysOfCircuit: { bytes: { burst: 256 * KIB, perSecond: 16 * KIB }, pieces: { burst: 48, perSecond: 16 } },
   toPeer: {
     bytes: { burst: 24 * MIB, perSecond: 3 * MIB },
-    pieces: { burst: 4_000, perSecond: 1_000 },
+    pieces: { burst: 2_500, perSecond: 500 },
     requests: { burst: 64, perSecond: 3 },
   },
   /** Bytes that wait for a slow receiver: in one circuit, and in all. */

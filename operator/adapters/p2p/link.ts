@@ -9,7 +9,7 @@ export const TICK_MS = 250
 /**
  * Milliseconds between pings: while messages are sent, and in silence, to a wanted peer or a guest.
  */
-const PING_MS = { busy: 1_000, wanted: 3_000, guest: 10_000 }
+const PING_MS = { busy: 1_000, wanted: 5_000, guest: 10_000 }
 /** Milliseconds without an answer after which another connection is better. */
 const LATE_MS = 1_500
 /** Milliseconds without an answer after which a connection is dead: in silence, and in any case. */

@@ -61,7 +61,7 @@ export async function startNetwork({ selves, seed, listen, isLocalChain, registr
   const peerId = peerIdFromPrivateKey(privateKey).toString()
   const handlers = new Map(selves.map((self) => [self, new Map<Channel, MessageHandler>()]))
   const turns = new MessageScheduler()
-  const arrivals = new InboundLimiter()
+  const arrivals = new InboundLimiter((id): boolean => peers.get(id)?.isWanted === true)
   let ownPlaces: readonly Multiaddr[] = []
   let speaker = speakerOf(selves, [], peerId)
   const own = (): readonly Multiaddr[] => [

@@ -10,13 +10,15 @@ const NOT_ALL_HERE = 0
 /**
  * Replaces the library's reader of Noise messages. That one throws an exception for each packet,
  * which costs more than a small message. A changed version of the library is left alone.
- * `onMessage` is called before each message is decrypted, also for an empty one.
+ * `onMessage` is called before each message is decrypted. An empty message ends the connection:
+ * the library would skip it, so a relay could send it without a key, and have the peer blamed.
  */
 export function readLengths(connection: object, onMessage?: () => void): void {
   if (!hasLengths(connection)) return
   connection.decoder.lengthDecoder = (bytes) => {
     if (bytes.byteLength < LENGTH_BYTES) return NOT_ALL_HERE
     const length = bytes.getUint16(0)
+    if (length === 0) throw new Error('expected a message of Noise, got an empty one')
     if (bytes.byteLength >= LENGTH_BYTES + length) onMessage?.()
     return length
   }

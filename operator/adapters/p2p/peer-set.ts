@@ -1,4 +1,5 @@
 // Decides to which nodes this one is connected (docs/decisions/0066-peers-by-cluster.md).
+import { hash } from 'node:crypto'
 import type { PoolId, ProducerId } from '../../../client/ids.ts'
 import type { AddressBook, PeerNode, RegisteredPeer } from './address-book.ts'
 import { type Dialer, Paths } from './paths.ts'
@@ -12,7 +13,7 @@ export type Cluster = { readonly pool: PoolId; readonly members: readonly Produc
  */
 export type Peers = { readonly clusters: readonly Cluster[]; readonly registered: readonly RegisteredPeer[] }
 
-/** Connections above which no guest is let in, and the most guests. */
+/** The most guests and connections of wanted peers together, and the most guests. */
 export const MOST_CONNECTIONS = 200
 export const MOST_GUESTS = 128
 /** Nodes that keep the heartbeats of this node, and of how many they are the first that answer. */
@@ -36,6 +37,8 @@ const DIALS_A_TICK = 8
 type Entry = {
   readonly peer: Peer
   readonly paths: Paths
+  /** Decides which guests stay: the lowest. A secret and a producer's number give it. */
+  readonly rank: number
   /** Until when it counts as a member, and when this node last needed it as anything. */
   memberUntil: number
   wantedAt: number
@@ -101,9 +104,20 @@ export class PeerSet {
   hasRoomFor(peer: Peer): boolean {
     if (peer.refused) return false
     if (peer.isWanted || peer.links.length > 0) return true
-    const { all } = this
-    const guests = all.filter(({ isWanted, links }) => !isWanted && links.length > 0).length
-    return guests < MOST_GUESTS && all.reduce((sum, { links }) => sum + links.length, 0) < MOST_CONNECTIONS
+    const { guests, room } = this.#guests()
+    const rank = this.#entries.get(peer.node.peerId)?.rank ?? Number.POSITIVE_INFINITY
+    return guests.filter((guest) => guest.rank < rank).length < room
+  }
+
+  /**
+   * Returns the connected guests in the order of their ranks, and how many may stay. If the first
+   * to come kept their places, the same few bonds could fill all nodes.
+   */
+  #guests(): { readonly guests: readonly Entry[]; readonly room: number } {
+    const entries = [...this.#entries.values()]
+    const needed = entries.reduce((sum, { peer }) => sum + (peer.isWanted ? peer.links.length : 0), 0)
+    const guests = entries.filter(({ peer }) => !peer.isWanted && peer.links.length > 0).sort((a, b) => a.rank - b.rank)
+    return { guests, room: Math.max(0, Math.min(MOST_GUESTS, MOST_CONNECTIONS - needed)) }
   }
 
   /**
@@ -161,6 +175,8 @@ export class PeerSet {
       if (peer.isWanted || peer.refused || peer.links.length > 0) entry.seenAt = now
       else if (now - entry.seenAt > KEEP_MS) this.#drop(entry)
     }
+    const { guests, room } = this.#guests()
+    for (const { peer } of guests.slice(room)) peer.dismiss()
     let left = DIALS_A_TICK
     for (const entry of wanted) {
       const relays = (): readonly Peer[] => {
@@ -218,7 +234,8 @@ export class PeerSet {
     const known = this.#entries.get(node.peerId)
     if (known !== undefined) return known
     const peer = new Peer(node, this.#options.shell)
-    const entry = { peer, paths: new Paths(peer, this.#options.dialer), memberUntil: 0, wantedAt: 0, seenAt: now }
+    const rank = hash('sha256', Buffer.concat([this.#options.secret, Buffer.from(`guest ${node.producers[0]}`)]), 'buffer').readUIntBE(0, 6)
+    const entry = { peer, rank, paths: new Paths(peer, this.#options.dialer), memberUntil: 0, wantedAt: 0, seenAt: now }
     this.#entries.set(node.peerId, entry)
     this.#learn(entry, node)
     return entry

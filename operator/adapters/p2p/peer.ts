@@ -13,8 +13,8 @@ import type { Connection, Stream } from './types.ts'
 const FIRST_REFUSAL_MS = 60_000
 const LAST_REFUSAL_MS = 600_000
 /**
- * Direct connections of one peer at a time, and as many relayed ones. Two dials at once and a dead
- * connection are usual.
+ * Direct connections of one peer at a time, and as many relayed ones. A guest has as many in all. Two
+ * dials at once and a dead connection are usual.
  */
 const MAX_CONNECTIONS = 4
 const STREAM_TIMEOUT_MS = 10_000
@@ -133,7 +133,7 @@ export class Peer {
   /** Takes a new connection, whoever dialed. */
   opened(connection: Connection): void {
     if (connection.direction === 'inbound') this.budget.guard(connection, () => this.budget.spend('requests'))
-    const alike = this.connections.filter(({ direct }) => direct === connection.direct)
+    const alike = this.connections.filter(({ direct }) => direct === connection.direct || !this.isWanted)
     if (this.#closed || this.refused || connection.status !== 'open' || alike.length >= MAX_CONNECTIONS) {
       connection.abort(new Error('no more connections of this peer'))
       return
@@ -177,6 +177,11 @@ export class Peer {
   /** Ends the connections that this node has made. The peer dials if it still needs one. */
   hangUp(): void {
     this.#end(({ direction }) => direction === 'outbound', 'peer not needed')
+  }
+
+  /** Ends all connections of a guest that has lost its place. */
+  dismiss(): void {
+    this.#end(() => true, 'no room for this guest')
   }
 
   close(): void {

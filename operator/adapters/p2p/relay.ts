@@ -57,7 +57,11 @@ function partsFor(components: Components, find: Find, watch: (stream: Stream, pe
  */
 export function circuits(find: Find) {
   const make = circuitRelayTransport()
-  const watch = (stream: Stream): boolean => {
+  const watch = (stream: Stream, id: PeerId): boolean => {
+    const relay = find(id.toString())
+    if (relay === undefined) return false
+    // The other end can make this node answer much. The relay would blame this node for that.
+    boundSending(stream, relay)
     stream.addEventListener('remoteCloseWrite', () => stream.abort(new Error('the relay has ended the circuit')))
     boundRequest(stream, stream.direction === 'inbound' ? 1 : 2)
     return true
@@ -83,13 +87,38 @@ function boundRequest(stream: Stream, writes: number): void {
 }
 
 type Rates = Readonly<Record<'bytes' | 'pieces', TokenBucket>>
-const ratesOf = ({ bytes, pieces }: (typeof RELAY_LIMITS)['toPeer' | 'ofCircuit']): Rates => ({
+const ratesOf = ({ bytes, pieces }: (typeof RELAY_LIMITS)['ofCircuit']): Rates => ({
   bytes: new TokenBucket(bytes, Date.now()),
   pieces: new TokenBucket(pieces, Date.now()),
 })
 
-/** What a relay has passed on to a peer. It stays below what the peer allows the relay itself. */
-type Account = { readonly rates: Rates; readonly requests: TokenBucket; readonly requestsBy: WeakMap<RelayedPeer, TokenBucket> }
+/** What this node has sent to a peer through all circuits: as its relay, or to use it as one. */
+const sentTo = new WeakMap<RelayedPeer, Rates>()
+
+/**
+ * Ends a circuit on which this node sends more to a peer than `RELAY_LIMITS` allow. A quiet circuit
+ * goes on, whatever the others carry.
+ */
+export function boundSending(stream: Stream, peer: RelayedPeer): void {
+  const [most, always] = [ratesOf(RELAY_LIMITS.ofCircuit), ratesOf(RELAY_LIMITS.alwaysOfCircuit)]
+  const shared = sentTo.get(peer) ?? ratesOf(RELAY_LIMITS.toPeer)
+  sentTo.set(peer, shared)
+  const send = stream.send.bind(stream)
+  let isOver = false
+  stream.send = (data) => {
+    if (isOver) return true
+    const [now, small] = [Date.now(), data.byteLength < RELAY_LIMITS.smallPiece ? 1 : 0]
+    const fits = ({ bytes, pieces }: Rates, count: number): boolean => bytes.take(data.byteLength, now) && pieces.take(count, now)
+    if (fits(most, small) && (fits(always, 1) || fits(shared, small))) return send(data)
+    isOver = true
+    // An end in the middle of a write would throw into the layers above.
+    setImmediate(() => stream.abort(new Error('the circuit carries too much')))
+    return true
+  }
+}
+
+/** The requests that a relay has passed on to a peer: all, those of guests, and by sender. */
+type Account = { readonly requests: TokenBucket; readonly ofGuests: TokenBucket; readonly requestsBy: WeakMap<RelayedPeer, TokenBucket> }
 
 /** Relays between the peers that are connected to this node, within `RELAY_LIMITS`. */
 export class Relay {
@@ -116,7 +145,8 @@ export class Relay {
         {
           connectionGater: {
             denyInboundRelayReservation: () => true,
-            denyOutboundRelayedConnection: (from: PeerId, to: PeerId) => !this.#admits(from, to),
+            denyOutboundRelayedConnection: (from: PeerId, to: PeerId) =>
+              !this.admits(this.#find(from.toString()), this.#find(to.toString())),
           },
         },
       ),
@@ -126,24 +156,27 @@ export class Relay {
     return server
   }
 
-  #admits(fromId: PeerId, toId: PeerId): boolean {
-    const [from, to, now] = [this.#find(fromId.toString()), this.#find(toId.toString()), Date.now()]
+  /** Returns whether a request for a circuit is passed on, and counts it. */
+  admits(from: RelayedPeer | undefined, to: RelayedPeer | undefined): boolean {
+    const now = Date.now()
     if (from === undefined || to === undefined || from === to) return false
     const { circuits: most, circuitsOfPeer, requestsOfPair } = RELAY_LIMITS
     // Guests cannot use up what the clusters of this node need.
     if (this.circuits >= (from.isMember && to.isMember ? most : most / 2)) return false
     const ends = [...this.#ends.values()]
     if (ends.filter((peer) => peer === to).length >= (from.isMember ? circuitsOfPeer : (circuitsOfPeer * 2) / 3)) return false
-    const { requests, requestsBy } = this.#accountOf(to)
+    // The request is one of these ends. So five liars cannot hold all circuits of members.
+    if (ends.filter((peer) => peer === from).length > circuitsOfPeer) return false
+    const { requests, ofGuests, requestsBy } = this.#accountOf(to)
     const ofPair = requestsBy.get(from) ?? new TokenBucket(requestsOfPair, now)
     requestsBy.set(from, ofPair)
-    return ofPair.take(1, now) && requests.take(1, now)
+    return ofPair.take(1, now) && (from.isMember || ofGuests.take(1, now)) && requests.take(1, now)
   }
 
   #accountOf(peer: RelayedPeer): Account {
-    const { toPeer } = RELAY_LIMITS
     const account = this.#accounts.get(peer) ?? {
-      ...{ rates: ratesOf(toPeer), requests: new TokenBucket(toPeer.requests, Date.now()) },
+      requests: new TokenBucket(RELAY_LIMITS.toPeer.requests, Date.now()),
+      ofGuests: new TokenBucket(RELAY_LIMITS.requestsOfGuests, Date.now()),
       requestsBy: new WeakMap(),
     }
     this.#accounts.set(peer, account)
@@ -156,14 +189,10 @@ export class Relay {
     if (peer === undefined || stream.status !== 'open') return false
     this.#ends.set(stream, peer)
     stream.addEventListener('close', () => this.#ends.delete(stream))
-    const all = [ratesOf(RELAY_LIMITS.ofCircuit), this.#accountOf(peer).rates]
+    boundSending(stream, peer)
     const send = stream.send.bind(stream)
     stream.maxWriteBufferLength = RELAY_LIMITS.waitingOfCircuit
     stream.send = (data) => {
-      const [now, small] = [Date.now(), data.byteLength < RELAY_LIMITS.smallPiece ? 1 : 0]
-      if (!all.every(({ bytes, pieces }) => bytes.take(data.byteLength, now) && pieces.take(small, now))) {
-        stream.abort(new Error('the circuit carries too much'))
-      }
       send(data)
       if (stream.writeBufferLength > 0) this.#boundWaiting()
       // Otherwise the library would wait, and keep without any limit what comes meanwhile.

@@ -32,7 +32,8 @@ const LONGEST_HALT_MS = 14 * 86_400_000
 const EPOCHS_BEHIND = 1
 /** Milliseconds. An operator that starts again on this machine within this time has its records. */
 export const FEW_MS = 60_000
-const LOOK_MS = 1_000
+/** Milliseconds between two questions to the signer, each of which blocks this process. */
+const LOOK_MS = 5_000
 
 type Chain = Pick<BeaconNode, 'spec' | 'header' | 'finality'>
 

@@ -12,6 +12,7 @@ import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { type MessageStream, meteredNoise } from '../../../../../operator/adapters/p2p/encryption.ts'
 import { headerOf, protocolOf } from '../../../../../operator/adapters/p2p/envelopes.ts'
 import { frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
+import { createHost } from '../../../../../operator/adapters/p2p/host.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
 import { CHANNEL_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
 import { boundedYamux } from '../../../../../operator/adapters/p2p/muxer.ts'
@@ -109,7 +110,6 @@ const FLOODS: readonly (readonly [string, RegExp, (link: Link) => unknown])[] = 
     /no channel/,
     ({ decrypted }) => decrypted.send(Buffer.concat([header(DATA, SYN, 1, 40_000), times(10_000, () => line('ls'))])),
   ],
-  ['empty messages of Noise', /encrypted messages/, ({ socket }) => socket.send(Buffer.alloc(60_000))],
 ]
 
 describe('the limits below the channels', () => {
@@ -129,6 +129,26 @@ describe('the limits below the channels', () => {
       assert.equal(node.status()[0]?.connected, false)
     })
   }
+
+  it('do not blame a peer for empty messages of Noise, which any relay can put in without a key', async (test) => {
+    const { dial, refusals } = await setUp(test)
+    const { socket, connection } = await dial()
+    socket.send(Buffer.alloc(60_000))
+    await until('the end of the connection', () => connection.status !== 'open')
+    assert.deepEqual(refusals(), [])
+  })
+
+  it('keep no record of a stranger, who has a new peer id each time', async (test) => {
+    const { node, listen } = await createHost({})
+    test.after(() => node.stop())
+    await listen(multiaddr('/ip4/127.0.0.1/tcp/0'))
+    const served = Promise.withResolvers<unknown>()
+    await node.handle('/hello', served.resolve)
+    const { dial, rogue } = await setUp(test)
+    await (await dial(node.getMultiaddrs()[0])).connection.newStream('/hello')
+    await served.promise
+    assert.equal(await node.peerStore.has(rogue.peerId), false)
+  })
 
   it('refuse a peer that sends on a stream that this node has opened, where nobody reads', async (test) => {
     const { dial, refusals, node, rogue } = await setUp(test)

@@ -28,6 +28,7 @@ const STOP_OK = Uint8Array.of(4, 8, 1, 32, 100)
 const [OK, PERMISSION_DENIED, NO_RESERVATION] = ['2864', '28ca01', '28cc01']
 
 type Guest = { readonly host: Libp2p; readonly connection: Connection; readonly circuits: Stream[] }
+type Answer = { readonly status: string; readonly stream?: Stream }
 type Choices = { readonly by?: 'quic' | 'tcp'; readonly says?: number; readonly isRegistered?: boolean }
 
 /** Connects a host that speaks libp2p, and none of the operator's rules. It accepts every circuit. */
@@ -64,8 +65,8 @@ async function welcome(t: TestContext, home: Home, producer: number, choices: Ch
 }
 
 /** Sends a request to the relay. Returns the end of its answer in hex, which is the status. */
-async function ask({ connection }: Guest, request: Uint8Array): Promise<{ readonly status: string; readonly stream?: Stream }> {
-  const stream = await connection.newStream(RELAY_V2_HOP_CODEC).catch(() => undefined)
+async function ask({ connection }: Guest, request: Uint8Array, protocol = RELAY_V2_HOP_CODEC): Promise<Answer> {
+  const stream = await connection.newStream(protocol).catch(() => undefined)
   if (stream?.writeStatus !== 'writable') return { status: '' }
   stream.send(request)
   const [{ data }] = await Promise.race([once(stream, 'message'), once(stream, 'close')])
@@ -76,9 +77,10 @@ async function ask({ connection }: Guest, request: Uint8Array): Promise<{ readon
   return { status, stream }
 }
 
-function circuitTo({ host }: Guest): Uint8Array {
+/** Returns a request for a circuit to a guest. With type 0 a relay announces one from it. */
+function circuitTo({ host }: Guest, type = 1): Uint8Array {
   const id = host.peerId.toMultihash().bytes
-  return Uint8Array.of(id.length + 6, 8, 1, 18, id.length + 2, 10, id.length, ...id)
+  return Uint8Array.of(id.length + 6, 8, type, 18, id.length + 2, 10, id.length, ...id)
 }
 
 /** No budget grows any more. So the speed of the machine does not matter. */
@@ -96,6 +98,7 @@ describe('a stranger', { concurrency: true }, () => {
       const stream = await loud.connection.newStream(protocolOf('duty'))
       stream.send(Buffer.alloc(100_000))
       await until('the end of the loud one', () => loud.connection.status !== 'open', SLOW_MS)
+      assert.equal((await ask(silent, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '', 'it is no relay')
       assert.equal((await ask(silent, circuitTo(member))).status, '')
       await until('the end of all', () => strangers.every(({ connection }) => connection.status !== 'open'), SLOW_MS)
       assert.deepEqual([member.connection.status, member.circuits], ['open', []])

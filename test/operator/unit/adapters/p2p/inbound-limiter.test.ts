@@ -19,6 +19,7 @@ function from(ip: string): TestArrival {
   return arrival
 }
 
+const isWanted = (peerId: string): boolean => peerId !== 'guest'
 const KNOWN = '203.0.113.7'
 const countAdmitted = (arrivals: InboundLimiter, ips: readonly string[], now = 0): number =>
   ips.filter((ip) => arrivals.admits(from(ip), now)).length
@@ -26,7 +27,7 @@ const times = (count: number, ipOf: (at: number) => string): readonly string[] =
 
 describe('incoming connections', () => {
   it('of registered producers find room whatever strangers hold', () => {
-    const arrivals = new InboundLimiter()
+    const arrivals = new InboundLimiter(isWanted)
     arrivals.know('peer', [multiaddr(`/ip4/${KNOWN}/tcp/9000`)])
     const many = times(1_000, (at) => `10.0.${at >> 8}.${at & 255}`)
     const strangers = countAdmitted(arrivals, many)
@@ -42,15 +43,21 @@ describe('incoming connections', () => {
 
   it('of one stranger take few places, also where it has a whole network of addresses', () => {
     for (const ipOf of [() => '198.51.100.1', (at: number) => `2001:db8:1:2::${at + 1}`, () => '::ffff:198.51.100.1']) {
-      const arrivals = new InboundLimiter()
+      const arrivals = new InboundLimiter(isWanted)
       const admitted = countAdmitted(arrivals, times(1_000, ipOf))
       assert.ok(admitted > 0 && admitted < 16, `${admitted} places`)
       assert.ok(arrivals.admits(from('198.51.100.2'), 0))
     }
   })
 
+  it('of a guest count as those of a stranger, because one bond makes a guest', () => {
+    const arrivals = new InboundLimiter(isWanted)
+    arrivals.know('guest', [multiaddr(`/ip4/${KNOWN}/tcp/9000`)])
+    assert.ok(countAdmitted(arrivals, Array(1_000).fill(KNOWN)) < 16)
+  })
+
   it('from where a producer last came from are known, and make room for newer ones', () => {
-    const arrivals = new InboundLimiter()
+    const arrivals = new InboundLimiter(isWanted)
     arrivals.know('peer', [multiaddr('/dns4/operator.example/tcp/9000')])
     arrivals.know('peer', [multiaddr(`/ip6/::ffff:${KNOWN}/tcp/40000`)])
     const silent = times(1_000, () => KNOWN).map(from)

@@ -8,6 +8,7 @@ import { FrameMemory } from '../../../../../operator/adapters/p2p/frame-memory.t
 import { addressToRegister } from '../../../../../operator/adapters/p2p/identity.ts'
 import type { Link } from '../../../../../operator/adapters/p2p/link.ts'
 import { Lobby, MOST_WAITING } from '../../../../../operator/adapters/p2p/lobby.ts'
+import type { Peer } from '../../../../../operator/adapters/p2p/peer.ts'
 import { MOST_GUESTS, PeerSet, WITNESSES } from '../../../../../operator/adapters/p2p/peer-set.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { operatorOf, peerIdOf } from '../../../../support/adapters/peers.ts'
@@ -105,15 +106,27 @@ describe('the peers of a node among 10,000 producers', () => {
     )
   })
 
-  it('include only so many guests, who are looked up together, and keep no member out', async () => {
+  it('include only so many guests, who are looked up together, keep no member out, and own no place', async () => {
     const { peers, calls } = peersAmong(10_000)
     const admit = async (id: number, says = id) => peers.admit(await peerIdOf(seedOf(id)), toProducerId(says))
     const guests = await Promise.all(upTo(MOST_GUESTS, 5_000).map((id) => admit(id)))
     assert.deepEqual([calls.length, await admit(6_000, 5_000)], [1, undefined])
-    for (const one of guests) (one ?? assert.fail('refused')).links = [{ connection: {} } as Link]
-    assert.equal(await admit(6_000), undefined)
-    peers.update(viewOf(1, await Promise.all([1, 6_000].map(cardOf)), [[1, 6_000]]), Date.now())
-    assert.ok((await admit(6_000))?.isMember)
+    const connect = (one: Peer | undefined = assert.fail('refused')): void => {
+      one.links = Array.from({ length: 4 }, () => ({ connection: { abort: () => Object.assign(one, { links: [] }) } }) as unknown as Link)
+    }
+    guests.forEach((one) => void connect(one))
+    // Those that came first cannot keep the places: others get in by their ranks.
+    const later = upTo(MOST_GUESTS, 6_000)
+    const admitted = (await Promise.all(later.map((id) => admit(id)))).filter((one) => one !== undefined)
+    admitted.forEach((one) => void connect(one))
+    peers.advance(Date.now())
+    const stayed = admitted.filter(({ links }) => links.length > 0).length
+    assert.equal(peers.all.filter(({ links }) => links.length > 0).length, MOST_GUESTS)
+    assert.ok(stayed > MOST_GUESTS / 3 && stayed < (2 * MOST_GUESTS) / 3, `${stayed} have stayed`)
+    const answers = await Promise.all(later.map((id) => admit(id)))
+    const refused = later[answers.indexOf(undefined)] ?? assert.fail('nobody was refused')
+    peers.update(viewOf(1, await Promise.all([1, refused].map(cardOf)), [[1, refused]]), Date.now())
+    assert.ok((await admit(refused))?.isMember)
   })
 })
 

@@ -79,14 +79,14 @@ describe('the present', () => {
     await clock.advanceTo(clock.now() + 5_000)
     assert.equal(told.length, 1)
     isSilent = true
-    await clock.advanceTo(clock.now() + 2_000)
+    await clock.advanceTo(clock.now() + 5_000)
     isSilent = false
     isOver = true
     await clock.jumpTo(200_000 * SLOT_MS)
-    await clock.advanceTo(clock.now() + 1_000)
+    await clock.advanceTo(clock.now() + 5_000)
     assert.equal(told.length, 1, 'the head is still that of before')
     records.beacon.header = async () => ({ slot: slot(200_000) }) as Awaited<ReturnType<BeaconNode['header']>>
-    await clock.advanceTo(clock.now() + 2_000)
+    await clock.advanceTo(clock.now() + 5_000)
     await settle()
     assert.deepEqual(
       told.map(({ slot: at }) => at),

@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { CONNECTION_LIMITS, RELAY_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
+import { boundSending, Relay, type RelayedPeer } from '../../../../../operator/adapters/p2p/relay.ts'
+
+const { circuitsOfPeer, requestsOfPair, toPeer, ofCircuit, alwaysOfCircuit, smallPiece } = RELAY_LIMITS
+const peerOf = (isMember: boolean): RelayedPeer => ({ direct: undefined, isMember })
+const stopClock = (t: TestContext): void => t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
+
+/** Returns one end of a circuit, which counts the pieces that leave. */
+function endAt(peer: RelayedPeer) {
+  const end = { sent: 0, isEnded: false, send: (_: Uint8Array) => ++end.sent > 0, abort: () => Object.assign(end, { isEnded: true }) }
+  boundSending(end as never, peer)
+  return end
+}
+
+describe('the circuits on one connection', () => {
+  it('of liars cannot get the node refused, nor end the circuit of an honest member', async (t) => {
+    stopClock(t)
+    const peer = peerOf(true)
+    const [honest, ...liars] = [endAt(peer), ...Array.from({ length: circuitsOfPeer - 1 }, () => endAt(peer))] as const
+    for (const liar of liars) for (let pieces = 0; pieces < ofCircuit.pieces.burst; pieces++) liar.send(Buffer.alloc(30))
+    for (let votes = 0; votes < 20; votes++) honest.send(Buffer.alloc(300))
+    await nextTurn()
+    assert.deepEqual([honest.sent, honest.isEnded, liars.at(-1)?.isEnded], [20, false, true])
+    assert.ok(liars.reduce((sum, { sent }) => sum + sent, 0) < CONNECTION_LIMITS.frames.burst / 2)
+  })
+
+  it('stay below the limits of that connection, also if they are made again and again', () => {
+    const [always, { requests, pieces, bytes }] = [alwaysOfCircuit.pieces, toPeer]
+    const atOnce = pieces.burst + bytes.burst / smallPiece + requests.burst * always.burst
+    const steady = pieces.perSecond + bytes.perSecond / smallPiece + circuitsOfPeer * always.perSecond + requests.perSecond * always.burst
+    assert.ok(atOnce < CONNECTION_LIMITS.frames.burst && steady < CONNECTION_LIMITS.frames.perSecond, `${atOnce}, ${steady}`)
+  })
+})
+
+it('a relay keeps requests for its members, whatever 128 guests and five liars ask for', (t) => {
+  stopClock(t)
+  const relay = new Relay(() => undefined)
+  const [hidden, honest] = [peerOf(true), peerOf(true)]
+  const others = Array.from({ length: 128 + 5 }, (_, at) => peerOf(at >= 128))
+  for (let seconds = 1; seconds <= 120; seconds++) {
+    t.mock.timers.tick(1_000)
+    for (const other of others) for (let times = 0; times < requestsOfPair.burst; times++) relay.admits(other, hidden)
+    if (seconds % 30 === 1) assert.ok(relay.admits(honest, hidden), `after ${seconds} s`)
+  }
+})
