@@ -110,6 +110,11 @@ const FLOODS: readonly (readonly [string, RegExp, (link: Link) => unknown])[] = 
     /no channel/,
     ({ decrypted }) => decrypted.send(Buffer.concat([header(DATA, SYN, 1, 40_000), times(10_000, () => line('ls'))])),
   ],
+  [
+    'a message of Noise for each byte',
+    /encrypted messages/,
+    ({ decrypted }) => times(1_001, () => header(DATA, 0, 99, 0)).forEach((byte) => void decrypted.send(Uint8Array.of(byte))),
+  ],
 ]
 
 describe('the limits below the channels', () => {
