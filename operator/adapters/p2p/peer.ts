@@ -13,8 +13,8 @@ import type { Connection, Stream } from './types.ts'
 const FIRST_REFUSAL_MS = 60_000
 const LAST_REFUSAL_MS = 600_000
 /**
- * Direct connections of one peer at a time, and as many relayed ones. A guest has as many in all. Two
- * dials at once and a dead connection are usual.
+ * Direct connections of one peer at a time, and as many relayed ones. A guest has as many in all.
+ * Two dials at once and a dead connection are usual.
  */
 const MAX_CONNECTIONS = 4
 const STREAM_TIMEOUT_MS = 10_000
@@ -194,9 +194,9 @@ export class Peer {
   }
 
   /**
-   * Chooses the connection for messages. Of the direct ones it is the newest: the peer's producers
+   * Chooses the connection for messages. It takes the newest direct one: the peer's producers
    * may have moved to another process, and the earlier one may be paused. A doppelganger that only
-   * asks about this peer answers no ping, and so takes no messages. Of circuits it is the fastest.
+   * asks about this peer answers no ping, and so takes no messages. The fastest circuit is next.
    */
   #choose(): void {
     const kept = this.links.filter((link) => link === this.#used)
