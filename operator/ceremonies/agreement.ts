@@ -2,6 +2,7 @@ import type { MemberIndex, Milliseconds } from '../../client/ids.ts'
 import { slotsInMs } from '../../ethereum/core/slots.ts'
 import type { AttemptName } from '../core/ports/ceremony.ts'
 import { domainSeparatorOf } from '../protocol/messages/eip712.ts'
+import { heightOf } from '../protocol/messages/operator-messages.ts'
 import { leaderOf, type QbftIdentity, qbftIdentity } from '../protocol/qbft/identity.ts'
 import { justifyDecision } from '../protocol/qbft/justify.ts'
 import { QbftSession, valueRoot } from '../protocol/qbft/session.ts'
@@ -20,16 +21,13 @@ const EARLY_MESSAGES = 8
 const REPEATS = 4
 const REPEAT_SLOTS = 1 / 2
 
-/** The attempts of one round that have instances of their own: more than any clock reaches. */
-const ATTEMPTS = 2 ** 20
-
 /**
  * Returns the QBFT instance of an attempt. Each attempt has its own, so that values of an earlier
  * one bind nobody.
  */
 export const instanceOf = ({ poolId, round, attempt }: Pick<AttemptName, 'poolId' | 'round' | 'attempt'>, duty: number): QbftInstance => ({
   poolId,
-  height: round * ATTEMPTS + attempt,
+  height: heightOf({ round, attempt }),
   duty,
 })
 

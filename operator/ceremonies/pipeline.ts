@@ -1,8 +1,8 @@
+import { checkDraw } from '../protocol/state/fair-draw.ts'
 import { KeygenSession } from './keygen/session.ts'
 import { generateKey } from './keygen/stages.ts'
 import { Progress } from './progress.ts'
 import { publish } from './publish.ts'
-import { checkDraw } from './rotation/fair-draw.ts'
 import { RotationSession } from './rotation/session.ts'
 import { reshareKey } from './rotation/stages.ts'
 import type { Run, Session } from './run.ts'
@@ -24,7 +24,7 @@ export function beginAttempt(ports: CeremonyPorts, ceremony: Ceremony, signal: A
     const takePart = async (): Promise<never> => {
       progress.enter('join')
       // A present member says nothing before it knows that the next cluster was drawn fairly.
-      if (ceremony.rotation?.view.dealer !== undefined) await checkDraw(ports, ceremony.context.round)
+      if (ceremony.rotation?.view.dealer !== undefined) await checkDraw(ports.contracts, ceremony.context.round)
       signal.throwIfAborted()
       return Promise.race([makeShares(run), publish(run)])
     }

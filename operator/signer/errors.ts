@@ -13,8 +13,9 @@ export class ProtectionLostError extends OpenPoolsError<'PROTECTION_LOST' | 'CAN
  * Says why a request leaves no record, so that nothing is signed for it. The records are unharmed.
  * - BAD_VALUE: a value of the request is missing, or of another type: run one release everywhere
  * - TOO_EARLY: a slot lies after the next epoch: check the clocks and the signer's execution client
+ * - TOO_MANY: the operator asks for more records than any work needs: it may be hostile
  */
-export class RecordError extends OpenPoolsError<'BAD_VALUE' | 'TOO_EARLY'> {}
+export class RecordError extends OpenPoolsError<'BAD_VALUE' | 'TOO_EARLY' | 'TOO_MANY'> {}
 
 /**
  * Says why the operator key refuses to sign a message to the cluster.

@@ -13,7 +13,7 @@ import { assertNativeBls, blst } from '../protocol/bls/backend.ts'
 import { addressOf, signEcdsa } from '../protocol/messages/ecdsa.ts'
 import type { SigningDomain } from '../protocol/messages/eip712.ts'
 import { registrationDigest } from '../protocol/messages/registration.ts'
-import { createCeremonies, yieldBetweenSteps } from './ceremonies/ceremonies.ts'
+import { createCeremonies, servedSteps } from './ceremonies/ceremonies.ts'
 import { createCeremonyStates } from './ceremonies/ceremony-state.ts'
 import { openSealedStates } from './ceremonies/sealed-states.ts'
 import { followChain } from './chain/follow.ts'
@@ -29,6 +29,7 @@ import { openShareStore } from './keys/share-store.ts'
 import { createSigningKey } from './keys/signing-key.ts'
 import { createTransactionSigner } from './keys/transactions.ts'
 import { typedOperatorKey } from './keys/typed-messages.ts'
+import { createAllowance } from './protection/allowance.ts'
 import { bootId, openAnnouncements } from './protection/announcements.ts'
 import { watchClockJumps } from './protection/clock-jumps.ts'
 import { createDatabase, openDatabase } from './protection/database.ts'
@@ -212,13 +213,19 @@ export async function openSigner(options: {
     const deployment = () => knowledge.now()?.deployment
     // Without a chain the signer serves a command of its own user, and no operator.
     const near = (scope: SigningScope): void => chain && assertNear(scope, knowledge.now())
+    const payForRecord = createAllowance()
+    const sign: typeof shares.sign = (duty) => {
+      if (duty.message.type === 'attestation' || duty.message.type === 'block') payForRecord()
+      return shares.sign(duty)
+    }
     const signOnce: GatedKey['signOnce'] = (key, digest, body) => {
       if (key.slot !== undefined) near({ slot: key.slot })
+      payForRecord(body)
       return operatorKey.signOnce(key, digest, body)
     }
     return {
       operatorKey: {
-        ...typedOperatorKey({ ...operatorKey, signOnce }, { deployment, hasMade: ceremonies.hasMade }),
+        ...typedOperatorKey({ ...operatorKey, signOnce }, { ...ceremonies, known: knowledge.now }),
         announce(upTo) {
           near(upTo)
           operatorKey.announce(upTo)
@@ -230,9 +237,9 @@ export async function openSigner(options: {
       },
       transactionSigner: createTransactionSigner(privateKey, { deployment, isOwn }),
       signingKey: { publicKey: signingKey.publicKey },
-      shares: { ...shares, ...followChain(knowledge, { learn: shares.learn, forgetEnded: ceremonies.forgetEnded }) },
-      ceremony: yieldBetweenSteps(ceremonies.ceremony),
-      rotation: yieldBetweenSteps(ceremonies.rotation),
+      shares: { ...shares, sign, ...followChain(knowledge, { learn: shares.learn, forgetEnded: ceremonies.forgetEnded }) },
+      ceremony: servedSteps(ceremonies.ceremony, database.settled),
+      rotation: servedSteps(ceremonies.rotation, database.settled),
       inner: { ...ceremonies.steps, operatorKey },
       signRegistration(domain, owner) {
         const digest = registrationDigest(domain, { owner, operator: address, signingKey: signingKey.publicKey })

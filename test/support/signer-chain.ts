@@ -42,6 +42,8 @@ export class HandChain implements SignerChain {
   /** The operator of each producer. */
   readonly producers = new Map<ProducerId, Address>()
   isDown = false
+  /** The producers that were not checked in at the last draw. */
+  away = 0
   /** The client has forgotten the final state. */
   isPruned = false
   /** The pools of each call. */
@@ -81,6 +83,12 @@ export class HandChain implements SignerChain {
   async operators(ids: readonly ProducerId[]): Promise<readonly Address[]> {
     this.#answer()
     return ids.map((id) => this.producers.get(id) ?? (`0x${'00'.repeat(20)}` as Address))
+  }
+
+  read: SignerChain['read'] = async ({ method }) => {
+    this.#answer()
+    const all = BigInt(this.producers.size)
+    return method === 'drawOf' ? { timestamp: 1n } : { expected: all, present: all - BigInt(this.away), lastId: all }
   }
 
   #answer(): void {

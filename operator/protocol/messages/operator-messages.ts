@@ -1,4 +1,5 @@
 import type { Root, Slot } from '../../../client/ids.ts'
+import type { AttemptName } from '../../core/ports/ceremony.ts'
 import type { CeremonyWord, OperatorMessage, QbftInstance } from '../../core/ports/operator-messages.ts'
 import type { OnceKey } from '../../core/ports/signer.ts'
 import { ceremonyId } from '../dkg/context.ts'
@@ -24,6 +25,12 @@ export function digestOf(message: OperatorMessage): Root {
       return complaintDigest(message.context, message.complaint, message.about)
   }
 }
+
+/** The attempts of one round that have agreements of their own: more than any clock reaches. */
+const ATTEMPTS = 2 ** 20
+
+/** Returns the height of the agreements of an attempt. */
+export const heightOf = ({ round, attempt }: Pick<AttemptName, 'round' | 'attempt'>): number => round * ATTEMPTS + attempt
 
 /**
  * Returns where the statements of an agreement are on record. Those of a ceremony have no slot,

@@ -21,7 +21,7 @@ import { createSeats, type DrawnSeat } from './seats.ts'
 type Sources = {
   readonly states: CeremonyStates
   readonly shares: ShareStore
-  readonly knowledge: Pick<Knowledge, 'now' | 'look' | 'operators'>
+  readonly knowledge: Pick<Knowledge, 'now' | 'look' | 'operators' | 'checkDraw'>
   /** The address of the operator key. */
   readonly address: Address
   /** Signs with the producer's BLS key. */
@@ -92,9 +92,10 @@ export function createCeremonies(sources: Sources) {
 
   return {
     ceremony: { ...checkedKeygen(seats, steps.keygen), endorse },
-    rotation: checkedRotation(seats, steps.rotation),
+    rotation: checkedRotation(seats, steps.rotation, knowledge.checkDraw),
     steps,
     hasMade: seats.hasMade,
+    begun: states.begun,
     /** Erases the secrets of attempts that are over for good. That ends their pledges too. */
     async forgetEnded(known: Known): Promise<void> {
       const { finalized, deployment } = known
@@ -109,16 +110,26 @@ export function createCeremonies(sources: Sources) {
   }
 }
 
+/** The steps whose answers bind this producer. After a power cut it must not give others. */
+const BINDING: ReadonlySet<string> = new Set(['deal', 'reveal', 'commit', 'endorse'])
+
 /**
- * Adds a pause after each step. Several steps often come in a row, and duties must not wait for the
- * last one.
+ * Lets each step that binds wait for the disk, because an operator may not. Adds a pause after each
+ * step. Several steps often come in a row, and duties must not wait for the last one.
  */
-export function yieldBetweenSteps<Steps extends Record<string, (...args: never[]) => unknown>>(steps: Steps): Steps {
+export function servedSteps<Steps extends Record<string, (...args: never[]) => unknown>>(
+  steps: Steps,
+  settled: () => Promise<void> | undefined,
+): Steps {
   const paused = Object.entries(steps).map(([name, step]) => [
     name,
     (...args: never[]) => {
       const result = step(...args)
-      return result instanceof Promise ? result.then((value: unknown) => nextTurn(value)) : result
+      if (!(result instanceof Promise)) return result
+      return result.then(async (value: unknown) => {
+        if (BINDING.has(name)) await settled()
+        return nextTurn(value)
+      })
     },
   ])
   return Object.fromEntries(paused) as Steps

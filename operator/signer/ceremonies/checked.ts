@@ -25,8 +25,19 @@ function assertJoined(seat: DrawnSeat, joinKeys: readonly (Hex | null)[], signat
   }
 }
 
-const assertDealt = (seat: DrawnSeat, dealing: Dealing, signature: EcdsaSignature): void =>
-  assertSigned(seat, { member: dealing.dealer, statement: { kind: 'dealing', dealing } }, signature)
+/** Dealings of one dealer in an attempt. Each can leave a record. Honest operators bring few. */
+export const MOST_DEALINGS = 64
+
+/** Throws `CeremonyError` unless its dealer has signed a dealing, and not too many others. */
+function assertDealt(seat: DrawnSeat, dealing: Dealing, signature: EcdsaSignature): void {
+  const { dealer } = dealing
+  assertSigned(seat, { member: dealer, statement: { kind: 'dealing', dealing } }, signature)
+  const [heard, hash] = [seat.heard.get(dealer) ?? new Set(), dealingHash(seat.context, dealing)]
+  if (heard.size >= MOST_DEALINGS && !heard.has(hash)) {
+    throw new CeremonyError('CONFLICTING_STEP', `expected at most ${MOST_DEALINGS} dealings of member ${dealer}`, { dealer })
+  }
+  seat.heard.set(dealer, heard.add(hash))
+}
 
 function allowComplaint({ made, context }: DrawnSeat, dealing: Dealing, complaint: Complaint | null): Complaint | null {
   if (complaint !== null) made.add(complaintDigest(context, complaint, dealingHash(context, dealing)))
@@ -111,7 +122,7 @@ export function checkedKeygen(seats: Seats, steps: KeygenSteps): Omit<CeremonySe
 }
 
 /** Returns the steps of a rotation that an operator may ask for. */
-export function checkedRotation(seats: Seats, steps: RotationSteps): RotationSecrets {
+export function checkedRotation(seats: Seats, steps: RotationSteps, checkDraw: (round: number) => Promise<void>): RotationSecrets {
   async function seatOf(name: AttemptName) {
     const seat = await seats.of(name)
     if (seat.rotation === undefined) throw new CeremonyError('NOT_DRAWN', `expected a rotation of pool ${name.poolId}, it has no key`)
@@ -139,6 +150,8 @@ export function checkedRotation(seats: Seats, steps: RotationSteps): RotationSec
     async deal(name, joinKeys, signatures) {
       const { seat, context } = await contextOf(name)
       assertJoined(seat, joinKeys, signatures)
+      // Operators that check nobody in could otherwise have the attacker's producers drawn.
+      await checkDraw(context.round)
       const dealing = await steps.deal(context, joinKeys)
       allow(seat, { kind: 'dealing', dealing })
       return dealing

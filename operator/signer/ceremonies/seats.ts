@@ -16,6 +16,8 @@ export type DrawnSeat = Seat & {
   readonly operators: readonly Address[]
   /** The digests of the statements that this signer has made. The operator key signs no others. */
   readonly made: Set<Root>
+  /** The hashes of the signed dealings that the operator has brought, by dealer. */
+  readonly heard: Map<number, Set<Root>>
 }
 
 export type Seats = ReturnType<typeof createSeats>
@@ -59,7 +61,8 @@ export function createSeats(sources: {
       const self = participants[operators.indexOf(address)]
       const seat = self === undefined ? undefined : seatIn(pool, name, self)
       if (seat === undefined) throw new CeremonyError('NO_SEAT', `expected ${address} among the members of pool ${name.poolId}`)
-      const found = seats.get(ceremonyId(name)) ?? { ...seat, members: pool.ceremony?.members ?? [], operators, made: new Set<Root>() }
+      const members = pool.ceremony?.members ?? []
+      const found = seats.get(ceremonyId(name)) ?? { ...seat, members, operators, made: new Set<Root>(), heard: new Map() }
       seats.set(ceremonyId(name), found)
       return found
     },

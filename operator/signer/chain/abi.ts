@@ -6,7 +6,7 @@ import type { Pool } from '../../../upkeep/core/network.ts'
 import { poolOf } from '../../../upkeep/core/pool-view.ts'
 import { CONTRACT_NAMES, type SignerBlock, type SignerDeployment } from './port.ts'
 
-// Writes and reads the signer's three calls (Solidity's ABI). A test compares them with ethers.
+// Writes and reads the signer's calls (Solidity's ABI). A test compares them with ethers.
 
 /** Hex digits of a word. */
 const WORD = 64
@@ -19,6 +19,24 @@ const wordOf = (value: number): string => value.toString(16).padStart(WORD, '0')
 export function callOf(signature: string, ids?: readonly number[]): Hex {
   const list = ids === undefined ? [] : [WORD / 2, ids.length, ...ids]
   return `${keccak256(Buffer.from(signature)).slice(0, 10)}${list.map(wordOf).join('')}` as Hex
+}
+
+/** The questions about a draw: their signatures, and the words of the fields that are read. */
+const QUESTIONS: Readonly<Record<string, { readonly signature: string; readonly fields: Readonly<Record<string, number>> }>> = {
+  drawOf: { signature: 'drawOf(uint256)', fields: { timestamp: 2 } },
+  turnout: { signature: 'turnout(uint256,uint256,uint256,uint256)', fields: { expected: 0, present: 1, lastId: 2 } },
+}
+
+/** Returns the call of a question about a draw, and what reads its answer. Throws `ChainError`. */
+export function questionOf(method: string, args: readonly unknown[]) {
+  const question = QUESTIONS[method]
+  if (question === undefined) throw new ChainError('REFUSED', `expected a question about a draw, got ${method}`)
+  const { signature, fields } = question
+  const fieldsIn = (words: Words) => Object.fromEntries(Object.entries(fields).map(([name, word]) => [name, words.uint(word)]))
+  return {
+    data: `${callOf(signature)}${args.map(Number).map(wordOf).join('')}` as Hex,
+    answerIn: (answer: unknown) => parsed(`the answer of ${method}`, () => fieldsIn(wordsOf(answer))),
+  }
 }
 
 /** Reads an answer, from a place on. Each method takes the number of a word after that place. */

@@ -3,8 +3,8 @@ import { ChainError } from '../../../client/rpc/errors.ts'
 import { JsonRpc } from '../../../client/rpc/json-rpc.ts'
 import { isRevert } from '../../../client/rpc/revert.ts'
 import type { Pool } from '../../../upkeep/core/network.ts'
-import { blockIn, callOf, deploymentIn, operatorsIn, poolsIn } from './abi.ts'
-import type { SignerBlock, SignerChain, SignerDeployment } from './port.ts'
+import { blockIn, callOf, deploymentIn, operatorsIn, poolsIn, questionOf } from './abi.ts'
+import type { ContractName, SignerBlock, SignerChain, SignerDeployment } from './port.ts'
 
 /** Characters of an answer. A header with the hashes of 50,000 transactions has fewer. */
 const MOST_CHARACTERS = 2 ** 22
@@ -114,6 +114,11 @@ export function createJsonRpcChain({ urls, directory }: { readonly urls: readonl
       }
       return found
     },
+    read: ({ contract, method, args }) =>
+      inTurn(async (client, { addresses }) => {
+        const { data, answerIn } = questionOf(method, args)
+        return answerIn(await ask(client, 'eth_call', { to: addresses[contract as ContractName], data }, 'latest'))
+      }),
     operators: (ids) =>
       inTurn(async (client, { addresses }) => {
         const call = { to: addresses.views, data: callOf('producers(uint256[])', ids) }

@@ -2,6 +2,7 @@ import type { Address, Epoch, PoolId, ProducerId } from '../../../client/ids.ts'
 import { ChainError } from '../../../client/rpc/errors.ts'
 import type { Pool } from '../../../upkeep/core/network.ts'
 import type { KnownTerms } from '../../core/ports/signer.ts'
+import { checkDraw } from '../../protocol/state/fair-draw.ts'
 import { finalizedStateOf } from '../../protocol/state/finalized-state.ts'
 import type { SignerBlock, SignerChain, SignerDeployment } from './port.ts'
 import { nextEpoch } from './present.ts'
@@ -160,5 +161,7 @@ export function createKnowledge(sources: {
     onReading: (listener: (known: Known) => Promise<void>): void => void listeners.push(listener),
     /** Returns the addresses of these producers' operator keys. Throws `ChainError`. */
     operators: async (ids: readonly ProducerId[]): Promise<readonly Address[]> => chainOf().operators(ids),
+    /** Throws `DrawError` if the draw of a round was unfair, or `ChainError`. */
+    checkDraw: async (round: number): Promise<void> => checkDraw(chainOf(), round),
   }
 }

@@ -1,5 +1,6 @@
 import type { Address, Hex, PoolId, ProducerId, Root, Slot } from '../../../client/ids.ts'
 import type { Pool } from '../../../upkeep/core/network.ts'
+import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
 
 /** What the signer needs of a deployment. Nothing of it ever changes. */
 export type SignerDeployment = {
@@ -55,4 +56,6 @@ export type SignerChain = {
   pools(ids: readonly PoolId[], block: SignerBlock): Promise<readonly Pool[] | undefined>
   /** Returns the addresses of these producers' operator keys. They never change. */
   operators(ids: readonly ProducerId[]): Promise<readonly Address[]>
+  /** Answers the two questions of `checkDraw` at the head, and no others. */
+  read: Contracts['read']
 }

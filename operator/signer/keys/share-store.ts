@@ -100,7 +100,9 @@ export async function openShareStore(options: { readonly folder: string; readonl
       await writeKeystore({ path: join(folder, keystore), secret: share.secret, password: await derived, description })
       const file = { version: 1, ...info, origin, databaseId, keystore }
       await writeDurably(join(folder, `${name}.json`), `${JSON.stringify(file, null, 2)}\n`)
-      if (origin === 'generated') for (const rival of rivals) remove(poolId, rival.info.round)
+      // A call that overlaps this one may have stored this very share.
+      const earlier = rivals.filter((rival) => rival.info.round !== round)
+      if (origin === 'generated') for (const rival of earlier) remove(poolId, rival.info.round)
       shares.set(name, share)
     },
   }

@@ -3,29 +3,51 @@ import type { AttemptName } from '../../core/ports/ceremony.ts'
 import type { OperatorMessage } from '../../core/ports/operator-messages.ts'
 import type { OperatorKey } from '../../core/ports/signer.ts'
 import { domainSeparatorOf } from '../../protocol/messages/eip712.ts'
-import { digestOf, placeOf } from '../../protocol/messages/operator-messages.ts'
-import type { SignerDeployment } from '../chain/port.ts'
-import { GateError } from '../errors.ts'
+import { digestOf, heightOf, placeOf, recordsOf } from '../../protocol/messages/operator-messages.ts'
+import type { Known } from '../chain/knowledge.ts'
+import { nextEpoch } from '../chain/present.ts'
+import { GateError, RecordError } from '../errors.ts'
 import type { GatedKey } from './operator-key.ts'
 
 /** The contract whose domain each kind of message has. */
 const JUDGES = { qbft: 'ceremonies', Attendance: 'payroll', SeenAttendance: 'payroll', CheckIn: 'producers' } as const
+
+/** Seconds by which a check-in or the start of a term may be ahead. Clocks differ far less. */
+const AHEAD = 86_400
+
+type Sources = {
+  readonly known: () => Known | undefined
+  readonly hasMade: (attempt: AttemptName, digest: Root) => boolean
+  /** Returns the attempts that this signer has begun, and that go on. */
+  readonly begun: () => readonly AttemptName[]
+}
+
+/**
+ * Returns what a message would have to be about, if it lies ahead. It would bind this producer when
+ * the operator that has asked for it is long gone. The gate judges the slots of duties.
+ */
+function expectedTime(message: OperatorMessage, known: Known, { begun }: Sources): string | undefined {
+  if (message.kind === 'CheckIn') {
+    return message.timestamp > Math.max(Date.now() / 1_000, known.head.block.timestamp) + AHEAD ? 'the present' : undefined
+  }
+  if (message.kind === 'Attendance' || message.kind === 'SeenAttendance') {
+    const { secondsPerSlot, slotsPerEpoch } = known.deployment
+    return message.termStart > nextEpoch(known) + AHEAD / (secondsPerSlot * slotsPerEpoch) ? 'a term that has begun' : undefined
+  }
+  if (message.kind !== 'qbft' || recordsOf(message.instance).slot !== undefined) return undefined
+  const { poolId, height } = message.instance
+  return begun().some((one) => one.poolId === poolId && heightOf(one) === height) ? undefined : 'a ceremony that goes on'
+}
 
 /**
  * Returns the operator key as an operator may ask for it. It computes each digest itself, for this
  * deployment alone. In a ceremony it signs only what this signer has made. So other signers can
  * trust its joins and dealings, and `DkgDisputes` finds nothing to charge.
  */
-export function typedOperatorKey(
-  { signOnce, ...key }: GatedKey,
-  sources: {
-    readonly deployment: () => SignerDeployment | undefined
-    readonly hasMade: (attempt: AttemptName, digest: Root) => boolean
-  },
-): OperatorKey {
+export function typedOperatorKey({ signOnce, ...key }: GatedKey, sources: Sources): OperatorKey {
   function isOwn(message: OperatorMessage, digest: Root): boolean {
     if (message.kind === 'ceremony' || message.kind === 'complaint') return sources.hasMade(message.context, digest)
-    const deployment = sources.deployment()
+    const deployment = sources.known()?.deployment
     if (deployment === undefined) return false
     return (
       message.domainSeparator === domainSeparatorOf({ chainId: deployment.chainId, contract: deployment.addresses[JUDGES[message.kind]] })
@@ -39,6 +61,9 @@ export function typedOperatorKey(
         const expected = 'context' in message ? 'that the signer has made' : "for the deployment on the signer's execution client"
         throw new GateError('FOREIGN_MESSAGE', `expected a message ${expected}, got another ${message.kind}`, { kind: message.kind })
       }
+      const known = sources.known()
+      const time = known && expectedTime(message, known, sources)
+      if (time !== undefined) throw new RecordError('TOO_EARLY', `expected a message about ${time}, got another ${message.kind}`)
       return signOnce(placeOf(message) ?? { domain: message.kind, instance: digest, round: 0, type: 'operator' }, digest, body)
     },
   }

@@ -11,7 +11,10 @@ import { scalarFromBigInt } from '../../../operator/protocol/bls/scalars.ts'
 import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
 import { possessionStatement } from '../../../operator/protocol/dkg/join.ts'
 import { dealingHash, resultDigest } from '../../../operator/protocol/messages/ceremony.ts'
+import { heightOf } from '../../../operator/protocol/messages/operator-messages.ts'
 import { publicSharesHash } from '../../../operator/protocol/messages/public-shares.ts'
+import { INSTANCE_CODES } from '../../../operator/protocol/qbft/types.ts'
+import { MOST_DEALINGS } from '../../../operator/signer/ceremonies/checked.ts'
 import { signRootWith } from '../../../operator/signer/keys/signing-key.ts'
 import type { Pool } from '../../../upkeep/core/network.ts'
 import { at } from '../../support/at.ts'
@@ -90,6 +93,16 @@ it('hostile operators of all members, and one dishonest member', async (test) =>
   const elsewhere = await joinAll(present, other, ({ ceremony }) => ceremony.begin(other))
   const joins = await joinAll(present, KEYGEN, ({ ceremony }) => ceremony.begin(KEYGEN))
 
+  await test.test('vote in no agreement of an attempt that is still to come', async () => {
+    const voteIn = (name: AttemptName, duty: number) => () =>
+      one.operatorKey.sign({ ...prepareOf(1, rootOf(1)), instance: { poolId: name.poolId, height: heightOf(name), duty } } as never)
+    for (const duty of [INSTANCE_CODES.ceremony, INSTANCE_CODES.roster, INSTANCE_CODES.rotation, 255]) {
+      for (const later of [{ attempt: 3 }, { round: 2 }, { poolId: 3 as PoolId }])
+        await refused('TOO_EARLY', voteIn({ ...KEYGEN, ...later }, duty))
+    }
+    voteIn(KEYGEN, INSTANCE_CODES.ceremony)()
+  })
+
   await test.test('get no dealing for their own join keys, nor for those of an earlier attempt or another pool', async () => {
     await refused('FOREIGN_MESSAGE', () => said(two, KEYGEN, joinOf(2, OWN_KEY)))
     await refused('FOREIGN_MESSAGE', () => said(two, KEYGEN, joinOf(3, at(joins.keys, 1))))
@@ -148,6 +161,16 @@ it('hostile operators of all members, and one dishonest member', async (test) =>
   })
 
   for (const { ceremony } of present) for (const { dealing, signature } of dealt) await ceremony.open(KEYGEN, dealing, signature)
+
+  await test.test('fill no disk with the dealings of their own member', async () => {
+    const open = (mark: number) => {
+      const dealing = { ...at(dealings, 3), commitments: [], ciphertexts: [rootOf(mark)] }
+      return two.ceremony.open(KEYGEN, dealing, signedByOwned(KEYGEN, { kind: 'dealing', dealing }))
+    }
+    for (let mark = 1; mark < MOST_DEALINGS; mark++) await open(mark)
+    await refused('CONFLICTING_STEP', () => open(MOST_DEALINGS))
+    for (const { dealing, signature } of dealt) assert.ok((await two.ceremony.open(KEYGEN, dealing, signature)).good)
+  })
 
   await test.test('get no share of polynomials that they know', async () => {
     const own = at(hashes, 3)
@@ -233,6 +256,12 @@ it('hostile operators of all members, and one dishonest member', async (test) =>
     )
   })
 
+  await test.test('get no share dealt to a cluster that was drawn while they kept most producers from checking in', async () => {
+    chain.away = 3
+    await refused('UNFAIR', async () => one.rotation.deal(ROTATION, await keysFor(one), nextJoins.signatures))
+    chain.away = 2
+  })
+
   const dealOf = async (dealer: Member) =>
     signedBy(dealer, ROTATION, await dealer.rotation.deal(ROTATION, await keysFor(dealer), nextJoins.signatures))
   const reshared = await Promise.all([one, two, owned].map(dealOf))
@@ -268,6 +297,7 @@ it('hostile operators of all members, and one dishonest member', async (test) =>
     await refused('NOT_FINAL', () => two.ceremony.endorse(ROTATION, result, holders))
     assert.equal(refusalOf(one, 1, beyond), undefined)
     await one.ceremony.endorse(ROTATION, result, holders)
+    assert.equal(one.signer.operatorKey.settled(), undefined, 'the pledge is on disk')
     assert.deepEqual([refusalOf(one, 1, beyond - 1), refusalOf(one, 1, beyond)], [undefined, 'FINALITY_BEHIND'])
   })
 

@@ -56,7 +56,7 @@ export async function makeFolder(dataDir: string, producer: number, sharings: re
   }
 }
 
-/** Starts a signer. Returns all that its operator has: a connection that takes any call, one at a time. */
+/** Starts a signer. Returns all that its operator has: a connection that takes any call, one at a time. Tests look into `signer`. */
 export async function takeOver(options: { readonly dataDir: string; readonly chain: SignerChain; readonly boot: string }) {
   const signer = await openSigner({ ...options, password, pause: async () => {} })
   const [ours, theirs] = duplexPair()
@@ -72,6 +72,6 @@ export async function takeOver(options: { readonly dataDir: string; readonly cha
     return answer
   }
   await send({ call: 'claim', args: [1, { chainId: String(DEPLOYMENT.chainId), directory: DEPLOYMENT.addresses.directory }] })
-  return { ask: (call: string, ...args: readonly unknown[]) => send({ producer: 1, call, args }), stop: () => signer.close() }
+  return { signer, ask: (call: string, ...args: readonly unknown[]) => send({ producer: 1, call, args }), stop: () => signer.close() }
 }
 export type HostileOperator = Awaited<ReturnType<typeof takeOver>>

@@ -18,9 +18,10 @@ import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
 import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
 import { domainSeparatorOf } from '../../../operator/protocol/messages/eip712.ts'
 import { publicSharesHash } from '../../../operator/protocol/messages/public-shares.ts'
+import { BYTES_A_SECOND, MOST_AT_ONCE } from '../../../operator/signer/protection/allowance.ts'
 import { attestationRequest, blockRequest, FORK, randaoRequest, requestFor, rootToSign } from '../../support/duty-messages.ts'
 import { poolWith } from '../../support/network-state.ts'
-import { DEPLOYMENT, HandChain } from '../../support/signer-chain.ts'
+import { DEPLOYMENT, HandChain, prepareOf } from '../../support/signer-chain.ts'
 import { bound, rootOf, TWEAK } from '../unit/signer/support.ts'
 import { type HostileOperator, makeFolder, QUORUM, type Sharing, SIZE, sharing, takeOver } from './cluster.ts'
 
@@ -269,6 +270,34 @@ describe('hostile operators on all machines of a cluster', () => {
     for (const request of [attestationRequest(126, 127), blockRequest(127 * 32)]) assert.ok(await gets(request))
     assert.equal((await operatorOf(1).ask('operatorKey.sign', qbft(127 * 32))).failure, undefined)
     chain.isDown = false
+  })
+
+  it('get no check-in and no attendance that would serve them long after they are gone', async () => {
+    const codeOf = async (contract: Hex, message: object) => {
+      const domainSeparator = domainSeparatorOf({ chainId, contract: contract as never })
+      return (await operatorOf(1).ask('operatorKey.sign', { ...message, domainSeparator })).failure?.code
+    }
+    for (const [days, code] of [
+      [0, undefined],
+      [2, 'TOO_EARLY'],
+    ] as const) {
+      assert.equal(await codeOf(addresses.producers, { kind: 'CheckIn', timestamp: nowMs / 1_000 + days * 86_400 }), code)
+      for (const kind of ['Attendance', 'SeenAttendance']) {
+        assert.equal(await codeOf(addresses.payroll, { kind, poolId: 1, termStart: 127 + days * 225, attendance: [0] }), code)
+      }
+    }
+  })
+
+  it('fill the disk only slowly', async () => {
+    await begin(128)
+    // The same message again leaves no record, and is paid for all the same.
+    const body = new Uint8Array(1 << 22)
+    const { sign } = operatorOf(1).signer.operatorKey
+    const vote = () => sign(prepareOf(128 * 32, rootOf(1)), body)
+    for (let left = MOST_AT_ONCE; left > 2 * body.length; left -= body.length) vote()
+    assert.throws(() => [vote(), vote(), vote()], { code: 'TOO_MANY' })
+    nowMs += (2_000 * body.length) / BYTES_A_SECOND
+    vote()
   })
 
   it('get no slashable pair from two clusters that share no records', async () => {

@@ -138,7 +138,7 @@ export class Node {
       rotationSecrets: rotation,
       termEvidence: chain.termEvidence,
       operatorKey: {
-        ...typedOperatorKey(key, { deployment: () => knowledge.now()?.deployment, hasMade }),
+        ...typedOperatorKey(key, { known: knowledge.now, hasMade, begun: states.begun }),
         // A process's death takes nothing that was written.
         settled: () => undefined,
       },

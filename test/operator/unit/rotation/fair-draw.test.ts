@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { checkDraw } from '../../../../operator/ceremonies/rotation/fair-draw.ts'
+import { checkDraw } from '../../../../operator/protocol/state/fair-draw.ts'
 import type { Call } from '../../../../upkeep/core/ports/chain.ts'
 import { TURNOUT_PAGE } from '../../../../upkeep/core/turnout.ts'
 
@@ -15,7 +15,7 @@ function check(last: number, away: number, timestamp = REQUEST): Promise<void> {
     const upTo = (id: number) => BigInt(Math.max(0, Math.min(count, id + 1 - first)))
     return { expected: upTo(last), present: upTo(last - away), lastId: BigInt(last) }
   }
-  return checkDraw({ contracts: { read } } as never, 3)
+  return checkDraw({ read } as never, 3)
 }
 
 // test/contracts/producers/Producers.test.ts says who counts.

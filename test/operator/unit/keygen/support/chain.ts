@@ -220,6 +220,7 @@ export class CeremonyChain {
       },
       pools: async (ids, { hash }) => ids.flatMap((id) => states.get(hash)?.pools.get(id) ?? []),
       operators: async (ids) => ids.map((id) => this.producer(id).operator),
+      read: (call) => this.contracts(self).read(call),
     }
   }
 

@@ -52,6 +52,27 @@ async function client(test: TestContext, changes: Parameters<typeof rpcServer>[0
 }
 
 describe('the signer’s way to the chain', () => {
+  it('asks about a draw as ethers does', async (test) => {
+    const questions = [
+      { contract: 'clusters', method: 'drawOf', args: [7], fields: ['timestamp'] },
+      { contract: 'producers', method: 'turnout', args: [5, 6, 1, 4_000], fields: ['expected', 'present', 'lastId'] },
+    ] as const
+    for (const { fields, ...question } of questions) {
+      const { contract, method, args } = question
+      const outputs = INTERFACES[contract].getFunction(method)?.outputs ?? []
+      const values = outputs.map(filled)
+      const named = Object.assign({}, ...outputs.map(({ name }, at) => (name === '' ? values[at] : { [name]: values[at] })))
+      const eth_call = ({ to, data }: { readonly to: string; readonly data: string }): string => {
+        if (to === directory) return deployment
+        assert.deepEqual([to, data], [addresses[contract], INTERFACES[contract].encodeFunctionData(method, args)])
+        return INTERFACES[contract].encodeFunctionResult(method, values)
+      }
+      const chain = createJsonRpcChain({ urls: [await client(test, { eth_call })], directory })
+      const { addresses } = await chain.deployment()
+      assert.deepEqual(await chain.read(question), Object.fromEntries(fields.map((name) => [name, named[name]])))
+    }
+  })
+
   it('reads the deployment, pools and operators as ethers does', async (test) => {
     const chain = createJsonRpcChain({ urls: [await client(test)], directory })
     const { addresses, chain: facts, parameters } = await readDeployment(async (_, data) => call({ data }) as never, directory)

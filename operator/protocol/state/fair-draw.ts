@@ -1,7 +1,7 @@
 import { OpenPoolsError } from '../../../client/errors.ts'
 import { ChainError } from '../../../client/rpc/errors.ts'
+import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
 import { readTurnout } from '../../../upkeep/core/turnout.ts'
-import type { CeremonyPorts } from '../types.ts'
 
 /**
  * Says why a present member keeps its share from the next cluster.
@@ -14,12 +14,12 @@ export class DrawError extends OpenPoolsError<'UNFAIR'> {}
  * outage, the few that stayed checked in would otherwise get whole keys (docs/rotation.md). Throws
  * `ChainError` if the draw cannot be read.
  */
-export async function checkDraw(ports: Pick<CeremonyPorts, 'contracts'>, round: number): Promise<void> {
-  const draw = (await ports.contracts.read({ contract: 'clusters', method: 'drawOf', args: [round] })) as { readonly timestamp: bigint }
+export async function checkDraw(contracts: Pick<Contracts, 'read'>, round: number): Promise<void> {
+  const draw = (await contracts.read({ contract: 'clusters', method: 'drawOf', args: [round] })) as { readonly timestamp: bigint }
   const requestedAt = Number(draw.timestamp)
   // A client that is behind answers with zeros, and at that time no producer was missing.
   if (requestedAt === 0) throw new ChainError('MALFORMED', `clusters.drawOf: expected the time of draw ${round}, got 0`)
-  const { expected, eligible } = await readTurnout(ports.contracts, requestedAt)
+  const { expected, eligible } = await readTurnout(contracts, requestedAt)
   if (2 * eligible >= expected) return
   throw new DrawError(
     'UNFAIR',

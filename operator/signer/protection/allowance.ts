@@ -1,0 +1,26 @@
+import { RecordError } from '../errors.ts'
+
+/** Bytes that can be recorded at once. */
+export const MOST_AT_ONCE = 256 << 20
+/** Bytes a second: 2.8 GB a day. The duties of 200 seats need a tenth of that. */
+export const BYTES_A_SECOND = 32 << 10
+/** Bytes of a record without a body. */
+const RECORD = 256
+/** SQLite gives a long body pages of its own. */
+const PAGE = 4_096
+
+/**
+ * Bounds how fast an operator can fill the disk with records. The returned function pays for one
+ * record, or throws `RecordError` TOO_MANY.
+ */
+export function createAllowance(): (body?: Uint8Array) => void {
+  let [left, countedAt] = [MOST_AT_ONCE, performance.now()]
+  return (body) => {
+    const now = performance.now()
+    left = Math.min(MOST_AT_ONCE, left + (Math.max(0, now - countedAt) * BYTES_A_SECOND) / 1_000)
+    countedAt = now
+    const cost = RECORD + Math.ceil((body?.length ?? 0) / PAGE) * PAGE
+    if (cost > left) throw new RecordError('TOO_MANY', 'expected fewer records: no honest operator asks for so many signatures')
+    left -= cost
+  }
+}
