@@ -23,6 +23,7 @@ function connect(act: () => unknown = () => 'done') {
     ...Object.fromEntries(Object.keys(CALLS).map((part) => [part, anyFunction])),
     ...Object.fromEntries([...Object.keys(CALLS.records), 'close', 'restore'].map((name) => [name, note])),
     interchange: anyFunction,
+    signingKey: {},
   }
   const served = { seed: new Uint8Array(), producers: new Map([[1, keys]]), lost: [], log: silentLog, admit() {}, onError() {} }
   const [near, far] = duplexPair()
