@@ -32,7 +32,7 @@ export const MOST_DEALINGS = 64
 function assertDealt(seat: DrawnSeat, dealing: Dealing, signature: EcdsaSignature): void {
   const { dealer } = dealing
   assertSigned(seat, { member: dealer, statement: { kind: 'dealing', dealing } }, signature)
-  const [heard, hash] = [seat.heard.get(dealer) ?? new Set(), dealingHash(seat.context, dealing)]
+  const [heard, hash] = [seat.heard.get(dealer) ?? new Set<Root>(), dealingHash(seat.context, dealing)]
   if (heard.size >= MOST_DEALINGS && !heard.has(hash)) {
     throw new CeremonyError('CONFLICTING_STEP', `expected at most ${MOST_DEALINGS} dealings of member ${dealer}`, { dealer })
   }
