@@ -1,4 +1,4 @@
-import type { EcdsaSignature, Hex, MemberIndex, PublicKey } from '../../../client/ids.ts'
+import type { EcdsaSignature, Hex, MemberIndex, PublicKey, Root } from '../../../client/ids.ts'
 import type { AttemptName, CeremonyResult, CeremonySecrets, Complaint, Dealing } from '../../core/ports/ceremony.ts'
 import type { CeremonyWord } from '../../core/ports/operator-messages.ts'
 import type { RotationContext, RotationSecrets } from '../../core/ports/rotation.ts'
