@@ -133,7 +133,7 @@ describe('this operator, at its own page', { skip: CHROMIUM === undefined && 'th
     await says('All is well')
     status = { ...STATUS, duties, producers: STATUS.producers.map((each) => ({ ...each, checkInObstacle: 'NOT_REACHED' })) }
     await says('Something needs you')
-    await says(/no peer reaches it: open its port$/)
+    await says(/no peer reaches it: check its line and firewall$/)
   })
 
   it('follows it, and says what is wrong', async () => {
