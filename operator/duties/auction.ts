@@ -5,11 +5,11 @@ import type { Log } from '../../ethereum/core/ports/log.ts'
 import { orAbort } from '../../ethereum/core/time.ts'
 import type { Network } from '../core/ports/network.ts'
 import { decodeBlockValue, encodeBlock } from '../protocol/messages/block.ts'
-import { encodeBidFrame } from '../protocol/messages/duty.ts'
+import { encodeBidFrame, encodeEchoFrame } from '../protocol/messages/duty.ts'
 import { leaderOf } from '../protocol/qbft/identity.ts'
 import { valueRoot } from '../protocol/qbft/session.ts'
 import type { BeaconView } from './beacon-view.ts'
-import type { Builders } from './builders.ts'
+import type { BidKind, Builders } from './builders.ts'
 import { instanceOf, MAX_VALUE_BYTES } from './consensus.ts'
 import { dueIn } from './deadlines.ts'
 import { DutyError } from './reasons.ts'
@@ -18,10 +18,12 @@ import type { DutyKey, ProposalDuty } from './types.ts'
 import { DUTY_CODES, dutyId } from './types.ts'
 
 /**
- * When members stop passing on blocks and when they choose, as parts of the time until attestations
- * are due. The time in between is for the way. So honest members choose among the same blocks.
+ * When members stop passing on their blocks, echo the best bid, and choose. All are parts of the
+ * time until attestations are due. The echo brings a bid to members that have missed it
+ * (docs/decisions/0077-echo-of-the-best-bid.md).
  */
 const LAST_CALL = 1 / 3
+const ECHO = 13 / 36
 const CLOSE = 4 / 9
 /** A bid must pay a part of what this node's own block would. Nodes know different transactions. */
 const LEAST_PART = 2n
@@ -43,10 +45,12 @@ type Entry = {
   block?: ProducedBlock
   /** This node's beacon node has made or checked the block's bid. */
   isBidValid?: boolean
-  /** A trusted member has passed it on, or prepared it. Only such blocks take part. */
+  /** A trusted member has passed it on, echoed it or prepared it. Only such blocks take part. */
   isOffered?: boolean
   /** The trusted members that have passed it on as their own. */
   readonly sources: Set<MemberIndex>
+  /** The trusted members that have echoed it. */
+  readonly echoes: Set<MemberIndex>
   isOwn?: boolean
 }
 type Offer = Entry & { readonly block: ProducedBlock }
@@ -62,11 +66,11 @@ export class Auction {
   readonly #byValue = new WeakMap<Uint8Array, Entry>()
   /** Values of distrusted members. Their bids do not count when they lead, either. */
   readonly #suspect = new WeakSet<Uint8Array>()
-  readonly #heard = { bid: new Set<MemberIndex>(), prepare: new Set<MemberIndex>() }
+  readonly #heard = { bid: new Set<MemberIndex>(), echo: new Set<MemberIndex>(), prepare: new Set<MemberIndex>() }
   readonly #listeners = new Set<() => void>()
   readonly #closing = Promise.withResolvers<void>()
-  /** Members whose answer has not been judged yet, with this node. */
-  #missing: number
+  /** The numbers of members whose bid or echo has not been judged yet, with this node. */
+  readonly #missing: Record<BidKind, number>
   #own: ProducedBlock | undefined
   /** The best block at the close. Later bids bind nobody: other members may not have them. */
   #winner: Offer | undefined
@@ -74,22 +78,23 @@ export class Auction {
   constructor(duty: ProposalDuty, ports: Ports) {
     this.duty = duty
     this.#ports = ports
-    this.#missing = duty.pool.members.length
+    this.#missing = { bid: duty.pool.members.length, echo: duty.pool.members.length }
   }
 
   /**
-   * Passes on the summary of this node's block. Resolves when all members have answered, or when
-   * the time for bids is over. Rejects with `DutyError` when the signal aborts.
+   * Passes on the summary of this node's block, and echoes the best bid. Resolves when all members
+   * have done both, or when the time is over. Rejects with `DutyError` when the signal aborts.
    */
   async run(building: Promise<ProducedBlock>, signal: AbortSignal): Promise<void> {
     const { time } = this.#ports
     const cancels = [
-      time.clock.at(this.#timeOf(LAST_CALL), () => this.#answer(undefined)),
+      time.clock.at(this.#timeOf(LAST_CALL), () => this.#say('bid', undefined)),
+      time.clock.at(this.#timeOf(ECHO), () => this.#echo()),
       time.clock.at(this.#timeOf(CLOSE), this.#closing.resolve),
     ]
     building
       .catch(() => undefined)
-      .then((block) => this.#answer(block))
+      .then((block) => this.#say('bid', block && encodeBlock(block)))
       .catch(logged(this.#ports.log, 'passing on a bid', signal))
     await orAbort(this.#closing.promise, signal, () => new DutyError('LATE')).finally(() => {
       for (const cancel of cancels) cancel()
@@ -107,12 +112,13 @@ export class Auction {
   }
 
   /**
-   * Takes a block that a member passes on, or prepares. Empty bytes say that it has none in time.
+   * Takes a block that a member passes on, echoes or prepares. Empty bytes say that it has none.
    * Looks at one of each kind for each member.
    */
-  receive(from: MemberIndex, value: Uint8Array, kind: 'bid' | 'prepare'): void {
+  receive(from: MemberIndex, value: Uint8Array, kind: BidKind | 'prepare'): void {
     const { pool, slot } = this.duty
-    const isTrusted = this.#ports.builders.trusts(pool.members[from - 1], slot)
+    const trusts = (what: BidKind): boolean => this.#ports.builders.trusts(pool.members[from - 1], slot, what)
+    const isTrusted = trusts('bid') && (kind !== 'echo' || trusts('echo'))
     if (!isTrusted) this.#suspect.add(value)
     if (this.#heard[kind].has(from)) return
     this.#heard[kind].add(from)
@@ -120,8 +126,9 @@ export class Auction {
     const entry = counts ? this.#entryOf(value) : undefined
     if (entry !== undefined) entry.isOffered = true
     if (kind === 'bid') entry?.sources.add(from)
+    if (kind === 'echo') entry?.echoes.add(from)
     const judging = entry === undefined ? Promise.resolve() : this.#check(entry)
-    if (kind === 'bid') judging.then(() => this.#answered()).catch(logged(this.#ports.log, 'judging a bid'))
+    if (kind !== 'prepare') judging.then(() => this.#judged(kind)).catch(logged(this.#ports.log, 'judging a bid'))
   }
 
   /** Whether this member had a block to prepare at the close. Otherwise it follows the leader. */
@@ -175,14 +182,16 @@ export class Auction {
 
   /**
    * Blames the source of a block that the cluster has signed, and that did not come. A member that
-   * has only prepared it may be honest.
+   * has only prepared or echoed it may be honest, and its bids still count. But without a source
+   * its echoes count no more. Otherwise a liar could spoil each block by an echo.
    */
   failed(block: ProducedBlock): void {
     const { pool, slot } = this.duty
-    const { sources, isOwn } = this.#entryOf(encodeBlock(block))
+    const { sources, echoes, isOwn } = this.#entryOf(encodeBlock(block))
     if (isOwn && block.bid !== undefined) this.#ports.builders.pause(slot)
+    const [blamed, kind] = sources.size > 0 ? ([sources, 'bid'] as const) : ([echoes, 'echo'] as const)
     for (const [at, producer] of pool.members.entries()) {
-      if (!isOwn && sources.has((at + 1) as MemberIndex)) this.#ports.builders.distrust(producer, slot)
+      if (!isOwn && at + 1 !== pool.self && blamed.has((at + 1) as MemberIndex)) this.#ports.builders.distrust(producer, slot, kind)
     }
   }
 
@@ -254,19 +263,28 @@ export class Auction {
     return entry.checking
   }
 
-  /** Tells the members of this node's block, or that it has none in time. Does so once. */
-  #answer(block: ProducedBlock | undefined): void {
+  /** Tells the members of a block, or that this node has none. Does so once for each kind. */
+  #say(kind: BidKind, value: Uint8Array = new Uint8Array(0)): void {
     const { network } = this.#ports
     const { pool, slot } = this.duty
-    if (this.#heard.bid.has(pool.self)) return
-    const value = block === undefined ? new Uint8Array(0) : encodeBlock(block)
-    const frame = encodeBidFrame({ poolId: pool.poolId, height: slot, duty: DUTY_CODES.proposal, protocol: pool.protocol }, value)
+    if (this.#heard[kind].has(pool.self)) return
+    const encode = kind === 'bid' ? encodeBidFrame : encodeEchoFrame
+    const frame = encode({ poolId: pool.poolId, height: slot, duty: DUTY_CODES.proposal, protocol: pool.protocol }, value)
     for (const [at, producer] of pool.members.entries()) if (at + 1 !== pool.self) network.send(producer, 'duty', frame)
-    this.receive(pool.self, value, 'bid')
+    this.receive(pool.self, value, kind)
   }
 
-  #answered(): void {
-    if (--this.#missing === 0) this.#closing.resolve()
+  /** Echoes no block without a bid: such a block wins by its turn, and an echo proves no turn. */
+  #echo(): void {
+    const best = this.#best()
+    this.#say('echo', best?.block.bid === undefined ? undefined : best.value)
+  }
+
+  #judged(kind: BidKind): void {
+    this.#missing[kind]--
+    if (this.#missing.bid > 0) return
+    this.#echo()
+    if (this.#missing.echo === 0) this.#closing.resolve()
   }
 
   /** Returns the time at which a part of the time until attestations are due has passed. */
@@ -279,7 +297,7 @@ export class Auction {
     const known = this.#byValue.get(value)
     if (known !== undefined) return known
     const root = valueRoot(value)
-    const entry: Entry = this.#byRoot.get(root) ?? { value, sources: new Set() }
+    const entry: Entry = this.#byRoot.get(root) ?? { value, sources: new Set(), echoes: new Set() }
     this.#byRoot.set(root, entry)
     this.#byValue.set(value, entry)
     return entry
@@ -306,9 +324,9 @@ export class Auctions {
     return auction
   }
 
-  /** Takes a member's bid. Drops it if this node knows of no such proposal. */
-  receive(key: DutyKey, from: MemberIndex, value: Uint8Array): void {
-    this.#open.get(dutyId(key))?.receive(from, value, 'bid')
+  /** Takes a member's bid or echo. Drops it if this node knows of no such proposal. */
+  receive(key: DutyKey, from: MemberIndex, value: Uint8Array, kind: BidKind): void {
+    this.#open.get(dutyId(key))?.receive(from, value, kind)
   }
 
   /** Forgets the auctions of earlier slots. */

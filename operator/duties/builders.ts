@@ -15,6 +15,9 @@ export const DISTRUST_EPOCHS = 4096
 
 export type SignedRegistration = BuilderRegistration & { readonly signature: BlsSignature }
 
+/** What a member passes on in an auction: its own block, or the best one that it knows. */
+export type BidKind = 'bid' | 'echo'
+
 type Ports = {
   readonly beacon: Pick<BeaconNode, 'registerWithBuilders' | 'hasSeparatePayloads'>
   readonly log: Log
@@ -29,8 +32,8 @@ type Ports = {
  */
 export class Builders {
   readonly #ports: Ports
-  /** The slots from which the bids of these producers count again. */
-  readonly #distrusted = new Map<ProducerId, number>()
+  /** The slots from which the bids or the echoes of these producers count again. */
+  readonly #distrusted = { bid: new Map<ProducerId, number>(), echo: new Map<ProducerId, number>() }
   readonly #registrations = new Map<PoolId, SignedRegistration>()
   #localUntil = 0
 
@@ -79,15 +82,16 @@ export class Builders {
     this.#localUntil = slot + LOCAL_EPOCHS * this.#ports.time.slotsPerEpoch
   }
 
-  /** Ignores a producer's bids for a while: the block that it passed on for a slot was missed. */
-  distrust(producer: ProducerId, slot: number): void {
-    for (const [other, until] of this.#distrusted) if (until <= slot) this.#distrusted.delete(other)
-    this.#distrusted.set(producer, slot + DISTRUST_EPOCHS * this.#ports.time.slotsPerEpoch)
+  /** Ignores a producer's bids or echoes for a while: the block that it passed on was missed. */
+  distrust(producer: ProducerId, slot: number, kind: BidKind): void {
+    const distrusted = this.#distrusted[kind]
+    for (const [other, until] of distrusted) if (until <= slot) distrusted.delete(other)
+    distrusted.set(producer, slot + DISTRUST_EPOCHS * this.#ports.time.slotsPerEpoch)
   }
 
-  /** Returns whether the bids that a producer passes on count in a slot. */
-  trusts(producer: ProducerId | undefined, slot: number): boolean {
-    return producer !== undefined && slot >= (this.#distrusted.get(producer) ?? 0)
+  /** Returns whether the bids or the echoes of a producer count in a slot. */
+  trusts(producer: ProducerId | undefined, slot: number, kind: BidKind = 'bid'): boolean {
+    return producer !== undefined && slot >= (this.#distrusted[kind].get(producer) ?? 0)
   }
 
   /** Returns whether a bid may come: from a known relay, or from Gloas on from the protocol. */

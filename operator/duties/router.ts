@@ -57,7 +57,7 @@ export function dutyRouter({ pools, consensus, partials, heads, auctions, unused
     const member = index as DutyPool['self']
     const signatures = type === 'sync-message' ? heads : partials
     if (kind === 'partial') signatures.receive({ type, pool, slot }, member, readPartialBody(body))
-    else if (kind === 'bid') auctions.receive({ type, pool, slot }, member, body)
+    else if (kind === 'bid' || kind === 'echo') auctions.receive({ type, pool, slot }, member, body, kind)
     else if (isAgreed(type)) consensus.receive({ type, pool, slot }, member, body)
     else return 'malformed'
     return undefined

@@ -10,7 +10,7 @@ export type PartialMessage = {
   readonly wanted: boolean
 }
 
-const KINDS = ['qbft', 'partial', 'bid'] as const
+const KINDS = ['qbft', 'partial', 'bid', 'echo'] as const
 /** First bytes that each protocol has for its kinds. */
 const KINDS_A_PROTOCOL = 16
 
@@ -32,12 +32,14 @@ export const encodePartialFrame = (place: DutyPlace, message: PartialMessage): U
   frame(place, 'partial', encode(partial, message))
 /** `value` is the sender's block (`encodeBlock`). It is empty if the sender has none in time. */
 export const encodeBidFrame = (place: DutyPlace, value: Uint8Array): Uint8Array => frame(place, 'bid', value)
+/** `value` is the block with the best bid that the sender knows. It is empty if there is none. */
+export const encodeEchoFrame = (place: DutyPlace, value: Uint8Array): Uint8Array => frame(place, 'echo', value)
 
 /** Reads the beginning of a message. Throws `CodecError`, as the readers of its body do. */
 export function openDutyFrame(bytes: Uint8Array): DutyFrame {
   const [{ code, ...instance }, body] = unframed(header, bytes)
   const kind = KINDS[(code - 1) % KINDS_A_PROTOCOL]
-  expect(kind !== undefined, `a duty frame that begins with 1, 2 or 3, got ${code}`)
+  expect(kind !== undefined, `a duty frame that begins with 1 to 4, got ${code}`)
   return { kind, instance: { ...instance, protocol: Math.floor((code - 1) / KINDS_A_PROTOCOL) + 1 }, body }
 }
 

@@ -31,6 +31,7 @@ export const LIES = {
   'a bid on an old parent': { pays: 0, bid: 2_000, age: 5 },
   'a bid that was made for another slot': { pays: 0, bid: 2_000 },
   'the best bid, to half of the members': { pays: 1_001, bid: 1_001 },
+  'the best bid, to half of the members, in an echo': { pays: 1_001, bid: 1_001 },
   'the best bid, in a block that the chain refuses': { pays: 0, bid: 2_000 },
 } as const satisfies Readonly<Record<string, Made>>
 export type Lie = keyof typeof LIES
@@ -67,10 +68,12 @@ export async function propose(setting: Proposing): Promise<readonly Outcome[]> {
   const lieOf = (member: number): Lie | undefined => (liars?.members.includes(member) ? liars.lie : undefined)
 
   function networkOf(line: Network): Network {
-    if (lieOf(line.self) !== 'the best bid, to half of the members') return line
+    const lie = lieOf(line.self)
+    if (!lie?.startsWith('the best bid, to half of the members')) return line
+    const hidesBid = lie === 'the best bid, to half of the members, in an echo'
     const send: Network['send'] = (to, channel, bytes) => {
       const { kind, instance } = openDutyFrame(bytes)
-      if (to % 2 === 1) line.send(to, channel, bytes)
+      if (to % 2 === 1 && !(hidesBid && kind === 'bid')) line.send(to, channel, bytes)
       else if (kind === 'bid') line.send(to, channel, encodeBidFrame(instance, new Uint8Array(0)))
     }
     return { ...line, send }

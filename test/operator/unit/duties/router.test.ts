@@ -9,7 +9,13 @@ import type { HeadChoice } from '../../../../operator/duties/head-choice.ts'
 import type { Partials } from '../../../../operator/duties/partials.ts'
 import { dutyRouter } from '../../../../operator/duties/router.ts'
 import { DUTY_CODES } from '../../../../operator/duties/types.ts'
-import { type DutyPlace, encodeBidFrame, encodePartialFrame, encodeQbftFrame } from '../../../../operator/protocol/messages/duty.ts'
+import {
+  type DutyPlace,
+  encodeBidFrame,
+  encodeEchoFrame,
+  encodePartialFrame,
+  encodeQbftFrame,
+} from '../../../../operator/protocol/messages/duty.ts'
 import type { QbftMessage } from '../../../../operator/protocol/qbft/types.ts'
 import { recordingLog, recordingMetrics, root, testPool } from './support.ts'
 
@@ -35,7 +41,7 @@ function setUp() {
     receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`partial ${type} ${from}`),
   } as unknown as Partials
   const auctions = {
-    receive: ({ slot }: { slot: number }, from: MemberIndex) => delivered.push(`bid ${slot} ${from}`),
+    receive: ({ slot }: { slot: number }, from: MemberIndex, _: Uint8Array, kind: string) => delivered.push(`${kind} ${slot} ${from}`),
   } as unknown as Auctions
   const heads = {
     receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`head ${type} ${from}`),
@@ -64,8 +70,9 @@ describe('the duty router', () => {
     receive(12, encodeQbftFrame(instance(), decided))
     receive(13, encodePartialFrame(instance({ duty: DUTY_CODES.randao }), { root: root('r'), signature, wanted: false }))
     receive(14, encodeBidFrame(instance({ duty: DUTY_CODES.proposal }), new Uint8Array(9)))
+    receive(13, encodeEchoFrame(instance({ duty: DUTY_CODES.proposal }), new Uint8Array(9)))
     receive(12, encodePartialFrame(instance({ duty: DUTY_CODES['sync-message'] }), { root: root('r'), signature, wanted: false }))
-    assert.deepEqual(delivered, ['qbft 100 2', 'partial randao 3', 'bid 100 4', 'head sync-message 2'])
+    assert.deepEqual(delivered, ['qbft 100 2', 'partial randao 3', 'bid 100 4', 'echo 100 3', 'head sync-message 2'])
     assert.deepEqual(told, [])
   })
 

@@ -4,7 +4,7 @@ import type { Hex, ProducerId, PublicKey, Root, ValidatorIndex } from '../../../
 import type { BeaconNode, ProducedBlock } from '../../../../../ethereum/core/ports/beacon.ts'
 import { BeaconError } from '../../../../../ethereum/core/ports/beacon.ts'
 import { Auctions } from '../../../../../operator/duties/auction.ts'
-import { Builders, DISTRUST_EPOCHS, LOCAL_EPOCHS } from '../../../../../operator/duties/builders.ts'
+import { type BidKind, Builders, DISTRUST_EPOCHS, LOCAL_EPOCHS } from '../../../../../operator/duties/builders.ts'
 import { type AgreeQuestion, instanceOf, MAX_VALUE_BYTES } from '../../../../../operator/duties/consensus.ts'
 import { proposalStages } from '../../../../../operator/duties/stages/proposal.ts'
 import { SlotClock } from '../../../../../operator/duties/time.ts'
@@ -54,6 +54,10 @@ const weiOf = (value: Uint8Array) => factsOf(decodeBlockValue(value)).bid?.wei
 type Setting = {
   /** What the members from the second on pass on. */
   readonly bids?: readonly ProducedBlock[]
+  /** What the members from the second on echo. */
+  readonly echoes?: readonly ProducedBlock[]
+  /** A member whose echoes do not count. */
+  readonly doubted?: number
   /** What this member's node builds if it may ask builders. */
   readonly bought?: ProducedBlock
   readonly slashable?: boolean
@@ -61,7 +65,7 @@ type Setting = {
 }
 
 /** The first member of four, after the auction. */
-async function proposing({ bids = [], bought, slashable = false, decided = block() }: Setting = {}) {
+async function proposing({ bids = [], echoes = [], doubted, bought, slashable = false, decided = block() }: Setting = {}) {
   const clock = new TestClock()
   await clock.advanceTo(START)
   const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} }
@@ -91,6 +95,7 @@ async function proposing({ bids = [], bought, slashable = false, decided = block
   }
   const { network, sent } = recordingNetwork()
   const builders = new Builders({ beacon, log: recordingLog().log, time, relays: new Set([RELAY]) })
+  if (doubted !== undefined) builders.distrust(pool.members[doubted - 1] as ProducerId, 99, 'echo')
   const auctions = new Auctions({ beacon, log: recordingLog().log, builders, network, time, view })
   const asked = Promise.withResolvers<AgreeQuestion>()
   const agree = async (question: AgreeQuestion) => {
@@ -105,16 +110,19 @@ async function proposing({ bids = [], bought, slashable = false, decided = block
 
   const end = new AbortController()
   const waiting = stages.wait(duty, end.signal)
-  const offer = (from: number, one: ProducedBlock): void => auctions.receive(duty, member(from), encodeBlock(one))
+  const offer = (from: number, one: ProducedBlock, kind: BidKind = 'bid'): void =>
+    auctions.receive(duty, member(from), encodeBlock(one), kind)
   for (const [at, one] of bids.entries()) offer(at + 2, one)
+  for (const [at, one] of echoes.entries()) offer(at + 2, one, 'echo')
   await settle()
+  const saidAtOnce = sent.length
   await clock.advanceTo(CLOSED)
   await waiting
   const agreed = stages.agree(duty, () => stages.fetch(duty, end.signal), end.signal)
   agreed.catch(() => undefined)
   const question = await asked.promise
   return {
-    ...{ clock, world, sent, builders, question, agreed, offer },
+    ...{ clock, world, sent, saidAtOnce, builders, question, agreed, offer },
     async accepts(proposed: ProducedBlock, vouched = false): Promise<boolean> {
       const value = encodeBlock(proposed)
       question.isValid(value, vouched)
@@ -133,12 +141,28 @@ async function proposing({ bids = [], bought, slashable = false, decided = block
 }
 
 describe('the auction of a block', () => {
-  it('passes on the block of this node, with or without a bid', async () => {
+  it('passes on the block of this node, with or without a bid, and then echoes the best bid', async () => {
     for (const bought of [built(150), undefined]) {
-      const { sent } = await proposing({ ...(bought && { bought }) })
+      const { sent } = await proposing({ ...(bought && { bought, bids: [built(300)] }) })
       const frames = sent.map(({ bytes }) => openDutyFrame(bytes)).map(({ kind, body }) => [kind, body.length && weiOf(body)])
-      assert.deepEqual(frames, Array(3).fill(['bid', bought ? 150 : undefined]))
+      assert.deepEqual(frames, [...Array(3).fill(['bid', bought && 150]), ...Array(3).fill(['echo', bought ? 300 : 0])])
     }
+  })
+
+  it('echoes at once if all members have answered', async () => {
+    const said = async (bids: readonly ProducedBlock[]) => (await proposing({ bids })).saidAtOnce
+    assert.deepEqual([await said([built(200), built(201)]), await said([built(200), built(201), built(202)])], [3, 6])
+  })
+
+  it('has a member prepare a bid that it knows from an echo alone, after it has checked the bid', async () => {
+    const forged = block({ bid: { wei: 900, isForged: true } })
+    const { question, accepts } = await proposing({ bids: [built(200)], echoes: [built(300), forged] })
+    assert.deepEqual([weiOf(await question.input()), await accepts(built(200)), await accepts(forged)], [300, false, false])
+  })
+
+  it('takes the bid of a member whose echoes do not count, and not its echo', async () => {
+    const { question } = await proposing({ bids: [built(200)], echoes: [built(300)], doubted: 2 })
+    assert.equal(weiOf(await question.input()), 200)
   })
 
   it('has a member prepare the best bid without a leader, and nothing that pays less', async () => {
@@ -187,13 +211,13 @@ describe('the auction of a block', () => {
     )
   })
 
-  it('reads one bid of each member, and none that is too large', async () => {
+  it('reads one bid and one echo of each member, and none that is too large', async () => {
     const { world, offer } = await proposing()
     const before = world.read
-    for (let wei = 200; wei < 300; wei++) offer(2, built(wei))
+    for (let wei = 200; wei < 300; wei++) offer(2, built(wei), wei % 2 === 0 ? 'bid' : 'echo')
     offer(3, { ...built(400), ssz: new Uint8Array(MAX_VALUE_BYTES.proposal) })
     await settle()
-    assert.equal(world.read - before, 1)
+    assert.equal(world.read - before, 2)
   })
 
   it('waits for no leader that has not answered, if a quorum has', async () => {
@@ -270,6 +294,22 @@ describe('the proposal stages', () => {
     question.onMessage?.(member(2), { value: encodeBlock(built(200)) } as QbftMessage)
     await assert.rejects(publish(built(200)), { code: 'NO_PAYLOAD' })
     assert.ok(pool.members.every((producer: ProducerId) => builders.trusts(producer, 101)))
+  })
+
+  it('ignore the echoes of a member that has echoed the block that did not come, unless its source is known', async () => {
+    for (const hasSource of [false, true]) {
+      const { builders, publish, offer } = await proposing({ echoes: [built(200)] })
+      if (hasSource) offer(3, built(200))
+      await assert.rejects(publish(built(200)), { code: 'NO_PAYLOAD' })
+      const trusted = (kind: BidKind) => pool.members.map((producer: ProducerId) => builders.trusts(producer, 101, kind))
+      assert.deepEqual(
+        [trusted('bid'), trusted('echo')],
+        [
+          [true, true, !hasSource, true],
+          [true, hasSource, true, true],
+        ],
+      )
+    }
   })
 
   it('take a refusal for success when the node has the block from another member', async () => {
