@@ -23,8 +23,8 @@ import { DUTY_CODES, dutyId } from './types.ts'
  * (docs/decisions/0077-echo-of-the-best-bid.md).
  */
 const LAST_CALL = 1 / 3
-const ECHO = 13 / 36
-const CLOSE = 4 / 9
+const ECHO = 7 / 18
+const CLOSE = 17 / 36
 /** A bid must pay a part of what this node's own block would. Nodes know different transactions. */
 const LEAST_PART = 2n
 

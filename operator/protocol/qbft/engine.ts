@@ -271,10 +271,18 @@ export class QbftEngine {
   }
 
   #tryPart(): boolean {
-    if (this.#committed && this.#messages.roundChanges.countFrom(this.#round + 1) > 0) this.#first.follow(this.#round)
+    if (this.#committed && this.#messages.roundChanges.countFrom(this.#round + 1) > 0 && !this.#isDecisionNear())
+      this.#first.follow(this.#round)
     if (this.#committed || !this.#first.isSplit(this.#round)) return false
     this.#changeRound(this.#round + 1)
     return true
+  }
+
+  /** Returns whether the quorum that has prepared is present, and still in this round to commit. */
+  #isDecisionNear(): boolean {
+    const stays = ({ sender }: SignedStatement): boolean =>
+      this.#settings.isPresent?.(sender) === true && (this.#messages.roundChanges.of(sender)?.signed.round ?? 0) <= this.#round
+    return this.#prepared?.prepares.every(stays) === true
   }
 
   #changeRound(round: number): void {

@@ -96,7 +96,7 @@ export type QbftSettings = {
   isAway?(member: MemberIndex): boolean
   /**
    * Returns whether a member is known to take part. If all propose, round 1 waits for such a member
-   * while its prepare can still make a quorum.
+   * while its prepare or its commit can still make a quorum.
    */
   isPresent?(member: MemberIndex): boolean
   /**

@@ -18,7 +18,7 @@ import { FEE_RECIPIENT, member, proposalDuty, recordingLog, recordingNetwork, ro
 const { pool } = testPool()
 const duty = proposalDuty(pool)
 const START = 100 * 12_000
-const [CLOSED, DUE] = [START + 1_800, START + 4_000]
+const [CLOSED, DUE] = [START + 1_900, START + 4_000]
 const [RELAY, UNKNOWN_RELAY] = ['ac', 'bd'].map((byte) => `0x${byte.repeat(48)}`) as [PublicKey, PublicKey]
 const STRANGER = `0x${'ba'.repeat(20)}` as Hex
 /** What a block of this member's own would pay, in wei. */

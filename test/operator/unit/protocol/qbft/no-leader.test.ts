@@ -90,12 +90,26 @@ describe('QBFT where all propose in round 1', () => {
   })
 
   it('follows soon if it has committed and another member has left the round: neither side may have enough', () => {
-    const engine = new QbftEngine(settings(2, 4, OPEN))
+    for (const [from, isPresent] of [
+      [3, false],
+      [3, true],
+      [4, false],
+    ] as const) {
+      const engine = new QbftEngine(settings(2, 4, { ...OPEN, isPresent: () => isPresent }))
+      engine.start()
+      engine.propose(bytes('one'))
+      for (const other of [1, 3]) engine.receive(member(other), offer(other, 'one'))
+      const left = engine.receive(member(from), bare(signed(from, { type: 'round-change', round: 2, value: ZERO_ROOT })))
+      assert.deepEqual(left, [{ kind: 'timer', round: 1, afterMs: 100 / 8 }])
+    }
+  })
+
+  it('stays while the quorum that has prepared is known to be there and stays too: it is enough to decide', () => {
+    const engine = new QbftEngine(settings(2, 4, { ...OPEN, isPresent: () => true }))
     engine.start()
     engine.propose(bytes('one'))
     for (const from of [1, 3]) engine.receive(member(from), offer(from, 'one'))
-    const left = engine.receive(member(3), bare(signed(3, { type: 'round-change', round: 2, value: ZERO_ROOT })))
-    assert.deepEqual(left, [{ kind: 'timer', round: 1, afterMs: 100 / 8 }])
+    assert.deepEqual(engine.receive(member(4), bare(signed(4, { type: 'round-change', round: 2, value: ZERO_ROOT }))), [])
   })
 
   it('takes the leader’s value in the place of its own if it comes first and is valid, nobody else’s', () => {
