@@ -26,8 +26,8 @@ import { OperatorProcess, openpools } from '../support/processes/operator-proces
 import { TcpProxy } from '../support/processes/tcp-proxy.ts'
 
 const PASSWORD = 'correct horse battery staple'
-/** Peak resident memory that an operator may have, MB. */
-const MOST_MEMORY = 500
+/** Peak resident memory that each process may have, MB. */
+const MOST_MEMORY = { operator: 500, signer: 200 }
 
 describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'openpools-e2e-'))
@@ -268,6 +268,8 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   })
 
   it('needs little memory', () => {
-    for (const operator of [first, second]) assert.ok(operator.peakMb() < MOST_MEMORY, `${operator.peakMb()} MB`)
+    for (const peak of [first.peakMb(), second.peakMb()]) {
+      assert.ok(peak.operator < MOST_MEMORY.operator && peak.signer > 0 && peak.signer < MOST_MEMORY.signer, `${JSON.stringify(peak)} MB`)
+    }
   })
 })

@@ -7,7 +7,7 @@ export interface NamedTest {
 }
 
 /** A call of a test or a group of tests whose first argument is a name; skipped ones (`it.skip`) are none. */
-const CALL = /(?:^|[^.\w])(?:it|test|describe)\(\s*(['"`])((?:\\.|(?!\1)[^\\])*)\1/g
+const CALL = /(?:^|[^.\w])(?:it|test|test\.test|describe)\(\s*(['"`])((?:\\.|(?!\1)[^\\])*)\1/g
 const SOLIDITY = /function ((?:test|invariant)\w*)\(/g
 
 /** The tests of the repository, or of one file, read from their sources. */

@@ -62,7 +62,7 @@ it('the newest routes of Lodestar read each request of the operator, at the firs
   separate.block.slot = separate.executionPayloadEnvelope.payload.slotNumber = slot
   whole.block.slot = fulu
   const blinded = ssz.fulu.BlindedBeaconBlock.serialize({ ...ssz.fulu.BlindedBeaconBlock.defaultValue(), slot: fulu })
-  const blockOf = (fork: string, bytes: Uint8Array, isBlinded = false) => ({ fork, blinded: isBlinded, ssz: bytes }) as never
+  const blockOf = (fork: string, bytes: Uint8Array, isBlinded = false) => ({ fork, blinded: isBlinded, whole: bytes }) as never
   const gloasBlock = blockOf('gloas', ssz.gloas.BlockContents.serialize(separate))
   const registration = { publicKey: toPublicKey(`0x${'0a'.repeat(48)}`), feeRecipient, gasLimit: 1, timestamp: 1, signature }
 

@@ -102,9 +102,12 @@ export class OperatorProcess {
     return [pid, ...childrenOf(pid)].map((id) => readFileSync(`/proc/${id}/${name}`, 'utf8'))
   }
 
-  /** Most resident memory so far in MB, with that of its signer, as the system counts it. */
-  peakMb(): number {
-    return Math.round(this.#read('status').reduce((sum, status) => sum + Number(/VmHWM:\s+(\d+) kB/.exec(status)?.[1]), 0) / 1024)
+  /** Most resident memory so far in MB, as the system counts it. Both count the pages of Node itself. */
+  peakMb(): { readonly operator: number; readonly signer: number } {
+    const [operator = 0, signer = 0] = this.#read('status').map((status) =>
+      Math.round(Number(/VmHWM:\s+(\d+) kB/.exec(status)?.[1]) / 1024),
+    )
+    return { operator, signer }
   }
 
   /** CPU time so far in ms, with that of its signer. Linux counts it in ticks of 10 ms (proc(5)). */
