@@ -119,7 +119,8 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
           used.slice(1).map((ms, at) => ms - (used[at] ?? 0)),
         ),
         figure('into the slot, an attestation leaves', attestations),
-        figure('memory, at most', [operator.peakMb()], 'MB'),
+        figure('memory of the operator, at most', [operator.peakMb().operator], 'MB'),
+        figure('memory of its signer, at most', [operator.peakMb().signer], 'MB'),
       ],
       notes: [
         `done, and none missed: ${done.join(', ')}`,

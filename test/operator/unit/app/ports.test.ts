@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { it } from 'node:test'
 import { runCommand } from '../../../../cli/producer/run.ts'
 import { signerCommand } from '../../../../cli/producer/signer.ts'
+import { DEFAULT_PORT } from '../../../../cli/support/flags.ts'
 
 /** Default ports of programs that run on a staker's machine. */
 const TAKEN = {
@@ -13,8 +14,8 @@ const TAKEN = {
 }
 
 it('takes no port by default that a neighbour takes, and the image opens the port that the operator listens on', () => {
-  const { listen, httpPort } = runCommand().opts()
-  const p2p = Number(String(listen).split('/').at(-1))
+  const { httpPort } = runCommand().opts()
+  const p2p = DEFAULT_PORT
   const ours = [p2p, httpPort, signerCommand().opts().signerPort]
   assert.equal(new Set(ours).size, 3)
   for (const [who, ports] of Object.entries(TAKEN)) for (const port of ours) assert.ok(!ports.includes(port), `${who}: ${port}`)

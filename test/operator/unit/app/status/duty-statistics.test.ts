@@ -55,6 +55,8 @@ describe('duty statistics', () => {
       ready: true,
       peersConnected: 3,
       peersKnown: 6,
+      peersRelayed: 1,
+      circuits: 0,
       endpoints: {
         beacon: [
           { name: 'http://one', state: 'up' },
