@@ -43,7 +43,8 @@ export const termsIn = ({ head, finalized, deployment }: Known): KnownTerms => (
   head: head.pools,
   headSlot: head.block.slot,
   finalized: stateOf(finalized).pools,
-  finalizedEpoch: finalized?.epoch ?? (0 as Epoch),
+  // If an epoch's first slot is empty, its checkpoint is a block of the epoch before.
+  finalizedEpoch: Math.floor(((finalized?.block.slot ?? -1) + 1) / deployment.slotsPerEpoch) as Epoch,
   slotsPerEpoch: deployment.slotsPerEpoch,
   domain: {
     chainId: deployment.chainId,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, PoolId, ValidatorIndex } from '../../../../../client/ids.ts'
-import { createKnowledge } from '../../../../../operator/signer/chain/knowledge.ts'
+import type { Epoch, PoolId, Slot, ValidatorIndex } from '../../../../../client/ids.ts'
+import { createKnowledge, termsIn } from '../../../../../operator/signer/chain/knowledge.ts'
 import { poolWith } from '../../../../support/network-state.ts'
 import { HandChain } from '../../../../support/signer-chain.ts'
 import { withCode } from '../support.ts'
@@ -26,6 +26,15 @@ describe('what the signer knows of the chain', () => {
     await assert.rejects(again.look(), withCode('UNREACHABLE'))
     assert.deepEqual(again.now()?.finalized?.pools.get(ONE)?.terms, serving.terms)
     assert.deepEqual([again.now()?.deployment, again.now()?.head.block], [known.deployment, known.head.block])
+  })
+
+  it('counts an epoch as final when its last block is, and no slot earlier', async () => {
+    const known = await folder()(new HandChain({ finalized: [serving], finalizedEpoch: 5 })).look()
+    const { finalized = assert.fail(), deployment } = known
+    const epochWith = (slot: number) =>
+      termsIn({ ...known, finalized: { ...finalized, block: { ...finalized.block, slot: slot as Slot } } }).finalizedEpoch
+    const first = 6 * deployment.slotsPerEpoch
+    assert.deepEqual([first - 2, first - 1, first].map(epochWith), [5, 6, 6])
   })
 
   it('costs one reading for any number of calls during a pause, and no pool twice at a block', async () => {
