@@ -60,6 +60,7 @@ export function benchExecution(
     ...{ checkedIn: now(), eligibleUntil: 2 * now() },
   }))
   const views = pools.map(({ members, publicKey, tweak, group }, at) => ({
+    poolId: at + 1,
     pool: { validator: chain.validatorAt(at), sent: 32e9, deposited: at + 1, stage: POOL_STAGES.indexOf('indexed') },
     keys: { groupKey: group.publicKey, tweak, publicKey },
     cluster: {
