@@ -99,7 +99,9 @@ export function withSettings(program: Command): Command {
     const settings = settingsFor(words, familyOf(program).flatMap(settingsOf))
     for (const command of familyOf(called)) {
       if (!settings.has(DATA_DIR) && command.options.some(({ envVar, mandatory }) => envVar === DATA_DIR && mandatory)) {
-        command.showHelpAfterError('After "openpools init" this command finds its settings by itself. See its --help for examples.')
+        command.showHelpAfterError(
+          'After "openpools init" this command finds its settings by itself. If you gave that a --data-dir, give the same here.',
+        )
       }
       for (const option of settingsOf(command)) {
         const { envVar = '', long } = option

@@ -215,7 +215,7 @@ describe('openpools', { concurrency: 2 }, () => {
     const { status, stderr } = await openpools(['status', '--url', NOWHERE])
     assert.equal(status, 1)
     assert.match(stderr, /^openpools: expected a running operator at http:\/\/127\.0\.0\.1:9, nobody answers: /)
-    assert.match(stderr, /\. Start it with "openpools run", or give its address with --url\n$/)
+    assert.match(stderr, /wait for its signer: see its log\. Otherwise start it with "openpools run", or give its --url\n$/)
     // `fetch` itself refuses this port.
     const blocked = await openpools(['status', '--url', 'http://127.0.0.1:1'])
     assert.match(blocked.stderr, /nobody answers: HTTP is not spoken at this port/)

@@ -10,7 +10,7 @@ import { AppError } from '../errors.ts'
 import type { OperatorStatus, PoolStatus, ProducerStatus, ServerStatus } from '../status.ts'
 
 const TIMEOUT_MS = 5_000
-const ADVICE = 'Start it with "openpools run", or give its address with --url'
+const ADVICE = 'It may still be starting, or wait for its signer: see its log. Otherwise start it with "openpools run", or give its --url'
 
 /** Reads the status of a running operator. Throws `AppError` NO_ANSWER. */
 export async function readStatus(endpoint: string): Promise<OperatorStatus> {
@@ -155,7 +155,7 @@ export function statusTable(status: OperatorStatus, now = Date.now()): readonly 
   const { duties, countedAt } = status
   const obstacles = new Set(status.notReady.map(({ code }) => code))
   const facts: (readonly [string, string])[] = [
-    ['state', status.ready ? `${status.state}, ready` : status.state],
+    ['state', `${status.state}, ${status.ready ? 'ready' : 'not ready'}`],
     // During the start, the state says why the operator is not ready.
     ...status.notReady.flatMap(({ code, reason }) => (code === 'STARTING' ? [] : [['', reason] as const])),
     ...updateNote(status.unknownFork),

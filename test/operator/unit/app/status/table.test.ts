@@ -140,7 +140,7 @@ describe('status table', () => {
     const notReady = [{ code: 'BEACON_NODE', reason: 'the beacon node is down: connect ECONNREFUSED' }]
     const status = statusWith({ ready: false, notReady, endpoints, producers: [], head: { slot: null, block: null } })
     const text = statusTable(status).join('\n')
-    assert.match(text, /^state +running\n +the beacon node is down: connect ECONNREFUSED$/m)
+    assert.match(text, /^state +running, not ready\n +the beacon node is down: connect ECONNREFUSED$/m)
     assert.match(text, /^producers: none$/m)
     assert.match(text, /^beacon node +down since 2026-01-02T00:00:00\.000Z$/m)
     assert.match(text, /^execution +on another chain since .*: it is of chain 1$/m)
