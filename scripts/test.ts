@@ -30,11 +30,12 @@ function rankOf(file: string): number {
   return rank === -1 ? LONGEST.length : rank
 }
 
-/** Returns the step that runs some files of tests. */
-function nodeTests(name: string, files: readonly string[]): Step {
+/** Returns the step that runs some files of tests, `atOnce` of them side by side. */
+function nodeTests(name: string, files: readonly string[], atOnce: number): Step {
   const flags = ['--disable-warning=ExperimentalWarning', '--import=./test/support/untracked.ts']
   const sorted = files.toSorted((a, b) => rankOf(a) - rankOf(b))
-  return { name, command: [process.execPath, ...flags, 'scripts/support/run-tests.ts', ...bundle(sorted, BUNDLED, 'cache/bundles')] }
+  const runner = ['scripts/support/run-tests.ts', `--at-once=${atOnce}`]
+  return { name, command: [process.execPath, ...flags, ...runner, ...bundle(sorted, BUNDLED, 'cache/bundles')] }
 }
 
 /** Returns a step that gives way to others when the processor is busy. */
@@ -70,10 +71,10 @@ const contracts: readonly Step[] = [
 ]
 
 // Tests on real chains and sockets often wait, and a chain needs the processor as long as it runs.
-// So they go first, and the tests that only compute fill the gaps.
+// So they go first, three at a time, and the tests that only compute fill the gaps.
 await runSideBySide(
   'cache/test',
-  [nodeTests('real chains, programs and docs', waiting)],
+  [nodeTests('real chains, programs and docs', waiting, 3)],
   contracts.map(yielding),
-  [...LINT_STEPS, nodeTests('operator', computing)].map(yielding),
+  [...LINT_STEPS, nodeTests('operator', computing, 2)].map(yielding),
 )

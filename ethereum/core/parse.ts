@@ -55,9 +55,13 @@ export const toAddress = (value: unknown): Address => hexOf('address', 20, value
 export const toPublicKey = (value: unknown): PublicKey => hexOf('BLS public key', 48, value) as PublicKey
 export const toBlsSignature = (value: unknown): BlsSignature => hexOf('BLS signature', 96, value) as BlsSignature
 
+/** V8 keeps so many bytes inside their object. Copying them is faster than asking for a buffer. */
+const MOST_ON_HEAP = 64
+
 /** Returns bytes as lower-case hex with 0x. */
 export function bytesToHex(bytes: Uint8Array): Hex {
-  return `0x${Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('hex')}`
+  const view = bytes.length <= MOST_ON_HEAP ? Buffer.from(bytes) : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  return `0x${view.toString('hex')}`
 }
 
 /** Returns the bytes of 0x-prefixed hex. Throws `ParseError`. */

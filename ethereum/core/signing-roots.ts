@@ -39,7 +39,15 @@ const MOST_UINT64 = 2n ** 64n - 1n
 /** The builder index of a proposer that has built its own payload (EIP-7732). */
 const SELF_BUILD = MOST_UINT64
 
-const pair = (left: Chunk, right: Chunk): Chunk => hash('sha256', Buffer.concat([left, right]), 'buffer')
+/** Holds the two chunks that are being hashed. */
+const both = Buffer.alloc(2 * CHUNK_BYTES)
+
+function pair(left: Chunk, right: Chunk): Chunk {
+  both.set(left)
+  both.set(right, CHUNK_BYTES)
+  // Node returns a text in half the time of a new buffer.
+  return Buffer.from(hash('sha256', both, 'binary'), 'binary')
+}
 
 /** Returns the root of a tree whose leaves are filled up with zeros, to `width` or a power of 2. */
 function container(leaves: readonly Chunk[], width = 2 ** Math.ceil(Math.log2(leaves.length))): Chunk {
@@ -70,6 +78,7 @@ function bytes(hex: Hex, least: number, most = least): Chunk {
   }
   const padded = new Uint8Array(Math.ceil(most / CHUNK_BYTES) * CHUNK_BYTES)
   padded.set(hexToBytes(hex))
+  if (padded.length === CHUNK_BYTES) return padded
   return container(
     Array.from({ length: padded.length / CHUNK_BYTES }, (_, at) => padded.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES)),
   )

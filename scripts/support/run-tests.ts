@@ -1,4 +1,5 @@
 import { run } from 'node:test'
+import { parseArgs } from 'node:util'
 import report from './reporter.ts'
 
 /** Longest time for one file of tests, ms. */
@@ -8,12 +9,13 @@ const LONGEST = 600_000
 const interrupt = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interrupt.abort())
 
+const { values, positionals: files } = parseArgs({ options: { 'at-once': { type: 'string', default: '2' } }, allowPositionals: true })
+
 /**
- * Runs files of node:test in the order given, as `node --test` does in alphabetical order. Two
- * files at a time: tests on a real chain mostly wait for its slots. A file that never ends is
- * ended, and named.
+ * Runs files of node:test in the order given, as `node --test` does in alphabetical order.
+ * `--at-once` files run side by side. A file that never ends is ended, and named.
  */
-run({ files: process.argv.slice(2), concurrency: 2, timeout: LONGEST, signal: interrupt.signal })
+run({ files, concurrency: Number(values['at-once']), timeout: LONGEST, signal: interrupt.signal })
   .on('test:summary', ({ success }) => {
     if (!success) process.exitCode = 1
   })

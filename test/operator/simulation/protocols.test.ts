@@ -12,7 +12,7 @@ const NEW: Member = { registered: `${OLD.registered}#1,2@9`, newest: 2 }
 /** Speaks protocol 2 from the second epoch of the simulation on. */
 const LATE: Member = { registered: `${OLD.registered}#1,2@11`, newest: 2 }
 
-/** Runs a cluster of four. Returns the rules that were broken, and all protocols that were spoken. */
+/** Runs a cluster of four. Returns the rules that the first bad schedule broke, and all protocols that were spoken. */
 async function run(members: readonly Member[], speak: (member: Member, epoch: Epoch) => number) {
   const spoken = new Set<string>()
   const protocolOf = (id: ProducerId, epoch: Epoch): number => {
@@ -21,7 +21,7 @@ async function run(members: readonly Member[], speak: (member: Member, epoch: Ep
     return protocol
   }
   const violations: string[] = []
-  for (let seed = 1; seed <= 5; seed++) violations.push(...(await runSeed({ seed, size: 4, protocolOf })))
+  for (let seed = 1; seed <= 5 && violations.length === 0; seed++) violations.push(...(await runSeed({ seed, size: 4, protocolOf })))
   const inEpochs = [...spoken].filter((text) => /^epoch 1[01]:/.test(text)).toSorted()
   return { violations, spoken: inEpochs }
 }

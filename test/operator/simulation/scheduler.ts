@@ -3,12 +3,16 @@ import type { Clock } from '../../../ethereum/core/ports/clock.ts'
 
 type Event = { readonly time: number; readonly order: number; readonly isQuiet: boolean; run: (() => void) | undefined }
 
+/** Events after which Node's own loop gets a turn: for the limits of tests, for signals, and to report rejections. */
+const EVENTS_PER_TURN = 256
+
 /** Virtual time: events in order of time, then of creation. Between two events every pending promise runs to its end. */
 export class Scheduler {
   readonly #heap: Event[] = []
   readonly #held = new Set<Promise<unknown>>()
   #now: number
   #order = 0
+  #events = 0
 
   constructor(start: number) {
     this.#now = start
@@ -52,7 +56,8 @@ export class Scheduler {
       this.#now = event.time
       event.run()
       if (event.isQuiet) continue
-      await this.#settle()
+      await (++this.#events % EVENTS_PER_TURN === 0 ? settle() : drain())
+      if (this.#held.size > 0) await this.#settle()
       if (isDone()) return
     }
   }
@@ -103,6 +108,11 @@ function before(a: Event, b: Event): boolean {
 /** All microtasks run before an immediate does. */
 function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))
+}
+
+/** Does the same without a turn of Node's loop, but only if a microtask calls it: Node then runs no tick before the last microtask. */
+function drain(): Promise<void> {
+  return new Promise((resolve) => process.nextTick(resolve))
 }
 
 /** A process's clock, which may be behind: `stop` ends its timers, as its death would. */

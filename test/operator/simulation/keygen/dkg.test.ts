@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import '../shared-arithmetic.ts'
 import { faultsOf } from '../../../../client/cluster.ts'
 import { LIE_NAMES } from './attacks.ts'
 import { type Fate, firstLeaderOf, runCeremonySeed } from './run.ts'

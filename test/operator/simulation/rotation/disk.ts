@@ -1,5 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Hex } from '../../../../client/ids.ts'
 import { ceremonyNamed } from '../../../../operator/protocol/dkg/context.ts'
@@ -8,6 +7,7 @@ import type { SealedStates } from '../../../../operator/signer/ceremonies/sealed
 import type { KnowledgeStore } from '../../../../operator/signer/chain/knowledge.ts'
 import type { Share, ShareStore } from '../../../../operator/signer/keys/share-store.ts'
 import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../../operator/signer/protection/database.ts'
+import { memoryFolder } from '../../../support/memory-folder.ts'
 
 /** What outlives a producer's processes. Files are maps here; the database of signing records is the shipped one. */
 export type Disk = {
@@ -23,7 +23,7 @@ export type Disk = {
 }
 
 export function newDisk(): Disk {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-rotation-'))
+  const folder = memoryFolder('open-pools-rotation-')
   const path = join(folder, 'protection.sqlite')
   createDatabase(path, 'simulated')
   const database = openDatabase(path, 'simulated')

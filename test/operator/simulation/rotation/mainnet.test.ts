@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import '../shared-arithmetic.ts'
 import { mainnetPlan } from './plan.ts'
 import { runRotations } from './run.ts'
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import '../shared-arithmetic.ts'
 import type { ProducerId } from '../../../../client/ids.ts'
 import { QUIET, type RotationPlan } from './plan.ts'
 import { runRotations } from './run.ts'

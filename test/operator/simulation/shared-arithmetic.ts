@@ -1,0 +1,31 @@
+// Importing this file gives the BLS libraries a memory. All members of a simulation check the same proofs in one process, each in its
+// operator and again in its signer. Every check still runs: only a product or a signature of the very same operands is not made twice.
+import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
+import { blst, type G1, herumi, type Scalar } from '../../../operator/protocol/bls/backend.ts'
+
+const KEPT = 5_000
+
+/** Returns the numbers in which herumi holds a value. */
+const limbsOf = (value: G1 | Scalar): Uint32Array => (value as unknown as { readonly a_: Uint32Array }).a_
+const textOf = ({ buffer, byteOffset, byteLength }: ArrayBufferView): string =>
+  Buffer.from(buffer, byteOffset, byteLength).toString('latin1')
+
+const products = new BoundedMap<string, Uint32Array>(KEPT)
+const { mul } = herumi.PublicKey.prototype
+herumi.PublicKey.prototype.mul = function (this: G1, scalar: Scalar): void {
+  const operands = textOf(limbsOf(this)) + textOf(limbsOf(scalar))
+  const known = products.get(operands)
+  if (known === undefined) {
+    mul.call(this, scalar)
+    products.set(operands, limbsOf(this).slice())
+  } else limbsOf(this).set(known)
+}
+
+const { sign } = blst.SecretKey.prototype
+const signatures = new BoundedMap<string, ReturnType<typeof sign>>(KEPT)
+blst.SecretKey.prototype.sign = function (this: typeof blst.SecretKey.prototype, message: Uint8Array) {
+  const operands = textOf(this.toBytes()) + textOf(message)
+  const signature = signatures.get(operands) ?? sign.call(this, message)
+  signatures.set(operands, signature)
+  return signature
+}
