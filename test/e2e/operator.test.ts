@@ -28,6 +28,8 @@ import { TcpProxy } from '../support/processes/tcp-proxy.ts'
 const PASSWORD = 'correct horse battery staple'
 /** Peak resident memory that each process may have, MB. */
 const MOST_MEMORY = { operator: 500, signer: 200 }
+/** MB that a signer needs beyond that for a moment, to open keys with the full cost of scrypt. */
+const SCRYPT_MEMORY = 256
 
 describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'openpools-e2e-'))
@@ -268,8 +270,12 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   })
 
   it('needs little memory', () => {
-    for (const peak of [first.peakMb(), second.peakMb()]) {
-      assert.ok(peak.operator < MOST_MEMORY.operator && peak.signer > 0 && peak.signer < MOST_MEMORY.signer, `${JSON.stringify(peak)} MB`)
+    for (const [each, scrypt] of [
+      [first, SCRYPT_MEMORY],
+      [second, 0],
+    ] as const) {
+      const { operator, signer } = each.peakMb()
+      assert.ok(operator < MOST_MEMORY.operator && signer > 0 && signer < MOST_MEMORY.signer + scrypt, `${operator} MB and ${signer} MB`)
     }
   })
 })
