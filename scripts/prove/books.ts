@@ -16,7 +16,7 @@ const TESTS = 'test/proofs/books'
 const DEPLOYER = '0x00000000000000000000000000000000de9107e7'
 /** The same calls in each run of CI. `TEST_SEED` and `BOOKS_RUNS` search elsewhere, and longer. */
 const SEED = id(process.env.TEST_SEED ?? 'books')
-const RUNS = process.env.BOOKS_RUNS ?? '12'
+const RUNS = process.env.BOOKS_RUNS ?? '48'
 
 /** Returns mainnet's plan with clusters of four, which make each call cheaper. */
 function mainnetPlan(): NetworkPlan {
