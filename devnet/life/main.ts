@@ -13,7 +13,7 @@ import { Screen } from './report/screen.ts'
 import { statusLineOf } from './report/status-line.ts'
 import { tableOf } from './report/table.ts'
 import { mainnetShape, smallShape } from './shape.ts'
-import { LOCAL_EPOCH, measureSlowdown, measureVerification, slotSecondsFor, timeScaleOf } from './slot-time.ts'
+import { LOCAL_EPOCH, measureSlowdown, measureVerification, shortestSlotOn, slotSecondsFor, timeScaleOf } from './slot-time.ts'
 import { activationStage } from './stages/activation.ts'
 import { booksStage } from './stages/books.ts'
 import { bondStage, departureStage } from './stages/departure.ts'
@@ -59,7 +59,7 @@ const program = new Command('npm start --')
   )
   .option(
     '--slot-seconds <seconds>',
-    'length of a slot (default: 1, more on a slow or busy machine, 12 with --mainnet-shape)',
+    'length of a slot (default: 1, more on a small, slow or busy machine, 12 with --mainnet-shape)',
     wholeSeconds,
   )
   .option('--keep <folder>', 'keep all data and logs in this folder (default: a temporary one, deleted unless a stage fails)', parsePath)
@@ -214,7 +214,8 @@ async function main(): Promise<void> {
   const closers: (() => unknown)[] = []
   const atEnd = (close: () => unknown): void => void closers.push(close)
   const chosen = foreign?.chain.secondsPerSlot ?? flags.slotSeconds ?? shape.slotSeconds
-  const slotSeconds = Number(chosen ?? slotSecondsFor(measureVerification(), measureSlowdown()))
+  const fitting = (): number => Math.max(shortestSlotOn(availableParallelism()), slotSecondsFor(measureVerification(), measureSlowdown()))
+  const slotSeconds = Number(chosen ?? fitting())
   if (noHomes !== undefined) screen.line(`this life has no delay and no loss: ${noHomes}`)
   const site: Site = wantsHomes && noHomes === undefined ? startHomes({ homes: shape.operators, processes, folder }) : LOOPBACK
   const timeScale = timeScaleOf({ slotSeconds, slotsPerEpoch: Number(foreign?.chain.slotsPerEpoch ?? LOCAL_EPOCH) })

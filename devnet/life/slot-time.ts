@@ -2,6 +2,7 @@ import { SecretKey, verify } from '@chainsafe/blst'
 
 /** A machine that verifies a signature in this time, ms, keeps pace with slots of one second. */
 const VERIFICATION_OF_A_SECOND_MS = 1.4
+const CORES_OF_A_SECOND = 4
 const LONGEST_SLOT = 4
 const SAMPLES = 25
 /** No process of a life needs more than half a core. */
@@ -23,6 +24,12 @@ export function slotSecondsFor(verificationMs: number, slowdown = 1): number {
   const seconds = (verificationMs / VERIFICATION_OF_A_SECOND_MS) * Math.max(1, slowdown / HARMLESS_SLOWDOWN)
   return Math.min(LONGEST_SLOT, Math.max(1, Math.ceil(seconds)))
 }
+
+/**
+ * Returns the shortest slot of a life, s. With slots of one second, its chain, operators and signers
+ * fill two cores, and miss duties whenever a term ends.
+ */
+export const shortestSlotOn = (cores: number): number => (cores < CORES_OF_A_SECOND ? 2 : 1)
 
 /** Returns how many times longer work takes now than with a core of its own. */
 export function measureSlowdown(): number {
