@@ -26,8 +26,8 @@ export function slotSecondsFor(verificationMs: number, slowdown = 1): number {
 }
 
 /**
- * Returns the shortest slot of a life, s. With slots of one second, its chain, operators and signers
- * fill two cores, and miss duties whenever a term ends.
+ * Returns the shortest slot of a life, s. With slots of one second, its chain, operators and
+ * signers fill two cores, and miss duties whenever a term ends.
  */
 export const shortestSlotOn = (cores: number): number => (cores < CORES_OF_A_SECOND ? 2 : 1)
 
