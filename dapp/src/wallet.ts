@@ -73,7 +73,7 @@ const LAST_WALLET = 'open-pools:wallet'
  * Uses the browser’s storage. A browser that forbids it throws an error. Then the person connects
  * at each visit.
  */
-function stored<T>(use: (storage: Storage) => T): T | null {
+export function stored<T>(use: (storage: Storage) => T): T | null {
   try {
     return use(localStorage)
   } catch {
@@ -100,6 +100,8 @@ async function read({ info, provider }: Wallet, method: 'eth_requestAccounts' | 
 }
 
 const watched = new WeakSet<Provider>()
+/** The wallet that the person wants. A late answer of another one changes nothing. */
+let chosen: Provider | undefined
 
 /** Follows what the person changes in the wallet. */
 function watch(wallet: Wallet): void {
@@ -107,14 +109,10 @@ function watch(wallet: Wallet): void {
   watched.add(wallet.provider)
   const update = () => {
     if (connection.value?.provider !== wallet.provider) return
-    read(wallet, 'eth_accounts').then(
-      (now) => {
-        connection.value = now
-      },
-      () => {
-        connection.value = undefined
-      },
-    )
+    const asked = read(wallet, 'eth_accounts').catch(() => undefined)
+    void asked.then((now) => {
+      if (chosen === wallet.provider) connection.value = now
+    })
   }
   for (const event of ['accountsChanged', 'chainChanged', 'disconnect'] as const) wallet.provider.on?.(event, update)
 }
@@ -122,6 +120,7 @@ function watch(wallet: Wallet): void {
 /** Asks a wallet for its account. */
 export async function connect(wallet: Wallet): Promise<void> {
   connection.value = await read(wallet, 'eth_requestAccounts')
+  chosen = wallet.provider
   watch(wallet)
   stored((storage) => storage.setItem(LAST_WALLET, wallet.info.rdns))
 }
@@ -145,8 +144,9 @@ export async function reconnect(): Promise<void> {
     const last = stored((storage) => storage.getItem(LAST_WALLET))
     const wallet = wallets.value.find(({ info }) => info.rdns === last)
     if (wallet === undefined || connection.value !== undefined) return
+    chosen = wallet.provider
     const now = await read(wallet, 'eth_accounts').catch(() => undefined)
-    connection.value ??= now
+    if (chosen === wallet.provider) connection.value ??= now
     watch(wallet)
   }
   wallets.subscribe(() => void tryNow())
@@ -155,8 +155,8 @@ export async function reconnect(): Promise<void> {
 
 export function disconnect(): void {
   const wallet = wallets.value.find(({ provider }) => provider === connection.value?.provider)
-  // A wallet that cannot be reached keeps a session that nobody uses.
   wallet?.end?.().catch(() => undefined)
+  chosen = undefined
   connection.value = undefined
   stored((storage) => storage.removeItem(LAST_WALLET))
 }

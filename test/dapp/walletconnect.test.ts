@@ -135,6 +135,19 @@ describe('the page with WalletConnect', { skip: CHROMIUM === undefined && 'there
     assert.deepEqual([...reached], [WEB_HOST, NODE])
   })
 
+  it('stays disconnected after a reload, and tells the wallet then, if the relay was down', async () => {
+    await tab.button('Connect a wallet').first().click()
+    await phone.scan(await newLink(), [accountOf(person.address)])
+    await tab.button(shortAddress(person.address)).click()
+    relay.faults.isDown = true
+    await tab.button('Disconnect').click()
+    await tab.page.reload()
+    await tab.button('Connect a wallet').first().click()
+    relay.faults.isDown = false
+    assert.match(await newLink(), /^wc:/)
+    await phone.untilNoSession()
+  })
+
   it('says so if the relay does not know the host', async () => {
     projectId = 'f'.repeat(32)
     await tab.page.clock.install()

@@ -2,6 +2,7 @@ import { toQuantity } from 'ethers'
 import { JsonRpc } from '../../../client/rpc/json-rpc.ts'
 import { sleep } from '../../../client/rpc/sleep.ts'
 import { chainName } from '../format.ts'
+import { stored } from '../wallet.ts'
 import { type Session, startClient } from './library.ts'
 
 export type Choices = { readonly projectId: string; readonly rpc: string; readonly chainId: number }
@@ -12,6 +13,11 @@ const METHODS = ['eth_sendTransaction', 'wallet_watchAsset']
 /** Milliseconds that the relay has to take a proposal. */
 const PATIENCE_MS = 20_000
 const DISCONNECTED = { code: 6000, message: 'User disconnected.' }
+/**
+ * Names the stored topics of sessions that the person has ended. The library keeps a session until
+ * the relay has taken its end, which may be never.
+ */
+const ENDED = 'open-pools:ended-sessions'
 
 const NO_RELAY = 'WalletConnect’s relay does not answer, or it does not know this page. Try again later, or choose another wallet.'
 const NO_PAIRING = 'No wallet has connected in time. Try again.'
@@ -42,13 +48,26 @@ export async function openSession({ projectId, rpc, chainId }: Choices, onChange
       .flatMap(({ accounts }) => accounts)
       .filter((account) => account.startsWith(`${chain}:`))
       .map((account) => account.slice(chain.length + 1))
-  const current = () => client.session.getAll().findLast((session) => accountsOf(session).length > 0)
+  let ended: readonly string[] = stored((storage) => storage.getItem(ENDED))?.split(' ') ?? []
+  const current = () => client.session.getAll().findLast((session) => !ended.includes(session.topic) && accountsOf(session).length > 0)
   const accounts = (): readonly string[] => {
     const session = current()
     const all = session === undefined ? [] : accountsOf(session)
     const chosen = all.find((account) => active.endsWith(account.toLowerCase()))
     return chosen === undefined ? all : [chosen]
   }
+
+  const tellEnds = () => {
+    const untold = client.session.getAll().filter(({ topic }) => ended.includes(topic))
+    for (const { topic } of untold) client.disconnect({ topic, reason: DISCONNECTED }).catch(() => undefined)
+  }
+  /** Ends all sessions at once. Their wallets hear of it now, or when this starts the next time. */
+  const end = () => {
+    ended = client.session.getAll().map(({ topic }) => topic)
+    stored((storage) => storage.setItem(ENDED, ended.join(' ')))
+    tellEnds()
+  }
+  tellEnds()
 
   client.on('session_event', ({ params }) => {
     if (params?.event?.name !== 'accountsChanged') return
@@ -77,7 +96,7 @@ export async function openSession({ projectId, rpc, chainId }: Choices, onChange
         show(link)
         const session = await approved
         if (accountsOf(session).length > 0) return accounts()
-        client.disconnect({ topic: session.topic, reason: DISCONNECTED }).catch(() => undefined)
+        end()
         throw new Error(`Your wallet has no account on ${chainName(BigInt(chainId))}. Add that network to it, and try again.`)
       } finally {
         open = undefined
@@ -97,9 +116,6 @@ export async function openSession({ projectId, rpc, chainId }: Choices, onChange
       return client.request({ topic: session.topic, chainId: chain, request: { method, params } }).catch(failWith(NO_ANSWER))
     },
 
-    async end(): Promise<void> {
-      const session = current()
-      if (session !== undefined) await client.disconnect({ topic: session.topic, reason: DISCONNECTED })
-    },
+    end,
   }
 }

@@ -16,6 +16,8 @@ export function createRelay() {
   const clients = new Map<string, Client>()
   const mailbox: Stored[] = []
   let nextId = 1
+  /** While the relay is down, it loses all that clients send. */
+  const faults = { isDown: false }
 
   const deliver = () => {
     for (const { topic, message, seenBy } of mailbox) {
@@ -59,6 +61,7 @@ export function createRelay() {
     const known = Object.assign(clients.get(iss) ?? client, client)
     clients.set(iss, known)
     socket.onMessage((text) => {
+      if (faults.isDown) return
       // Ids are too large for a number.
       const [{ method, params }, id] = [JSON.parse(String(text)), /"id":("?\d+"?)/.exec(String(text))?.[1]]
       if (method === undefined) return
@@ -69,7 +72,7 @@ export function createRelay() {
     })
     return undefined
   }
-  return { clients, serve: (page: Page) => page.routeWebSocket(/^wss:\/\/relay\.walletconnect\.org\//, accept) }
+  return { clients, faults, serve: (page: Page) => page.routeWebSocket(/^wss:\/\/relay\.walletconnect\.org\//, accept) }
 }
 
 const idOf = (topic: string): string => createHash('sha256').update(topic).digest('hex')

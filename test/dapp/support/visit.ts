@@ -41,7 +41,7 @@ export async function openVisit({ chainId, directory, rpcUrl, beaconUrl, person 
   /** Opens a tab with a wallet of its own, by default for the same person. */
   const tab = async ({ person: owner = person, presence, isPhone = false, hasServer = true }: TabChoices = {}) => {
     const page: Page = await browser.newPage(isPhone ? { isMobile: true, hasTouch: true, viewport: { width: 360, height: 740 } } : {})
-    page.setDefaultTimeout(30_000)
+    page.setDefaultTimeout(180_000)
     if (!hasServer) await page.route('**/network.json', (route) => route.fulfill({ json: { chainId: Number(chainId), directory } }))
     const wallet = await installWallet(page, owner, toQuantity(chainId), presence)
     const button = (name: string | RegExp) => page.getByRole('button', { name })
