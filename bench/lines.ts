@@ -1,21 +1,11 @@
 import { attest } from '../test/operator/simulation/lines/attesting.ts'
 import { DUE_MS, type Fork, SIZE, SLOT_MS } from '../test/operator/simulation/lines/cluster.ts'
 import { GOOD_LINES, HOME_LINES } from '../test/operator/simulation/lines/internet.ts'
-import {
-  LIARS,
-  LIES,
-  type Lie,
-  type Outcome,
-  type Proposing,
-  partOfBestBids,
-  propose,
-} from '../test/operator/simulation/lines/proposing.ts'
+import { LIARS, LIES, type Lie, type Proposing, partOfBestBids, propose } from '../test/operator/simulation/lines/proposing.ts'
 import { type BenchResult, figure, upperBound } from './support/figures.ts'
 
 /** Slots of one cluster's life. Each life has the next seed, from 1. */
 const SLOTS = 128
-/** So each member leads first four times. */
-const SLOTS_WITH_LIARS = 64
 
 type Row = {
   readonly what: string
@@ -40,55 +30,69 @@ function blocks(what: string, lives: number, setting: Omit<Proposing, 'slots'>):
   return { what: `blocks ${NAMES[setting.fork]}, ${setting.builders}${what}`, lives, dueMs: DUE_MS[setting.fork].attestation, live }
 }
 
-export const ROWS: readonly Row[] = [
+const ROWS: readonly Row[] = [
   attestations('', 60, { fork: 'gloas' }),
   attestations('', 4, { fork: 'fulu' }),
   attestations(', each block at the last moment', 6, { fork: 'gloas', late: 1 }),
   ...FORKS.flatMap((fork) =>
     (['bids', 'no bids'] as const).map((builders) => blocks('', fork === 'gloas' ? 5 : 3, { fork, builders, lines: HOME_LINES })),
   ),
-  ...(['unknown relay', 'silent relay'] as const).map((builders) => blocks('', 1, { fork: 'fulu', builders, lines: HOME_LINES })),
+  blocks('', 5, { fork: 'gloas', builders: 'equal bids', lines: HOME_LINES }),
+  blocks('', 3, { fork: 'fulu', builders: 'silent relay', lines: HOME_LINES }),
   blocks(', good lines', 30, { fork: 'gloas', builders: 'bids', lines: GOOD_LINES }),
 ]
 
-/** Returns a sentence about the duties that failed. */
-export function failuresOf({ what, dueMs }: Row, times: readonly number[]): string {
+/** Returns a sentence about the duties that failed, with the seeds that have them. */
+function failuresOf({ what, dueMs }: Row, lives: readonly (readonly number[])[]): string {
+  const times = lives.flat()
   const failed = times.filter((ms) => ms >= dueMs).length
   const never = times.filter((ms) => ms >= SLOT_MS).length
   const bound = (100 * upperBound(failed, times.length)).toFixed(3)
-  return `${what}: ${failed} of ${times.length} after ${dueMs} ms, ${never} of them never; below ${bound} % with 95 % confidence`
+  const seeds = lives.flatMap((life, at) => (life.some((ms) => ms >= dueMs) ? [at + 1] : []))
+  const where = failed > 0 ? ` (seeds ${seeds.join(', ')})` : ''
+  return `${what}: ${failed} of ${times.length} after ${dueMs} ms${where}, ${never} of them never; below ${bound} % with 95 % confidence`
 }
 
 /** When a cluster publishes its duties. The clock is simulated, so the machine does not matter. */
-export async function benchLines(): Promise<BenchResult> {
-  const [figures, notes] = [[], []] as [BenchResult['figures'][number][], string[]]
-  for (const row of ROWS) {
-    const times: number[] = []
-    for (let seed = 1; seed <= row.lives; seed++) times.push(...(await row.live(seed)))
-    figures.push(
-      figure(
-        row.what,
-        times.map((ms) => Math.min(ms, SLOT_MS)),
-      ),
-    )
-    notes.push(failuresOf(row, times))
-  }
-  return { name: 'lines', title: `Duties of a cluster of ${SIZE} on home lines: the slot's beginning → published`, figures, notes }
+async function benchRow(row: Row): Promise<BenchResult> {
+  const lives: (readonly number[])[] = []
+  for (let seed = 1; seed <= row.lives; seed++) lives.push(await row.live(seed))
+  const times = lives.flat().map((ms) => Math.min(ms, SLOT_MS))
+  const title = `A cluster of ${SIZE}: the slot's beginning → published`
+  return { name: 'lines', title, figures: [figure(row.what, times)], notes: [failuresOf(row, lives)] }
 }
 
-/** Has a cluster with liars propose. Nobody is down: the liars have taken all seats to spare. */
-export function withLiars(fork: Fork, lie: Lie): Promise<readonly Outcome[]> {
-  return propose({ slots: SLOTS_WITH_LIARS, fork, lines: { ...HOME_LINES, down: 0 }, builders: 'bids', liars: { members: LIARS, lie } })
-}
+/** Has a run for each row, so that each row is printed when it is done. */
+export const LINES_RUNS = ROWS.map((row) => () => benchRow(row))
 
-/** What five liars cost a cluster on home lines. */
-export async function benchBids(): Promise<BenchResult> {
+const EQUAL_LIE = 'an equal bid, to half of the members'
+const LIES_OF_WORTH = ['a block that pays nothing', 'a poor bid'] as const
+
+/** What liars offer against the bids of honest members. */
+const LIES_AGAINST: readonly (readonly [Proposing['builders'], readonly Lie[]])[] = [
+  ['bids', (Object.keys(LIES) as Lie[]).filter((lie) => lie !== EQUAL_LIE)],
+  ['equal bids', [...LIES_OF_WORTH, EQUAL_LIE]],
+  ['one fast relay', LIES_OF_WORTH],
+  ['one relay', LIES_OF_WORTH],
+]
+
+/** What five liars cost a cluster on home lines. Nobody is down: they have all seats to spare. */
+async function benchLies(builders: Proposing['builders'], lies: readonly Lie[]): Promise<BenchResult> {
   const notes = []
-  for (const lie of Object.keys(LIES) as Lie[]) {
-    for (const fork of FORKS) {
-      const part = partOfBestBids(await withLiars(fork, lie), fork)
-      notes.push(`${NAMES[fork]}, five members offer ${lie}: the pool gets ${(100 * part).toFixed(1)} % of the best bids`)
+  for (const lie of lies) {
+    // From Gloas on bids come by gossip, and nobody has a relay.
+    for (const fork of builders.endsWith('relay') ? (['fulu'] as const) : FORKS) {
+      const outcomes = await propose({ slots: SLOTS, fork, lines: { ...HOME_LINES, down: 0 }, builders, liars: { members: LIARS, lie } })
+      const part = (100 * partOfBestBids(outcomes, fork)).toFixed(1)
+      notes.push(`${NAMES[fork]}, five members offer ${lie}: the pool gets ${part} % of the best bids`)
     }
   }
-  return { name: 'bids', title: `Bids that a cluster of ${SIZE} gets, in ${SLOTS_WITH_LIARS} slots`, figures: [], notes }
+  return { name: 'bids', title: `A cluster of ${SIZE} whose honest members have ${builders}, in ${SLOTS} slots`, figures: [], notes }
 }
+
+/** Has a run for each kind of bids that honest members have. */
+export const BIDS_RUNS = LIES_AGAINST.map(
+  ([builders, lies]) =>
+    () =>
+      benchLies(builders, lies),
+)

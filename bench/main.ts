@@ -1,7 +1,7 @@
 import { Argument, Command, InvalidArgumentError } from 'commander'
 import { configureOutput, runProgram } from '../cli/support/run-program.ts'
 import { benchCeremonies } from './ceremonies.ts'
-import { benchBids, benchLines } from './lines.ts'
+import { BIDS_RUNS, LINES_RUNS } from './lines.ts'
 import { benchState } from './state.ts'
 import { type BenchResult, tableOf } from './support/figures.ts'
 import { describeMachine } from './support/machine.ts'
@@ -16,8 +16,8 @@ const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Pro
   // This starts a chain, and lives through two years on it.
   page: () => [async () => (await import('./page.ts')).benchPage()],
   // This takes a quarter of an hour.
-  lines: () => [benchLines],
-  bids: () => [benchBids],
+  lines: () => LINES_RUNS,
+  bids: () => BIDS_RUNS,
   ceremonies: () => [benchCeremonies],
   // This takes 8 minutes for each epoch, and 2 minutes to start.
   seats: ({ epochs }) => [async () => (await import('./seats.ts')).benchSeats({ epochs })],

@@ -1,6 +1,7 @@
 // Blocks are read in a thread. It starts faster without the other library of `protocol/bls`.
 import bls from '@chainsafe/bls/blst-native'
 import type { electra } from '@lodestar/types'
+import type { PublicKey } from '../../../client/ids.ts'
 import { bytesToHex, hexToBytes, toPublicKey, toRoot } from '../../core/parse.ts'
 import type { ChainSpec, RelayBid } from '../../core/ports/beacon.ts'
 import { ssz } from '../../ssz.ts'
@@ -51,15 +52,22 @@ export function readBid(
   return { relay, value, parentHash: toRoot(bytesToHex(parentHash)), timestamp }
 }
 
+/** Reads a relay's answer, as JSON or SSZ. Undefined if it is no bid, or one of another fork. */
+function bidIn(body: Buffer): electra.SignedBuilderBid | undefined {
+  try {
+    return isJson(body) ? SignedBuilderBid.fromJson(JSON.parse(body.toString()).data) : SignedBuilderBid.deserialize(body)
+  } catch {
+    return undefined
+  }
+}
+
+/** Returns the relay that an answer names. Checks no signature. Undefined if it is no bid. */
+export function relayOf(answer: Buffer): PublicKey | undefined {
+  const bid = bidIn(answer)
+  return bid && toPublicKey(bytesToHex(bid.message.pubkey))
+}
+
 /** Returns the bid for a payload among a relay's answers. Undefined if there is none. */
 export function findBid(answers: readonly Buffer[], blockHash: Uint8Array): electra.SignedBuilderBid | undefined {
-  for (const body of answers) {
-    try {
-      const bid = isJson(body) ? SignedBuilderBid.fromJson(JSON.parse(body.toString()).data) : SignedBuilderBid.deserialize(body)
-      if (Buffer.compare(bid.message.header.blockHash, blockHash) === 0) return bid
-    } catch {
-      // It is an answer of another fork, or no bid. The beacon node has not used it.
-    }
-  }
-  return undefined
+  return answers.map(bidIn).find((bid) => bid !== undefined && Buffer.compare(bid.message.header.blockHash, blockHash) === 0)
 }

@@ -24,6 +24,7 @@ import type { OperatorConfig } from '../config.ts'
 import { startHttp } from '../http.ts'
 import type { ProcessLog } from '../log.ts'
 import { createMetrics } from '../metrics.ts'
+import { relaysOf } from '../relays.ts'
 import { createStatusBoard } from '../status/board.ts'
 import { createDutyStatistics } from '../status/duty-statistics.ts'
 import { watchNodes } from '../status/node-checks.ts'
@@ -74,7 +75,7 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   const sources = { operator, version, clock, dataDir: config.dataDir, backups, statistics, producers: [] }
   const board = createStatusBoard(sources, { readiness })
   const { directory, rpcUrls, beaconUrls } = config
-  const relay = config.relayUrl === undefined ? undefined : createRelay(config.relayUrl)
+  const relay = config.relayUrl === undefined ? undefined : createRelay(config.relayUrl, log)
   const http = await startHttp({ host: config.httpHost, port: config.httpPort, status: board.read, metrics, page, relay })
   onStop('http', () => http.close())
   log.info('operator starts', {
@@ -101,6 +102,7 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   // execution client answers.
   const connect = () => connectExecution({ urls: rpcUrls, directory, spec, store, log }, signal)
   const { rpc, deployment } = await waitFor({ what: 'the execution client', board, log }, connect, signal)
+  relay?.trust(relaysOf(rpc.identity.chainId, config.relayUrl))
   const readBalance = async () => toAmount('eth_getBalance', await rpc.request('eth_getBalance', [operator, 'latest'], signal))
   const balance = pollEachMinute({ what: 'the balance that pays for gas', read: readBalance, log }, signal)
   rpc.watch(slotsInMs({ clock, beacon }, 1), signal)

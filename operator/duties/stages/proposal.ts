@@ -37,7 +37,7 @@ export function proposalStages(
         throw new DutyError('NO_BEACON_DATA', reasonOf(cause), { cause })
       })
     const first = await produce(builders.mayBid(slot) && builders.isWanted(slot))
-    // Nobody would sign for an unknown relay. This node has to have another block when it leads.
+    // Nobody would sign a bid that pays somebody else. This node needs a block when it leads.
     const block = first.bid === undefined || auction.fits(first) ? first : await produce(false)
     auction.keep(block)
     return block

@@ -7,6 +7,7 @@ import { SecretKey } from '@chainsafe/blst'
 import { createRelay, type Relay } from '../../../ethereum/beacon/blocks/relay.ts'
 import type { BeaconNodeClient } from '../../../ethereum/beacon/node.ts'
 import { bytesToHex, hexToBytes, toBlsSignature, toPublicKey, toSlot } from '../../../ethereum/core/parse.ts'
+import { silentLog } from '../../../ethereum/core/ports/log.ts'
 import { sendJson, TestServer } from '../../support/adapters/http.ts'
 import { root, ServedNode } from '../../support/adapters/served-node.ts'
 
@@ -14,12 +15,14 @@ const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 const SLOT = 13
 const BID_PATH = `/eth/v1/builder/header/${SLOT}/0x01/0x02`
 const RELAY_KEY = SecretKey.fromKeygen(new Uint8Array(32).fill(7))
+const KNOWN = toPublicKey(bytesToHex(RELAY_KEY.toPublicKey().toBytes()))
 const VALUE = 3n * 10n ** 17n
 
 describe('blocks of builders', () => {
   const served = new ServedNode()
   const { routes } = served
   const asked: string[] = []
+  const warned: unknown[] = []
   let bid: Uint8Array | object
   let isAlone = false
   const relayServer = new TestServer((request, response, body) => {
@@ -37,7 +40,11 @@ describe('blocks of builders', () => {
     await relayServer.start()
     await new Promise<void>((resolve) => way.listen(0, '127.0.0.1', resolve))
     // Some relays want a token in the path.
-    relay = createRelay(`${relayServer.url.replace('//', '//0xabcd@')}/token`)
+    relay = createRelay(`${relayServer.url.replace('//', '//0xabcd@')}/token`, {
+      ...silentLog,
+      warn: (_, fields) => warned.push(fields?.relay),
+    })
+    relay.trust(new Set([KNOWN]))
     node = await served.connect(relay)
   })
   after(() => Promise.all([served.server.stop(), relayServer.stop(), way.close()]))
@@ -78,12 +85,12 @@ describe('blocks of builders', () => {
       const { ssz, block, signed } = offered
       bid = hash === 1 ? (ssz.electra.SignedBuilderBid.toJson(signed) as object) : ssz.electra.SignedBuilderBid.serialize(signed)
       serve(offered)
-      await (await fetch(onWay(BID_PATH))).arrayBuffer()
+      const passed = Buffer.from(await (await fetch(onWay(BID_PATH))).arrayBuffer())
+      assert.deepEqual(passed, Buffer.from(bid instanceof Uint8Array ? bid : JSON.stringify({ version: 'fulu', data: bid })))
       assert.equal(asked.at(-1), `GET /token${BID_PATH} `)
       const produced = await node.produceBlock(toSlot(SLOT), SIGNATURE, true)
       assert.deepEqual([produced.blinded, produced.value], [true, 300n])
-      const key = toPublicKey(bytesToHex(RELAY_KEY.toPublicKey().toBytes()))
-      assert.deepEqual(produced.bid, { relay: key, value: VALUE, parentHash: root('00'), timestamp: 0 })
+      assert.deepEqual(produced.bid, { relay: KNOWN, value: VALUE, parentHash: root('00'), timestamp: 0 })
       assert.equal(produced.blockRoot, bytesToHex(ssz.fulu.BlindedBeaconBlock.hashTreeRoot(block)))
       let published: unknown
       routes.set('POST /eth/v2/beacon/blinded_blocks', (response, body) => {
@@ -101,6 +108,18 @@ describe('blocks of builders', () => {
         await assert.rejects(node.readBlock({ ...produced, ssz: forged }), { code: 'MALFORMED' })
       }
     }
+  })
+
+  it('never reach the beacon node if the relay is unknown, so that the node builds only once', async () => {
+    const { ssz, signed } = await offer(4)
+    const strange = { ...signed, message: { ...signed.message, pubkey: new Uint8Array(48).fill(0xab) } }
+    const [{ SignedBuilderBid }, before] = [ssz.electra, [...relay.bids()]]
+    const huge = { ...(SignedBuilderBid.toJson(signed) as object), more: 'x'.repeat(2 ** 20) }
+    for (bid of [SignedBuilderBid.toJson(strange) as object, SignedBuilderBid.serialize(strange), { message: 'no bid' }, huge]) {
+      assert.equal((await fetch(onWay(BID_PATH))).status, 204)
+    }
+    assert.deepEqual(relay.bids(), before)
+    assert.deepEqual(warned, [`0x${'ab'.repeat(48)}`, `0x${'ab'.repeat(48)}`, 'not readable'])
   })
 
   it('count only if the relay has signed for this slot and this parent', async () => {
@@ -161,6 +180,6 @@ it('a relay cannot end the operator with an answer that Node refuses to pass on'
       await once(server.listen(0, '127.0.0.1'), 'listening')
       return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
     }
-    await assert.rejects(fetch(await urlOf(createServer(createRelay(await urlOf(liar)).pass))))
+    await assert.rejects(fetch(await urlOf(createServer(createRelay(await urlOf(liar), silentLog).pass))))
   }
 })

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { createServer, get } from 'node:http'
 import { createRelay } from '../../../ethereum/beacon/blocks/relay.ts'
-import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
+import { bytesToHex, hexToBytes, toPublicKey } from '../../../ethereum/core/parse.ts'
+import { silentLog } from '../../../ethereum/core/ports/log.ts'
 import { blst } from '../../../operator/protocol/bls/backend.ts'
 import { endOf, listen } from './resources.ts'
 import { refusedBy, type Target } from './target.ts'
@@ -50,7 +51,8 @@ export const BIDS: Target = {
       const head = Buffer.from(`HTTP/1.1 ${part === 'status' ? random?.pick(STATUSES) : 200} OK\r\n${headers.join('\r\n')}\r\n\r\n`)
       answer = Buffer.concat([part === 'head' ? bytes(head) : head, body])
       isAsked = false
-      relay = createRelay(`http://127.0.0.1:${relayPort}`)
+      relay = createRelay(`http://127.0.0.1:${relayPort}`, silentLog)
+      relay.trust(new Set([toPublicKey(bytesToHex(message.pubkey))]))
       const asking = { host: '127.0.0.1', port, path: '/eth/v1/builder/header/1/0x/0x', agent: false, signal: AbortSignal.timeout(10_000) }
       await endOf(get(asking, (passed) => passed.on('error', () => undefined).resume()))
       if (!isAsked) return 'lost'

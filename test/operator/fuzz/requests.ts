@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { connect } from 'node:net'
 import { answerPage } from '../../../dapp/server/answer.ts'
 import { createRelay } from '../../../ethereum/beacon/blocks/relay.ts'
+import { silentLog } from '../../../ethereum/core/ports/log.ts'
 import { freePorts } from '../../../ethereum/endpoints/free-ports.ts'
 import { startHttp } from '../../../operator/app/http.ts'
 import type { NodeMetrics } from '../../../operator/app/metrics.ts'
@@ -34,7 +35,7 @@ export const REQUESTS: Target = {
     const page = answerPage({ ...source, rpcUrls: [`${client.url}/${SECRET}`] })
     const [port = 0] = await freePorts({ host: '127.0.0.1', count: 1 })
     const status = () => ({ state: 'running', ready: true, notReady: [] }) as unknown as OperatorStatus
-    const relay = createRelay('http://127.0.0.1:9')
+    const relay = createRelay('http://127.0.0.1:9', silentLog)
     const http = await startHttp({ host: '127.0.0.1', port, status, metrics: {} as NodeMetrics, page, relay })
     after(() => http.close())
     return async ({ random, bytes, json }) => {

@@ -178,7 +178,8 @@ export async function startChainCluster(
   }
 
   try {
-    const relay = createRelay(chain.relayUrl)
+    const relay = createRelay(chain.relayUrl, silentLog)
+    relay.trust(relaysOf(BigInt(chain.chainId), chain.relayUrl))
     const url = await between(chain.beaconUrl)
     const node = await connectBeaconNode({ url, log: silentLog, ...(options.builderUrl !== undefined && { relay }) })
     await deposit(node)

@@ -50,10 +50,8 @@ describe('a cluster of 16 on home lines', () => {
     }
   })
 
-  it('publishes a block in time, though all relays are unknown or silent', async () => {
-    for (const builders of ['unknown relay', 'silent relay'] as const) {
-      assert.ok((await latestOf({ fork: 'fulu', builders })) < DUE_MS.fulu.attestation, builders)
-    }
+  it('publishes a block in time, though all relays are silent', async () => {
+    assert.ok((await latestOf({ fork: 'fulu', builders: 'silent relay' })) < DUE_MS.fulu.attestation)
   })
 })
 

@@ -4,7 +4,7 @@ import type { Network } from '../../../../operator/core/ports/network.ts'
 import { encodeBidFrame, openDutyFrame } from '../../../../operator/protocol/messages/duty.ts'
 import { leaderOf } from '../../../../operator/protocol/qbft/identity.ts'
 import { INSTANCE_CODES } from '../../../../operator/protocol/qbft/types.ts'
-import { FEES, RELAY, wide } from '../keyless.ts'
+import { FEES, RELAY } from '../keyless.ts'
 import { POOLS } from '../spec.ts'
 import { blockOf, Cluster, DEPENDENT_ROOT, DUE_MS, FIRST_SLOT, headerOf, numberOf, rootOf, type Setting, SIZE, SLOT_MS } from './cluster.ts'
 
@@ -19,10 +19,13 @@ export const SUMMARY_BYTES = { fulu: { own: 852, bought: 1_028 }, gloas: { own: 
 /** Worth in thousandths of a slot's best price. Members' bids differ: relays and moments do. */
 const WORTH = { own: 300, least: 900, most: 1_000 }
 const PRICE_PART = 10n ** 15n
-const UNKNOWN_RELAY = wide(48, 'unknown relay') as typeof RELAY
+/** The honest member that has a relay if no other has one. */
+const LONE_BUYER = 8
+/** Milliseconds in which that member's beacon node builds at most, if its relay is fast. */
+const FAST_BUILD_MS = 900
 
 /** `pays` is what the pool would get, and `bid` what a relay or a builder has signed. */
-type Made = { readonly pays: number; readonly bid?: number; readonly age?: number; readonly isUnknown?: boolean }
+type Made = { readonly pays: number; readonly bid?: number; readonly age?: number }
 
 /** What liars offer at once. They vote for no block of an honest member. */
 export const LIES = {
@@ -30,6 +33,7 @@ export const LIES = {
   'a poor bid': { pays: 200, bid: 200 },
   'a bid on an old parent': { pays: 0, bid: 2_000, age: 5 },
   'a bid that was made for another slot': { pays: 0, bid: 2_000 },
+  'an equal bid, to half of the members': { pays: WORTH.most, bid: WORTH.most },
   'the best bid, to half of the members': { pays: 1_001, bid: 1_001 },
   'the best bid, to half of the members, in an echo': { pays: 1_001, bid: 1_001 },
   'the best bid, in a block that the chain refuses': { pays: 0, bid: 2_000 },
@@ -40,8 +44,8 @@ export type Lie = keyof typeof LIES
 export const LIARS = [2, 3, 6, 11, 12]
 
 export type Proposing = Setting & {
-  /** What the honest members' beacon nodes get from builders. */
-  readonly builders: 'bids' | 'no bids' | 'unknown relay' | 'silent relay'
+  /** What the honest members' beacon nodes get from builders. An unknown relay gives them no bids. */
+  readonly builders: 'bids' | 'equal bids' | 'one relay' | 'one fast relay' | 'no bids' | 'silent relay'
   /** The number of first leaders that are away in each slot. */
   readonly absent?: number
   readonly liars?: { readonly members: readonly number[]; readonly lie: Lie }
@@ -69,7 +73,7 @@ export async function propose(setting: Proposing): Promise<readonly Outcome[]> {
 
   function networkOf(line: Network): Network {
     const lie = lieOf(line.self)
-    if (!lie?.startsWith('the best bid, to half of the members')) return line
+    if (!lie?.includes('to half of the members')) return line
     const hidesBid = lie === 'the best bid, to half of the members, in an echo'
     const send: Network['send'] = (to, channel, bytes) => {
       const { kind, instance } = openDutyFrame(bytes)
@@ -82,7 +86,7 @@ export async function propose(setting: Proposing): Promise<readonly Outcome[]> {
   const madeOf = (ssz: Uint8Array): Made & { readonly slot: Slot; readonly by: number } =>
     JSON.parse(Buffer.from(ssz.subarray(0, ssz.indexOf(0))).toString())
   function read(ssz: Uint8Array): ProducedBlock {
-    const { slot, by, bid, age = 1, isUnknown } = madeOf(ssz)
+    const { slot, by, bid, age = 1 } = madeOf(ssz)
     const blockRoot = rootOf(256 + by, slot)
     const header = { slot, proposerIndex: proposerOf(slot), parentRoot: blockOf(slot - age), stateRoot: blockRoot, bodyRoot: blockRoot }
     const facts = { fork, ssz, ...header, blockRoot, feeRecipient: FEES }
@@ -90,26 +94,25 @@ export async function propose(setting: Proposing): Promise<readonly Outcome[]> {
     if (bid === undefined) return { ...facts, blinded: false, ...(fork === 'gloas' && { envelope }) }
     const promised = { value: BigInt(bid) * PRICE_PART, parentHash: DEPENDENT_ROOT }
     const signed: Bid =
-      fork === 'gloas'
-        ? { ...promised, builderIndex: 1, root: blockRoot, signature: '0x' }
-        : { ...promised, relay: isUnknown ? UNKNOWN_RELAY : RELAY, timestamp: 0 }
+      fork === 'gloas' ? { ...promised, builderIndex: 1, root: blockRoot, signature: '0x' } : { ...promised, relay: RELAY, timestamp: 0 }
     return { ...facts, blinded: true, bid: signed }
   }
 
   function build(self: number, slot: Slot, fromBuilders: boolean): Promise<ProducedBlock> {
     const lie = lieOf(self)
-    const bid = random.int(WORTH.least, WORTH.most)
-    const isBought = fromBuilders && (builders === 'bids' || builders === 'unknown relay')
-    const honest = isBought ? { pays: bid, bid, isUnknown: builders === 'unknown relay' } : { pays: WORTH.own }
+    const bid = builders === 'equal bids' ? WORTH.most : random.int(WORTH.least, WORTH.most)
+    const hasBid = builders === 'bids' || builders === 'equal bids' || (builders.startsWith('one ') && self === LONE_BUYER)
+    const honest = fromBuilders && hasBid ? { pays: bid, bid } : { pays: WORTH.own }
     const made: Made = lie === undefined ? honest : LIES[lie]
     const outcome = outcomes[slot - FIRST_SLOT]
-    if (outcome !== undefined && lie === undefined && builders === 'bids') outcome.bestBid = Math.max(outcome.bestBid, bid)
+    if (outcome !== undefined && lie === undefined && hasBid) outcome.bestBid = Math.max(outcome.bestBid, bid)
     const ssz = Buffer.alloc(SUMMARY_BYTES[fork][made.bid === undefined ? 'own' : 'bought'])
     ssz.write(JSON.stringify({ slot, by: self, ...made }))
     const value = BigInt(lie === undefined ? made.pays : 1_000 * WORTH.most) * PRICE_PART
     const block = { ...read(ssz), value, whole: ssz }
     const leastMs = fromBuilders && builders === 'silent relay' ? RELAY_TIMEOUT_MS : 0
-    return cluster.answer(() => block, lie === undefined ? Math.max(leastMs, random.int(BUILD_MS.least, BUILD_MS.most)) : 1)
+    const mostMs = hasBid && builders === 'one fast relay' ? FAST_BUILD_MS : BUILD_MS.most
+    return cluster.answer(() => block, lie === undefined ? Math.max(leastMs, random.int(BUILD_MS.least, mostMs)) : 1)
   }
 
   function publish(self: number, { slot, ssz, whole, blockRoot }: ProducedBlock): void {

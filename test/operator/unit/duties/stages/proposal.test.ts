@@ -225,8 +225,8 @@ describe('the auction of a block', () => {
     assert.deepEqual([await silent([built(200)]), await silent([built(200), built(200)])], [false, true])
   })
 
-  it('has this node build a block itself if its relay is unknown', async () => {
-    const { question } = await proposing({ bought: built(900, UNKNOWN_RELAY) })
+  it('has this node build a block itself if the bid pays somebody else', async () => {
+    const { question } = await proposing({ bought: block({ feeRecipient: STRANGER, bid: { wei: 900 } }) })
     assert.equal(decodeBlockValue(await question.input()).blinded, false)
   })
 })
