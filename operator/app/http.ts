@@ -32,7 +32,7 @@ export async function startHttp(options: {
   readonly status: () => OperatorStatus
   readonly metrics: NodeMetrics
   readonly page: RequestListener
-  readonly relay?: Relay | undefined
+  readonly relay?: Pick<Relay, 'pass'> | undefined
 }): Promise<HttpServer> {
   const { host, port, status, metrics, page, relay } = options
   const server = fastify({

@@ -45,7 +45,7 @@ it('the newest routes of Lodestar read each request of the operator, at the firs
   const url = await server.listen({ host: '127.0.0.1', port: 0 })
   test.after(() => server.close())
 
-  const relay = { bids: () => [], pass() {} }
+  const relay = { bids: () => [], trust() {}, pass() {} }
   const node = await connectBeaconNode({ url, log: recordingLog(), relay })
   const { ssz } = await import('@lodestar/types')
   const [fulu, slot, epoch] = [toSlot(32 * 99), toSlot(32 * 100), toEpoch(100)]

@@ -37,7 +37,7 @@ it('serves the web page beside its status, and builds it when somebody looks', a
   const page = answerPage({ files, directory: `0x${'ab'.repeat(20)}`, rpcUrls: ['http://127.0.0.1:1'], isOperator: true })
   const [port = 0] = await freePorts({ host: '127.0.0.1', count: 1 })
   const status = () => ({ state: 'running' }) as OperatorStatus
-  const relay = { pass: (request, response) => response.end(`relay ${request.url}`), bids: () => [] } satisfies Relay
+  const relay = { pass: (request, response) => response.end(`relay ${request.url}`) } satisfies Pick<Relay, 'pass'>
   const http = await startHttp({ host: '127.0.0.1', port, status, metrics: {} as NodeMetrics, page, relay })
   const read = async (path: string) => (await fetch(`http://127.0.0.1:${port}${path}`)).text()
   assert.equal(await read('/status?now'), '{"state":"running"}')
