@@ -1,13 +1,15 @@
-/**
- * Milliseconds of work before a pause. Timers and duties wait no longer than this, and one message.
- */
+/** Milliseconds of work before a pause, at least. */
 const TURN_MS = 5
 /** Messages that may wait. Beyond this the oldest is handled at once. */
 const MOST_WAITING = 512
 
+/** Runs work after all promises that can go on now, without leaving this turn of the event loop. */
+const afterPromises = (work: () => void): void => queueMicrotask(() => process.nextTick(work))
+
 /**
  * Handles messages in order, with pauses. After a busy moment many are there at a time, and
- * everything else would have to wait for the last one.
+ * everything else would have to wait for the last one. Messages get as much time as the pause
+ * before has taken. Otherwise a busy process would read them faster than it handles them.
  */
 export class MessageScheduler {
   readonly #waiting: (() => void)[] = []
@@ -26,18 +28,31 @@ export class MessageScheduler {
       return
     }
     this.#waiting.push(work)
-    if (this.#waiting.length === 1) setImmediate(() => this.#next())
+    if (this.#waiting.length === 1) this.#pause(now)
     else if (this.#waiting.length > MOST_WAITING) this.#waiting.shift()?.()
   }
 
+  #pause(since: number): void {
+    setImmediate(() => {
+      const now = performance.now()
+      this.#next(now + Math.max(TURN_MS, now - since))
+    })
+  }
+
   /** Handles one message, then gives way to what follows from it. */
-  #next(): void {
+  #next(until: number): void {
     const work = this.#waiting[0]
     try {
       work?.()
     } finally {
       this.#waiting.shift()
-      if (this.#waiting.length > 0) setImmediate(() => this.#next())
+      if (this.#waiting.length > 0) afterPromises(() => this.#goOn(until))
     }
+  }
+
+  #goOn(until: number): void {
+    const now = performance.now()
+    if (now < until) this.#next(until)
+    else this.#pause(now)
   }
 }

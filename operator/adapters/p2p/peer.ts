@@ -124,9 +124,8 @@ export class Peer {
   }
 
   send(channel: Channel, envelope: Envelope): void {
-    // The second circuit is watched as closely as the first. So it is known to work when it is
-    // needed.
-    for (const link of this.links) if (link === this.#used || !link.connection.direct) link.sent()
+    // A connection is watched closely only if another one could take its place.
+    if (this.links.length > 1) this.#used?.sent()
     if (!this.refused) this.#outboxes.get(laneOf(channel, envelope))?.push(envelope)
   }
 
