@@ -38,6 +38,12 @@ const program = new Command('chain')
   .option('--slotnum-epoch <epoch>', 'epoch from which contracts have the opcode SLOTNUM (default: never)', whole(0, 1_000_000))
   .option('--genesis-delay <seconds>', 'seconds from ready to genesis', whole(1, 600), DEFAULT_OPTIONS.genesisDelay)
   .option('--validators <count>', 'validators of the chain’s own, 32 ETH each', whole(8, 512), DEFAULT_OPTIONS.validators)
+  .option(
+    '--aggregators <count>',
+    'aggregators of a committee on average; with 16 all members are',
+    whole(1, 16),
+    DEFAULT_OPTIONS.aggregators,
+  )
   .option('--entry-queue-epochs <epochs>', 'epochs that a deposit waits beyond finality', whole(0, 1_000), DEFAULT_OPTIONS.entryQueueEpochs)
   .option('--builder-url <url>', 'builder API to ask for blocks; the chain’s own builder is at the relayUrl that it prints')
   .option(

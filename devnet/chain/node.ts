@@ -86,7 +86,7 @@ export async function startNode(options: ChainOptions): Promise<Node> {
     if (slotnumEpoch !== undefined) {
       await writeFile(join(dataDir, SLOTNUM_FILE), JSON.stringify({ from: slotnumEpoch * SLOTS_PER_EPOCH, times: clock.times }))
     }
-    const chain = new BeaconChain({ config, clock, engine, genesis: state })
+    const chain = new BeaconChain({ config, clock, engine, genesis: state, aggregators: options.aggregators })
     const attestations = new AttestationPool()
     const sync = new SyncPool()
     const operations = new OperationPool()

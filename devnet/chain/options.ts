@@ -21,6 +21,8 @@ export type ChainOptions = {
    * finalize without the others.
    */
   readonly validators: number
+  /** Aggregators that a committee, or a part of the sync committee, has on average. */
+  readonly aggregators: number
   /** Epochs that a deposit waits in `pending_deposits`, beyond what finality needs. */
   readonly entryQueueEpochs: number
   /** Where the beacon node asks for builders' blocks. Undefined: it builds all blocks itself. */
@@ -74,6 +76,7 @@ export const DEFAULT_OPTIONS: ChainOptions = {
   slotSeconds: 1,
   genesisDelay: 2,
   validators: 16,
+  aggregators: 16,
   entryQueueEpochs: 3,
   verbose: false,
 }

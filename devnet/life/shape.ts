@@ -11,6 +11,8 @@ export type Shape = {
   /** Undefined: as short as this machine allows. */
   readonly slotSeconds: number | undefined
   readonly parameters: ProtocolParameters
+  /** Validators of the local chain's own. They take their part of the blocks. */
+  readonly chainValidators: number
 }
 
 /** Clusters of four among seven producers. It takes minutes. */
@@ -20,6 +22,7 @@ export const smallShape = (): Shape => ({
   hidden: 2,
   slotSeconds: undefined,
   parameters: readParameters('devnet'),
+  chainValidators: 16,
 })
 
 /**
@@ -36,6 +39,8 @@ export function mainnetShape(): Shape {
     slotSeconds: 12,
     // Bonds are staked too. Full ones would fill a third pool, which two cores cannot carry.
     parameters: { ...readParameters('devnet'), clusterSize, minProducers, bond: parseEther('1') },
+    // Among fewer, both pools would nearly always be in the sync committee.
+    chainValidators: 96,
   }
 }
 

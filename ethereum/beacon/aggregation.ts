@@ -8,7 +8,7 @@ import {
 import type { altair, electra } from '@lodestar/types'
 import type { BlsSignature } from '../../client/ids.ts'
 import { bytesToHex, hexToBytes, toBlsSignature, toRoot, toSlot } from '../core/parse.ts'
-import type { AttestationDataValue, AttesterDuty, BeaconNode, Selected, SyncDuty } from '../core/ports/beacon.ts'
+import type { AttestationDataValue, AttesterDuty, BeaconNode, ChainSpec, Selected, SyncDuty } from '../core/ports/beacon.ts'
 import { ssz } from '../ssz.ts'
 import type { BeaconSession } from './api/session.ts'
 import { attestationDataFromSsz, attestationDataToSsz } from './attestations.ts'
@@ -25,8 +25,12 @@ function isChosen(proof: BlsSignature, among: number): boolean {
   return digest.readBigUInt64LE() % BigInt(Math.max(1, Math.floor(among))) === 0n
 }
 
+/** Returns how many aggregators the chain wants. Not every beacon node says it. */
+const targetOf = (told: string | undefined, usual: number): number => (/^[1-9]\d{0,5}$/.test(told ?? '') ? Number(told) : usual)
+
 /** Returns the work of aggregators of the sync committee (altair/validator.md). */
-export function syncContributions(session: BeaconSession): BeaconNode['contributions'] {
+export function syncContributions(session: BeaconSession, { values }: ChainSpec): BeaconNode['contributions'] {
+  const target = targetOf(values.TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE, TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE)
   const withProof = ({ validatorIndex }: SyncDuty, { aggregate, proof }: Selected): altair.ContributionAndProof => ({
     aggregatorIndex: validatorIndex,
     contribution: SyncCommitteeContribution.deserialize(aggregate),
@@ -34,7 +38,7 @@ export function syncContributions(session: BeaconSession): BeaconNode['contribut
   })
   return {
     selection: (task) => ({ type: 'sync-selection', slot: task.slot, subcommitteeIndex: subcommitteeOf(task) }),
-    isSelected: (_, proof) => isChosen(proof, SYNC_COMMITTEE_SUBNET_SIZE / TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE),
+    isSelected: (_, proof) => isChosen(proof, SYNC_COMMITTEE_SUBNET_SIZE / target),
     collect(task, head, signal) {
       const asked = { slot: task.slot, subcommitteeIndex: subcommitteeOf(task), beaconBlockRoot: hexToBytes(head) }
       return session.call({
@@ -77,7 +81,8 @@ export function syncContributions(session: BeaconSession): BeaconNode['contribut
 }
 
 /** Returns the work of aggregators of attestations (phase0/validator.md, electra/validator.md). */
-export function attestationAggregates(session: BeaconSession): BeaconNode['aggregates'] {
+export function attestationAggregates(session: BeaconSession, { values }: ChainSpec): BeaconNode['aggregates'] {
+  const target = targetOf(values.TARGET_AGGREGATORS_PER_COMMITTEE, TARGET_AGGREGATORS_PER_COMMITTEE)
   const rootOf = (data: AttestationDataValue): Uint8Array => ssz.phase0.AttestationData.hashTreeRoot(attestationDataToSsz(data))
   const withProof = ({ validatorIndex }: AttesterDuty, { aggregate, proof }: Selected): electra.AggregateAndProof => ({
     aggregatorIndex: validatorIndex,
@@ -86,7 +91,7 @@ export function attestationAggregates(session: BeaconSession): BeaconNode['aggre
   })
   return {
     selection: ({ slot }) => ({ type: 'selection', slot }),
-    isSelected: ({ committeeLength }, proof) => isChosen(proof, committeeLength / TARGET_AGGREGATORS_PER_COMMITTEE),
+    isSelected: ({ committeeLength }, proof) => isChosen(proof, committeeLength / target),
     collect({ slot, committeeIndex }, data, signal) {
       const asked = { slot, committeeIndex, attestationDataRoot: rootOf(data) }
       return session.call({

@@ -121,9 +121,11 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     rmSync(folder, { recursive: true, force: true })
   })
 
-  it('gets a part out of a living pool, though it is stopped and started again', async () => {
-    const { withdrawalQueue, poolWithdrawals, pools } = network
+  it('gets a part out of a living pool, also for wbETH, though it is stopped and started again', async () => {
+    const { withdrawalQueue, poolWithdrawals, pools, stakingPool } = network
     chain.paceMs = WATCHED_MS
+    const wrapped = await stake('wrap', '--amount', '50').end
+    assert.equal(wrapped.code, 0, wrapped.stderr)
     const first = rescue('--amount', '60')
     while ((await withdrawalQueue.requestsOf(staker.address, 1, 9)).length === 0) await sleep(WATCHED_MS)
     first.child.kill('SIGTERM')
@@ -133,6 +135,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     assert.equal(code, 0, stdout + stderr)
     assert.match(stdout, /asked the beacon chain for ETH of the pools \(gas: .*\n(.*\n)*claimed \S+ ETH/)
     assert.ok((await provider.getBalance(staker.address)) - before > parseEther('59'))
+    assert.ok((await stakingPool.balanceOf(staker.address)) < parseEther('0.01'), 'what the request does not need stays wrapped')
     assert.equal(POOL_STAGES[Number((await pools.pool(POOL)).stage)], 'indexed')
     assert.equal((await poolWithdrawals.asked(POOL)).isExit, false)
   })

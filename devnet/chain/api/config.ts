@@ -14,8 +14,6 @@ const CONSTANTS = {
   BLS_WITHDRAWAL_PREFIX: params.BLS_WITHDRAWAL_PREFIX,
   ETH1_ADDRESS_WITHDRAWAL_PREFIX: params.ETH1_ADDRESS_WITHDRAWAL_PREFIX,
   COMPOUNDING_WITHDRAWAL_PREFIX: params.COMPOUNDING_WITHDRAWAL_PREFIX,
-  TARGET_AGGREGATORS_PER_COMMITTEE: params.TARGET_AGGREGATORS_PER_COMMITTEE,
-  TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE: params.TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE,
   SYNC_COMMITTEE_SUBNET_COUNT: params.SYNC_COMMITTEE_SUBNET_COUNT,
 }
 
@@ -27,12 +25,13 @@ function scheduleOf({ lengths }: SlotTimes): object {
 
 /** Serves the facts of the chain. */
 export function configMethods({ chain }: ApiContext): ApplicationMethods<Endpoints['config']> {
-  const { config } = chain
+  const { config, aggregators } = chain
   // The spec answer never changes, and every client asks for it at its start.
   const spec = {
     ...params.presetToJson(params.activePreset),
     ...chainConfigToJson(config),
     ...specValuesToJson(CONSTANTS),
+    ...specValuesToJson({ TARGET_AGGREGATORS_PER_COMMITTEE: aggregators, TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE: aggregators }),
     ...scheduleOf(chain.clock.times),
   }
   return {

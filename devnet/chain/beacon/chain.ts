@@ -52,6 +52,8 @@ export class BeaconChain {
    * Emits `event` with an event of the Beacon API's stream, `head` with a `StoredBlock`, and
    * `payload` when the head's separate payload has come.
    */
+  /** Aggregators that a committee, or a part of the sync committee, has on average. */
+  readonly aggregators: number
   readonly emitter = new EventEmitter().setMaxListeners(0)
   /** Everything that changes the head, or works on it over several steps, runs here. */
   readonly serial = new Serial()
@@ -63,7 +65,9 @@ export class BeaconChain {
     readonly clock: Clock
     readonly engine: Engine
     readonly genesis: CachedBeaconStateElectra
+    readonly aggregators: number
   }) {
+    this.aggregators = options.aggregators
     this.config = options.config
     this.clock = options.clock
     this.engine = options.engine

@@ -23,9 +23,10 @@ describe('the work of the sync committee, with mainnet’s numbers', () => {
   let contribution: unknown
   let aggregate: object = {}
   let positions = ['400', '130']
+  let targets = {}
   const server = new TestServer(({ url = '', method }, response, body) => {
     const [path = '', query] = url.split('?')
-    if (path === '/eth/v1/config/spec') return sendJson(response, { data: MAINNET_SPEC })
+    if (path === '/eth/v1/config/spec') return sendJson(response, { data: { ...MAINNET_SPEC, ...targets } })
     if (path === '/eth/v1/beacon/genesis') return sendJson(response, { data: MAINNET_GENESIS })
     if (method === 'POST') posted.set(path, JSON.parse(body))
     if (path === '/eth/v1/validator/duties/sync/412501') {
@@ -94,6 +95,21 @@ describe('the work of the sync committee, with mainnet’s numbers', () => {
       proofs.filter((proof) => isSyncCommitteeAggregator(hexToBytes(proof))),
     )
     assert.ok(selected.length > 20 && selected.length < 80, `${selected.length} of 400, expected about 50`)
+  })
+
+  it('selects as many aggregators as the beacon node says, and 16 if it says nonsense or nothing', async () => {
+    const { isAggregator } = await import('../../../devnet/chain/beacon/pools/aggregators.ts')
+    const proofs = Array.from({ length: 400 }, (_, at) => toBlsSignature(`0x${at.toString(16).padStart(192, '0')}`))
+    const duty = { ...task, committeeIndex: 7, committeeLength: 480, committeesAtSlot: 64, validatorCommitteeIndex: 3 }
+    for (const told of ['2', '0', 'many', undefined]) {
+      targets = { TARGET_AGGREGATORS_PER_COMMITTEE: told, TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE: told }
+      const { contributions, aggregates } = await connectBeaconNode({ url: server.url, log: recordingLog() })
+      const chain = { aggregators: told === '2' ? 2 : 16 }
+      for (const proof of proofs) {
+        assert.equal(contributions.isSelected(task, proof), isAggregator(chain, 128, hexToBytes(proof)))
+        assert.equal(aggregates.isSelected(duty, proof), isAggregator(chain, 480, hexToBytes(proof)))
+      }
+    }
   })
 
   it('collects, checks and publishes a contribution', async () => {

@@ -24,6 +24,7 @@ import { ProtocolBuilder } from '../../../devnet/chain/beacon/protocol-builder.t
 import { startExecutionClient } from '../../../devnet/chain/execution/client.ts'
 import { Engine } from '../../../devnet/chain/execution/engine.ts'
 import { createLog } from '../../../devnet/chain/log.ts'
+import { DEFAULT_OPTIONS } from '../../../devnet/chain/options.ts'
 import { freePorts } from '../../../ethereum/endpoints/free-ports.ts'
 
 const HOST = '127.0.0.1'
@@ -115,7 +116,7 @@ export class ForkingChain {
       const payloadAttestations = new PayloadAttestationPool()
       const open = (): Branch => {
         const { config, state } = genesisState({ chainConfig: choices, genesisTime, pubkeys: keys.pubkeys, entryQueueEpochs: 0, block })
-        const chain = new BeaconChain({ config, clock, engine, genesis: state })
+        const chain = new BeaconChain({ config, clock, engine, genesis: state, aggregators: DEFAULT_OPTIONS.aggregators })
         const attestations = new AttestationPool()
         const sync = new SyncPool()
         const operations = new OperationPool()

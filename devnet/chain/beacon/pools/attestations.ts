@@ -8,7 +8,6 @@ import {
   createAggregateSignatureSetFromComponents,
   createIndexedSignatureSetFromComponents,
   getAttestationDataSigningRoot,
-  isAggregatorFromCommitteeLength,
 } from '@lodestar/state-transition'
 import { type electra, type phase0, ssz } from '@lodestar/types'
 import { toRootHex } from '@lodestar/utils'
@@ -16,6 +15,7 @@ import type { BeaconChain } from '../chain.ts'
 import { InvalidOperationError } from '../errors.ts'
 import { typesAt } from '../forks.ts'
 import { areValid } from '../signatures.ts'
+import { isAggregator } from './aggregators.ts'
 import type { VerifiedAggregate } from './attestation-pool.ts'
 
 const invalid = (reason: string): InvalidOperationError => new InvalidOperationError(reason)
@@ -84,7 +84,7 @@ export function verifyAggregateAndProof(chain: BeaconChain, signed: electra.Sign
   const attesters = bits.intersectValues(committee)
   if (attesters.length === 0) throw invalid('The aggregate has no attesters')
   if (!committee.includes(aggregatorIndex)) throw invalid(`Aggregator ${aggregatorIndex} is not in committee ${committeeIndex}`)
-  if (!isAggregatorFromCommitteeLength(committee.length, selectionProof)) {
+  if (!isAggregator(chain, committee.length, selectionProof)) {
     throw invalid(`The selection proof does not make validator ${aggregatorIndex} an aggregator`)
   }
   const { config } = chain

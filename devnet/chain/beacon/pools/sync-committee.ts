@@ -11,7 +11,6 @@ import {
   computeSyncPeriodAtSlot,
   createAggregateSignatureSetFromComponents,
   createIndexedSignatureSetFromComponents,
-  isSyncCommitteeAggregator,
   type SyncCommitteeCache,
 } from '@lodestar/state-transition'
 import { type altair, ssz } from '@lodestar/types'
@@ -19,6 +18,7 @@ import { toRootHex } from '@lodestar/utils'
 import type { BeaconChain } from '../chain.ts'
 import { InvalidOperationError } from '../errors.ts'
 import { areValid } from '../signatures.ts'
+import { isAggregator } from './aggregators.ts'
 
 const invalid = (reason: string): InvalidOperationError => new InvalidOperationError(reason)
 
@@ -78,7 +78,7 @@ export function verifyContributionAndProof(chain: BeaconChain, signed: altair.Si
   const from = subcommitteeIndex * SYNC_COMMITTEE_SUBNET_SIZE
   const members = syncCommitteeOf(state, slot).validatorIndices.subarray(from, from + SYNC_COMMITTEE_SUBNET_SIZE)
   if (!members.includes(aggregatorIndex)) throw invalid(`Aggregator ${aggregatorIndex} is not in subcommittee ${subcommitteeIndex}`)
-  if (!isSyncCommitteeAggregator(selectionProof)) {
+  if (!isAggregator(chain, members.length, selectionProof)) {
     throw invalid(`The selection proof does not make validator ${aggregatorIndex} an aggregator`)
   }
   const positions = aggregationBits.getTrueBitIndexes()
