@@ -8,6 +8,7 @@ import { doctorCommand } from './producer/doctor.ts'
 import { initCommand } from './producer/init.ts'
 import { leaveCommand } from './producer/leave.ts'
 import { registerCommand } from './producer/register.ts'
+import { replacePeerKeyCommand } from './producer/replace-peer-key.ts'
 import { restoreCommand } from './producer/restore.ts'
 import { runCommand } from './producer/run.ts'
 import { signerCommand } from './producer/signer.ts'
@@ -33,7 +34,7 @@ export function createProgram(): Command {
     process.exit(0)
   })
   const working = [initCommand(), registerCommand(), runCommand(), statusCommand(), ceremonyCommand(), doctorCommand()]
-  const safety = [backupCommand(), restoreCommand(), slashingProtectionCommand()]
+  const safety = [backupCommand(), restoreCommand(), replacePeerKeyCommand(), slashingProtectionCommand()]
   const groups = {
     'For stakers:': stakerCommands(),
     'For producers:': [...working, addBondCommand(), leaveCommand()],

@@ -24,6 +24,7 @@ export function doctorCommand(): Command {
     description: [
       'Checks the execution clients, the beacon nodes and the relay, the clock, the ETH for gas, the port for other operators, the disk and the memory.',
       'Run it before you register, and whenever something is wrong. It needs no password and changes nothing.',
+      'Once a producer is registered, its operator and its signer have to run. It checks that too.',
       'A running operator knows whether others reach its port. Before that, give --address: registered operators are asked to dial it.',
       'A producer is drawn only while it checks in. A running operator also tells what keeps it from that.',
       'It ends with status 1 if something needs attention.',

@@ -55,7 +55,8 @@ const GIB = 2 ** 30
  */
 export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
   const { address, relayUrl, directory } = checkup
-  const { reached = null, hasAddress, notReady = [], producers = [] } = (await statusOf(checkup)) ?? {}
+  const status = await statusOf(checkup)
+  const { reached = null, hasAddress, producers = [] } = typeof status === 'object' ? status : {}
   const signal = AbortSignal.timeout(60_000)
   const beacons = named('beacon node', checkup.beaconUrls, (url) => loadBeaconSpec(url, signal))
   const clients = named('execution client', checkup.rpcUrls, (url) => ChainRpc.connect({ url }, signal))
@@ -72,9 +73,9 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
     ...(relayUrl === undefined ? [] : [['relay', () => relayFinding(relayUrl, clients)] as const]),
     ['gas', async () => gasFinding(await firstOf(clients), checkup.dataDir)],
     ...(reached === null ? [] : [['port', () => ({ what: 'port', ...portFinding(reached) })] as const]),
-    ...(reached !== null || !address ? [] : [['port', () => dialFinding(address, nodesOf(checkup.directory, clients, signal))] as const]),
+    ...(reached !== null || !address ? [] : [['port', () => dialFinding(address, readerOf(directory, clients, signal).then(drawNodes))] as const]),
     ...(!address && hasAddress === false ? [['port', () => ({ what: 'port', found: NO_PORT })] as const] : []),
-    ...notReady.map(({ reason }) => ['operator', () => ({ what: 'operator', found: 'is not ready', advice: reason })] as const),
+    ['operator', () => (typeof status === 'string' ? absenceFinding(status, checkup, clients, signal) : readinessFindings(status))],
     ...producers.filter(({ bondFreeAt }) => bondFreeAt === null).map((one) => ['check-in', () => checkInFinding(one)] as const),
     ['disk', () => diskFinding(checkup.dataDir)],
     ['memory', memoryFinding],
@@ -169,14 +170,34 @@ function checkInFinding({ producerId, checkedInAt, checkInObstacle }: ProducerSt
     : finding
 }
 
-/** Returns the status of the folder's operator. Undefined if it does not run. */
-async function statusOf({ url, dataDir }: Checkup): Promise<OperatorStatus | undefined> {
+/**
+ * Returns the status of the folder's operator, or why there is none. Undefined for a folder without
+ * keys, of which `gasFinding` tells.
+ */
+async function statusOf({ url, dataDir }: Checkup): Promise<OperatorStatus | string | undefined> {
+  if (!existsSync(join(dataDir, FOLDER))) return undefined
   try {
     const status = await readStatus(url)
-    return status.operator === publicKeysOf(dataDir).operatorAddress ? status : undefined
-  } catch {
-    return undefined
+    if (status.operator === publicKeysOf(dataDir).operatorAddress) return status
+    return `an operator with other keys answers at ${shownUrl(url)}: give the --url of this one`
+  } catch (error) {
+    return reasonOf(error)
   }
+}
+
+function readinessFindings(status: OperatorStatus | undefined): readonly Finding[] {
+  const faults = status?.notReady.map(({ reason }) => ({ what: 'operator', found: 'is not ready', advice: reason }))
+  return faults?.length === 0 ? [{ what: 'operator', found: 'runs with its signer, and is ready' }] : (faults ?? [])
+}
+
+/** An operator has to run once it is registered. It serves no status without its signer. */
+async function absenceFinding(why: string, checkup: Checkup, clients: Nodes['clients'], signal: AbortSignal): Promise<Finding> {
+  const call = { contract: 'producers', method: 'producerOf', args: [publicKeysOf(checkup.dataDir).operatorAddress] } as const
+  const producer = await readerOf(checkup.directory, clients, signal)
+    .then((reader) => reader.read(call))
+    .catch(() => undefined)
+  if (producer === 0n) return { what: 'operator', found: 'is not registered yet, so it need not run' }
+  return { what: 'operator', found: 'does not run, or its signer does not', advice: why }
 }
 
 /** Asks registered nodes to dial the address. If they cannot be read, other findings say why. */
@@ -184,9 +205,9 @@ async function dialFinding(address: string, nodes: Promise<readonly Multiaddr[]>
   return { what: 'port', ...(await checkPort(address, await nodes.catch(() => []))) }
 }
 
-async function nodesOf(directory: Address, clients: Nodes['clients'], signal: AbortSignal): Promise<readonly Multiaddr[]> {
+async function readerOf(directory: Address, clients: Nodes['clients'], signal: AbortSignal): Promise<ReturnType<typeof createReader>> {
   const rpc = await firstOf(clients)
-  return drawNodes(createReader({ rpc, deployment: await readDeployment(callTo(rpc, signal), directory) }))
+  return createReader({ rpc, deployment: await readDeployment(callTo(rpc, signal), directory) })
 }
 
 function diskFinding(dataDir: string): Finding {

@@ -195,7 +195,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     const { stdout } = await openpools(['doctor', '--json', ...flags])
     const findings = JSON.parse(stdout) as readonly Finding[]
     const wrong = findings.filter(({ what, advice }) => advice !== undefined && !['disk', 'memory'].includes(what))
-    assert.deepEqual([findings.length, wrong], [8, []])
+    assert.deepEqual([findings.length, wrong], [9, []])
     assert.equal(findings.find(({ what }) => what === 'port')?.found, 'reached by 1 of 1 other operators')
   })
 
@@ -204,6 +204,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     const findings = JSON.parse((await openpools(['doctor', '--json', ...flags])).stdout) as readonly Finding[]
     const { found = '', advice } = findings.find(({ what }) => what === 'port') ?? {}
     assert.match(found, /^reached by ([12]) of \1 other operators$/, advice)
+    assert.equal(findings.find(({ what }) => what === 'operator')?.found, 'is not registered yet, so it need not run')
   })
 
   it('does not run beside its own doppelganger, on a copy of the folder', async () => {
@@ -229,11 +230,12 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     await second.until('the new address on chain', () => second.said.includes('address registered'))
   })
 
-  it('waits for a beacon node, starts without an execution client from what is stored, and recovers', async () => {
+  it('waits for a beacon node, starts without an execution client from what is stored, and recovers with a new peer key', async () => {
     await Promise.all([beacon.unplug(), execution.unplug()])
     const down = await first.until('both down', ({ ready, endpoints }) => !ready && endpoints.execution[0]?.state === 'down')
     assert.match(down.notReady.map(({ reason }) => reason).join(), /the execution client is down: no execution client answers/)
     await second.stop('SIGKILL')
+    const { peerId } = JSON.parse((await openpools(['replace-peer-key', '--yes', '--json', ...keys('second')])).stdout) as { peerId: string }
     second = run('second', 6)
     const waiting = await second.until('waiting', ({ state }) => state.startsWith('waiting for the beacon node: '))
     assert.equal(waiting.ready, false)
@@ -242,6 +244,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     assert.deepEqual([begun.ready, begun.producers.length], [false, 1])
     assert.ok(begun.notReady.some(({ code }) => code === 'EXECUTION_CLIENT'))
     await execution.plugIn()
+    await second.until('the new key on chain', () => new RegExp(`${peerId}.*address registered|address registered.*${peerId}`).test(second.said))
     for (const each of [first, second]) await each.until('ready', ({ ready, peersConnected }) => ready && peersConnected === 1)
   })
 

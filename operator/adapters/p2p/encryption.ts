@@ -1,8 +1,7 @@
 import { noise } from '@libp2p/noise'
-import { FloodError } from './inbox.ts'
 import { SMALL_PACKET } from './limits.ts'
 import { readLengths } from './noise-lengths.ts'
-import { PeerBudget } from './peer-budget.ts'
+import { FloodError, PeerBudget } from './peer-budget.ts'
 import { holdWindowUpdates } from './window-updates.ts'
 
 type MakeNoise = ReturnType<typeof noise>

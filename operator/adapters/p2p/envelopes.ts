@@ -1,5 +1,5 @@
 import type { ProducerId } from '../../../client/ids.ts'
-import { CHANNELS, type Channel } from '../../core/ports/network.ts'
+import type { Channel } from '../../core/ports/network.ts'
 import { FrameError } from './frames.ts'
 
 /** A message with the producers that it is from and for. One node can serve several. */
@@ -8,19 +8,8 @@ export type Envelope = { readonly from: ProducerId; readonly to: ProducerId; rea
 /** Bytes before the message: the numbers of its sender and its receiver, 4 each, big-endian. */
 export const HEADER_BYTES = 8
 
-/**
- * Each lane has a stream. Large messages of duties have their own, so no vote waits for a block.
- */
-export const LANES = [...CHANNELS, 'block'] as const
-export type Lane = (typeof LANES)[number]
-const BLOCK_BYTES = 16 << 10
-
-export const laneOf = (channel: Channel, { bytes }: Envelope): Lane =>
-  channel === 'duty' && bytes.byteLength > BLOCK_BYTES ? 'block' : channel
-export const channelOf = (lane: Lane): Channel => (lane === 'block' ? 'duty' : lane)
-
-/** Returns the protocol of the streams of a lane. Their frames are envelopes. */
-export const protocolOf = (lane: Lane): string => `/open-pools/${lane}/2`
+/** Returns the protocol of a channel's streams. Their frames are envelopes. */
+export const protocolOf = (channel: Channel): string => `/open-pools/${channel}/2`
 
 /** Returns the header of an envelope. */
 export function headerOf({ from, to }: Envelope): Uint8Array {

@@ -1,90 +1,79 @@
+// What peers may send (docs/decisions/0079-limits-follow-from-honest-traffic.md).
 import type { Channel } from '../../core/ports/network.ts'
 
 const KIB = 1 << 10
 const MIB = 1 << 20
 
+export type Rate = { readonly burst: number; readonly perSecond: number }
 export type ChannelLimits = {
-  /** Bytes of the largest frame. */
-  readonly frame: number
-  /** Bytes that may wait for one peer. The oldest message is dropped first. */
-  readonly queuedBytes: number
-  readonly queuedFrames: number
-  /** Bytes a second that one peer may send, and bytes at once. */
-  readonly bytesPerSecond: number
-  readonly burstBytes: number
-  readonly framesPerSecond: number
-  readonly burstFrames: number
+  /** Bytes of the largest message. */
+  readonly message: number
+  /** What one peer may send. More is dropped. One burst may also wait for a peer. */
+  readonly bytes: Rate
+  readonly messages: Rate
 }
 
 /**
- * The limits of each channel, for each peer.
- * - duty: a block (`MAX_VALUE_BYTES`) with the signatures that justify it
- * - ceremony: the transcript of 24 dealings
- * - pay: what 24 members say about each other
- * - deposit: one partial signature in a slot, for each pair of producers
+ * The limits of each channel, for each peer. A burst has room for the busiest slot between two
+ * nodes with 200 seats. These are the largest messages, in a cluster of 32:
+ * - duty: the summary of a block, with the signatures that justify it in a later round
+ * - ceremony: the roster, with such signatures
+ * - pay: what all members say about each other
+ * - deposit: a partial signature
  */
 export const CHANNEL_LIMITS: Readonly<Record<Channel, ChannelLimits>> = {
-  duty: {
-    frame: 16 * MIB,
-    queuedBytes: 20 * MIB,
-    queuedFrames: 2048,
-    bytesPerSecond: 8 * MIB,
-    burstBytes: 64 * MIB,
-    framesPerSecond: 1000,
-    burstFrames: 5000,
-  },
-  ceremony: {
-    frame: 2 * MIB,
-    queuedBytes: 6 * MIB,
-    queuedFrames: 512,
-    bytesPerSecond: 2 * MIB,
-    burstBytes: 16 * MIB,
-    framesPerSecond: 200,
-    burstFrames: 2000,
-  },
-  pay: {
-    frame: 8 * KIB,
-    queuedBytes: 256 * KIB,
-    queuedFrames: 512,
-    bytesPerSecond: 64 * KIB,
-    burstBytes: 512 * KIB,
-    framesPerSecond: 20,
-    burstFrames: 500,
-  },
-  deposit: {
-    frame: KIB,
-    queuedBytes: 64 * KIB,
-    queuedFrames: 256,
-    bytesPerSecond: 16 * KIB,
-    burstBytes: 128 * KIB,
-    framesPerSecond: 40,
-    burstFrames: 500,
-  },
+  duty: { message: 8 * KIB, bytes: { burst: 6 * MIB, perSecond: 512 * KIB }, messages: { burst: 12_000, perSecond: 1_000 } },
+  ceremony: { message: 16 * KIB, bytes: { burst: 6 * MIB, perSecond: 512 * KIB }, messages: { burst: 6_000, perSecond: 200 } },
+  pay: { message: 8 * KIB, bytes: { burst: 512 * KIB, perSecond: 32 * KIB }, messages: { burst: 500, perSecond: 20 } },
+  deposit: { message: 256, bytes: { burst: 128 * KIB, perSecond: 16 * KIB }, messages: { burst: 500, perSecond: 40 } },
 }
 
+/** Bytes that may be on their way on one stream. So a vote waits behind no more of a ceremony. */
+export const STREAM_WINDOW = 256 * KIB
+
 /**
- * The limits of each peer below the channels, for all its connections together. They are above what
- * the channels let through. Each kind of piece costs time, however few bytes it has.
- * - packets: small reads from the socket
- * - records: messages of Noise
- * - frames: frames of yamux, of any type
+ * What a peer costs below the channels. Each piece costs time, however few bytes it has.
+ * - pieces: small reads from the socket, messages of Noise, and frames of yamux, each on their own
  * - requests: what this node has to answer: new streams, such as heartbeats and circuits
  */
-export const CONNECTION_LIMITS = {
-  bytes: { code: 'TOO_MANY_BYTES', name: 'bytes', burst: 96 * MIB, perSecond: 12 * MIB },
-  packets: { code: 'TOO_MANY_FRAMES', name: 'small packets', burst: 12_000, perSecond: 2_000 },
-  records: { code: 'TOO_MANY_FRAMES', name: 'encrypted messages', burst: 12_000, perSecond: 2_000 },
-  frames: { code: 'TOO_MANY_FRAMES', name: 'yamux frames', burst: 12_000, perSecond: 2_000 },
-  requests: { code: 'TOO_MANY_STREAMS', name: 'connections, streams and pings', burst: 256, perSecond: 8 },
-} as const
+export type ConnectionLimits = Readonly<Record<'bytes' | 'pieces' | 'requests', Rate>>
+
+/**
+ * The limits of a peer that this node needs, for all its connections together. They are above what
+ * its channels and the circuits of a relay carry. A peer that sends more is refused for a while.
+ */
+export const CONNECTION_LIMITS: ConnectionLimits = {
+  bytes: { burst: 36 * MIB, perSecond: 4 * MIB },
+  pieces: { burst: 12_000, perSecond: 2_000 },
+  requests: { burst: 256, perSecond: 8 },
+}
+
+/** The most guests: registered nodes that this one does not need. */
+export const MOST_GUESTS = 128
+
+/** The limits of guests (docs/decisions/0080-one-budget-for-all-guests.md). */
+export const GUEST_LIMITS = {
+  /** The most that one guest may send. */
+  each: {
+    bytes: { burst: 2 * MIB, perSecond: 128 * KIB },
+    pieces: { burst: 2_000, perSecond: 200 },
+    requests: { burst: 64, perSecond: 4 },
+  },
+  /** What each place of a guest has, whatever the others send: for heartbeats, pings and votes. */
+  always: { bytes: { burst: 32 * KIB, perSecond: 2 * KIB }, pieces: { burst: 100, perSecond: 5 }, requests: { burst: 8, perSecond: 0.25 } },
+  /** What all guests together may send beside that, such as relayed ceremonies. */
+  shared: {
+    bytes: { burst: 4 * MIB, perSecond: 512 * KIB },
+    pieces: { burst: 6_000, perSecond: 750 },
+    requests: { burst: 256, perSecond: 16 },
+  },
+} satisfies Record<string, ConnectionLimits>
 
 /** The limits of a node of which the chain has not said yet whose it is. */
-export const STRANGER_LIMITS = {
-  bytes: { ...CONNECTION_LIMITS.bytes, burst: 8 * KIB, perSecond: 0 },
-  packets: { ...CONNECTION_LIMITS.packets, burst: 64, perSecond: 0 },
-  records: { ...CONNECTION_LIMITS.records, burst: 64, perSecond: 0 },
-  frames: { ...CONNECTION_LIMITS.frames, burst: 64, perSecond: 0 },
-  requests: { ...CONNECTION_LIMITS.requests, burst: 8, perSecond: 0 },
+export const STRANGER_LIMITS: ConnectionLimits = {
+  bytes: { burst: 8 * KIB, perSecond: 0 },
+  pieces: { burst: 64, perSecond: 0 },
+  requests: { burst: 8, perSecond: 0 },
 }
 
 /** Bytes below which a packet counts as small. Large messages fill their packets. */
@@ -92,7 +81,7 @@ export const SMALL_PACKET = 512
 
 /**
  * The limits of circuits. What they carry on a connection stays below `CONNECTION_LIMITS`. So
- * nobody can make a peer refuse its relay, or a relay its peer.
+ * nobody can make a peer refuse its relay, or a relay its member.
  */
 export const RELAY_LIMITS = {
   /** Circuits in all. Half of them are only for members of the relay's own clusters. */
@@ -104,17 +93,17 @@ export const RELAY_LIMITS = {
   requestsOfPair: { burst: 4, perSecond: 0.05 },
   /** The part of `toPeer.requests` that guests may use. */
   requestsOfGuests: { burst: 32, perSecond: 2 },
-  /** What goes one way through a circuit, and to one peer through all. Only small pieces count. */
-  smallPiece: 4 * KIB,
-  ofCircuit: { bytes: { burst: 20 * MIB, perSecond: 2 * MIB }, pieces: { burst: 2_000, perSecond: 300 } },
-  /** What a circuit may carry beside `toPeer`, which liars can use up. All pieces count. */
-  alwaysOfCircuit: { bytes: { burst: 256 * KIB, perSecond: 16 * KIB }, pieces: { burst: 48, perSecond: 16 } },
+  /** What goes to one peer through all circuits. A piece can be as small as one packet. */
   toPeer: {
-    bytes: { burst: 24 * MIB, perSecond: 3 * MIB },
-    pieces: { burst: 2_500, perSecond: 500 },
+    bytes: { burst: 14 * MIB, perSecond: 1.5 * MIB },
+    pieces: { burst: 8_000, perSecond: 1_000 },
     requests: { burst: 64, perSecond: 3 },
   },
-  /** Bytes that wait for a slow receiver: in one circuit, and in all. */
-  waitingOfCircuit: 4 * MIB,
-  waiting: 64 * MIB,
+  /** What a circuit may carry beside `toPeer`, which liars can use up. */
+  alwaysOfCircuit: { bytes: { burst: 128 * KIB, perSecond: 16 * KIB }, pieces: { burst: 48, perSecond: 16 } },
+  /**
+   * Bytes that wait for slow receivers: in one circuit, for all members, and for all others. An
+   * honest sender has no more on its way than the windows of its four channels.
+   */
+  waiting: { ofCircuit: 5 * STREAM_WINDOW, forMembers: 16 * MIB, forOthers: 8 * MIB },
 }

@@ -5,7 +5,7 @@ import type { RegisteredPeer } from './address-book.ts'
 import { receive } from './heartbeats.ts'
 import { STRANGER_LIMITS } from './limits.ts'
 import type { Peer } from './peer.ts'
-import { PeerBudget } from './peer-budget.ts'
+import { PeerBudget, spending } from './peer-budget.ts'
 import type { Connection, Stream } from './types.ts'
 
 /** The dialer sends the number of one of its producers: 4 bytes, big-endian. */
@@ -57,7 +57,7 @@ export class Lobby {
     if (known !== undefined) return known.budget
     const [oldest] = this.#waiting.keys()
     if (oldest !== undefined && this.#waiting.size >= MOST_WAITING) this.#leave(oldest, undefined)
-    const budget = new PeerBudget(undefined, STRANGER_LIMITS)
+    const budget = new PeerBudget(undefined, spending(STRANGER_LIMITS))
     const timer = setTimeout(() => this.#leave(peerId, undefined), WAIT_MS).unref()
     this.#waiting.set(peerId, { budget, timer, outcome: Promise.withResolvers() })
     return budget

@@ -1,7 +1,8 @@
 import { yamux } from '@libp2p/yamux'
+import { CHANNELS } from '../../core/ports/network.ts'
 import { budgetOf } from './encryption.ts'
-import { FloodError } from './inbox.ts'
-import type { PeerBudget } from './peer-budget.ts'
+import { RELAY_LIMITS, STREAM_WINDOW } from './limits.ts'
+import { FloodError, type PeerBudget } from './peer-budget.ts'
 import { isCircuit } from './relay.ts'
 import type { Stream } from './types.ts'
 
@@ -12,15 +13,13 @@ const [SYN, ACK] = [1, 2]
 
 /** Streams of a connection at a time, in each direction. */
 export const MAX_STREAMS = 64
-/** Bytes of the largest window that the library grants. No frame can be larger. */
-const MAX_WINDOW = 1 << 20
 /**
  * Bytes that a peer may send on a stream before it has a protocol, and on a stream that this node
  * has opened. The library would keep megabytes there, or answer each line of multistream-select.
  */
 const ANSWER_BYTES = 512
-/** Bytes that may wait for a peer that does not read: above the largest frames of all channels. */
-const UNREAD_BYTES = 24 << 20
+/** Bytes that may wait for a peer that does not read: a window for each channel and circuit. */
+const UNREAD_BYTES = (CHANNELS.length + RELAY_LIMITS.circuitsOfPeer) * STREAM_WINDOW
 
 type Factory = ReturnType<ReturnType<typeof yamux>>
 type Decrypted = Parameters<Factory['createStreamMuxer']>[0]
@@ -35,7 +34,7 @@ export function boundedYamux(): () => Factory {
     const inner = yamux({
       maxInboundStreams: MAX_STREAMS,
       maxOutboundStreams: MAX_STREAMS,
-      streamOptions: { maxStreamWindowSize: MAX_WINDOW },
+      streamOptions: { maxStreamWindowSize: STREAM_WINDOW },
     })()
     return {
       protocol: inner.protocol,
@@ -94,8 +93,11 @@ class YamuxFrames {
     this.#filled += piece.byteLength
     if (this.#filled < HEADER_BYTES) return
     const [version, type, flags, length] = [header.readUInt8(0), header.readUInt8(1), header.readUInt16BE(2), header.readUInt32BE(8)]
-    if (version !== 0 || type > GO_AWAY || (type === DATA && length > MAX_WINDOW)) {
-      throw new FloodError('BAD_FRAME', `expected a yamux frame of at most ${MAX_WINDOW} bytes, got the header ${header.toString('hex')}`)
+    if (version !== 0 || type > GO_AWAY || (type === DATA && length > STREAM_WINDOW)) {
+      throw new FloodError(
+        'BAD_FRAME',
+        `expected a yamux frame of at most ${STREAM_WINDOW} bytes, got the header ${header.toString('hex')}`,
+      )
     }
     this.#budget.spend('frames')
     // This flag opens a stream, or makes a ping.

@@ -4,11 +4,10 @@ import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
 import type { PoolId, ProducerId, Slot } from '../../../client/ids.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { listenFailure } from '../../core/listen-failure.ts'
-import type { Channel, MessageHandler, Network, Reached } from '../../core/ports/network.ts'
+import { CHANNELS, type Channel, type MessageHandler, type Network, type Reached } from '../../core/ports/network.ts'
 import { AddressBook, ownPlacesOf, type PeerNode, type RegisteredPeer, type Registry } from './address-book.ts'
 import { DIAL_BACK, DialBack } from './dial-back.ts'
-import { type Envelope, LANES, protocolOf } from './envelopes.ts'
-import { FrameMemory } from './frame-memory.ts'
+import { type Envelope, protocolOf } from './envelopes.ts'
 import { answerHeartbeat, CHALLENGE, HEARTBEAT, type HeartbeatReport, type Heartbeats } from './heartbeats.ts'
 import { CONNECT_MS, createHost, type Host, quicOf } from './host.ts'
 import { privateKeyFromSeed } from './identity.ts'
@@ -18,6 +17,7 @@ import { HELLO, Lobby, sayHello, speakerOf } from './lobby.ts'
 import { MessageScheduler } from './message-scheduler.ts'
 import type { Dialer } from './paths.ts'
 import type { Peer, PeerShell, PeerStatus } from './peer.ts'
+import { GuestBudget } from './peer-budget.ts'
 import { PeerSet, type Peers } from './peer-set.ts'
 import { servePortChecks } from './port-check.ts'
 import { Dialable, isLoopback, NEARBY } from './reachability.ts'
@@ -60,7 +60,8 @@ export async function startNetwork({ selves, seed, listen, isLocalChain, registr
   const privateKey = await privateKeyFromSeed(seed)
   const peerId = peerIdFromPrivateKey(privateKey).toString()
   const handlers = new Map(selves.map((self) => [self, new Map<Channel, MessageHandler>()]))
-  const turns = new MessageScheduler()
+  // Each channel has a queue of its own. So no vote waits for the messages of a ceremony.
+  const turns = new Map(CHANNELS.map((channel) => [channel, new MessageScheduler()]))
   const arrivals = new InboundLimiter((id): boolean => peers.get(id)?.isWanted === true)
   let ownPlaces: readonly Multiaddr[] = []
   let speaker = speakerOf(selves, [], peerId)
@@ -89,7 +90,7 @@ export async function startNetwork({ selves, seed, listen, isLocalChain, registr
   }
   const shell: PeerShell = {
     onEnvelope(channel: Channel, { from, to, bytes }: Envelope): void {
-      turns.do(() => {
+      turns.get(channel)?.do(() => {
         try {
           handlers.get(to)?.get(channel)?.(from, bytes)
         } catch (error) {
@@ -97,7 +98,8 @@ export async function startNetwork({ selves, seed, listen, isLocalChain, registr
         }
       })
     },
-    memory: new FrameMemory(),
+    guests: new GuestBudget(),
+    onGuestLimit: ({ producers: from }, reason) => log.debug('guest sent away for a while', { from, reason: reason.message }),
     onOffence: ({ producers: from }, reason) => log.warn('peer refused for a while', { from, reason: reason.message }),
     serves: (peer, producer) => peers.adopt(peer, producer),
     onKnown: (node) => arrivals.know(node.peerId, node.places),
@@ -151,7 +153,7 @@ export async function startNetwork({ selves, seed, listen, isLocalChain, registr
       { maxInboundStreams: 8, maxOutboundStreams: 8 },
     )
   await node.handle(HELLO, (stream, from) => lobby.hear(stream, from))
-  for (const lane of LANES) await serve(protocolOf(lane), (stream, from, peer) => peer.receiveFrom(from, stream, lane))
+  for (const channel of CHANNELS) await serve(protocolOf(channel), (stream, from, peer) => peer.receiveFrom(from, stream, channel))
   await serve(PING, (stream, from, peer) => peer.receiveFrom(from, stream))
   await serve(DIAL_BACK, (stream, _, peer) => dialBack.answer(stream, peer.node, own()))
   await serve(HEARTBEAT, answerHeartbeat)
@@ -177,7 +179,7 @@ export async function startNetwork({ selves, seed, listen, isLocalChain, registr
   const directs = (): readonly Connection[] => peers.all.flatMap(({ direct }) => direct ?? [])
   const ticks = setInterval(() => {
     const now = Date.now()
-    for (const peer of peers.all) peer.tick(now)
+    for (const peer of peers.all) peer.tick()
     peers.advance(now)
     dialBack.ask(ownPlaces.length > 0 ? directs() : [], now).catch(() => undefined)
   }, TICK_MS)

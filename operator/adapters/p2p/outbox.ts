@@ -12,7 +12,7 @@ const STALE_MS = 3_000
 const STUCK_MS = 10_000
 /** Milliseconds for messages on their way when the peer has a newer connection. */
 const CLOSE_MS = 2_000
-/** Bytes up to which messages are joined into one packet. */
+/** Bytes up to which messages are joined into one write. */
 const JOIN_BYTES = 64 << 10
 
 type Waiting = { readonly envelope: Envelope; readonly at: number }
@@ -44,13 +44,13 @@ export class Outbox {
   /** Adds a message. Never throws or waits. If there is no room, the oldest message is dropped. */
   push(envelope: Envelope): void {
     const { bytes } = envelope
-    if (bytes.byteLength === 0 || bytes.byteLength > this.#limits.frame) {
+    if (bytes.byteLength === 0 || bytes.byteLength > this.#limits.message) {
       this.dropped++
       return
     }
     this.#queue.push({ envelope, at: Date.now() })
     this.#queuedBytes += bytes.byteLength
-    while (this.#queuedBytes > this.#limits.queuedBytes || this.#queue.length > this.#limits.queuedFrames) this.#drop()
+    while (this.#queuedBytes > this.#limits.bytes.burst || this.#queue.length > this.#limits.messages.burst) this.#drop()
     if (this.#pumping) return
     this.#pumping = true
     // Sends after all present messages are handled, so that their answers leave together.
@@ -86,16 +86,14 @@ export class Outbox {
     for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
       const { envelope } = next
       const { bytes } = envelope
-      if (size > 0 && size + bytes.byteLength > JOIN_BYTES) break
+      if (size + bytes.byteLength > JOIN_BYTES) break
       this.#queue.shift()
       this.#queuedBytes -= bytes.byteLength
       this.sent++
       pieces.push(frameHeader(HEADER_BYTES + bytes.byteLength), headerOf(envelope), bytes)
       size += bytes.byteLength
     }
-    if (pieces.length === 0) return
-    if (size <= JOIN_BYTES) stream.send(Buffer.concat(pieces))
-    else for (const piece of pieces) stream.send(piece)
+    stream.send(Buffer.concat(pieces))
   }
 
   /** Sends on the newest connection from now on. */

@@ -1,34 +1,89 @@
+import { OpenPoolsError } from '../../../client/errors.ts'
 import { TokenBucket } from '../../core/token-bucket.ts'
-import { FloodError } from './inbox.ts'
-import { CONNECTION_LIMITS, type STRANGER_LIMITS } from './limits.ts'
+import { CONNECTION_LIMITS, type ConnectionLimits, GUEST_LIMITS, MOST_GUESTS } from './limits.ts'
 
-type Limits = typeof STRANGER_LIMITS
-type Cost = keyof Limits
+/**
+ * Says how a peer sent more than a connection allows. The peer is refused for a while.
+ * - TOO_MANY_BYTES: more bytes a second than the limit
+ * - TOO_MANY_FRAMES: more packets and frames a second than the limit
+ * - TOO_MANY_STREAMS: more connections, streams and pings than the limit
+ * - BAD_FRAME: a frame of the connection is too large, or of no known type
+ * - NOT_READING: the peer goes on sending, and does not read
+ * - GUEST_LIMIT: more than a guest may send, or than is left for all guests. It may be honest
+ */
+export class FloodError extends OpenPoolsError<
+  'TOO_MANY_BYTES' | 'TOO_MANY_FRAMES' | 'TOO_MANY_STREAMS' | 'BAD_FRAME' | 'NOT_READING' | 'GUEST_LIMIT'
+> {}
+
+const COSTS = {
+  bytes: { limit: 'bytes', code: 'TOO_MANY_BYTES', name: 'bytes' },
+  packets: { limit: 'pieces', code: 'TOO_MANY_FRAMES', name: 'small packets' },
+  records: { limit: 'pieces', code: 'TOO_MANY_FRAMES', name: 'encrypted messages' },
+  frames: { limit: 'pieces', code: 'TOO_MANY_FRAMES', name: 'yamux frames' },
+  messages: { limit: 'pieces', code: 'TOO_MANY_FRAMES', name: 'messages' },
+  requests: { limit: 'requests', code: 'TOO_MANY_STREAMS', name: 'connections, streams and pings' },
+} as const
+type Cost = keyof typeof COSTS
+
+/** Takes from a budget. Throws `FloodError` if it is used up. */
+export type Spend = (cost: Cost, count: number) => void
+
+/** Returns what takes from `times` these limits. It returns false if too little is left. */
+function bucketsOf(limits: ConnectionLimits, times = 1): (cost: Cost, count: number) => boolean {
+  const buckets = new Map<Cost, TokenBucket>()
+  return (cost, count) => {
+    const [{ burst, perSecond }, now] = [limits[COSTS[cost].limit], Date.now()]
+    const bucket = buckets.get(cost) ?? new TokenBucket({ burst: times * burst, perSecond: times * perSecond }, now)
+    buckets.set(cost, bucket)
+    return bucket.take(count, now)
+  }
+}
+
+/** Returns a new budget with these limits. */
+export function spending(limits: ConnectionLimits): Spend {
+  const take = bucketsOf(limits)
+  return (cost, count) => {
+    if (take(cost, count)) return
+    const { limit, code, name } = COSTS[cost]
+    throw new FloodError(code, `expected at most ${limits[limit].burst} ${name} at once, and ${limits[limit].perSecond} a second`)
+  }
+}
+
+/** Bounds what all guests of a node send together. No new connection or key adds to it. */
+export class GuestBudget {
+  readonly #ofPlaces = bucketsOf(GUEST_LIMITS.always, MOST_GUESTS)
+  readonly #shared = bucketsOf(GUEST_LIMITS.shared)
+
+  /** Returns the budget of one more guest. */
+  add(): Spend {
+    const [each, always] = [bucketsOf(GUEST_LIMITS.each), bucketsOf(GUEST_LIMITS.always)]
+    return (cost, count) => {
+      if (!each(cost, count)) throw new FloodError('GUEST_LIMIT', `expected fewer ${COSTS[cost].name} from a guest`)
+      if ((always(cost, count) && this.#ofPlaces(cost, count)) || this.#shared(cost, count)) return
+      throw new FloodError('GUEST_LIMIT', `expected fewer ${COSTS[cost].name} from all guests together`)
+    }
+  }
+}
 
 /**
  * Limits what one peer sends below the channels. All its connections share one budget, so a new
  * connection gives it nothing.
  */
 export class PeerBudget {
-  readonly #buckets = new Map<Cost, TokenBucket>()
   readonly #onOffence: (reason: Error) => void
-  readonly #limits: Limits
+  readonly #spend: Spend
   /** The budget that is charged in place of this one, once it is known whose connection it is. */
   heir: PeerBudget | undefined
 
-  constructor(onOffence: (reason: Error) => void = () => {}, limits: Limits = CONNECTION_LIMITS) {
+  constructor(onOffence: (reason: Error) => void = () => {}, spend = spending(CONNECTION_LIMITS)) {
     this.#onOffence = onOffence
-    this.#limits = limits
+    this.#spend = spend
   }
 
   /** Takes from the budget. Throws `FloodError` if it is used up. */
   spend(cost: Cost, count = 1): void {
     const charged = this.heir ?? this
-    const [limit, now] = [charged.#limits[cost], Date.now()]
-    const bucket = charged.#buckets.get(cost) ?? new TokenBucket(limit, now)
-    charged.#buckets.set(cost, bucket)
-    if (bucket.take(count, now)) return
-    throw new FloodError(limit.code, `expected at most ${limit.burst} ${limit.name} at once, and ${limit.perSecond} a second`)
+    charged.#spend(cost, count)
   }
 
   /** Runs work on a connection. A `FloodError` of it ends the connection, and is an offence. */

@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto'
 import type { PoolId, ProducerId } from '../../../client/ids.ts'
 import type { AddressBook, PeerNode, RegisteredPeer } from './address-book.ts'
+import { MOST_GUESTS } from './limits.ts'
 import { type Dialer, Paths } from './paths.ts'
 import { Peer, type PeerShell } from './peer.ts'
 
@@ -13,9 +14,8 @@ export type Cluster = { readonly pool: PoolId; readonly members: readonly Produc
  */
 export type Peers = { readonly clusters: readonly Cluster[]; readonly registered: readonly RegisteredPeer[] }
 
-/** The most guests and connections of wanted peers together, and the most guests. */
+/** The most guests and connections of wanted peers together. */
 export const MOST_CONNECTIONS = 200
-export const MOST_GUESTS = 128
 /** Nodes that keep the heartbeats of this node, and of how many they are the first that answer. */
 export const WITNESSES = { wanted: 4, drawn: 24 }
 /**

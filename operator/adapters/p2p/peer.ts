@@ -1,17 +1,18 @@
 import type { ProducerId } from '../../../client/ids.ts'
-import type { Channel } from '../../core/ports/network.ts'
+import { CHANNELS, type Channel } from '../../core/ports/network.ts'
 import type { PeerNode } from './address-book.ts'
-import { channelOf, type Envelope, LANES, type Lane, laneOf, protocolOf, readEnvelope } from './envelopes.ts'
-import type { FrameMemory } from './frame-memory.ts'
+import { type Envelope, protocolOf, readEnvelope } from './envelopes.ts'
 import { Inbox } from './inbox.ts'
-import { CHANNEL_LIMITS } from './limits.ts'
+import { CHANNEL_LIMITS, CONNECTION_LIMITS } from './limits.ts'
 import { Link, relayOf } from './link.ts'
 import { Outbox } from './outbox.ts'
-import { PeerBudget } from './peer-budget.ts'
+import { FloodError, type GuestBudget, PeerBudget, spending } from './peer-budget.ts'
 import type { Connection, Stream } from './types.ts'
 
 const FIRST_REFUSAL_MS = 60_000
 const LAST_REFUSAL_MS = 600_000
+/** Milliseconds for which a guest stays out after it has met a limit of guests. */
+const GUEST_PAUSE_MS = 10_000
 /**
  * Direct connections of one peer at a time, and as many relayed ones. A guest has as many in all.
  * Two dials at once and a dead connection are usual.
@@ -42,11 +43,12 @@ export type PeerStatus = {
 export type PeerShell = {
   readonly onEnvelope: (channel: Channel, envelope: Envelope) => void
   readonly onOffence: (from: PeerNode, reason: Error) => void
+  readonly onGuestLimit: (from: PeerNode, reason: Error) => void
   /** Returns whether the chain says that the peer serves this producer too. */
   readonly serves: (peer: Peer, producer: ProducerId) => boolean
   readonly onKnown: (node: PeerNode) => void
   readonly onForgotten: (peerId: string) => void
-  readonly memory: FrameMemory
+  readonly guests: GuestBudget
 }
 
 /** Keeps the connections and streams of another node, and its limits. */
@@ -56,15 +58,16 @@ export class Peer {
   isMember = false
   isWanted = false
   readonly #shell: PeerShell
-  readonly #outboxes = new Map<Lane, Outbox>()
-  readonly #inboxes = new Map<Lane, Inbox>()
+  readonly #outboxes = new Map<Channel, Outbox>()
+  readonly #inboxes = new Map<Channel, Inbox>()
   /** The connections, the newest first. */
   links: readonly Link[] = []
   /** The connection that takes the messages. */
   #used: Link | undefined
-  readonly budget = new PeerBudget((reason) => this.#refuse(reason))
+  readonly budget: PeerBudget
   #refusalMs = FIRST_REFUSAL_MS
   #refusedUntil = 0
+  #pausedUntil = 0
   #closed = false
 
   /** Messages that named a producer of another node, or of none. */
@@ -75,11 +78,13 @@ export class Peer {
   constructor(node: PeerNode, shell: PeerShell) {
     this.node = node
     this.#shell = shell
-    for (const lane of LANES) {
-      const limits = CHANNEL_LIMITS[channelOf(lane)]
-      const onFrame = (frame: Uint8Array): void => this.#onFrame(channelOf(lane), frame)
-      this.#outboxes.set(lane, new Outbox({ limits, open: (signal) => this.#openStream(lane, signal) }))
-      this.#inboxes.set(lane, new Inbox(limits, { onFrame, onOffence: (reason) => this.#refuse(reason), memory: shell.memory }))
+    const [asWanted, asGuest] = [spending(CONNECTION_LIMITS), shell.guests.add()]
+    const onOffence = (reason: Error): void => this.#refuse(reason)
+    this.budget = new PeerBudget(onOffence, (cost, count) => (this.isWanted ? asWanted : asGuest)(cost, count))
+    for (const channel of CHANNELS) {
+      const limits = CHANNEL_LIMITS[channel]
+      this.#outboxes.set(channel, new Outbox({ limits, open: (signal) => this.#openStream(channel, signal) }))
+      this.#inboxes.set(channel, new Inbox(limits, { onFrame: (frame) => this.#onFrame(channel, frame), onOffence }))
     }
   }
 
@@ -119,14 +124,15 @@ export class Peer {
     return [...new Set([this.used ?? [], this.connections].flat().flatMap((connection) => relayOf(connection) ?? []))]
   }
 
+  /** Whether nothing is exchanged now. The pause of a guest ends when this node needs it. */
   get refused(): boolean {
-    return Date.now() < this.#refusedUntil
+    return Date.now() < Math.max(this.#refusedUntil, this.isWanted ? 0 : this.#pausedUntil)
   }
 
   send(channel: Channel, envelope: Envelope): void {
     // A connection is watched closely only if another one could take its place.
     if (this.links.length > 1) this.#used?.sent()
-    if (!this.refused) this.#outboxes.get(laneOf(channel, envelope))?.push(envelope)
+    if (!this.refused) this.#outboxes.get(channel)?.push(envelope)
   }
 
   /** Takes a new connection, whoever dialed. */
@@ -146,11 +152,11 @@ export class Peer {
     this.#choose()
   }
 
-  /** Reads a new stream: the messages of a lane, or otherwise pings. */
-  receiveFrom(from: Connection, stream: Stream, lane?: Lane): void {
+  /** Reads a new stream: the messages of a channel, or otherwise pings. */
+  receiveFrom(from: Connection, stream: Stream, channel?: Channel): void {
     if (!this.admits(stream)) return
     const link = this.links.find(({ connection }) => connection === from)
-    const reader = lane === undefined ? link : this.#inboxes.get(lane)
+    const reader = channel === undefined ? link : this.#inboxes.get(channel)
     reader?.attach(stream)
     stream.addEventListener('message', () => link?.heard())
   }
@@ -163,13 +169,12 @@ export class Peer {
   }
 
   /** Looks at the connections and streams. It is called once in `TICK_MS`. */
-  tick(now: number): void {
+  tick(): void {
     for (const link of this.links) link.tick(this.isWanted)
     this.#choose()
     if (this.links.some(({ connection, isWell, readyMs = 0 }) => connection.direct && isWell && readyMs > CIRCUITS_KEPT_MS)) {
       this.#end(({ direct, direction }) => !direct && direction === 'outbound', 'there is a direct connection')
     }
-    for (const inbox of this.#inboxes.values()) inbox.checkProgress(now)
     for (const outbox of this.#outboxes.values()) outbox.pump()
   }
 
@@ -209,6 +214,8 @@ export class Peer {
 
   #onFrame(channel: Channel, frame: Uint8Array): void {
     const envelope = readEnvelope(frame)
+    // A guest may be a member that has read the draw first. Its messages count among all guests'.
+    if (!this.isWanted) this.budget.spend('messages')
     // The connection proves the node, and the chain says for which producers it may speak.
     if (this.node.producers.includes(envelope.from) || this.#shell.serves(this, envelope.from)) this.#shell.onEnvelope(channel, envelope)
     else this.#strayed++
@@ -218,6 +225,12 @@ export class Peer {
   // each offence.
   #refuse(reason: Error): void {
     if (this.#closed || this.refused) return
+    if (reason instanceof FloodError && reason.code === 'GUEST_LIMIT') {
+      this.#pausedUntil = Date.now() + GUEST_PAUSE_MS
+      this.#disconnect(reason)
+      this.#shell.onGuestLimit(this.node, reason)
+      return
+    }
     this.#refusedUntil = Date.now() + this.#refusalMs
     this.#refusalMs = Math.min(LAST_REFUSAL_MS, this.#refusalMs * 2)
     this.#disconnect(reason)
@@ -228,12 +241,11 @@ export class Peer {
     const { connections } = this
     this.links = []
     this.#used = undefined
-    for (const inbox of this.#inboxes.values()) inbox.detach()
     for (const connection of connections) connection.abort(reason)
   }
 
-  async #openStream(lane: Lane, given: AbortSignal): Promise<Stream> {
+  async #openStream(channel: Channel, given: AbortSignal): Promise<Stream> {
     if (this.used === undefined) throw new Error('not connected')
-    return this.used.newStream(protocolOf(lane), { signal: AbortSignal.any([given, AbortSignal.timeout(STREAM_TIMEOUT_MS)]) })
+    return this.used.newStream(protocolOf(channel), { signal: AbortSignal.any([given, AbortSignal.timeout(STREAM_TIMEOUT_MS)]) })
   }
 }

@@ -1,13 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { quic } from '@chainsafe/libp2p-quic'
-import { SMALL_PACKET } from './limits.ts'
+import { SMALL_PACKET, STREAM_WINDOW } from './limits.ts'
 import { MAX_STREAMS, negotiatingAtOnce, StreamAnswers } from './muxer.ts'
 import { PeerBudget } from './peer-budget.ts'
 import { beforeData, type Components, type PeerId, type Stream, withMembers } from './types.ts'
 
-/** Bytes that may be on their way: on a stream, and on a connection. A node keeps no more. */
-const STREAM_WINDOW = 1 << 20
-const CONNECTION_WINDOW = 3 << 20
+/** Bytes that may be on their way on a connection. A node keeps no more. */
+const CONNECTION_WINDOW = 4 * STREAM_WINDOW
 /** Bytes of the largest read. */
 const READ_BYTES = 128 << 10
 /**
@@ -76,8 +75,8 @@ type Reading = { read(bytes: number): Promise<Uint8Array | null> }
 type Opening = Record<'inboundStream' | 'outboundStream', () => Promise<Reading>>
 
 /**
- * Lets streams read large messages in large pieces. The library asks its thread for 4 KiB at a
- * time, and on a busy machine each answer takes milliseconds.
+ * Lets streams read a burst of messages in large pieces. The library asks its thread for 4 KiB at
+ * a time, and on a busy machine each answer takes milliseconds.
  */
 function readingAtOnce(muxers: Muxers): Muxers {
   const { connection } = (muxers as Muxers & { readonly init: { readonly connection: Opening } }).init

@@ -17,6 +17,7 @@ export type RelayedPeer = {
   /** The best connection that is not relayed itself. */
   readonly direct: Connection | undefined
   readonly isMember: boolean
+  readonly isWanted: boolean
 }
 type Find = (peerId: string) => RelayedPeer | undefined
 type Handler = Parameters<Components['registrar']['handle']>
@@ -59,7 +60,8 @@ export function circuits(find: Find) {
   const make = circuitRelayTransport()
   const watch = (stream: Stream, id: PeerId): boolean => {
     const relay = find(id.toString())
-    if (relay === undefined) return false
+    // A guest is no relay. Each circuit would cost a handshake, and share the budget of guests.
+    if (relay === undefined || (stream.direction === 'inbound' && !relay.isWanted)) return false
     // The other end can make this node answer much. The relay would blame this node for that.
     boundSending(stream, relay)
     stream.addEventListener('remoteCloseWrite', () => stream.abort(new Error('the relay has ended the circuit')))
@@ -87,7 +89,7 @@ function boundRequest(stream: Stream, writes: number): void {
 }
 
 type Rates = Readonly<Record<'bytes' | 'pieces', TokenBucket>>
-const ratesOf = ({ bytes, pieces }: (typeof RELAY_LIMITS)['ofCircuit']): Rates => ({
+const ratesOf = ({ bytes, pieces }: (typeof RELAY_LIMITS)['alwaysOfCircuit']): Rates => ({
   bytes: new TokenBucket(bytes, Date.now()),
   pieces: new TokenBucket(pieces, Date.now()),
 })
@@ -100,16 +102,15 @@ const sentTo = new WeakMap<RelayedPeer, Rates>()
  * goes on, whatever the others carry.
  */
 export function boundSending(stream: Stream, peer: RelayedPeer): void {
-  const [most, always] = [ratesOf(RELAY_LIMITS.ofCircuit), ratesOf(RELAY_LIMITS.alwaysOfCircuit)]
+  const always = ratesOf(RELAY_LIMITS.alwaysOfCircuit)
   const shared = sentTo.get(peer) ?? ratesOf(RELAY_LIMITS.toPeer)
   sentTo.set(peer, shared)
   const send = stream.send.bind(stream)
   let isOver = false
   stream.send = (data) => {
     if (isOver) return true
-    const [now, small] = [Date.now(), data.byteLength < RELAY_LIMITS.smallPiece ? 1 : 0]
-    const fits = ({ bytes, pieces }: Rates, count: number): boolean => bytes.take(data.byteLength, now) && pieces.take(count, now)
-    if (fits(most, small) && (fits(always, 1) || fits(shared, small))) return send(data)
+    const fits = ({ bytes, pieces }: Rates): boolean => bytes.take(data.byteLength, Date.now()) && pieces.take(1, Date.now())
+    if (fits(always) || fits(shared)) return send(data)
     isOver = true
     // An end in the middle of a write would throw into the layers above.
     setImmediate(() => stream.abort(new Error('the circuit carries too much')))
@@ -191,10 +192,10 @@ export class Relay {
     stream.addEventListener('close', () => this.#ends.delete(stream))
     boundSending(stream, peer)
     const send = stream.send.bind(stream)
-    stream.maxWriteBufferLength = RELAY_LIMITS.waitingOfCircuit
+    stream.maxWriteBufferLength = RELAY_LIMITS.waiting.ofCircuit
     stream.send = (data) => {
       send(data)
-      if (stream.writeBufferLength > 0) this.#boundWaiting()
+      if (stream.writeBufferLength > 0) this.#boundWaiting(peer)
       // Otherwise the library would wait, and keep without any limit what comes meanwhile.
       return true
     }
@@ -202,9 +203,11 @@ export class Relay {
     return true
   }
 
-  #boundWaiting(): void {
-    const ends = [...this.#ends.keys()]
-    if (ends.reduce((sum, { writeBufferLength }) => sum + writeBufferLength, 0) <= RELAY_LIMITS.waiting) return
+  /** Ends the fullest circuit if too much waits. What waits for guests ends none to a member. */
+  #boundWaiting({ isMember }: RelayedPeer): void {
+    const ends = [...this.#ends].flatMap(([end, peer]) => (peer.isMember === isMember ? [end] : []))
+    const most = RELAY_LIMITS.waiting[isMember ? 'forMembers' : 'forOthers']
+    if (ends.reduce((sum, { writeBufferLength }) => sum + writeBufferLength, 0) <= most) return
     const fullest = ends.reduce((a, b) => (a.writeBufferLength < b.writeBufferLength ? b : a))
     fullest.abort(new Error('too many bytes wait at this relay'))
   }

@@ -60,6 +60,9 @@ const HEADS_TIMED = 8
 const LATE_MS = 12_000
 const NO_RELAY =
   'no operator with an open port answers, so no member can reach this one: check the line. If there is none, open a port and give --address'
+const LOOKS_FOR_RELAY = 'the operator looks for a relay'
+/** Milliseconds for which it is usual to have no relay: after a start, or with a new address. */
+const RELAY_PATIENCE_MS = 30_000
 const LOOK_MS = 5_000
 const FULL: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
 
@@ -70,6 +73,8 @@ export class Readiness {
   readonly #diskFailure: () => unknown
   /** When the execution client's head last moved. */
   #movedAt: Milliseconds
+  /** Since when the operator runs without a way on which others reach it. */
+  #unreachedSince: Milliseconds | undefined
   /** Milliseconds from the start of a slot to its head, for the last heads. */
   readonly #headDelays: number[] = []
 
@@ -108,7 +113,7 @@ export class Readiness {
     let before = ''
     let cancel = (): void => {}
     const look = (): void => {
-      const obstacles = this.obstacles()
+      const obstacles = this.obstacles().filter(({ reason }) => reason !== LOOKS_FOR_RELAY)
       const codes = obstacles.map(({ code }) => code).join()
       if (codes !== '' && codes !== before) log.warn('not ready', { reasons: obstacles.map(({ reason }) => reason) })
       if (codes === '' && before !== '') log.info('ready again')
@@ -152,10 +157,15 @@ export class Readiness {
     obstacles.push(...checkObstacles('the beacon node', this.healthOf('beacon'), faults?.beacon))
     obstacles.push(...checkObstacles('the execution client', this.healthOf('execution'), faults?.execution))
     if (beacon !== undefined) obstacles.push(...this.#timeObstacles(beacon))
-    if (this.#state === RUNNING && network !== undefined && !network.hasPlace() && !network.hasRelay()) {
-      obstacles.push({ code: 'NO_RELAY', reason: NO_RELAY })
-    }
-    return obstacles
+    return [...obstacles, ...this.#relayObstacles()]
+  }
+
+  #relayObstacles(): readonly Obstacle[] {
+    const { network, clock } = this.#sources
+    const isUnreached = this.#state === RUNNING && network !== undefined && !network.hasPlace() && !network.hasRelay()
+    this.#unreachedSince = isUnreached ? (this.#unreachedSince ?? clock.now()) : undefined
+    if (this.#unreachedSince === undefined) return []
+    return [{ code: 'NO_RELAY', reason: clock.now() - this.#unreachedSince < RELAY_PATIENCE_MS ? LOOKS_FOR_RELAY : NO_RELAY }]
   }
 
   #timeObstacles({ spec, latest }: BeaconHub): readonly Obstacle[] {

@@ -107,7 +107,7 @@ const isOf = (place: Place, { poolId, round, attempt }: Place): boolean =>
 
 /** Reads whole frames from bytes that come in one piece. */
 function frames(bytes: Uint8Array): readonly Uint8Array[] {
-  return [...new FrameReader(4_096).push(bytes, 0)]
+  return [...new FrameReader(4_096).push(bytes)]
 }
 
 export const DECODERS: readonly Decoder[] = [

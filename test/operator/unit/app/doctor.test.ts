@@ -160,10 +160,26 @@ describe('doctor', () => {
     assert.match(Object.values(findings.get('check-in') ?? {}).join(), /producer 3 .* drawn only while it checks in,.*add-bond/)
   })
 
+  it('tells whether the operator of these keys runs', async (t) => {
+    const { dataDir } = await newSigner(t)
+    let operator: string = publicKeysOf(dataDir).operatorAddress
+    const running = new TestServer((_, response) => sendJson(response, { operator, producers: [], notReady: [] }))
+    await running.start()
+    t.after(() => running.stop())
+    const found = async (url: string): Promise<string> => {
+      const finding = (await findingsWith(t, { head_slot: slotNow() }, { dataDir, url })).get('operator')
+      return `${finding?.found}; ${finding?.advice}`
+    }
+    assert.equal(await found(running.url), 'runs with its signer, and is ready; undefined')
+    assert.match(await found(NOWHERE), /^does not run, or its signer does not; .*nobody answers.*"openpools run"/)
+    operator = `0x${'22'.repeat(20)}`
+    assert.match(await found(running.url), /^does not run.*; an operator with other keys answers/)
+  })
+
   it('believes what others tell the running operator about its port, more than a dial from here', async (t) => {
     const { dataDir } = await newSigner(t)
     let status: object = {}
-    const running = new TestServer((_, response) => sendJson(response, { producers: [], ...status }))
+    const running = new TestServer((_, response) => sendJson(response, { producers: [], notReady: [], ...status }))
     await running.start()
     t.after(() => running.stop())
     const [port = 0] = await freePorts({ host: '127.0.0.1', count: 1 })

@@ -21,12 +21,12 @@ type Row = {
 
 /** All that the channel lets through of a flood in a second. */
 function secondOf({ channel, flood }: Row): readonly Uint8Array[] {
-  const { framesPerSecond, bytesPerSecond } = CHANNEL_LIMITS[channel]
+  const limits = CHANNEL_LIMITS[channel]
   const frames: Uint8Array[] = []
-  for (let bytes = 0; frames.length < framesPerSecond; ) {
+  for (let bytes = 0; frames.length < limits.messages.perSecond; ) {
     const frame = flood(frames.length)
     bytes += frame.length
-    if (bytes > bytesPerSecond) break
+    if (bytes > limits.bytes.perSecond) break
     frames.push(frame)
   }
   return frames

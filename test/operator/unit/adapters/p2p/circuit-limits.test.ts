@@ -4,8 +4,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { CONNECTION_LIMITS, RELAY_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
 import { boundSending, Relay, type RelayedPeer } from '../../../../../operator/adapters/p2p/relay.ts'
 
-const { circuitsOfPeer, requestsOfPair, toPeer, ofCircuit, alwaysOfCircuit, smallPiece } = RELAY_LIMITS
-const peerOf = (isMember: boolean): RelayedPeer => ({ direct: undefined, isMember })
+const { circuitsOfPeer, requestsOfPair, toPeer, alwaysOfCircuit } = RELAY_LIMITS
+/** A larger piece is cut into several messages of Noise. */
+const NOISE_BYTES = 65_000
+const peerOf = (isMember: boolean): RelayedPeer => ({ direct: undefined, isMember, isWanted: isMember })
 const stopClock = (t: TestContext): void => t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
 
 /** Returns one end of a circuit, which counts the pieces that leave. */
@@ -20,18 +22,18 @@ describe('the circuits on one connection', () => {
     stopClock(t)
     const peer = peerOf(true)
     const [honest, ...liars] = [endAt(peer), ...Array.from({ length: circuitsOfPeer - 1 }, () => endAt(peer))] as const
-    for (const liar of liars) for (let pieces = 0; pieces < ofCircuit.pieces.burst; pieces++) liar.send(Buffer.alloc(30))
+    for (const liar of liars) for (let pieces = 0; pieces < toPeer.pieces.burst; pieces++) liar.send(Buffer.alloc(30))
     for (let votes = 0; votes < 20; votes++) honest.send(Buffer.alloc(300))
     await nextTurn()
     assert.deepEqual([honest.sent, honest.isEnded, liars.at(-1)?.isEnded], [20, false, true])
-    assert.ok(liars.reduce((sum, { sent }) => sum + sent, 0) < CONNECTION_LIMITS.frames.burst / 2)
+    assert.ok(liars.reduce((sum, { sent }) => sum + sent, 0) <= toPeer.pieces.burst + liars.length * alwaysOfCircuit.pieces.burst)
   })
 
   it('stay below the limits of that connection, also if they are made again and again', () => {
     const [always, { requests, pieces, bytes }] = [alwaysOfCircuit.pieces, toPeer]
-    const atOnce = pieces.burst + bytes.burst / smallPiece + requests.burst * always.burst
-    const steady = pieces.perSecond + bytes.perSecond / smallPiece + circuitsOfPeer * always.perSecond + requests.perSecond * always.burst
-    assert.ok(atOnce < CONNECTION_LIMITS.frames.burst && steady < CONNECTION_LIMITS.frames.perSecond, `${atOnce}, ${steady}`)
+    const atOnce = pieces.burst + bytes.burst / NOISE_BYTES + requests.burst * always.burst
+    const steady = pieces.perSecond + bytes.perSecond / NOISE_BYTES + circuitsOfPeer * always.perSecond + requests.perSecond * always.burst
+    assert.ok(atOnce < CONNECTION_LIMITS.pieces.burst && steady < CONNECTION_LIMITS.pieces.perSecond, `${atOnce}, ${steady}`)
   })
 })
 

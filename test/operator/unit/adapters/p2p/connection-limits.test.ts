@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
 import { connect } from 'node:net'
 import { describe, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -14,7 +13,7 @@ import { headerOf, protocolOf } from '../../../../../operator/adapters/p2p/envel
 import { frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
 import { createHost } from '../../../../../operator/adapters/p2p/host.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { CHANNEL_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
+import { STREAM_WINDOW } from '../../../../../operator/adapters/p2p/limits.ts'
 import { boundedYamux } from '../../../../../operator/adapters/p2p/muxer.ts'
 import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import { PeerBudget } from '../../../../../operator/adapters/p2p/peer-budget.ts'
@@ -103,7 +102,7 @@ const FLOODS: readonly (readonly [string, RegExp, (link: Link) => unknown])[] = 
   [
     'data for no stream',
     /\d bytes at once/,
-    ({ decrypted }) => decrypted.send(times(4, () => Buffer.concat([header(DATA, 0, 99, 1 << 20), Buffer.alloc(1 << 20)]))),
+    ({ decrypted }) => decrypted.send(times(8, () => Buffer.concat([header(DATA, 0, 99, STREAM_WINDOW), Buffer.alloc(STREAM_WINDOW)]))),
   ],
   [
     'lines of multistream-select',
@@ -222,31 +221,5 @@ describe('the limits below the channels', () => {
     decrypted.send(envelope(2))
     await until('the second message', () => got.length === 2)
     assert.deepEqual([got, refusals()], [[1, 2], []])
-  })
-
-  it('pass all that the channels allow at once, in both directions: the largest blocks, and the attestations of 200 seats', async (test) => {
-    const [one, two] = [await startNode(test, 1), await startNode(test, 2)]
-    const registered = await Promise.all(
-      [one, two].map(({ address }, at) => registeredAt(at + 1, String(address).replace(/\/p2p\/.*/, ''))),
-    )
-    const block = randomBytes(CHANNEL_LIMITS.duty.frame)
-    const got = { blocks: 0, attestations: 0 }
-    const ends = [one.node.of(ONE), two.node.of(TWO)]
-    for (const { node } of [one, two]) node.setPeers(registered)
-    for (const end of ends) end.onMessage('duty', (_, bytes) => void (block.equals(bytes) ? got.blocks++ : got.attestations++))
-    await until('connected', () => [one, two].every(({ node }) => node.status()[0]?.connected))
-    const send = (bytes: Uint8Array): void => ends.forEach((end) => void end.send(end.self === ONE ? TWO : ONE, 'duty', bytes))
-    stopClock(test)
-    // Twenty messages for each seat, and each in a packet of its own.
-    for (let attestation = 0; attestation < 4_000; attestation++) {
-      send(Buffer.alloc(250))
-      await nextTurn()
-    }
-    await until('all attestations', () => got.attestations === 8_000, 60_000)
-    for (let blocks = 2; blocks <= 4; blocks += 2) {
-      send(block)
-      await until('the blocks', () => got.blocks === blocks, 60_000)
-    }
-    assert.deepEqual([one.refusals(), two.refusals()], [[], []])
   })
 })

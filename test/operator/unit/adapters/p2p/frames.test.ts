@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
-import { FrameMemory } from '../../../../../operator/adapters/p2p/frame-memory.ts'
 import { FrameError, FrameReader, frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
 import { Inbox } from '../../../../../operator/adapters/p2p/inbox.ts'
 import { CHANNEL_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
@@ -18,40 +17,23 @@ describe('frames', () => {
         const got: Uint8Array[] = []
         for (let at = 0, turn = 0; at < wire.length; turn++) {
           const size = cuts[turn % cuts.length] ?? 1
-          got.push(...reader.push(wire.subarray(at, at + size), 0))
+          got.push(...reader.push(wire.subarray(at, at + size)))
           at += size
         }
         assert.deepEqual(
           got.map((frame) => [...frame]),
           sent.map((frame) => [...frame]),
         )
-        assert.equal(reader.unfinishedSince, undefined)
       }),
       { numRuns: 200 },
     )
-  })
-
-  it('in crumbs weigh what they are, not an object for each byte', () => {
-    const reader = new FrameReader(4 << 20)
-    const crumb = Buffer.from([7])
-    const header = Buffer.alloc(4)
-    header.writeUInt32BE(4 << 20)
-    assert.deepEqual([...reader.push(header, 0)], [])
-    const before = process.memoryUsage()
-    for (let i = 0; i < 1 << 20; i++) for (const _ of reader.push(crumb, 0)) assert.fail('not whole yet')
-    const after = process.memoryUsage()
-    const taken = after.heapUsed + after.external - before.heapUsed - before.external
-    assert.ok(taken < 48 << 20, `${taken} bytes for a mebibyte`)
-    const [frame] = [...reader.push(Buffer.alloc(3 << 20, 7), 0)]
-    assert.equal(frame?.length, 4 << 20)
-    assert.ok(frame?.every((byte) => byte === 7))
   })
 
   it('refuse a length of zero or beyond the limit before any of it came', () => {
     for (const length of [0, 301, 0xffffffff]) {
       const header = Buffer.alloc(4)
       header.writeUInt32BE(length)
-      assert.throws(() => [...new FrameReader(300).push(header, 0)], FrameError)
+      assert.throws(() => [...new FrameReader(300).push(header)], FrameError)
     }
   })
 })
@@ -68,20 +50,23 @@ describe('limits', () => {
     assert.equal(bucket.take(1, 500_000), true)
   })
 
-  it('a frame that does not end is an offence after 30 seconds', () => {
-    const stream = Object.assign(new EventTarget(), { abort: () => undefined, protocol: '/open-pools/pay/2' })
-    const offences: Error[] = []
-    const inbox = new Inbox(CHANNEL_LIMITS.pay, {
-      onFrame: () => undefined,
-      onOffence: (reason) => offences.push(reason),
-      memory: new FrameMemory(),
+  const { message, messages, bytes } = CHANNEL_LIMITS.pay
+  for (const [name, size, passing] of [
+    ['messages', 9, messages.burst],
+    ['bytes', message, bytes.burst / message],
+  ] as const) {
+    it(`${name} beyond those of a channel are dropped, also on a new stream, and are no offence`, (t) => {
+      t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
+      const got: Uint8Array[] = []
+      const inbox = new Inbox(CHANNEL_LIMITS.pay, { onFrame: (frame) => got.push(frame), onOffence: assert.fail })
+      const data = Buffer.concat(Array.from({ length: passing }, () => [frameHeader(size), Buffer.alloc(size)]).flat())
+      for (let streams = 0; streams < 3; streams++) {
+        const stream = Object.assign(new EventTarget(), { abort: () => undefined })
+        inbox.attach(stream as unknown as Stream)
+        stream.dispatchEvent(Object.assign(new Event('message'), { data }))
+      }
+      assert.deepEqual([got.length, inbox.dropped], [passing, 2 * passing])
+      assert.equal(got[0]?.buffer.byteLength, size, 'a message that is kept holds no more memory than its own')
     })
-    inbox.attach(stream as unknown as Stream)
-    const event = new Event('message')
-    stream.dispatchEvent(Object.assign(event, { data: Buffer.from([0, 0, 0, 9, 1]) }))
-    inbox.checkProgress(Date.now() + 29_000)
-    assert.equal(offences.length, 0)
-    inbox.checkProgress(Date.now() + 31_000)
-    assert.equal(offences.length, 1)
-  })
+  }
 })

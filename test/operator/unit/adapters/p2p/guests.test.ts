@@ -10,16 +10,17 @@ import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2p } from 'libp2p'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { protocolOf } from '../../../../../operator/adapters/p2p/envelopes.ts'
+import { headerOf, protocolOf } from '../../../../../operator/adapters/p2p/envelopes.ts'
+import { frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
 import { quicOf } from '../../../../../operator/adapters/p2p/host.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { RELAY_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
+import { GUEST_LIMITS, RELAY_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
 import { sayHello } from '../../../../../operator/adapters/p2p/lobby.ts'
 import type { Connection, Stream } from '../../../../../operator/adapters/p2p/types.ts'
 import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { answerPings } from './test-nodes.ts'
-import { type Home, town } from './town.ts'
+import { arrives, type Home, stopClock, town, viewOf } from './town.ts'
 
 const SLOW_MS = 60_000
 /** Messages of circuit relay v2, with their lengths: a request for a reservation, and consent. */
@@ -58,7 +59,10 @@ async function guest(t: TestContext, home: Home, producer: number, choices: Choi
 /** Connects a guest, and waits until the node has asked it for a sign of life. */
 async function welcome(t: TestContext, home: Home, producer: number, choices: Choices = {}): Promise<Guest> {
   const one = await guest(t, home, producer, choices)
-  await until('the ping', () => one.connection.streams.filter(({ protocol }) => protocol.includes('ping')).length === 2, SLOW_MS)
+  const isAsked = (): boolean => one.connection.streams.filter(({ protocol }) => protocol.includes('ping')).length === 2
+  await until('the ping', () => isAsked() || one.connection.status !== 'open', SLOW_MS)
+  // On a slow machine the time of a stranger can be over before the node has heard its name.
+  if (!isAsked()) return welcome(t, home, producer, choices)
   // The answer to this shows that the answer to the ping has arrived.
   for (let times = 0; times < 2; times++) await one.connection.newStream('/unknown').catch(() => undefined)
   return one
@@ -83,9 +87,29 @@ function circuitTo({ host }: Guest, type = 1): Uint8Array {
   return Uint8Array.of(id.length + 6, 8, type, 18, id.length + 2, 10, id.length, ...id)
 }
 
-/** No budget grows any more. So the speed of the machine does not matter. */
-const stopClock = (t: TestContext): void => t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
-const refusalsOf = ({ log }: Home): readonly string[] => log.lines.filter((line) => line.startsWith('peer refused'))
+const refusalsOf = ({ log }: Home): readonly string[] => log.lines.filter((line) => line.includes('for a while'))
+/** Has the node read that these producers are in its cluster. */
+const seat = (home: Home, ...members: readonly number[]): void => home.node.follow(viewOf(1, home.cards, [[1, ...members]]))
+
+/** Sends pieces while the stream is open, up to `most` bytes. Returns how many bytes it has sent. */
+async function pour(stream: Stream, piece: Uint8Array, most: number): Promise<number> {
+  let sent = 0
+  for (; stream.status === 'open' && sent < most; await nextTurn()) {
+    if (stream.writableNeedsDrain) continue
+    stream.send(piece)
+    sent += piece.length
+  }
+  return sent
+}
+
+/** Returns both ends of a new circuit. As in a handshake, each has said a word. */
+async function circuit(from: Guest, to: Guest): Promise<readonly [Stream, Stream]> {
+  const { stream: near = assert.fail('no circuit') } = await ask(from, circuitTo(to))
+  const far = to.circuits.at(-1) ?? assert.fail('no circuit')
+  await Promise.all([once(far, 'message'), near.send(Uint8Array.of(1))])
+  await Promise.all([once(near, 'message'), far.send(Uint8Array.of(1))])
+  return [near, far]
+}
 
 describe('a stranger', { concurrency: true }, () => {
   for (const by of ['tcp', 'quic'] as const) {
@@ -95,8 +119,9 @@ describe('a stranger', { concurrency: true }, () => {
       home.onMessage('duty', () => assert.fail('a message of a stranger'))
       const strangers = await Promise.all([0, 2, 77, 0].map((says, at) => guest(t, home, 11 + at, { by, says, isRegistered: false })))
       const [silent, , , loud] = strangers as [Guest, Guest, Guest, Guest]
-      const stream = await loud.connection.newStream(protocolOf('duty'))
-      stream.send(Buffer.alloc(100_000))
+      const stream = await loud.connection.newStream(protocolOf('duty')).catch(() => undefined)
+      // On a slow machine its time may be over already.
+      if (stream?.writeStatus === 'writable') stream.send(Buffer.alloc(100_000))
       await until('the end of the loud one', () => loud.connection.status !== 'open', SLOW_MS)
       assert.equal((await ask(silent, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '', 'it is no relay')
       assert.equal((await ask(silent, circuitTo(member))).status, '')
@@ -131,34 +156,78 @@ describe('a relay', () => {
   })
 
   for (const [name, bytes, most, reads] of [
-    ['too many bytes', 200 << 10, RELAY_LIMITS.ofCircuit.bytes.burst, true],
-    ['too many small pieces', 600, RELAY_LIMITS.ofCircuit.pieces.burst * RELAY_LIMITS.smallPiece, true],
-    ['more than its receiver reads', 200 << 10, RELAY_LIMITS.waitingOfCircuit, false],
+    ['too many bytes', 200 << 10, RELAY_LIMITS.toPeer.bytes.burst, true],
+    ['too many small pieces', 600, RELAY_LIMITS.toPeer.pieces.burst * 600, true],
+    ['more than its receiver reads', 200 << 10, RELAY_LIMITS.waiting.ofCircuit, false],
   ] as const) {
-    it(`ends a circuit that carries ${name}, and keeps both peers`, async (t) => {
+    it(`ends a circuit of members that carries ${name}, and keeps both peers`, async (t) => {
       const [home] = await town(t, ['open'], [])
       const [a, b] = await Promise.all([welcome(t, home, 2), welcome(t, home, 3)])
-      const { stream = assert.fail('no circuit') } = await ask(a, circuitTo(b))
-      const [far = assert.fail('no circuit')] = b.circuits
+      seat(home, 2, 3)
+      const [near, far] = await circuit(a, b)
       stopClock(t)
-      // As in a handshake, both ends say a word first.
-      for (const [from, to] of [
-        [stream, far],
-        [far, stream],
-      ] as const)
-        await Promise.all([once(to, 'message'), from.send(Uint8Array.of(1))])
       if (!reads) far.pause()
-      let sent = 0
-      for (; stream.status === 'open' && sent < 2 * most; await nextTurn()) {
-        if (stream.writableNeedsDrain) continue
-        stream.send(Buffer.alloc(bytes))
-        sent += bytes
-      }
+      const sent = await pour(near, Buffer.alloc(bytes), 2 * most)
       await until('the end of the circuit', () => home.node.load().circuits === 0, SLOW_MS)
       assert.ok(sent > most / 8, `${sent} bytes`)
       assert.deepEqual([a.connection.status, b.connection.status, refusalsOf(home)], ['open', 'open', []])
     })
   }
+})
+
+describe('guests', () => {
+  const { each, always, shared } = GUEST_LIMITS
+  const PIECE = Buffer.alloc(32 << 10)
+
+  it('get only so much relayed, all together. A quiet guest stays, and members go on', async (t) => {
+    const [home, member] = await town(t, ['open', 'hidden'], [[1, 2]])
+    const quiet = await welcome(t, home, 3)
+    await arrives(member, home)
+    stopClock(t)
+    let relayed = 0
+    const LOUD = 5
+    for (let at = 0; at < LOUD; at++) {
+      const loud = await welcome(t, home, 4 + at, { by: at % 2 === 0 ? 'tcp' : 'quic' })
+      const [near, far] = await circuit(loud, quiet)
+      far.addEventListener('message', ({ data }) => {
+        relayed += data.byteLength
+      })
+      await pour(near, PIECE, 2 * each.bytes.burst)
+      await until('the end of the loud one', () => loud.connection.status !== 'open', SLOW_MS)
+    }
+    assert.ok(relayed > each.bytes.burst / 4 && relayed <= shared.bytes.burst + LOUD * always.bytes.burst, `${relayed} bytes`)
+    assert.match(refusalsOf(home).join(), /bytes from a guest.*bytes from all guests/)
+    await arrives(member, home)
+    assert.deepEqual([quiet.connection.status, refusalsOf(home).length], ['open', LOUD])
+  })
+
+  it('have their messages counted, stay out for a while, and are let in as soon as the draw is read', async (t) => {
+    const [home] = await town(t, ['open'], [])
+    const early = await welcome(t, home, 2)
+    stopClock(t)
+    let heard = 0
+    home.onMessage('ceremony', () => heard++)
+    const frame = Buffer.concat([frameHeader(9), headerOf({ from: toProducerId(2), to: home.self, bytes: PIECE }), Uint8Array.of(1)])
+    const messages = Buffer.concat(Array.from({ length: each.pieces.burst + 1 }, () => frame))
+    ;(await early.connection.newStream(protocolOf('ceremony'))).send(messages)
+    await until('its end', () => early.connection.status !== 'open' && heard >= each.pieces.burst, SLOW_MS)
+    const dial = () => early.host.dial(multiaddr(home.node.addresses()[0]), { force: true })
+    const again = await dial().catch(() => undefined)
+    await until('the end of the next connection', () => again?.status !== 'open', SLOW_MS)
+    assert.equal(heard, each.pieces.burst)
+    seat(home, 2)
+    ;(await (await dial()).newStream(protocolOf('ceremony'))).send(messages)
+    await until('all messages of the member', () => heard === 2 * each.pieces.burst + 1, SLOW_MS)
+  })
+
+  it('cannot bring a circuit, as a relay can that the node needs', async (t) => {
+    const [home] = await town(t, ['open'], [])
+    const [relay, member] = await Promise.all([welcome(t, home, 2), welcome(t, home, 3)])
+    seat(home, 3)
+    assert.equal((await ask(relay, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '')
+    seat(home, 2, 3)
+    assert.notEqual((await ask(relay, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '')
+  })
 })
 
 describe('a producer that floods by QUIC', () => {

@@ -12,10 +12,12 @@ import type { RegisteredPeer } from '../../../../../operator/adapters/p2p/addres
 import { headerOf } from '../../../../../operator/adapters/p2p/envelopes.ts'
 import { frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
+import { CHANNEL_LIMITS, CONNECTION_LIMITS, STREAM_WINDOW } from '../../../../../operator/adapters/p2p/limits.ts'
 import type { Network } from '../../../../../operator/core/ports/network.ts'
 import { operatorOf, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { answerPings, placeOf, testNodes } from './test-nodes.ts'
+import { stopClock } from './town.ts'
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 const bytes = (message: string): Uint8Array => new Uint8Array(Buffer.from(message))
@@ -110,7 +112,7 @@ describe('Network over libp2p', () => {
     await assert.rejects(start(2, '/ip4/203.0.113.7/tcp/9000'), { code: 'CANNOT_LISTEN', message: /: this machine has no such address$/ })
   })
 
-  it('carries messages of each channel, small and as large as a block with blobs', async () => {
+  it('carries messages of each channel', async () => {
     const [a, b] = await pair()
     const got: string[] = []
     b.onMessage('duty', (from, message) => got.push(`duty ${from} ${text(message)}`))
@@ -119,15 +121,6 @@ describe('Network over libp2p', () => {
     a.send(b.self, 'ceremony', bytes('two'))
     await until('two messages', () => got.length === 2)
     assert.deepEqual(got.toSorted(), ['ceremony 1 two', 'duty 1 one'])
-
-    const block = new Uint8Array(randomBytes(4 << 20))
-    let received: Uint8Array | undefined
-    b.onMessage('duty', (_, message) => {
-      received = message
-    })
-    a.send(b.self, 'duty', block)
-    await until('block', () => received !== undefined, 60_000)
-    assert.ok(Buffer.from(block).equals(received ?? new Uint8Array()))
   })
 
   it('keeps streams open: more round trips than a peer may open streams', async () => {
@@ -140,13 +133,19 @@ describe('Network over libp2p', () => {
     await until('all echoes', () => echoes === 400, 60_000)
   })
 
-  it('lets a vote overtake a block', async () => {
-    const [a, b] = await pair()
-    const sizes: number[] = []
-    b.onMessage('duty', (_, { byteLength }) => sizes.push(byteLength))
-    for (const size of [4 << 20, 200]) a.send(b.self, 'duty', new Uint8Array(size))
-    await until('both', () => sizes.length === 2, 60_000)
-    assert.deepEqual(sizes, [200, 4 << 20])
+  it('lets a vote overtake the messages of a ceremony that wait for their turn', async () => {
+    const node = await startNode([1, 2])
+    const [from, to] = [node.of(toProducerId(1)), node.of(toProducerId(2))]
+    const got: string[] = []
+    to.onMessage('duty', () => got.push('vote'))
+    to.onMessage('ceremony', () => {
+      // This takes longer than a turn.
+      for (const end = performance.now() + 6; performance.now() < end; );
+      got.push('dealing')
+    })
+    for (const channel of ['ceremony', 'ceremony', 'ceremony', 'duty'] as const) from.send(to.self, channel, bytes('hello'))
+    await until('all', () => got.length === 4)
+    assert.equal(got.at(-1), 'dealing')
   })
 
   it('lets only registered peers in, and closes the connection when a peer is no longer one', async () => {
@@ -213,40 +212,30 @@ describe('Network over libp2p', () => {
     })
   }
 
-  for (const { name, frame } of [
-    { name: 'endless bytes', frame: Buffer.concat([Buffer.from([0, 0xff, 0, 0]), Buffer.alloc(0xff0000)]) },
-    {
-      name: 'endless small frames',
-      frame: Buffer.concat(Array.from({ length: 2000 }, () => Buffer.from([...[0, 0, 0, 9], ...[0, 0, 0, 3], ...[0, 0, 0, 1], 7]))),
-    },
-  ]) {
-    it(`drops a registered peer that sends ${name}, while another peer is served`, async (test) => {
-      const [a, b] = await pair()
-      const bad = await rogue(3)
-      a.setPeers([await addressOf(b), await registeredAt(3)])
-      let fromBad = 0
-      let fromGood = 0
-      a.onMessage('duty', (from) => {
-        if (from === 3) fromBad++
-        else fromGood++
-      })
-      const stream = await bad.dialProtocol(multiaddr(a.addresses()[0] ?? ''), '/open-pools/duty/2')
-      // No budget grows any more. So the speed of the machine does not matter.
-      test.mock.timers.enable({ apis: ['Date'], now: Date.now() })
-      const before = process.memoryUsage().rss
-      let sent = 0
-      while (stream.status === 'open' && sent < 400 << 20) {
-        if (!stream.send(frame)) await stream.onDrain().catch(() => undefined)
-        sent += frame.byteLength
-        b.send(a.self, 'duty', bytes('good'))
-        await delay(1)
-      }
-      await until('dropped', () => bad.getConnections().length === 0, 60_000)
-      await until('good messages', () => fromGood > 0)
-      assert.ok(fromBad <= 12_000)
-      assert.ok(process.memoryUsage().rss - before < 300 << 20)
+  it('drops a registered peer that sends without end, while another peer is served', async (test) => {
+    const [a, b] = await pair()
+    const bad = await rogue(3)
+    a.setPeers([await addressOf(b), await registeredAt(3)])
+    let fromBad = 0
+    let fromGood = 0
+    a.onMessage('duty', (from) => {
+      if (from === 3) fromBad++
+      else fromGood++
     })
-  }
+    const frame = Buffer.concat([frameHeader(100), headerOf({ from: toProducerId(3), to: a.self, bytes: bytes('') }), Buffer.alloc(92)])
+    const frames = Buffer.concat(Array.from({ length: 2_000 }, () => frame))
+    const stream = await bad.dialProtocol(multiaddr(a.addresses()[0] ?? ''), '/open-pools/duty/2')
+    stopClock(test)
+    for (let sent = 0; stream.status === 'open' && sent < 2 * CONNECTION_LIMITS.bytes.burst; await delay(1)) {
+      if (stream.writableNeedsDrain) continue
+      stream.send(frames)
+      sent += frames.byteLength
+      b.send(a.self, 'duty', bytes('good'))
+    }
+    await until('dropped', () => bad.getConnections().length === 0, 60_000)
+    await until('the messages', () => fromGood > 0 && fromBad >= CHANNEL_LIMITS.duty.messages.burst)
+    assert.equal(fromBad, CHANNEL_LIMITS.duty.messages.burst)
+  })
 
   it('drops a registered peer that opens streams without end', async () => {
     const [a, b] = await pair()
@@ -276,18 +265,17 @@ describe('Network over libp2p', () => {
     })
     raw.add(deaf)
     await answerPings(deaf)
-    await deaf.handle('/open-pools/block/2', (stream) => stream.pause())
+    await deaf.handle('/open-pools/duty/2', (stream) => stream.pause())
     a.setPeers([await addressOf(b), await registeredAt(3, String(deaf.getMultiaddrs()[0]).replace(/\/p2p\/.*/, ''))])
     await until('connected', () => a.status().every(({ connected }) => connected))
-    const before = process.memoryUsage().rss
-    const message = new Uint8Array(1 << 20)
-    for (let i = 0; i < 500; i++) {
-      a.send(toProducerId(3), 'duty', message)
-      if (i % 50 === 0) await delay(5)
+    const { message, bytes: limit } = CHANNEL_LIMITS.duty
+    const [kept, largest] = [(limit.burst + 2 * STREAM_WINDOW) / message, new Uint8Array(message)]
+    for (let i = 0; i < 5 * kept; i++) {
+      a.send(toProducerId(3), 'duty', largest)
+      if (i % 200 === 0) await delay(5)
     }
     const status = a.status().find(({ producers }) => producers[0] === 3)
-    assert.ok((status?.dropped ?? 0) > 400, `dropped ${status?.dropped}`)
-    assert.ok(process.memoryUsage().rss - before < 100 << 20)
+    assert.ok((status?.dropped ?? 0) >= 4 * kept, `dropped ${status?.dropped}`)
   })
 
   it('finds its peer again after that was gone', async () => {

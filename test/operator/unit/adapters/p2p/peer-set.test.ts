@@ -4,12 +4,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { ProducerId } from '../../../../../client/ids.ts'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { AddressBook, type RegisteredPeer, type Registry } from '../../../../../operator/adapters/p2p/address-book.ts'
-import { FrameMemory } from '../../../../../operator/adapters/p2p/frame-memory.ts'
 import { addressToRegister } from '../../../../../operator/adapters/p2p/identity.ts'
+import { MOST_GUESTS } from '../../../../../operator/adapters/p2p/limits.ts'
 import type { Link } from '../../../../../operator/adapters/p2p/link.ts'
 import { Lobby, MOST_WAITING } from '../../../../../operator/adapters/p2p/lobby.ts'
 import type { Peer } from '../../../../../operator/adapters/p2p/peer.ts'
-import { MOST_GUESTS, PeerSet, WITNESSES } from '../../../../../operator/adapters/p2p/peer-set.ts'
+import { GuestBudget } from '../../../../../operator/adapters/p2p/peer-budget.ts'
+import { PeerSet, WITNESSES } from '../../../../../operator/adapters/p2p/peer-set.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { operatorOf, peerIdOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
@@ -53,7 +54,8 @@ function peersAmong(last: number) {
     onKnown: nothing,
     onForgotten: nothing,
     serves: () => false,
-    memory: new FrameMemory(),
+    onGuestLimit: nothing,
+    guests: new GuestBudget(),
   }
   const dialer = { peerId: '', hasPlace: () => false, dial, dialThrough: () => assert.fail('no relay is connected') }
   return { calls, dialed, peers: new PeerSet({ book, shell, dialer, secret: seedOf(1) }) }

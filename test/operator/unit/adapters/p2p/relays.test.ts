@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { describe, it, type TestContext } from 'node:test'
 import { freePorts } from '../../../../../ethereum/endpoints/free-ports.ts'
+import { HEADER_BYTES } from '../../../../../operator/adapters/p2p/envelopes.ts'
+import { CHANNEL_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
+import { CHANNELS } from '../../../../../operator/core/ports/network.ts'
 import { registeredAt } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { placeOf } from './test-nodes.ts'
-import { arrives, type Home, statusOf, town, viewOf } from './town.ts'
+import { arrives, type Home, statusOf, stopClock, town, viewOf } from './town.ts'
 
 const SLOW_MS = 60_000
 const meet = (a: Home, b: Home, circuits = 1): Promise<void> =>
@@ -36,12 +38,12 @@ async function line(t: TestContext, place: string, isCut: () => boolean): Promis
 }
 
 describe('nodes without an open port', { concurrency: true }, () => {
-  it('meet through two members that have one, and send a block', async (t) => {
+  it('meet through two members that have one', async (t) => {
     const [a, b, ...open] = await town(t, ['hidden', 'hidden', 'open', 'open', 'open'], [[1, 2, 3, 4, 5]])
     assert.deepEqual([a.node.addresses(), a.node.hasPlace(), open[0]?.node.hasPlace()], [[], false, true])
     await meet(a, b, 2)
     await until('all members', () => open.every((other) => statusOf(a, other)?.by === 'quic'))
-    await arrives(a, b, randomBytes(3 << 20))
+    await arrives(a, b)
     await arrives(b, a)
     assert.ok(open.reduce((sum, { node }) => sum + node.load().circuits, 0) >= 2)
   })
@@ -100,4 +102,41 @@ describe('nodes without an open port', { concurrency: true }, () => {
     await arrives(a, b)
     assert.ok(a.node.hasRelay())
   })
+})
+
+describe('a whole burst of each channel passes at once', () => {
+  const CASES = [
+    ['quic', ['hidden', 'open']],
+    ['tcp', ['hidden', 'open']],
+    ['relay', ['hidden', 'hidden', 'open']],
+  ] as const
+  for (const [by, kinds] of CASES) {
+    it(`by ${by}`, async (t) => {
+      const front = (place: string) => (by === 'tcp' ? line(t, place, () => false) : place)
+      const homes: readonly Home[] = await town(t, kinds, kinds.slice(1).map((_, at) => [at + 1, kinds.length]), front)
+      const [a, b] = homes as [Home, Home]
+      const open = homes.at(-1) as Home
+      const isThere = (home: Home): boolean => home === open || [statusOf(home, open), statusOf(open, home)].every((one) => one?.connected)
+      await until('the direct connections', () => homes.every(isThere), SLOW_MS)
+      // Now only one of two nodes asks for a circuit. A change to a second one could lose messages.
+      stopClock(t)
+      for (const { node, self } of homes.toReversed()) node.follow(viewOf(self, a.cards, [homes.map((home) => home.self)]))
+      await until('the connection', () => [statusOf(a, b), statusOf(b, a)].every((one) => one?.connected), SLOW_MS)
+      assert.equal(statusOf(a, b)?.by === 'relay', by === 'relay')
+      let missing = 0
+      for (const channel of CHANNELS) {
+        // Most messages are small. The largest ones take the bytes that are left.
+        const { message, messages, bytes } = CHANNEL_LIMITS[channel]
+        const large = Math.floor((bytes.burst - 200 * messages.burst) / (message + HEADER_BYTES))
+        b.onMessage(channel, () => missing--)
+        for (let at = 0; at < messages.burst; at++) a.send(b.self, channel, new Uint8Array(at < large ? message : 200 - HEADER_BYTES))
+        missing += messages.burst
+      }
+      await until('all messages', () => missing === 0, 3 * SLOW_MS)
+      assert.deepEqual(
+        homes.flatMap(({ log }) => log.lines.filter((text) => text.includes('for a while'))),
+        [],
+      )
+    })
+  }
 })

@@ -55,15 +55,18 @@ export async function town<const Kinds extends readonly Kind[]>(
 
 export const statusOf = (from: Home, to: Home): PeerStatus | undefined => from.node.status().find(({ peerId }) => peerId === to.node.peerId)
 
-/** Waits until a message has arrived. Small ones are repeated, as all senders do. */
-export async function arrives(from: Home, to: Home, large?: Uint8Array): Promise<void> {
-  const message = Buffer.from(large ?? String(Math.random()))
+/** Waits until a message has arrived. It is repeated, as all senders do. */
+export async function arrives(from: Home, to: Home): Promise<void> {
+  const message = Buffer.from(String(Math.random()))
   let isThere = false
   to.onMessage('duty', (sender, bytes) => {
     isThere ||= sender === from.self && message.equals(bytes)
   })
   const send = (): void => from.send(to.self, 'duty', message)
   send()
-  const repeats = setInterval(send, large === undefined ? 100 : 20_000)
+  const repeats = setInterval(send, 100)
   await until('the message', () => isThere, 60_000).finally(() => clearInterval(repeats))
 }
+
+/** Stops `Date.now`. No budget grows any more, and no message gets old, however slow the machine is. */
+export const stopClock = (t: TestContext): void => t.mock.timers.enable({ apis: ['Date'], now: Date.now() })

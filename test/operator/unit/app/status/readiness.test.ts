@@ -117,6 +117,21 @@ describe('readiness', () => {
     }
   })
 
+  it('warns of a missing relay only if that lasts', async () => {
+    const { readiness, arrive } = await running()
+    const { log, lines } = recordingLog()
+    let hasRelay = false
+    readiness.add({ network: { hasPlace: () => false, hasRelay: () => hasRelay } as never })
+    readiness.report(log)
+    for (let at = 110; at < 116; at++) {
+      await arrive(at)
+      hasRelay = at % 2 === 0
+    }
+    assert.deepEqual([lines, readiness.obstacles()], [[], [{ code: 'NO_RELAY', reason: 'the operator looks for a relay' }]])
+    for (let at = 116; at < 119; at++) await arrive(at)
+    assert.match(JSON.stringify(lines), /not ready.*no operator with an open port answers/)
+  })
+
   it('ends with a clock that is 24 s behind, or ahead', async () => {
     const behind = await running({ aheadMs: -24_000 })
     assert.deepEqual(behind.readiness.obstacles(), [

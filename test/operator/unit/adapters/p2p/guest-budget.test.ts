@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import { GUEST_LIMITS, MOST_GUESTS } from '../../../../../operator/adapters/p2p/limits.ts'
+import { FloodError, GuestBudget, type Spend } from '../../../../../operator/adapters/p2p/peer-budget.ts'
+
+const { each, always, shared } = GUEST_LIMITS
+const stopClock = (t: TestContext): void => t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
+/** Each cost, its limit, and a piece of it. */
+const COSTS = [
+  ['bytes', 'bytes', 4_096],
+  ['packets', 'pieces', 10],
+  ['records', 'pieces', 10],
+  ['frames', 'pieces', 10],
+  ['messages', 'pieces', 10],
+  ['requests', 'requests', 1],
+] as const
+
+/** Returns how much a guest can spend now. */
+function allOf(spend: Spend, cost: Parameters<Spend>[0], piece: number): number {
+  for (let spent = 0; ; spent += piece) {
+    try {
+      spend(cost, piece)
+    } catch (error) {
+      assert.ok(error instanceof FloodError && error.code === 'GUEST_LIMIT')
+      return spent
+    }
+  }
+}
+
+describe('the budget of guests', () => {
+  for (const [cost, limit, piece] of COSTS) {
+    it(`bounds the ${cost} of one, and of all together, however many new ones come`, (t) => {
+      stopClock(t)
+      const guests = new GuestBudget()
+      let spent = allOf(guests.add(), cost, piece)
+      assert.equal(spent, each[limit].burst)
+      const SECONDS = 8
+      for (let second = 0; second <= SECONDS; second++) {
+        for (let more = 0; more < 2 * MOST_GUESTS; more++) spent += allOf(guests.add(), cost, piece)
+        t.mock.timers.tick(1_000)
+      }
+      const inTime = ({ burst, perSecond }: typeof shared.bytes): number => burst + SECONDS * perSecond
+      const most = inTime(shared[limit]) + MOST_GUESTS * inTime(always[limit])
+      assert.ok(spent <= most && spent > 0.9 * most, `${spent} of ${most}`)
+    })
+  }
+
+  it('keeps room for a quiet guest, while those in all other places take what they can', (t) => {
+    stopClock(t)
+    const guests = new GuestBudget()
+    const [quiet, loud] = [guests.add(), Array.from({ length: MOST_GUESTS - 1 }, () => guests.add())]
+    for (let turns = 0; turns < 8; turns++) {
+      for (const [cost, limit, piece] of COSTS) {
+        for (const spend of loud) allOf(spend, cost, piece)
+        quiet(cost, 4 * always[limit].perSecond)
+      }
+      t.mock.timers.tick(4_000)
+    }
+  })
+
+  it('leaves three quarters of an uplink of 25 Mbit/s to duties, although a relay sends all that it gets', () => {
+    assert.ok(8 * (shared.bytes.perSecond + MOST_GUESTS * always.bytes.perSecond) < 0.26 * 25e6)
+  })
+})

@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { describe, it } from 'node:test'
+import { HEADER_BYTES } from '../../../../../operator/adapters/p2p/envelopes.ts'
+import { CHANNEL_LIMITS, CONNECTION_LIMITS, RELAY_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
+import { CHANNELS, type Channel } from '../../../../../operator/core/ports/network.ts'
+import { type ConsensusType, MAX_VALUE_BYTES } from '../../../../../operator/duties/consensus.ts'
+import { SUBJECTS } from '../../../../../operator/protocol/messages/ceremony-codec.ts'
+import { depositMessage, dutyMessages, keygenMessages, payMessages, rotationMessages } from './largest-messages.ts'
+
+/** The largest cluster that the contracts can store (contracts/pools/Clusters.sol). */
+const LARGEST = 32
+const SIZE: number = JSON.parse(readFileSync('deploy/parameters/mainnet.json', 'utf8')).numbers.clusterSize
+const SLOT_SECONDS = 12
+
+type Messages = readonly Uint8Array[]
+const times = (count: number, ...messages: Messages): Messages => Array.from({ length: count }, () => messages).flat()
+const bytesOf = (messages: Messages): number => messages.reduce((sum, { length }) => sum + HEADER_BYTES + length, 0)
+
+function messagesOf(size: number): Record<Channel, Messages> {
+  return {
+    duty: Object.keys(MAX_VALUE_BYTES).flatMap((type) => Object.values(dutyMessages(size, type as ConsensusType))),
+    ceremony: [...SUBJECTS.map((about) => keygenMessages(size, about)), rotationMessages(size)].flatMap((all) => Object.values(all)),
+    pay: Object.values(payMessages(size)),
+    deposit: [depositMessage()],
+  }
+}
+
+// Two nodes have 200 seats each, and fill the same clusters alone. No two such nodes can have more
+// pairs of seats. Each of their seats talks to each seat of the other node.
+const SEATS = SIZE / 2
+const [POOLS, PAIRS] = [200 / SEATS, SEATS * SEATS]
+
+/** Returns what one node sends in three rounds of a duty, with a repetition of its signatures. */
+function agreement(type: ConsensusType): Messages {
+  const { proposal, vote, change, decided, partial } = dutyMessages(SIZE, type)
+  return [...times(3 * SEATS, proposal), ...times(PAIRS, ...times(6, vote), change, change, decided, partial, partial)]
+}
+
+function busiestDuties(): Messages {
+  const { partial, bid, echo } = dutyMessages(SIZE, 'proposal')
+  return [
+    // Each pool signs its registration. Four pools attest, where fewer than one is usual.
+    ...times(POOLS * PAIRS, partial),
+    ...times(4, ...times(PAIRS, partial), ...agreement('attestation')),
+    // One pool has each of the rarer duties.
+    ...[...times(PAIRS, ...times(8, partial), bid, echo), ...agreement('proposal')],
+    ...[...agreement('aggregate'), ...agreement('sync-contribution'), ...agreement('payload-attestation')],
+  ]
+}
+
+/** Returns a rotation in which both nodes have half of both clusters, and what a slot repeats. */
+function rotation(): { readonly whole: Messages; readonly repeated: Messages } {
+  const { join, nextJoin, dealing, result, signature, proposal, vote, change, decided } = rotationMessages(SIZE)
+  const said = times(2 * PAIRS, join, dealing, signature, nextJoin, result, signature)
+  const toLateMembers = times(SEATS, ...times(SIZE, nextJoin, join, nextJoin, dealing))
+  const rounds = [...times(2 * SEATS, proposal), ...times(PAIRS, ...times(4, vote), change, decided)]
+  // A member that joins is greeted, and each next member passes its join on.
+  const whole = [...said, ...times(2 * PAIRS, join, nextJoin), ...times(2 * PAIRS * SIZE, nextJoin), ...rounds, ...toLateMembers]
+  return { whole, repeated: [...said, ...toLateMembers] }
+}
+
+/** Returns a key generation in which a quarter of the seats help all others, who seem late. */
+function keyGeneration(): Messages {
+  const { join, dealing, checked, reveal, result, signature, proposal, vote, decided } = keygenMessages(SIZE, 'roster')
+  const said = times(PAIRS, join, join, dealing, checked, reveal, result, signature)
+  const agreed = [...times(SEATS, proposal), ...times(PAIRS, vote, vote, decided)]
+  return [...said, ...times(2, ...agreed), ...times(PAIRS / 4, decided, decided, ...times(SIZE, join, dealing, checked, reveal))]
+}
+
+function terms(): Messages {
+  const { seen, vote, signed } = payMessages(SIZE)
+  return times(PAIRS, seen, vote, signed, signed, signed)
+}
+
+describe('what honest members send', () => {
+  for (const channel of CHANNELS) {
+    it(`on the channel "${channel}" fits its limit, which is less than twice the largest message`, (t) => {
+      const [usual = 0, largest = 0] = [SIZE, LARGEST].map((size) => Math.max(...messagesOf(size)[channel].map(({ length }) => length)))
+      t.diagnostic(`${usual} bytes in a cluster of ${SIZE}, ${largest} in one of ${LARGEST}`)
+      assert.ok(largest <= CHANNEL_LIMITS[channel].message && CHANNEL_LIMITS[channel].message < 2 * largest, `${largest} bytes`)
+    })
+  }
+
+  const deposits = times(PAIRS, depositMessage())
+  const SLOTS: readonly (readonly [name: string, Channel, atOnce: Messages, eachSlot: Messages])[] = [
+    ['duties', 'duty', busiestDuties(), busiestDuties()],
+    ['a rotation', 'ceremony', rotation().whole, rotation().repeated],
+    ['a key generation', 'ceremony', keyGeneration(), keyGeneration()],
+    ['the end of a term', 'pay', terms(), times(PAIRS, payMessages(SIZE).seen)],
+    ['a deposit', 'deposit', deposits, deposits],
+  ]
+  for (const [name, channel, atOnce, eachSlot] of SLOTS) {
+    it(`for ${name} between two nodes with 200 seats passes, also if a stall brings a whole slot at once`, (t) => {
+      const { bytes, messages } = CHANNEL_LIMITS[channel]
+      t.diagnostic(`${atOnce.length} messages and ${bytesOf(atOnce)} bytes, then ${eachSlot.length} and ${bytesOf(eachSlot)} a slot`)
+      assert.ok(atOnce.length <= messages.burst && bytesOf(atOnce) <= bytes.burst)
+      assert.ok(eachSlot.length <= SLOT_SECONDS * messages.perSecond && bytesOf(eachSlot) <= SLOT_SECONDS * bytes.perSecond)
+    })
+  }
+
+  it('in the busiest slot and a rotation passes a relay, also if that reads each packet of QUIC alone', () => {
+    assert.ok(bytesOf([...busiestDuties(), ...rotation().whole]) / 1_100 < RELAY_LIMITS.toPeer.pieces.burst)
+  })
+
+  it('on all channels fits through a circuit, and on a connection beside all that a relay passes on', () => {
+    const { toPeer, alwaysOfCircuit: always, circuitsOfPeer } = RELAY_LIMITS
+    for (const kind of ['burst', 'perSecond'] as const) {
+      const channels = CHANNELS.reduce((sum, channel) => sum + CHANNEL_LIMITS[channel].bytes[kind], 0)
+      const quiet = toPeer.requests[kind] * always.bytes.burst + (kind === 'burst' ? 0 : circuitsOfPeer * always.bytes.perSecond)
+      assert.ok(channels < toPeer.bytes[kind], kind)
+      assert.ok(channels + toPeer.bytes[kind] + quiet < CONNECTION_LIMITS.bytes[kind], kind)
+    }
+  })
+})

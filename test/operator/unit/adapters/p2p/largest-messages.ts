@@ -1,0 +1,120 @@
+// Builds the longest message of each kind that a member can send, with the shipped encoders.
+import { thresholdOf } from '../../../../../client/cluster.ts'
+import type { Epoch, Hex, MemberIndex, PoolId, Root } from '../../../../../client/ids.ts'
+import { type ConsensusType, MAX_VALUE_BYTES } from '../../../../../operator/duties/consensus.ts'
+import {
+  agreedBytes,
+  type CeremonyMessage,
+  decodeCeremony,
+  encodeCeremony,
+  type Subject,
+} from '../../../../../operator/protocol/messages/ceremony-codec.ts'
+import { encodeDepositMessage } from '../../../../../operator/protocol/messages/deposit.ts'
+import {
+  type DutyFrame,
+  encodeBidFrame,
+  encodeEchoFrame,
+  encodePartialFrame,
+  encodeQbftFrame,
+} from '../../../../../operator/protocol/messages/duty.ts'
+import { BLS, ECDSA, G1, HASH, PUBLIC_KEY, SCALAR } from '../../../../../operator/protocol/messages/lengths.ts'
+import { encodePayMessage, FULL, type PayBody } from '../../../../../operator/protocol/messages/pay.ts'
+import { decodeRotation, encodeRotation, type RotationMessage } from '../../../../../operator/protocol/messages/rotation-codec.ts'
+import type { QbftMessage, SignedStatement, StatementType } from '../../../../../operator/protocol/qbft/types.ts'
+import { choiceBytes } from '../../../../../operator/protocol/resharing/transcript.ts'
+
+const filled = <T extends Hex = never>(bytes: number): T => `0x${'11'.repeat(bytes)}` as T
+const each = <T>(size: number, make: (member: MemberIndex) => T): T[] =>
+  Array.from({ length: size }, (_, at) => make((at + 1) as MemberIndex))
+const mapped = <Kind extends string, A, B>(all: Record<Kind, A>, map: (one: A) => B): Record<Kind, B> =>
+  Object.fromEntries(Object.entries<A>(all).map(([kind, one]) => [kind, map(one)])) as Record<Kind, B>
+
+const [member, poolId, root] = [1 as MemberIndex, 1 as PoolId, filled<Root>(HASH)]
+const [signature, point] = [filled(ECDSA), filled<Hex>(G1)]
+const proof = { challenge: filled<Hex>(SCALAR), response: filled<Hex>(SCALAR) }
+
+/** Returns the messages of a later round, with a signature of every member in each certificate. */
+function round(size: number, valueBytes: number): Record<'proposal' | 'vote' | 'change' | 'decided', QbftMessage> {
+  const said =
+    (type: StatementType) =>
+    (sender: MemberIndex): SignedStatement => ({ type, round: 2, value: root, preparedRound: 1, preparedValue: root, sender, signature })
+  const [value, prepares] = [new Uint8Array(valueBytes), each(size, said('prepare'))]
+  const bare = { kind: 'statement', roundChanges: [], prepares: [], value: undefined } as const
+  return {
+    proposal: { ...bare, signed: said('prepare')(member), roundChanges: each(size, said('round-change')), prepares, value },
+    vote: { ...bare, signed: said('commit')(member) },
+    change: { ...bare, signed: said('round-change')(member), prepares, value },
+    decided: { kind: 'decided', proof: each(size, said('commit')), value },
+  }
+}
+
+export function dutyMessages(size: number, type: ConsensusType) {
+  const [place, value] = [{ poolId, height: 1, duty: 1, protocol: 1 } as never, new Uint8Array(MAX_VALUE_BYTES[type])]
+  const others: Record<Exclude<DutyFrame['kind'], 'qbft'>, Uint8Array> = {
+    partial: encodePartialFrame(place, { root, signature: filled(2 * BLS), wanted: true }),
+    bid: encodeBidFrame(place, value),
+    echo: encodeEchoFrame(place, value),
+  }
+  return { ...others, ...mapped(round(size, value.length), (message) => encodeQbftFrame(place, message)) }
+}
+
+type Others<Message extends { readonly kind: string }> = Record<Exclude<Message['kind'], 'qbft'>, Message>
+const header = { poolId, round: 1, attempt: 1 }
+
+function partsOf(size: number) {
+  const [threshold, publicShares] = [thresholdOf(size), each(size, () => filled(PUBLIC_KEY))]
+  return {
+    threshold,
+    publicShares,
+    dealt: { joinKeys: each(size, () => point), commitments: each(threshold, () => point), ciphertexts: each(size, () => root) },
+    join: { kind: 'join', member, joinKey: point, proof, signature },
+    result: { kind: 'result', member, groupKey: filled(PUBLIC_KEY), publicShares, transcriptRoot: root, partial: filled(BLS) },
+    last: { kind: 'signature', member, signature: filled(BLS) },
+  } as const
+}
+
+/** Throws if the shipped decoder refuses one of them. */
+export function keygenMessages(size: number, about: Subject) {
+  const { threshold, dealt, join, result, last } = partsOf(size)
+  const others: Others<CeremonyMessage> = {
+    ...{ join, result, signature: last },
+    dealing: { kind: 'dealing', dealing: { dealer: member, ...dealt }, signature },
+    checked: { kind: 'checked', member, dealings: each(size, () => root), signature },
+    reveal: { kind: 'reveal', reveal: { member, constantTerm: { point, proof }, publicShare: { point, proof } }, signature },
+    complaint: { kind: 'complaint', complaint: { dealer: member, member, sharedPoint: point, proof }, signature },
+  }
+  const agreement = mapped(round(size, agreedBytes(about, size)), (message): CeremonyMessage => ({ kind: 'qbft', about, message }))
+  const all = mapped({ ...others, ...agreement }, (message: CeremonyMessage) => encodeCeremony(header, message))
+  for (const bytes of Object.values(all)) decodeCeremony(bytes, { size, threshold })
+  return all
+}
+
+/** Throws if the shipped decoder refuses one of them. */
+export function rotationMessages(size: number) {
+  const { threshold, publicShares, dealt, join, result, last } = partsOf(size)
+  const dealer = (size + 1) as MemberIndex
+  const others: Others<RotationMessage> = {
+    ...{ result, signature: last },
+    join: { ...join, member: dealer, publicShares },
+    dealing: { kind: 'dealing', dealing: { ...dealt, dealer, joinKeys: each(2 * size, () => point) }, signature },
+    complaint: { kind: 'complaint', complaint: { dealer, member, sharedPoint: point, proof }, about: root, signature },
+  }
+  const agreement = mapped(round(size, choiceBytes(size)), (message): RotationMessage => ({ kind: 'qbft', message }))
+  const nextJoin = { ...join, publicShares: [] }
+  const all = mapped({ ...others, ...agreement, nextJoin }, (message: RotationMessage) => encodeRotation(header, message))
+  for (const bytes of Object.values(all)) decodeRotation(bytes, { size, presentSize: size, threshold })
+  return all
+}
+
+export function payMessages(size: number) {
+  const [attendance, votes] = [each(size, () => FULL), each(size, (place) => ({ place, signature }))]
+  const all: Record<PayBody['kind'], PayBody> = {
+    seen: { kind: 'seen', seen: votes.map((vote) => ({ ...vote, attendance })) },
+    vote: { kind: 'vote', signature },
+    signed: { kind: 'signed', attendance, votes },
+    request: { kind: 'request' },
+  }
+  return mapped(all, (body) => encodePayMessage({ ...body, term: { poolId, termStart: 1 as Epoch } }))
+}
+
+export const depositMessage = (): Uint8Array => encodeDepositMessage({ poolId, root, signature: filled(2 * BLS) })

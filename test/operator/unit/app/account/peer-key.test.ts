@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { it } from 'node:test'
+import { replacePeerKey } from '../../../../../operator/app/account/peer-key.ts'
+import { createPeerIdentity, openPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
+import { peerIdOf } from '../../../../support/adapters/peers.ts'
+import { folderOf } from '../../signer/support.ts'
+
+it('a peer key is replaced only with the password of its folder, and with consent', async (t) => {
+  const [dataDir, password] = [folderOf(t), 'correct horse battery']
+  const request = { dataDir, passwordFile: join(dataDir, 'password') }
+  const present = (): Promise<string> => peerIdOf(openPeerIdentity({ dataDir, password }))
+  writeFileSync(request.passwordFile, 'another password', { mode: 0o600 })
+  await assert.rejects(replacePeerKey(request), { code: 'NO_KEYS' })
+  const stolen = await peerIdOf(await createPeerIdentity({ dataDir, password, scryptCost: 1_024 }))
+  await assert.rejects(replacePeerKey(request), { code: 'WRONG_PASSWORD' })
+  writeFileSync(request.passwordFile, password)
+  await assert.rejects(
+    replacePeerKey(request, () => Promise.reject(new Error('no'))),
+    { message: 'no' },
+  )
+  assert.equal(await present(), stolen)
+  const peerId = await replacePeerKey(request)
+  assert.notEqual(peerId, stolen)
+  assert.equal(await present(), peerId)
+})
