@@ -73,9 +73,11 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
     ...(relayUrl === undefined ? [] : [['relay', () => relayFinding(relayUrl, clients)] as const]),
     ['gas', async () => gasFinding(await firstOf(clients), checkup.dataDir)],
     ...(reached === null ? [] : [['port', () => ({ what: 'port', ...portFinding(reached) })] as const]),
-    ...(reached !== null || !address ? [] : [['port', () => dialFinding(address, readerOf(directory, clients, signal).then(drawNodes))] as const]),
+    ...(reached !== null || !address
+      ? []
+      : [['port', () => dialFinding(address, readerOf(directory, clients, signal).then(drawNodes))] as const]),
     ...(!address && hasAddress === false ? [['port', () => ({ what: 'port', found: NO_PORT })] as const] : []),
-    ['operator', () => (typeof status === 'string' ? absenceFinding(status, checkup, clients, signal) : readinessFindings(status))],
+    ['operator', async () => (typeof status === 'string' ? absenceFinding(status, checkup, clients, signal) : readinessFindings(status))],
     ...producers.filter(({ bondFreeAt }) => bondFreeAt === null).map((one) => ['check-in', () => checkInFinding(one)] as const),
     ['disk', () => diskFinding(checkup.dataDir)],
     ['memory', memoryFinding],

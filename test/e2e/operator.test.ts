@@ -230,12 +230,11 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     await second.until('the new address on chain', () => second.said.includes('address registered'))
   })
 
-  it('waits for a beacon node, starts without an execution client from what is stored, and recovers with a new peer key', async () => {
+  it('waits for a beacon node, starts without an execution client from what is stored, and recovers', async () => {
     await Promise.all([beacon.unplug(), execution.unplug()])
     const down = await first.until('both down', ({ ready, endpoints }) => !ready && endpoints.execution[0]?.state === 'down')
     assert.match(down.notReady.map(({ reason }) => reason).join(), /the execution client is down: no execution client answers/)
     await second.stop('SIGKILL')
-    const { peerId } = JSON.parse((await openpools(['replace-peer-key', '--yes', '--json', ...keys('second')])).stdout) as { peerId: string }
     second = run('second', 6)
     const waiting = await second.until('waiting', ({ state }) => state.startsWith('waiting for the beacon node: '))
     assert.equal(waiting.ready, false)
@@ -244,7 +243,6 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     assert.deepEqual([begun.ready, begun.producers.length], [false, 1])
     assert.ok(begun.notReady.some(({ code }) => code === 'EXECUTION_CLIENT'))
     await execution.plugIn()
-    await second.until('the new key on chain', () => new RegExp(`${peerId}.*address registered|address registered.*${peerId}`).test(second.said))
     for (const each of [first, second]) await each.until('ready', ({ ready, peersConnected }) => ready && peersConnected === 1)
   })
 

@@ -113,7 +113,12 @@ describe('a whole burst of each channel passes at once', () => {
   for (const [by, kinds] of CASES) {
     it(`by ${by}`, async (t) => {
       const front = (place: string) => (by === 'tcp' ? line(t, place, () => false) : place)
-      const homes: readonly Home[] = await town(t, kinds, kinds.slice(1).map((_, at) => [at + 1, kinds.length]), front)
+      const homes: readonly Home[] = await town(
+        t,
+        kinds,
+        kinds.slice(1).map((_, at) => [at + 1, kinds.length]),
+        front,
+      )
       const [a, b] = homes as [Home, Home]
       const open = homes.at(-1) as Home
       const isThere = (home: Home): boolean => home === open || [statusOf(home, open), statusOf(open, home)].every((one) => one?.connected)
