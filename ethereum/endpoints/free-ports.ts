@@ -28,24 +28,32 @@ export async function assertFree({ host, port, name }: { readonly host: string; 
  * Ports below the range that Linux, macOS and Windows give to outgoing connections. A connection
  * could take a port of that range before its server listens.
  */
-const [FIRST, LAST] = [10_000, 32_000]
+const [FIRST, COUNT] = [10_000, 11_000]
 
-/** Returns free TCP ports, all different. Nothing reserves them. */
-export async function freePorts(options: { readonly host: string; readonly count: number }): Promise<number[]> {
-  const servers: Server[] = []
-  const ports: number[] = []
+/** Listens without keeping the process alive. Returns undefined if the port is taken. */
+async function hold(host: string, port: number): Promise<Server | undefined> {
+  const server = createServer((socket) => socket.destroy()).unref()
   try {
-    while (ports.length < options.count) {
-      const server = createServer()
-      const port = await listening(server, options.host, randomInt(FIRST, LAST)).catch((error: NodeJS.ErrnoException) => {
-        if (error.code !== 'EADDRINUSE') throw error
-      })
-      if (port === undefined) continue
-      servers.push(server)
-      ports.push(port)
-    }
-    return ports
-  } finally {
-    await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))))
+    await listening(server, host, port)
+    return server
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
+    return undefined
   }
+}
+
+/**
+ * Returns free TCP ports. No other call returns them while this process lives, in any process: for
+ * each port, this process listens on a second one that stands for it.
+ */
+export async function freePorts({ host, count }: { readonly host: string; readonly count: number }): Promise<number[]> {
+  const ports: number[] = []
+  while (ports.length < count) {
+    const port = FIRST + randomInt(COUNT)
+    const server = (await hold(host, port + COUNT)) && (await hold(host, port))
+    if (server === undefined) continue
+    await new Promise((resolve) => server.ref().close(resolve))
+    ports.push(port)
+  }
+  return ports
 }

@@ -15,6 +15,12 @@ describe('ports of a local chain', () => {
     return port
   }
 
+  it('are never given twice, though nobody listens there yet', async () => {
+    // By chance alone, 500 ports would all differ once in 100,000 times.
+    const ports = await Promise.all(Array.from({ length: 10 }, () => freePorts({ host, count: 50 })))
+    assert.equal(new Set(ports.flat()).size, 500)
+  })
+
   it('are asked for before anything is started; a taken one is named with its option', async () => {
     const [free = 0] = await freePorts({ host, count: 1 })
     await assertFree({ host, port: free, name: '--engine-port' })
