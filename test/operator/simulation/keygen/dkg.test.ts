@@ -18,8 +18,8 @@ async function assertSound(seeds: CeremonySeeds): Promise<void> {
 
 describe('key generations with up to f malicious members under simulation', () => {
   for (const { size, from, to } of [
-    { size: 4, from: 1, to: 30 },
-    { size: 7, from: 1, to: 9 },
+    { size: 4, from: 1, to: 9 },
+    { size: 7, from: 1, to: 3 },
     // A schedule of few rounds: others take minutes.
     { size: 16, from: 4, to: 4 },
   ]) {
@@ -30,7 +30,7 @@ describe('key generations with up to f malicious members under simulation', () =
 
   it('A32 an attempt to bias the key’s last bit stays within chance', async () => {
     // Every third schedule has a member that rushes.
-    for (let seed = 33; seed <= 150 && rushed.keys < 35; seed += 3) await assertSound({ size: 4, from: seed, to: seed })
+    for (let seed = 12; seed <= 150 && rushed.keys < 35; seed += 3) await assertSound({ size: 4, from: seed, to: seed })
     assert.ok(rushed.keys >= 35, `${rushed.keys} keys that somebody rushed to bias`)
     assert.ok(deviation(rushed) < 4, `${rushed.ones} of ${rushed.keys} end in a 1`)
   })

@@ -5,9 +5,9 @@ import { runPay } from './run.ts'
 
 describe('the attendance of a term, with liars, crashes, lost records, late members and lossy networks', () => {
   for (const [size, schedules] of [
-    [4, 60],
-    [7, 30],
-    [16, 12],
+    [4, 15],
+    [7, 8],
+    [16, 3],
   ] as const) {
     it(`A78 is signed, reaches both clusters, and gives each of ${size} members at least what honest members saw`, async () => {
       const failures: string[] = []

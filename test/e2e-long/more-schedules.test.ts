@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import '../operator/simulation/shared-arithmetic.ts'
+import { realCrypto } from '../operator/simulation/crypto.ts'
+import { describeCeremonyFailure, runCeremonySeeds } from '../operator/simulation/keygen/seeds.ts'
+import { runPay } from '../operator/simulation/pay/run.ts'
+import { describeFailure, runSeeds, type SeedsOptions } from '../operator/simulation/seeds.ts'
+
+async function assertDuties(options: SeedsOptions, flags = ''): Promise<void> {
+  assert.deepEqual(
+    (await runSeeds(options)).map((failure) => describeFailure(failure, flags)),
+    [],
+  )
+}
+
+describe('simulations on more schedules than `npm test` has time for', () => {
+  it('of duties', () => assertDuties({ from: 1, to: 60 }))
+
+  it('of duties after storms over many slots', () => assertDuties({ from: 1, to: 6, storm: 'long' }, ' --storm'))
+
+  it('of duties with real signatures', async () => {
+    const crypto = await realCrypto()
+    await assertDuties({ from: 10_001, to: 10_008, crypto: () => crypto }, ' --bls')
+  })
+
+  for (const { size, to } of [
+    { size: 4, to: 30 },
+    { size: 7, to: 9 },
+  ]) {
+    it(`of key generations of ${size} members`, async () => {
+      const { failures } = await runCeremonySeeds({ size, from: 1, to })
+      assert.deepEqual(failures.map(describeCeremonyFailure), [])
+    })
+  }
+
+  for (const { size, to } of [
+    { size: 4, to: 60 },
+    { size: 7, to: 30 },
+    { size: 16, to: 12 },
+  ]) {
+    it(`of the attendance of ${size} members`, async () => {
+      for (let seed = 1; seed <= to; seed++) {
+        const { violations } = await runPay({ seed, size })
+        assert.deepEqual(violations, [], describeFailure({ seed, size, violations }, ' --pay'))
+      }
+    })
+  }
+})
