@@ -1,5 +1,6 @@
 import { aggregatePublicKeys, aggregateSignatures, type PublicKey, SecretKey, type Signature } from '@chainsafe/blst'
-import { getBytes, SigningKey, TypedDataEncoder } from 'ethers'
+import { Signature as EcdsaSignature, getBytes, hexlify, TypedDataEncoder } from 'ethers'
+import secp256k1 from 'secp256k1'
 import { randomBytes } from '../randomness.ts'
 import { type G1Words, type G2Words, g1FromBlst, g2FromBlst } from './eip2537.ts'
 
@@ -20,6 +21,12 @@ export function digestOf(judge: Judge, types: Record<string, { name: string; typ
   return getBytes(TypedDataEncoder.hash({ name: 'Open Pools', version: '1', ...judge }, types, value))
 }
 
+/** Signs as ethers does, but with native code. */
+export function signEcdsa(privateKey: string, digest: Uint8Array): EcdsaSignature {
+  const { signature, recid } = secp256k1.ecdsaSign(digest, getBytes(privateKey))
+  return EcdsaSignature.from(hexlify(Uint8Array.of(...signature, 27 + recid)))
+}
+
 type Registration = { readonly owner: string; readonly operator: string; readonly key: SecretKey }
 
 /** The proof that the owner of `key` registers it. */
@@ -28,7 +35,7 @@ export const proofOfPossession = (judge: Judge, registration: Registration): G2W
 
 /** The proof that the owner of the operator key registers it. */
 export const operatorSignature = (judge: Judge, registration: Registration, operatorKey: string): string =>
-  new SigningKey(operatorKey).sign(registrationDigest(judge, registration)).serialized
+  signEcdsa(operatorKey, registrationDigest(judge, registration)).serialized
 
 function registrationDigest(judge: Judge, { owner, operator, key }: Registration): Uint8Array {
   const types = {

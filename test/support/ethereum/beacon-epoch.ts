@@ -121,6 +121,7 @@ export function processEpoch(state: ChainState): void {
     if (validator.isSlashed && epoch + rules.epochsPerSlashingsVector / 2 === validator.withdrawable) due.push(validator)
   }
   if (due.length > 0) processSlashings(state, due)
+  joinStrangers(state)
   processPendingDeposits(state)
   for (const validator of validators.values()) {
     const { balance, effectiveBalance } = validator
@@ -158,6 +159,16 @@ function processSlashings(state: ChainState, due: readonly Validator[]): void {
   const total = Math.max(ETH, state.rules.strangersStake + active.reduce((sum, { effectiveBalance }) => sum + effectiveBalance, 0))
   const perEth = Math.floor(Math.min(3 * slashed, total) / Math.floor(total / ETH))
   for (const validator of due) lose(validator, perEth * (validator.effectiveBalance / ETH))
+}
+
+/** Joins the newest entries of strangers that are final, as their slots matter no more. A queue of 51 days would have 11,000 entries. */
+function joinStrangers({ deposits, finalizedEpoch, rules }: ChainState): void {
+  const isFinal = ({ slot }: { readonly slot: number }) => slot <= finalizedEpoch * rules.preset.slotsPerEpoch
+  for (let at = deposits.findLastIndex(isFinal); at > 0; at--) {
+    const [before, entry] = [deposits[at - 1], deposits[at]]
+    if (before === undefined || entry === undefined || !('strangers' in before && 'strangers' in entry)) return
+    deposits.splice(at - 1, 2, { strangers: before.strangers + entry.strangers, slot: entry.slot })
+  }
 }
 
 /** A deposit to an exiting validator goes to the back of the queue, until the validator is withdrawable. */

@@ -118,10 +118,17 @@ const STRANGERS_BALANCE = 32_012_345_678
 const { Validator } = ssz.phase0
 const { PendingDeposit } = ssz.electra
 
+/** A vector that is only ever made empty, and filled later. Lodestar would make and hash each of its 65,536 leaves. */
+class Roots extends VectorCompositeType<typeof ssz.Root> {
+  override tree_deserializeFromBytes(): Node {
+    return zeroNode(this.depth)
+  }
+}
+
 function fixedFields({ epochsPerHistoricalVector, pendingPartialWithdrawalsLimit }: Preset) {
   return {
     ...ssz.fulu.BeaconState.fields,
-    randaoMixes: new VectorCompositeType(ssz.Root, epochsPerHistoricalVector),
+    randaoMixes: new Roots(ssz.Root, epochsPerHistoricalVector),
     pendingPartialWithdrawals: new ListCompositeType(ssz.electra.PendingPartialWithdrawal, pendingPartialWithdrawalsLimit),
   }
 }

@@ -2,6 +2,7 @@ import {
   type AddressLike,
   type BaseContract,
   type ContractTransactionResponse,
+  keccak256,
   parseEther,
   type Result,
   type TransactionReceipt,
@@ -11,11 +12,15 @@ import {
 import type { NetworkConnection } from 'hardhat/types/network'
 import { type ProtocolParameters, readParameters } from '../../../deploy/parameters.ts'
 import { planCreations, predictAddresses } from '../../../deploy/plan.ts'
+import { keccakBytes } from '../../../ethereum/core/keccak.ts'
 import * as bindings from '../../../typechain-types/index.ts'
 import { at } from '../at.ts'
 import type { BeaconRules } from '../ethereum/beacon-rules.ts'
 import { Ethereum } from '../ethereum/ethereum.ts'
 import { MINIMAL } from './beacon-state.ts'
+
+// ethers hashes for each call, event and address.
+keccak256.register(keccakBytes)
 
 export type NetworkChoices = {
   /** The shipped parameters, and the chain that they are made for. Mainnet unless given. */

@@ -1,7 +1,7 @@
 import { SecretKey } from '@chainsafe/blst'
-import { AbiCoder, concat, getBytes, hexlify, id, keccak256, SigningKey, toBeHex } from 'ethers'
+import { AbiCoder, concat, getBytes, hexlify, id, keccak256, toBeHex } from 'ethers'
 import { compressed, depositSigningRoot, randomRoot } from '../contracts/deposits.ts'
-import { digestOf, g1, g2, type Judge, newKey, operatorSignature, proofOfPossession } from '../contracts/signatures.ts'
+import { digestOf, g1, g2, type Judge, newKey, operatorSignature, proofOfPossession, signEcdsa } from '../contracts/signatures.ts'
 import { randomBytes, randomWallet } from '../randomness.ts'
 
 // What producers and clusters sign, for any chain. The test has all keys whole: a contract cannot tell.
@@ -38,7 +38,7 @@ export function newProducer(judge: Judge, owner: string) {
 /** Signs with each member's operator key (EIP-2098). */
 export function signEach(members: readonly Member[], digest: Uint8Array): { r: string; vs: string }[] {
   return members.map(({ operatorKey }) => {
-    const { r, yParityAndS: vs } = new SigningKey(operatorKey).sign(digest)
+    const { r, yParityAndS: vs } = signEcdsa(operatorKey, digest)
     return { r, vs }
   })
 }
