@@ -6,6 +6,8 @@ import { pathToFileURL } from 'node:url'
 const OUTER_HOOK = /^(before|after)(Each)?\(/m
 /** Signs that a test measures its process, or changes it. */
 const OWN_PROCESS = /\bprocess\.((memoryUsage|cpuUsage|chdir|emit|on|once)\(|kill\(process\.pid|env\.\w+ = )/
+/** The module that replaces the timers of its process. Files that load it have a bundle apart. */
+const STEADY_TIME = 'support/steady-time.ts'
 /** Finds the project's modules that a text loads, at once or later. */
 const IMPORT = /(?:^import (?!type )[^']*|^export (?!type )[^'=]* from |\bimport\()'(\.[^']+\.ts)'/gm
 
@@ -24,11 +26,11 @@ function moduleAt(path: string): Module {
   return read
 }
 
-/** Returns whether a file of tests, or anything that it imports, cannot share a process. */
-function needsOwnProcess(file: string): boolean {
+/** Returns a file, and all modules of the project that it loads. */
+function modulesOf(file: string): readonly string[] {
   const reached = new Set([file])
   for (const path of reached) for (const imported of moduleAt(path).imports) reached.add(imported)
-  return [...reached].some((path) => moduleAt(path).isAlone)
+  return [...reached]
 }
 
 /**
@@ -39,7 +41,10 @@ function needsOwnProcess(file: string): boolean {
 export function bundle(files: readonly string[], folders: readonly string[], to: string): readonly string[] {
   const programs = Map.groupBy(files, (file) => {
     const folder = folders.find((each) => file.startsWith(`${each}/`))
-    return folder === undefined || needsOwnProcess(file) ? file : join(to, `${folder.replaceAll('/', '-')}.mjs`)
+    const loaded = modulesOf(file)
+    if (folder === undefined || loaded.some((path) => moduleAt(path).isAlone)) return file
+    const kind = loaded.some((path) => path.endsWith(STEADY_TIME)) ? '-steady' : ''
+    return join(to, `${folder.replaceAll('/', '-')}${kind}.mjs`)
   })
   mkdirSync(to, { recursive: true })
   for (const [program, members] of programs) {

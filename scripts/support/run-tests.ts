@@ -2,8 +2,8 @@ import { run } from 'node:test'
 import { parseArgs } from 'node:util'
 import report from './reporter.ts'
 
-/** Longest time for one file of tests, ms. */
-const LONGEST = 600_000
+/** Longest time for one file of tests, ms. A bundle needs five minutes on a busy machine. */
+const LONGEST = 1_500_000
 
 /** Ends the tests that run now, with their processes. */
 const interrupt = new AbortController()

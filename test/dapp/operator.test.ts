@@ -8,7 +8,7 @@ import { type HttpServer, startHttp } from '../../operator/app/http.ts'
 import type { NodeMetrics } from '../../operator/app/metrics.ts'
 import { createDutyStatistics } from '../../operator/app/status/duty-statistics.ts'
 import type { OperatorStatus } from '../../operator/app/status.ts'
-import { builtPage, CHROMIUM, openBrowser } from './support/browser.ts'
+import { builtPage, CHROMIUM, newPage, openBrowser } from './support/browser.ts'
 import { assertKeyboard, assertReadable } from './support/checks.ts'
 
 const up = { name: 'http://127.0.0.1:5052', state: 'up', since: 0, reason: '', version: 'Lighthouse/v8.0.1-d2a1b3c/x86_64-linux' }
@@ -78,7 +78,7 @@ describe('this operator, at its own page', { skip: CHROMIUM === undefined && 'th
     http = await startHttp({ host: '127.0.0.1', port, status: () => status, metrics: {} as NodeMetrics, page: answer })
     url = `http://127.0.0.1:${port}/`
     browser = await openBrowser()
-    page = await browser.newPage()
+    page = await newPage(browser)
   })
   after(async () => {
     await browser?.close()

@@ -12,7 +12,9 @@ import { openNetwork } from '../../client/network.ts'
 import { filesFor } from '../../dapp/server/files.ts'
 import { withoutSettings } from '../../devnet/life/processes.ts'
 import { StakingPool__factory } from '../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
-import { CHROMIUM } from './support/browser.ts'
+import { until } from '../support/adapters/wait.ts'
+import { CHROMIUM, newPage } from './support/browser.ts'
+import { hurryUntil } from './support/checks.ts'
 import { lieTo, misdirect } from './support/lying-node.ts'
 import { type ServedNetwork, serveNetwork } from './support/network.ts'
 import { PROJECT_ID } from './support/relay.ts'
@@ -101,13 +103,14 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     const before = await shown()
     await chain.wait({ seconds: HOUR })
     await visit.page.evaluate(LOOK_AGAIN)
-    while ((await shown()) <= before) await visit.page.waitForTimeout(100)
+    await until('a larger balance', async () => (await shown()) > before)
   })
 
   it('has the wallet list the tokens', async () => {
     await visit.page.locator('.wallet').click()
     await visit.button('wbETH').click()
     await visit.button('Close').click()
+    await until('the question to the wallet', () => visit.wallet.tokens.length > 0)
     assert.deepEqual(visit.wallet.tokens, [chain.addresses.wrappedBondEther])
   })
 
@@ -234,8 +237,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
   it('offers a test account on a local chain, so that nobody needs a wallet to try it', async () => {
     await visit.page.locator('.wallet').click()
     await visit.button('Disconnect').click()
-    await visit.page.locator('.wallet').click()
-    await visit.button('Test account').click()
+    await visit.connect('Test account')
     await visit.to('stake')
     await visit.says(/You have [\d,]{5,}/)
     await visit.page.getByLabel('Amount').fill('0.25')
@@ -254,7 +256,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     await promisify(execFile)(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args], { env: withoutSettings() })
     const asked: string[] = []
     const host = await serveFolder(folder, asked)
-    const page = await visit.browser.newPage()
+    const page = await newPage(visit.browser)
     const wallet = await installWallet(page, person, toQuantity(chain.chainId))
     // Some people forbid all pages to store anything.
     await page.addInitScript("Object.defineProperty(window, 'localStorage', { get: () => { throw new DOMException('denied') } })")
@@ -310,11 +312,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
     )
     await tab.button('Stake 1 ETH').click()
     await tab.says('Waiting for Ethereum')
-    for (let polls = 0; failed <= 2; polls++) {
-      assert.ok(polls < 300, 'expected more requests for the receipt')
-      await tab.page.clock.fastForward(2_000)
-      await tab.page.waitForTimeout(100)
-    }
+    await hurryUntil(tab.page, 'more requests for the receipt', () => failed > 2)
     await tab.says('Waiting for Ethereum')
     await tab.page.clock.fastForward('11:00')
     await tab.button('Stop waiting').click()

@@ -7,7 +7,7 @@ import { renderSVG } from 'uqr'
 import { filesFor } from '../../dapp/server/files.ts'
 import { shortAddress } from '../../dapp/src/format.ts'
 import { SMALL } from '../support/network/network.ts'
-import { CHROMIUM } from './support/browser.ts'
+import { CHROMIUM, newPage } from './support/browser.ts'
 import { type ServedNetwork, serveNetwork } from './support/network.ts'
 import { openPhoneWallet } from './support/phone-wallet.ts'
 import { createRelay, PROJECT_ID } from './support/relay.ts'
@@ -52,7 +52,7 @@ describe('the page with WalletConnect', { skip: CHROMIUM === undefined && 'there
       const body = filesFor(visit.files, walletConnect).find((file) => file.name === name)?.content ?? ''
       return route.fulfill({ body, contentType: TYPES[extname(name)] ?? 'text/plain' })
     })
-    const app = await visit.browser.newPage()
+    const app = await newPage(visit.browser)
     await Promise.all([relay.serve(tab.page), relay.serve(app)])
     phone = await openPhoneWallet(app, { person, chainId: BigInt(chain.chainId), files: visit.files })
   })

@@ -184,6 +184,8 @@ describe('the page with real wallets', {
       origin: 'https://app.safe.global.example',
     })
     await loading
+    await tab.page.frameLocator('iframe').getByText('works in a window of its own').waitFor()
+    // Nothing tells when the page has not believed an answer.
     await tab.page.waitForTimeout(500)
     assert.match(String(await tab.page.frameLocator('iframe').locator('#page').textContent()), /^Open Pools works in a window of its own/)
   })
@@ -196,7 +198,7 @@ describe('the page with real wallets', {
     const wrap = async (said: string, asked: number) => {
       await tab.page.getByLabel('From bETH to wbETH').fill('0.1')
       await tab.button('Turn into wbETH').click()
-      await until('the signatures', () => tab.wallet.asked === asked, 30_000)
+      await until('the signatures', () => tab.wallet.asked === asked)
       await tab.says(said)
     }
     await wrap('Done. It is wbETH now.', 2)
@@ -219,6 +221,26 @@ describe('the page with real wallets', {
     assert.ok(await tab.button(/^Stake$/).isDisabled())
     await tab.button(/^2000 ETH$/).click()
     await tab.button('Stake 2,000 ETH').waitFor()
+  })
+
+  it('stays disconnected when an answer of the wallet comes after the click', async () => {
+    const tab = await newTab()
+    await enter(tab)
+    await tab.page.evaluate(`{
+      const { request } = ethereum
+      const held = new Promise((resolve) => (globalThis.release = resolve))
+      ethereum.request = async (question) => {
+        const answer = await held.then(() => request(question))
+        if (question.method === 'eth_chainId') setTimeout(() => (globalThis.hasAnswered = true))
+        return answer
+      }
+      dispatchEvent(new Event('test:accounts'))
+    }`)
+    await tab.page.locator('.wallet').click()
+    await tab.button('Disconnect').click()
+    await tab.page.evaluate('release()')
+    await until('the answer', () => tab.page.evaluate<boolean>('globalThis.hasAnswered'))
+    assert.equal(await tab.page.locator('.wallet').textContent(), 'Connect')
   })
 
   it('leads from a phone’s browser into wallet apps', async () => {

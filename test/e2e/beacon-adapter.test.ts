@@ -15,7 +15,7 @@ import { until } from '../support/adapters/wait.ts'
 const VALIDATORS = Array.from({ length: 16 }, (_, index) => toValidatorIndex(index))
 
 // The operator's beacon node adapter on the local Ethereum: another implementation of the API, another process.
-describe('beacon node adapter on a real chain', { timeout: 600_000 }, () => {
+describe('beacon node adapter on a real chain', () => {
   let chain: RunningChain
   let node: BeaconNodeClient
   const stop = new AbortController()
@@ -33,7 +33,7 @@ describe('beacon node adapter on a real chain', { timeout: 600_000 }, () => {
   })
 
   it('follows the head, its duties’ dependent roots and finality', async () => {
-    await until('finality', () => finalized.length > 0 && finalized.some(({ epoch }) => epoch > 0), 60_000)
+    await until('finality', () => finalized.length > 0 && finalized.some(({ epoch }) => epoch > 0))
     const head = heads.at(-1)
     assert.ok(head !== undefined)
     const epoch = toEpoch(Math.floor(head.slot / node.spec.slotsPerEpoch))
@@ -42,7 +42,7 @@ describe('beacon node adapter on a real chain', { timeout: 600_000 }, () => {
     const header = await node.header(head.block)
     assert.equal(header?.slot, head.slot)
     const { finalized: now } = await node.finality()
-    assert.ok(finalized.some(({ epoch: seen, block }) => seen === now.epoch && block === now.root))
+    await until('its event', () => finalized.some(({ epoch: seen, block }) => seen === now.epoch && block === now.root))
   })
 
   it('finds each attester of an epoch included, at the committee position of its duty', async () => {

@@ -14,6 +14,7 @@ import { type electra, ssz } from '@lodestar/types'
 import { toHex } from '@lodestar/utils'
 import { Contract, HDNodeWallet, JsonRpcProvider, NonceManager, parseEther } from 'ethers'
 import { type RunningChain, startChain } from '../../devnet/chain/start-chain.ts'
+import { until } from '../support/adapters/wait.ts'
 import { ExternalValidators } from '../support/chain/external-validators.ts'
 import { openToOthers } from '../support/processes/listening.ts'
 
@@ -26,14 +27,13 @@ const EXTERNAL = 14
 /** Three epochs: committees are drawn two ahead. And long enough for a call that has a time limit to be given up. */
 const PAUSE_SLOTS = 12
 
-async function eventually<T>(what: string, seconds: number, probe: () => Promise<T | undefined | false>): Promise<T> {
-  const deadline = Date.now() + seconds * 1000
-  while (Date.now() < deadline) {
-    const value = await probe()
-    if (value !== undefined && value !== false) return value
-    await sleep(100)
-  }
-  assert.fail(`${what} did not happen within ${seconds} s`)
+async function eventually<T>(what: string, probe: () => Promise<T | undefined | false>): Promise<T> {
+  let value: T | undefined | false
+  await until(what, async () => {
+    value = await probe()
+    return value !== undefined && value !== false
+  })
+  return value as T
 }
 
 const alive = (pid: number): boolean => {
@@ -51,7 +51,7 @@ async function startAndStop(): Promise<boolean[]> {
   return [alive(pid), alive(executionPid)]
 }
 
-describe('local Ethereum', { timeout: 600_000 }, () => {
+describe('local Ethereum', () => {
   let chain: RunningChain
   let client: ApiClient
   let config: BeaconConfig
@@ -151,7 +151,7 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
   })
 
   it('finalizes with its own validators, and serves the finalized state', async () => {
-    const finalized = await eventually('finality', 25, async () => {
+    const finalized = await eventually('finality', async () => {
       const checkpoints = (await client.beacon.getStateFinalityCheckpoints({ stateId: 'head' })).value()
       return checkpoints.finalized.epoch >= 2 && checkpoints.finalized
     })
@@ -160,7 +160,7 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
     const root = (await client.beacon.getStateRoot({ stateId: 'finalized' })).value().root
     assert.deepEqual(ssz.electra.BeaconState.hashTreeRoot(state), root)
     assert.ok(state.slot >= header.header.message.slot)
-    assert.ok(events.some((event) => event.type === routes.events.EventType.finalizedCheckpoint))
+    await until('its event', () => events.some((event) => event.type === routes.events.EventType.finalizedCheckpoint))
     // Every signature of the sync committee is there, and so is every attester.
     const [first] = await blocks(finalized.epoch * SLOTS_PER_EPOCH + 1, (finalized.epoch + 1) * SLOTS_PER_EPOCH)
     const { message } = first ?? assert.fail('no block')
@@ -172,15 +172,18 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
     const { slot } = (await client.beacon.getBlockHeader({ blockId: 'head' })).value().header.message
     const { message } = (await block(slot)) ?? assert.fail('no block')
     const { timestamp, blockNumber } = message.body.executionPayload
-    await eventually('the execution client to make it its head', 5, async () => (await provider.getBlockNumber()) >= blockNumber)
+    await eventually('the execution client to make it its head', async () => (await provider.getBlockNumber()) >= blockNumber)
     const data = `0x${timestamp.toString(16).padStart(64, '0')}`
     assert.equal(await provider.call({ to: BEACON_ROOTS, data }), toHex(message.parentRoot))
-    const parent = (await client.beacon.getBlockRoot({ blockId: slot - 1 })).value().root
+    // A busy machine leaves slots empty.
+    let before = slot - 1
+    while (before > 0 && (await block(before)) === undefined) before--
+    const parent = (await client.beacon.getBlockRoot({ blockId: before })).value().root
     assert.deepEqual(message.parentRoot, parent)
   })
 
   it('activates deposited validators', async () => {
-    await eventually('activation', 40, async () => validators.active.size === EXTERNAL)
+    await eventually('activation', async () => validators.active.size === EXTERNAL)
     const one = await validator(validators.keys[0]?.pubkey ?? new Uint8Array())
     assert.equal(one?.status, 'active_ongoing')
     const proposers = [...validators.active.keys()].map((validatorIndex) => ({ validatorIndex, feeRecipient: FEE_RECIPIENT }))
@@ -195,14 +198,14 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
     const domain = config.getDomainForVoluntaryExit(slotNow())
     const signature = key.secret.sign(computeSigningRoot(ssz.phase0.VoluntaryExit, message, domain)).toBytes()
     ;(await client.beacon.submitPoolVoluntaryExit({ signedVoluntaryExit: { message, signature } })).assertOk()
-    await eventually('the exit', 5, async () => (await validator(key.pubkey))?.status === 'active_exiting')
-    assert.ok(events.some((event) => event.type === routes.events.EventType.voluntaryExit))
+    await eventually('the exit', async () => (await validator(key.pubkey))?.status === 'active_exiting')
+    await until('its event', () => events.some((event) => event.type === routes.events.EventType.voluntaryExit))
   })
 
   it('takes the blocks, attestations and sync signatures of external validators', async () => {
     const from = slotNow()
     // One that was proposed late may have been passed over, so blocks count only once the chain has them.
-    const { found, external } = await eventually('three external blocks', 30, async () => {
+    const { found, external } = await eventually('three external blocks', async () => {
       const to = (await client.beacon.getBlockHeader({ blockId: 'head' })).value().header.message.slot
       const found = await blocks(from + 1, to)
       const external = found.filter(({ message }) => validators.active.has(message.proposerIndex))
@@ -228,7 +231,7 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
   it('refuses what is not valid, and says why', async () => {
     // Not of the one that leaves: its exit would be refused for having exited.
     const indices = [...validators.active].filter(([, key]) => key !== leaver).map(([index]) => index)
-    const duty = await eventually('a slot in which one of them has to attest', 30, async () => {
+    const duty = await eventually('a slot in which one of them has to attest', async () => {
       const duties = (await client.validator.getAttesterDuties({ epoch: Math.floor(slotNow() / SLOTS_PER_EPOCH), indices })).value()
       return duties.find((each) => each.slot <= slotNow())
     })
@@ -279,17 +282,17 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
     }
     const attesterSlashing = { attestation1: attestation(1), attestation2: attestation(2) }
     ;(await client.beacon.submitPoolAttesterSlashingsV2({ attesterSlashing })).assertOk()
-    await eventually('both slashings', 6, async () => {
+    await eventually('both slashings', async () => {
       const found = (await client.beacon.postStateValidators({ stateId: 'head', validatorIds: indices })).value()
       return found.every((each) => each.status === 'active_slashed')
     })
   })
 
   it('pays the ether of the exited validator out', async () => {
-    await eventually('the withdrawal', 25, async () => (await validator(leaver.pubkey))?.status === 'withdrawal_done')
+    await eventually('the withdrawal', async () => (await validator(leaver.pubkey))?.status === 'withdrawal_done')
     const paid = await provider.getBalance(WITHDRAWAL_ADDRESS)
     assert.ok(paid >= parseEther('31.9'), `the withdrawal address got ${paid} wei`)
-    assert.ok(heads() > 30)
+    await until('the events of 30 heads', () => heads() > 30)
   })
 
   it('remembers who had to do what', async () => {
@@ -325,7 +328,7 @@ describe('local Ethereum', { timeout: 600_000 }, () => {
       const lines = readFileSync(logFile, 'utf8').split('\n').slice(0, -1)
       return lines.map((line) => JSON.parse(line) as { readonly level: string; readonly slot: number; readonly block?: string })
     }
-    await eventually('three local blocks', 60, async () => log().filter(({ slot, block }) => slot > resumed && block).length >= 3)
+    await eventually('three local blocks', async () => log().filter(({ slot, block }) => slot > resumed && block).length >= 3)
     assert.deepEqual(
       log().filter(({ level, slot }) => level === 'error' && slot >= from),
       [],

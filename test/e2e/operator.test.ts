@@ -21,8 +21,9 @@ import type { UnsentTransaction } from '../../operator/app/account/producer.ts'
 import type { Registered } from '../../operator/app/account/register.ts'
 import type { Finding } from '../../operator/app/doctor.ts'
 import { versionText } from '../../operator/app/version.ts'
-import { CHROMIUM, openBrowser } from '../dapp/support/browser.ts'
-import { OperatorProcess, openpools } from '../support/processes/operator-process.ts'
+import { CHROMIUM, newPage, openBrowser } from '../dapp/support/browser.ts'
+import { PATIENCE_MS } from '../support/adapters/wait.ts'
+import { OperatorProcess, openpools, openpoolsAgain } from '../support/processes/operator-process.ts'
 import { TcpProxy } from '../support/processes/tcp-proxy.ts'
 
 const PASSWORD = 'correct horse battery staple'
@@ -31,7 +32,7 @@ const MOST_MEMORY = { operator: 500, signer: 200 }
 /** MB that a signer needs beyond that for a moment, to open keys with the full cost of scrypt. */
 const SCRYPT_MEMORY = 256
 
-describe('operator on a real chain', { timeout: 1_500_000 }, () => {
+describe('operator on a real chain', () => {
   const folder = mkdtempSync(join(tmpdir(), 'openpools-e2e-'))
   const passwordFile = join(folder, 'password')
   const running: OperatorProcess[] = []
@@ -117,7 +118,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     const receipt = await (await wallet(8).connect(provider).sendTransaction(transaction)).wait()
     provider.destroy()
     assert.equal(receipt?.status, 1)
-    const known = await openpools(['leave', '--status', '--json', ...keys('printed').slice(0, 2), ...network()])
+    const known = await openpoolsAgain(['leave', '--status', '--json', ...keys('printed').slice(0, 2), ...network()])
     assert.equal((JSON.parse(known.stdout) as LeaveOutcome).owner, address.toLowerCase())
   })
 
@@ -125,8 +126,10 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     ;[first, second] = [run('first', 1), run('second', 2)]
     const [one, two] = await Promise.all([first, second].map((each) => each.until('ready', ({ ready }) => ready)))
     assert.deepEqual(new Set([one, two].map((status) => status?.producers[0]?.producerId)), new Set([1, 2]))
-    await first.until('the other connected', ({ peersConnected, peersKnown }) => peersConnected === 1 && peersKnown === 1)
-    const status = (await first.status()) ?? assert.fail('no status')
+    const status = await first.until(
+      'the other one',
+      ({ ready, peersConnected, peersKnown }) => ready && peersConnected === 1 && peersKnown === 1,
+    )
     const { title, lead, facts } = operatorFacts(status)
     assert.deepEqual([title, lead], ['All is well', `Operator of producer ${status.producers[0]?.producerId}: running`])
     assert.equal(facts['Other operators'], '1 of 1 connected')
@@ -136,16 +139,16 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
     assert.match(facts['Room on the disk'] ?? '', /^\d+\.\d GiB$/)
     assert.equal(facts['This operator'], versionText())
     assert.doesNotMatch(first.said, /old copy/)
-    const metrics = await first.metrics()
-    assert.match(metrics, /^openpools_ready 1$/m)
+    // A chain that stalls makes it unready for a moment.
+    const ifReady = (text: string) => (/^openpools_ready 1$/m.test(text) ? text : undefined)
+    const metrics = await until(() => first.metrics().then(ifReady), AbortSignal.timeout(PATIENCE_MS), 1_000)
     assert.match(metrics, /^openpools_endpoint_up\{endpoint="execution",server="http:\/\/127\.0\.0\.1:\d+"\} 1$/m)
   })
 
   it('shows its state at its page', { skip: CHROMIUM === undefined && 'there is no Chromium here' }, async () => {
     const browser = await openBrowser()
     try {
-      const page = await browser.newPage()
-      page.setDefaultTimeout(60_000)
+      const page = await newPage(browser)
       await page.goto(`${first.url}/#operator`)
       await page.getByText('All is well').waitFor()
       await page.getByText('1 of 1 connected').waitFor()
@@ -170,7 +173,7 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
         const response = await fetch(`${second.url}/count`, asking)
         return response.ok ? ((await response.json()) as { readonly call: { readonly to: string } | null }) : undefined
       }
-      ;({ call } = await until(answered, AbortSignal.timeout(120_000), 1_000))
+      ;({ call } = await until(answered, AbortSignal.timeout(PATIENCE_MS), 1_000))
     }
     provider.destroy()
     assert.equal(call.to.toLowerCase(), addresses.counts.toLowerCase())
@@ -247,12 +250,13 @@ describe('operator on a real chain', { timeout: 1_500_000 }, () => {
   })
 
   it('shows its ceremonies, none yet', async () => {
-    const { status, stdout } = await openpools(['ceremony', '--once', '--url', first.url])
+    const { status, stdout } = await openpoolsAgain(['ceremony', '--once', '--url', first.url])
     assert.deepEqual([status, stdout], [0, 'No ceremony is under way.\n\nNone has ended since this operator started.\n'])
   })
 
   it('leaves by the owner, and is told what keeps the bond', async () => {
-    const leave = async (...more: readonly string[]) => openpools(['leave', '--yes', ...keys('second').slice(0, 2), ...network(), ...more])
+    const leave = async (...more: readonly string[]) =>
+      openpoolsAgain(['leave', '--yes', ...keys('second').slice(0, 2), ...network(), ...more])
     const printed = JSON.parse((await leave('--print')).stdout) as Record<keyof UnsentTransaction, string>
     assert.equal(printed.value, '0')
     const early = await leave('--take-bond', ...(await ownerFlags(2)))

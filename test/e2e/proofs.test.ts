@@ -31,7 +31,7 @@ const PACE_MS = 100
 const twisted = (hex: string): string => `0x${hex.slice(2, 4) === 'ff' ? '00' : 'ff'}${hex.slice(4)}`
 
 // The operator's proofs, and the contracts that judge them, on states, blocks and attestations of a chain that runs.
-describe('proofs on the local chain', { timeout: 900_000 }, () => {
+describe('proofs on the local chain', () => {
   let chain: ForkingChain
   let provider: JsonRpcProvider
   let beacon: BeaconNodeClient

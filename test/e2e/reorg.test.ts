@@ -23,7 +23,7 @@ import { deployLive } from '../support/network/live-network.ts'
 const PATIENCE_MS = 180_000
 
 // A real execution client and real beacon states, both driven to another branch.
-describe('the network through a reorganization', { timeout: 600_000 }, () => {
+describe('the network through a reorganization', () => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-reorg-'))
   const stop = new AbortController()
   let chain: ForkingChain

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { openThread } from '../../ethereum/worker-thread.ts'
 
 /** Doubles numbers, and takes for ever over the number 0. */
@@ -18,9 +19,16 @@ describe('a thread for long work', () => {
     ...{ data: undefined, heapMb: 64, idleMs: 60_000, limitMs: 300 },
   })
 
-  it('answers one request after another, and gives up one that takes too long', async () => {
+  it('answers one request after another, and gives up one that takes too long', async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout'] })
     thread.prepare()
-    const [first, endless, last] = await Promise.allSettled([1, 0, 2].map((number) => thread.ask(number)))
+    const answers = [thread.ask(1), thread.ask(0), thread.ask(2)] as const
+    const all = Promise.allSettled(answers)
+    // Time passes only while the thread has the endless request.
+    await answers[0]
+    await nextTurn()
+    t.mock.timers.tick(300)
+    const [first, endless, last] = await all
     assert.deepEqual(
       [first, last],
       [

@@ -21,7 +21,7 @@ import { after, before, describe, it } from 'node:test'
 type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
 
 // The one door of a project that needs one package, which is a folder of its own. Installing it says so.
-describe('the first command in a fresh clone', { timeout: 60_000 }, () => {
+describe('the first command in a fresh clone', () => {
   const root = mkdtempSync(join(tmpdir(), 'open-pools-bootstrap-'))
   const write = (path: string, content: string) => {
     mkdirSync(dirname(join(root, path)), { recursive: true })

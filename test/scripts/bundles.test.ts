@@ -24,7 +24,9 @@ it('a bundle runs each file of its folder, but none that needs a process of its 
     write('e.ts', 'process.memoryUsage()'),
     join(root, 'elsewhere.ts'),
   ]
-  const [first = '', ...others] = bundle([...shared, ...alone], [folder], join(root, 'bundles'))
+  const steady = write('f.ts', "import '../support/steady-time.ts'")
+  const [first = '', second = '', ...others] = bundle([...shared, steady, ...alone], [folder], join(root, 'bundles'))
+  assert.match(second, /-steady\.mjs$/)
   assert.deepEqual(others, alone)
   assert.equal(execFileSync(process.execPath, ['--no-warnings', first], { encoding: 'utf8' }), 'a\nb\n')
 })

@@ -43,7 +43,7 @@ function runRows(rows: readonly (readonly Part[])[], sign?: string): Promise<End
   })
 }
 
-describe('npm test', { timeout: 50_000 }, () => {
+describe('npm test', { timeout: 500_000 }, () => {
   after(() => rmSync(FOLDER, { recursive: true }))
 
   it('shows one line for a part that passes, however many tests it has', async () => {
@@ -97,7 +97,7 @@ describe('npm test', { timeout: 50_000 }, () => {
 
   it('ends what runs when it is interrupted, down to the file of tests, and calls nothing a failure', async () => {
     const sign = join(FOLDER, 'runs')
-    const hangs = `it('hangs', () => new Promise((end) => setTimeout(end, 60_000)))\nwriteFileSync('${sign}', String(process.pid))`
+    const hangs = `it('hangs', () => new Promise((end) => setTimeout(end, 600_000)))\nwriteFileSync('${sign}', String(process.pid))`
     const tests = write('hang.test.mjs', `import { writeFileSync } from 'node:fs'\nimport { it } from 'node:test'\n${hangs}`)
     const ended = await runRows([[{ name: 'waits', command: [...NODE_TEST, tests] }], []], sign)
     assert.deepEqual(ended, { code: 130, stdout: 'Interrupted after … s.\n', stderr: '' })

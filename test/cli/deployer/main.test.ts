@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { withoutSettings } from '../../../devnet/life/processes.ts'
 import { rpcServer } from '../../support/adapters/json-rpc.ts'
 import { MAINNET_SPEC, specServer } from '../../support/chain/spec-server.ts'
+import { openpoolsAgain } from '../../support/processes/operator-process.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'open-pools-deploy-'))
 const keyFile = join(folder, 'key')
@@ -15,15 +14,10 @@ const KEY = `0x${'11'.repeat(32)}`
 describe('openpools deploy', () => {
   after(() => rmSync(folder, { recursive: true }))
 
-  const run = async (...args: string[]): Promise<{ code: number; output: string }> =>
-    new Promise((resolve) => {
-      execFile(
-        process.execPath,
-        ['cli/main.ts', ...(args[0] === 'verify' ? [] : ['deploy']), ...args],
-        { env: withoutSettings() },
-        (error, stdout, stderr) => resolve({ code: error === null ? 0 : Number(error.code), output: stdout + stderr }),
-      )
-    })
+  const run = async (...args: string[]) => {
+    const { status, stdout, stderr } = await openpoolsAgain([...(args[0] === 'verify' ? [] : ['deploy']), ...args])
+    return { code: status, output: stdout + stderr }
+  }
 
   it('explains itself', async () => {
     const { code, output } = await run('--help')

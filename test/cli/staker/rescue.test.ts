@@ -15,7 +15,7 @@ import { type ActiveNetwork, ETH, startActiveNetwork } from '../../dapp/support/
 import { badLine } from '../../support/adapters/bad-line.ts'
 import { openpools } from '../../support/processes/operator-process.ts'
 
-describe('a rescue', { timeout: 300_000 }, () => {
+describe('a rescue', () => {
   const home = mkdtempSync(join(tmpdir(), 'openpools-home-'))
   let chain: ActiveNetwork
   before(async () => {

@@ -7,37 +7,32 @@ import { after, before, describe, it } from 'node:test'
 import { encryptKeystoreJson, HDNodeWallet, type JsonRpcProvider } from 'ethers'
 import { openNetwork } from '../../../client/network.ts'
 import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
-import { withoutSettings } from '../../../devnet/life/processes.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
 import { transact } from '../../../ethereum/transactions/transact.ts'
 import { badLine } from '../../support/adapters/bad-line.ts'
 import { until } from '../../support/adapters/wait.ts'
 import { deployLive } from '../../support/network/live-network.ts'
+import { openpools, openpoolsAgain } from '../../support/processes/operator-process.ts'
 
 const PASSWORD = 'correct horse battery staple'
 const NOWHERE = 'http://127.0.0.1:9'
 const SOMEBODY = `0x${'ab'.repeat(20)}`
 
-type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
+/** These follow a beacon node, and so have a process of their own. */
+const ALONE = ['rescue', 'count']
 
-function stake(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
-  return new Promise((resolve) => {
-    const options = { env: { ...withoutSettings(), ...env } }
-    execFile(process.execPath, ['cli/main.ts', ...args], options, (error, stdout, stderr) =>
-      resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
-    )
-  })
-}
+const stake = (args: readonly string[], env: Readonly<Record<string, string>> = {}) =>
+  (ALONE.includes(args[0] ?? '') ? openpools : openpoolsAgain)(args, env)
 
 async function refuses(args: readonly string[], expected: RegExp, env: Readonly<Record<string, string>> = {}): Promise<void> {
-  const { code, stdout, stderr } = await stake(args, env)
-  assert.equal(code, 1, `${args.join(' ')} ended with ${code}`)
+  const { status, stdout, stderr } = await stake(args, env)
+  assert.equal(status, 1, `${args.join(' ')} ended with ${status}`)
   assert.match(stderr, expected)
   assert.equal(stdout, '')
   assert.doesNotMatch(stderr, /\n\s+at |\d{19}/)
 }
 
-describe('stake, wrongly used', { concurrency: 2 }, () => {
+describe('stake, wrongly used', () => {
   const network = ['--rpc-url', NOWHERE, '--directory', SOMEBODY]
   const cases: readonly (readonly [args: readonly string[], expected: RegExp])[] = [
     [['dance'], /^openpools: unknown command 'dance'/],
@@ -58,7 +53,7 @@ describe('stake, wrongly used', { concurrency: 2 }, () => {
 it('says that "--" is missing when npm has kept the flags, before anything is sent', async () => {
   const run = (command: string, args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<string> =>
     new Promise((resolve) => {
-      execFile(command, args, { timeout: 60_000, env: { ...process.env, ...env } }, (_error, stdout, stderr) => resolve(stdout + stderr))
+      execFile(command, args, { env: { ...process.env, ...env } }, (_error, stdout, stderr) => resolve(stdout + stderr))
     })
   const said = (program: string, flag: string) =>
     `${program}: npm took ${flag} for itself, as "--" is missing: write "npm run ${program} -- " and then the rest`
@@ -75,7 +70,7 @@ it('says that "--" is missing when npm has kept the flags, before anything is se
   }
 })
 
-describe('stake on a real chain', { timeout: 600_000 }, () => {
+describe('stake on a real chain', () => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-stake-'))
   let chain: RunningChain
   let provider: JsonRpcProvider
@@ -144,11 +139,11 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
   })
 
   const json = async (...args: readonly string[]) => {
-    const { code, stdout, stderr } = await stake(
+    const { status, stdout, stderr } = await stake(
       [...args, '--json', ...(['balance', 'requests'].includes(args[0] ?? '') ? [] : ['--yes'])],
       env,
     )
-    assert.equal(code, 0, stderr)
+    assert.equal(status, 0, stderr)
     return JSON.parse(stdout) as Readonly<Record<string, unknown>>
   }
 
@@ -169,7 +164,7 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
   })
 
   it('takes a deposit; people see round amounts, programs exact ones', async () => {
-    const deposited = await stake(['stake', '--yes', '--amount', '0.5'], env)
+    const deposited = await openpools(['stake', '--yes', '--amount', '0.5'], env)
     assert.match(deposited.stdout, /^staked 0\.5 ETH; 0x\w{40} now holds 0\.5 ETH as bETH \(gas: \S+ \w+\)\n$/, deposited.stderr)
     assert.match(String((await json('balance')).balance), /^(5|4)\d{17}$/)
   })
@@ -206,7 +201,7 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     const { requestAge } = await openNetwork(provider, env.OPENPOOLS_DIRECTORY)
     const timeNow = async () => (await provider.getBlock('latest'))?.timestamp ?? 0
     const ripe = (await timeNow()) + requestAge
-    await until('requestAge', async () => (await timeNow()) >= ripe, 60_000)
+    await until('requestAge', async () => (await timeNow()) >= ripe)
     const counted = await stake(['count', '--yes'], env)
     assert.match(counted.stdout, /^counted all pools in 2 transactions, for \S+ ETH of gas\n/, counted.stderr)
     const [request] = (await json('requests')).requests as readonly { readonly stage: string }[]
@@ -234,8 +229,8 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
 
   it('prints what a wallet elsewhere sends, and of a rescue the one step that is due', async () => {
     const sendPrinted = async (...args: readonly string[]): Promise<number> => {
-      const { code, stdout, stderr } = await stake([...args, '--print', '--from', elsewhere.address], env)
-      assert.equal(code, 0, stderr)
+      const { status, stdout, stderr } = await stake([...args, '--print', '--from', elsewhere.address], env)
+      assert.equal(status, 0, stderr)
       const lines = stdout.split('\n').filter(Boolean)
       for (const line of lines) await transact(elsewhere, JSON.parse(line))
       return lines.length
@@ -256,8 +251,8 @@ describe('stake on a real chain', { timeout: 600_000 }, () => {
     })
     await line.start()
     try {
-      const { code, stdout, stderr } = await stake(['stake', '--yes', '--amount', '0.1', '--rpc-url', line.url], env)
-      assert.equal(code, 0, stderr)
+      const { status, stdout, stderr } = await openpools(['stake', '--yes', '--amount', '0.1', '--rpc-url', line.url], env)
+      assert.equal(status, 0, stderr)
       assert.match(stdout, /^staked 0\.1 ETH; "openpools balance" tells what it came to \(gas: /)
     } finally {
       await line.stop()

@@ -1,26 +1,34 @@
 import { accessSync, constants } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { type Browser, chromium } from 'playwright-core'
+import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
 import { buildPage } from '../../../cli/page/build.ts'
 import { pageOnDemand } from '../../../cli/page/on-demand.ts'
+import { PATIENCE_MS } from '../../support/adapters/wait.ts'
 
 /** Builds the page once for all tests of a process. */
 export const builtPage = pageOnDemand(buildPage)
 
-const NAMES = ['chromium', 'chromium-browser', 'google-chrome']
+/** The first has no windows and no toolbars, and so needs much less time of the processor. */
+const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
 
 /** The path of a Chromium on this machine, if there is one. */
-export const CHROMIUM = (process.env.PATH ?? '')
-  .split(delimiter)
-  .flatMap((folder) => NAMES.map((name) => join(folder, name)))
-  .find((path) => {
+export const CHROMIUM = NAMES.flatMap((name) => (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, name))).find(
+  (path) => {
     try {
       accessSync(path, constants.X_OK)
       return true
     } catch {
       return false
     }
-  })
+  },
+)
+
+/** Opens a tab with a storage of its own, which has the patience of all tests. */
+export async function newPage(browser: Browser, options: BrowserContextOptions = {}): Promise<Page> {
+  const page = await browser.newPage(options)
+  page.setDefaultTimeout(PATIENCE_MS)
+  return page
+}
 
 export function openBrowser(): Promise<Browser> {
   // Without its sandbox it also runs as root, as in containers. It opens this project's page only.

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import type { FrameLocator, Page } from 'playwright-core'
+import type { FrameLocator, Page, Request } from 'playwright-core'
+import { until } from '../../support/adapters/wait.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 /** The most tab stops of a screen. */
@@ -43,14 +44,27 @@ async function open(page: Page, url: string, isFirst: boolean): Promise<void> {
     .waitFor({ state: 'detached' })
 }
 
-/** Lets the page's clock run ahead of its polls, until the page says something. The page needs `clock.install()` before it opens. */
+/**
+ * Lets the page's clock run ahead of its polls, until a condition holds. The page needs `clock.install()` before it opens. The clock
+ * keeps its pace while a request is open, otherwise a slow answer would come too late.
+ */
+export async function hurryUntil(page: Page, what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+  const open = new Set<Request>()
+  const [begin, end] = [(request: Request) => void open.add(request), (request: Request) => void open.delete(request)]
+  page.on('request', begin).on('requestfinished', end).on('requestfailed', end)
+  await until(what, async () => {
+    if (await condition()) return true
+    if (open.size === 0) await page.clock.fastForward(2_000)
+    return false
+  }).finally(() => page.off('request', begin).off('requestfinished', end).off('requestfailed', end))
+}
+
+/** Does that until the page says something. */
 export async function saysSoon(page: Page, text: string | RegExp, within: FrameLocator | Page = page): Promise<void> {
   const said = within.getByText(text).first()
-  for (let polls = 0; polls < 300 && !(await said.isVisible()); polls++) {
-    await page.clock.fastForward(2_000)
-    await page.waitForTimeout(100)
-  }
-  assert.ok(await said.isVisible(), `expected "${text}", got "${await within.locator('#page').textContent()}"`)
+  await hurryUntil(page, String(text), () => said.isVisible()).catch(async (error: Error) =>
+    assert.fail(`${error.message}; the page says "${await within.locator('#page').textContent()}"`),
+  )
 }
 
 /** Checks that whatever a mouse can use is reached by Tab too. */

@@ -1,16 +1,14 @@
-import assert from 'node:assert/strict'
 import { type BaseWallet, toQuantity } from 'ethers'
-import type { FrameLocator, Page } from 'playwright-core'
+import type { FrameLocator } from 'playwright-core'
 import { countCalls } from '../../../dapp/server/count-calls.ts'
 import { servePage } from '../../../dapp/server/serve.ts'
-import { builtPage, openBrowser } from './browser.ts'
+import { until } from '../../support/adapters/wait.ts'
+import { builtPage, newPage, openBrowser } from './browser.ts'
 import { assertKeyboard, assertReadable, saysSoon } from './checks.ts'
 import { installWallet, type Presence } from './wallet.ts'
 
 /** The name of what has the focus. */
 const FOCUSED = "document.activeElement.labels?.[0]?.textContent ?? document.activeElement.textContent ?? ''"
-/** The most tab stops of a screen. */
-const STOPS = 40
 
 type Choices = {
   readonly chainId: bigint | string
@@ -40,8 +38,7 @@ export async function openVisit({ chainId, directory, rpcUrl, beaconUrl, person 
 
   /** Opens a tab with a wallet of its own, by default for the same person. */
   const tab = async ({ person: owner = person, presence, isPhone = false, hasServer = true }: TabChoices = {}) => {
-    const page: Page = await browser.newPage(isPhone ? { isMobile: true, hasTouch: true, viewport: { width: 360, height: 740 } } : {})
-    page.setDefaultTimeout(180_000)
+    const page = await newPage(browser, isPhone ? { isMobile: true, hasTouch: true, viewport: { width: 360, height: 740 } } : {})
     if (!hasServer) await page.route('**/network.json', (route) => route.fulfill({ json: { chainId: Number(chainId), directory } }))
     const wallet = await installWallet(page, owner, toQuantity(chainId), presence)
     const button = (name: string | RegExp) => page.getByRole('button', { name })
@@ -51,9 +48,11 @@ export async function openVisit({ chainId, directory, rpcUrl, beaconUrl, person 
       button,
       says: (text: string | RegExp) => page.getByText(text).first().waitFor(),
       saysSoon: (text: string | RegExp, within?: FrameLocator) => saysSoon(page, text, within),
-      connect: async () => {
+      connect: async (name = 'Test Wallet') => {
         await button('Connect').first().click()
-        await button('Test Wallet').click()
+        await button(name).click()
+        // The dialog closes when the page has remembered the wallet.
+        await page.locator('#wallets').waitFor({ state: 'hidden' })
       },
       /** Opens a screen again, as on another day. */
       to: async (screen: string) => {
@@ -61,14 +60,11 @@ export async function openVisit({ chainId, directory, rpcUrl, beaconUrl, person 
         await page.goto(`${server.url}#${screen}`)
       },
       /** Presses Tab until something with this name has the focus. */
-      tabTo: async (name: string) => {
-        for (let stop = 0; stop < STOPS; ++stop) {
+      tabTo: (name: string) =>
+        until(`"${name}" is reached by Tab`, async () => {
           await page.keyboard.press('Tab')
-          const focused = await page.evaluate<string>(FOCUSED)
-          if (focused.trim() === name) return
-        }
-        assert.fail(`expected "${name}" to be reached by Tab`)
-      },
+          return (await page.evaluate<string>(FOCUSED)).trim() === name
+        }),
     }
   }
 

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,23 +10,12 @@ import { readParameters } from '../../../deploy/parameters.ts'
 import { CONTRACT_NAMES, type NetworkAddresses } from '../../../deploy/plan.ts'
 import { verifyDeployment } from '../../../deploy/verify/verify.ts'
 import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
-import { withoutSettings } from '../../../devnet/life/processes.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
 import { badLine } from '../../support/adapters/bad-line.ts'
+import { openpools, openpoolsAgain } from '../../support/processes/operator-process.ts'
 
 const devnet = readParameters('devnet')
 const PASSWORD = 'correct horse battery staple'
-
-type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
-
-function run(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
-  return new Promise((resolve) => {
-    const options = { env: { ...withoutSettings(), ...env } }
-    execFile(process.execPath, ['cli/main.ts', ...args], options, (error, stdout, stderr) =>
-      resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
-    )
-  })
-}
 
 /** Replaces what one of the deployment's transactions creates. */
 class Tampering extends Wallet {
@@ -39,7 +27,7 @@ class Tampering extends Wallet {
   }
 }
 
-describe('a deployment on a real chain', { timeout: 600_000 }, () => {
+describe('a deployment on a real chain', () => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-verify-'))
   const [keyFile, passwordFile] = [join(folder, 'key.json'), join(folder, 'password')]
   let chain: RunningChain
@@ -69,7 +57,7 @@ describe('a deployment on a real chain', { timeout: 600_000 }, () => {
       return sent % 8 === 7 ? 'unheard' : undefined
     })
     await line.start()
-    const { code, stdout, stderr } = await run(['deploy', '--yes', '--json'], {
+    const { status, stdout, stderr } = await openpools(['deploy', '--yes', '--json'], {
       OPENPOOLS_RPC_URL: line.url,
       OPENPOOLS_BEACON_URL: chain.beaconUrl,
       OPENPOOLS_KEY_FILE: keyFile,
@@ -77,7 +65,7 @@ describe('a deployment on a real chain', { timeout: 600_000 }, () => {
       OPENPOOLS_NETWORK: 'devnet',
     })
     await line.stop()
-    assert.equal(code, 0, stderr)
+    assert.equal(status, 0, stderr)
     addresses = JSON.parse(stdout) as NetworkAddresses
     // Known before anything is sent: whatever happens then, one can look there.
     assert.ok(stderr.includes(`\nThe directory will be ${addresses.directory}.`), stderr)
@@ -86,8 +74,8 @@ describe('a deployment on a real chain', { timeout: 600_000 }, () => {
 
   it('is verified, with every contract and every parameter in a table', async () => {
     const flags = [...clients, '--directory', addresses.directory]
-    const { code, stdout, stderr } = await run(['verify', ...flags])
-    assert.equal(code, 0, stdout + stderr)
+    const { status, stdout, stderr } = await openpoolsAgain(['verify', ...flags])
+    assert.equal(status, 0, stdout + stderr)
     assert.match(stdout, /^chain \d+, deployed at block \d+ with the parameters of devnet$/m)
     for (const name of CONTRACT_NAMES) assert.match(stdout, new RegExp(`^${name} +${addresses[name]} +0x[0-9a-f]{64} +as compiled$`, 'm'))
     assert.match(stdout, /^poolMax +96 ETH$/m)
@@ -97,7 +85,9 @@ describe('a deployment on a real chain', { timeout: 600_000 }, () => {
     assert.match(stdout, /SLOTNUM \(EIP-7843\).*adoptSlotNumber/)
     assert.match(stdout, /^cdtEmission +150000000 CDT a year$/m)
     assert.match(stdout, /^slotsPerEpoch +4 slots$/m)
-    const { parameters } = JSON.parse((await run(['verify', ...flags, '--json'])).stdout) as { readonly parameters: Record<string, string> }
+    const { parameters } = JSON.parse((await openpoolsAgain(['verify', ...flags, '--json'])).stdout) as {
+      readonly parameters: Record<string, string>
+    }
     for (const name of Object.keys(parameters)) assert.match(stdout, new RegExp(`^${name} `, 'm'))
     assert.equal(parameters.poolMax, String(devnet.poolMax))
   })
@@ -109,21 +99,21 @@ describe('a deployment on a real chain', { timeout: 600_000 }, () => {
     content.numbers = { ...content.numbers, minProducers: 9 }
     writeFileSync(own, JSON.stringify(content))
     const account = ['--key-file', keyFile, '--key-password-file', passwordFile]
-    const deployed = await run(['deploy', '--yes', '--json', ...clients, ...account, '--parameters', own])
-    assert.equal(deployed.code, 0, deployed.stderr)
+    const deployed = await openpoolsAgain(['deploy', '--yes', '--json', ...clients, ...account, '--parameters', own])
+    assert.equal(deployed.status, 0, deployed.stderr)
     const flags = ['verify', ...clients, '--directory', (JSON.parse(deployed.stdout) as NetworkAddresses).directory]
-    const verified = await run([...flags, '--parameters', own])
-    assert.equal(verified.code, 0, verified.stderr)
+    const verified = await openpoolsAgain([...flags, '--parameters', own])
+    assert.equal(verified.status, 0, verified.stderr)
     assert.match(verified.stdout, /with the parameters of \S+own\.json: a set of its author, not of this project\./)
     assert.match(verified.stdout, /^minDeposit +0\.02 ETH$/m)
-    const { stderr } = await run(flags)
+    const { stderr } = await openpoolsAgain(flags)
     assert.match(stderr, /neither the chain’s nor those of devnet: minDeposit, minProducers\n$/)
   })
 
   it('is not found where there is none', async () => {
     for (const other of [addresses.stakingPool, `0x${'11'.repeat(20)}`]) {
-      const { code, stderr } = await run(['verify', ...clients, '--directory', other])
-      assert.equal(code, 1)
+      const { status, stderr } = await openpoolsAgain(['verify', ...clients, '--directory', other])
+      assert.equal(status, 1)
       assert.match(stderr, /^openpools: expected the directory of a deployment of this source at 0x[0-9a-fA-F]{40}, found none\n$/)
     }
   })
@@ -148,8 +138,8 @@ describe('a deployment on a real chain', { timeout: 600_000 }, () => {
     assert.deepEqual(Object.keys(faulty).sort(), ['views', 'windDown'])
     assert.match(faulty.windDown ?? '', /^it was not created by this source/)
     assert.match(faulty.views ?? '', /its code is not this source’s/)
-    const { code, stdout, stderr } = await run(['verify', ...clients, '--directory', tampered.directory])
-    assert.equal(code, 1)
+    const { status, stdout, stderr } = await openpoolsAgain(['verify', ...clients, '--directory', tampered.directory])
+    assert.equal(status, 1)
     assert.match(stdout, /^windDown .*it was not created by this source/m)
     assert.match(stderr, /^openpools: this is not what this source deploys: /)
   })
@@ -159,8 +149,8 @@ describe('a deployment on a real chain', { timeout: 600_000 }, () => {
     const forged = { ...facts, depositContract: `0x${'11'.repeat(20)}` }
     const thief = wallet(2).connect(provider)
     const { addresses: stolen, contracts } = await deployNetwork({ signer: thief, chain: forged, parameters: devnet })
-    const { code, stdout, stderr } = await run(['verify', ...clients, '--directory', stolen.directory])
-    assert.equal(code, 1)
+    const { status, stdout, stderr } = await openpoolsAgain(['verify', ...clients, '--directory', stolen.directory])
+    assert.equal(status, 1)
     assert.equal(stdout.match(/ as compiled$/gm)?.length, contracts.length)
     assert.match(stdout, new RegExp(`^depositContract +${forged.depositContract} +expected ${facts.depositContract}$`, 'm'))
     assert.match(stderr, /^openpools: .*neither the chain’s nor those of devnet: depositContract\n$/)

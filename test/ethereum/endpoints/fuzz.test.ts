@@ -6,7 +6,7 @@ import { TARGETS } from '../../operator/fuzz/targets.ts'
 /** Inputs that must reach each decoder. */
 const INPUTS = 40
 
-describe('spoiled inputs do no harm, and an honest one is read afterwards', { timeout: 600_000 }, () => {
+describe('spoiled inputs do no harm, and an honest one is read afterwards', () => {
   for (const target of TARGETS) {
     it(target.name, { skip: target.skip ?? false }, async () => {
       const { read, refused, faults } = await attack(target, 0, (tally) => tally.read + tally.refused >= INPUTS || tally.lost > 10 * INPUTS)

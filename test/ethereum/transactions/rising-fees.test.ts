@@ -18,15 +18,15 @@ async function waitingTransfer(t: TestContext) {
   const told: string[] = []
   const sending = transact(wallet, { to, value }, { patienceMs: 1, tell: (sentence) => told.push(sentence) })
   sending.catch(() => undefined)
-  await until('a wait in vain', () => told.length > 0, 60_000)
+  await until('a wait in vain', () => told.length > 0)
   const mine = () => provider.send('evm_mine', [])
   return { provider, wallet, to, told, sending, mine }
 }
 
-describe('a staker’s transaction that no block takes', { timeout: 120_000 }, () => {
+describe('a staker’s transaction that no block takes', () => {
   it('is waited for at the same fee while gas costs the same', async (t) => {
     const { told, sending, mine } = await waitingTransfer(t)
-    await until('more waits', () => told.length > 2, 60_000)
+    await until('more waits', () => told.length > 2)
     await mine()
     const { hash } = await sending
     assert.ok(told.every((sentence) => sentence.startsWith(`transaction ${hash} is in no block yet`)))
@@ -37,7 +37,7 @@ describe('a staker’s transaction that no block takes', { timeout: 120_000 }, (
     await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(parseUnits('500', 'gwei'))])
     await mine()
     assert.equal(await provider.getBalance(to), 0n)
-    await until('another version', () => new Set(told).size > 1, 60_000)
+    await until('another version', () => new Set(told).size > 1)
     await mine()
     assert.equal((await sending).status, 1)
     await mine()

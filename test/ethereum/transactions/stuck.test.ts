@@ -33,7 +33,7 @@ async function withWaiting(t: TestContext, { isTold = false, baseFee = '50' }) {
   return { provider, wallet, to, old, whileMining }
 }
 
-describe('an older transaction of the account', { timeout: 120_000, concurrency: true }, () => {
+describe('an older transaction of the account', { concurrency: true }, () => {
   for (const isTold of [true, false]) {
     it(`is named if it is stuck, and can be cancelled, with a client that ${isTold ? 'tells' : 'hides'} its pool`, async (t) => {
       const { provider, wallet, to, old, whileMining } = await withWaiting(t, { isTold })

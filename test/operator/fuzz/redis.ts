@@ -44,11 +44,11 @@ const jobs: Target = {
       await stranger.hset(`${queue}:meta`, 'paused', 1)
       for (const each of [id, next]) await maker.add('q', each, data)
       const key = `${queue}:job-${id}`
-      await until('the jobs are stored', async () => (await stranger.exists(key, `${queue}:job-${next}`)) === 2, 60_000)
+      await until('the jobs are stored', async () => (await stranger.exists(key, `${queue}:job-${next}`)) === 2)
       const field = noise.random?.chance(0.2) ? 'opts' : 'data'
       await stranger.hset(key, field, noise.json(JSON.parse((await stranger.hget(key, field)) ?? '')))
       await stranger.multi().hdel(`${queue}:meta`, 'paused').zadd(`${queue}:marker`, 0, '0').exec()
-      await until('the job behind it runs', () => ran.some((job) => job.id === next), 60_000)
+      await until('the job behind it runs', () => ran.some((job) => job.id === next))
       for (const job of ran) assert.deepEqual([Number(job.id) <= count, job.data], [true, data], 'a forged job runs')
       if (ran.some((job) => job.id === id)) return 'read'
       return log.lines.length > 0 ? 'refused' : 'lost'

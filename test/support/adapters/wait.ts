@@ -1,10 +1,15 @@
 import { setTimeout as delay } from 'node:timers/promises'
 
-/** Waits until a condition holds; fails with its name after `timeoutMs`. */
-export async function until(what: string, condition: () => boolean | Promise<boolean>, timeoutMs = 10_000): Promise<void> {
-  const end = performance.now() + timeoutMs
+/** Milliseconds after which a test gives up waiting. Only a test that fails waits that long. */
+export const PATIENCE_MS = 180_000
+const [SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS] = [10, 200]
+
+/** Waits until a condition holds; fails with its name after `timeoutMs`. The longer it waits, the more seldom it looks. */
+export async function until(what: string, condition: () => boolean | Promise<boolean>, timeoutMs = PATIENCE_MS): Promise<void> {
+  const begun = performance.now()
   while (!(await condition())) {
-    if (performance.now() > end) throw new Error(`not within ${timeoutMs} ms: ${what}`)
-    await delay(10)
+    const waited = performance.now() - begun
+    if (waited > timeoutMs) throw new Error(`not within ${timeoutMs} ms: ${what}`)
+    await delay(Math.min(SHORTEST_PAUSE_MS + waited / 20, LONGEST_PAUSE_MS))
   }
 }

@@ -6,8 +6,10 @@ import { fileURLToPath } from 'node:url'
 import { withoutSettings } from '../../../devnet/life/processes.ts'
 import { childrenOf } from '../../../devnet/life/watch/machine.ts'
 import type { OperatorStatus } from '../../../operator/app/status.ts'
+import type { Order } from './command-runner.ts'
 
 const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url))
+const RUNNER = fileURLToPath(new URL('./command-runner.ts', import.meta.url))
 const NODE_FLAGS = ['--disable-warning=ExperimentalWarning']
 
 export type Ended = { readonly status: number | null; readonly stdout: string; readonly stderr: string }
@@ -31,6 +33,32 @@ export async function openpools(args: readonly string[], env: Readonly<Record<st
   }
   const [status] = (await once(child, 'close')) as [number | null]
   return { status, ...said }
+}
+
+let runner: ChildProcess | undefined
+let lastTurn: Promise<unknown> = Promise.resolve()
+
+/**
+ * Does the same in a process that stays for the next command: loading the libraries is most of a command's cost. Use `openpools` for a
+ * command that opens an operator's keys or follows a beacon node. Those leave locks and threads behind.
+ */
+export function openpoolsAgain(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
+  const turn = lastTurn.then(async () => {
+    if (runner?.connected !== true)
+      runner = spawn(process.execPath, [...NODE_FLAGS, RUNNER], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+    const [child, died] = [runner, new AbortController()]
+    const onExit = () => died.abort(new Error(`"openpools ${args.join(' ')}" has crashed`))
+    child.once('exit', onExit).ref()
+    child.channel?.ref()
+    child.send({ args, env: { ...withoutSettings(), ...env } } satisfies Order)
+    const [ended] = await once(child, 'message', { signal: died.signal })
+    // It ends with this process.
+    child.off('exit', onExit).unref()
+    child.channel?.unref()
+    return ended as Ended
+  })
+  lastTurn = turn.catch(() => undefined)
+  return turn
 }
 
 /** A running `openpools run`, or another program with the same flags. */
@@ -90,7 +118,7 @@ export class OperatorProcess {
     while (Date.now() < deadline && this.#child.exitCode === null) {
       last = await this.status()
       if (last !== undefined && fits(last)) return last
-      await sleep(100)
+      await sleep(400)
     }
     const why = this.#child.exitCode === null ? `not within ${seconds} s` : `it ended with status ${this.#child.exitCode}`
     throw new Error(`${what}: ${why}; last ${JSON.stringify(last)}; it said:\n${this.#said.slice(-4_000)}`)

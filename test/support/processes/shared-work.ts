@@ -96,7 +96,7 @@ export async function shareWork(plan: Plan): Promise<Outcome> {
         else if (said.said !== 'ready') signatures.push({ ...said, by })
       })
     }
-    while (signatures.length === 0) await sleep(10)
+    while (!signatures.some(({ said }) => said === 'block')) await sleep(10)
     const until = Date.now() + slots * slotMs
     let disturbedAt = 0
     while (Date.now() < until) {

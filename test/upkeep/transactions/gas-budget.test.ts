@@ -52,7 +52,7 @@ async function begin(t: TestContext, limits: Partial<GasLimits> = {}) {
   return { rpc, time, start, mineAt, whileMining, balance, logged, own: () => balance(signer.address) }
 }
 
-describe('the limits for gas', { timeout: 120_000 }, () => {
+describe('the limits for gas', () => {
   it('hold a call back above the ceiling and say so, and let a call with a deadline pay more, but not anything', async (t) => {
     const { start, mineAt, own, logged } = await begin(t)
     const { sender, budget } = start()

@@ -56,7 +56,7 @@ describe('TransactionSender on a real execution client', () => {
   }
   /** Waits until the execution client has taken this many transactions in this test. */
   const sent = (count: number): Promise<void> =>
-    until(`${count} transactions sent`, () => log.lines.filter((line) => line.startsWith('transaction sent')).length >= count, 60_000)
+    until(`${count} transactions sent`, () => log.lines.filter((line) => line.startsWith('transaction sent')).length >= count)
   const nonceOf = async (): Promise<number> => Number(await execution.rpc('eth_getTransactionCount', [account.address, 'latest']))
   const put = async (runtime: string): Promise<Hex> => {
     const address = await deploy(execution, { runtime, account, nonce: await nonceOf() })
@@ -142,7 +142,7 @@ describe('TransactionSender on a real execution client', () => {
       const [[, record] = []] = store.list(`transactions/32382/${account.address.toLowerCase()}`)
       return record === undefined ? [] : JSON.parse(record).hashes
     }
-    for (let looks = 0; looks < 200 && hashes().length < 2; looks++) await delay(50)
+    await until('a second version', () => hashes().length > 1)
     assert.equal(hashes().length, 2)
     // Long before the next rise: this client would keep that in its pool, where it blocks all that follows.
     await mine()

@@ -10,7 +10,7 @@ const PROGRAM = `
   new Worker("import('node:worker_threads').then((own) => own.parentPort.postMessage('works'))", { eval: true }).on('message', console.log)
 `
 
-it('a process ends with the one that started it, not its worker threads before', { timeout: 20_000 }, async (t) => {
+it('a process ends with the one that started it, not its worker threads before', async (t) => {
   const args = ['--import', PRELOADED, '--input-type=module', '--eval', PROGRAM]
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit', 'ipc'] })
   t.after(() => child.kill('SIGKILL'))

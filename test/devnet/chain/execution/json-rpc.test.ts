@@ -34,7 +34,7 @@ const CODES = {
 type Json = Record<string, string>
 type Receipt = Json & { readonly logs: readonly Json[] }
 
-describe('JSON-RPC of the local execution client', { timeout: 600_000 }, () => {
+describe('JSON-RPC of the local execution client', () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'json-rpc-'))
   const at = {} as Record<keyof typeof CODES, string>
   let client: ExecutionClient

@@ -24,7 +24,7 @@ it('the round trips of mainnet’s shape span those of real people, and eight ho
   assert.equal(homes.filter((home) => !hasOpenPort(shape, home - 1)).length, 8)
 })
 
-describe('homes', { skip: noHomes ?? false, timeout: 120_000 }, () => {
+describe('homes', { skip: noHomes ?? false }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'homes-'))
   const processes = new Processes()
   const site = startHomes({ homes: 2, processes, folder })

@@ -8,6 +8,7 @@ import type { ChainSpec, HeadEvent } from '../../../../ethereum/core/ports/beaco
 import { TestServer } from '../../../support/adapters/http.ts'
 import { recordingLog } from '../../../support/adapters/log.ts'
 import { until } from '../../../support/adapters/wait.ts'
+import '../../../support/steady-time.ts'
 
 const root = (byte: string) => toRoot(`0x${byte.repeat(32)}`)
 const headAt = (slot: number): HeadEvent => ({

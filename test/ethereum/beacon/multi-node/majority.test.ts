@@ -7,6 +7,7 @@ import { type AttestationDataValue, BeaconError, type ChainSpec } from '../../..
 import { lateAttestation } from '../../../../operator/duties/late-attestation.ts'
 import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '../../../support/adapters/fake-node.ts'
 import { recordingLog } from '../../../support/adapters/log.ts'
+import '../../../support/steady-time.ts'
 
 describe('several beacon nodes as one: a chain split', () => {
   const FORK = 70

@@ -14,6 +14,7 @@ import {
 import type { EndpointState } from '../../../../ethereum/core/ports/health.ts'
 import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '../../../support/adapters/fake-node.ts'
 import { recordingLog } from '../../../support/adapters/log.ts'
+import '../../../support/steady-time.ts'
 
 const never = (): Promise<never> => new Promise(() => {})
 

@@ -22,7 +22,7 @@ describe('system clock', () => {
     const called: string[] = []
     systemClock.at((systemClock.now() + 50) as Milliseconds, () => called.push('a loop goes on'))
     mock.method(Date, 'now', () => real() - 3_600_000)
-    await new Promise((resolve) => setTimeout(resolve, 200))
+    await until('the callback', () => called.length > 0)
     assert.deepEqual(called, ['a loop goes on'])
   })
 

@@ -10,6 +10,7 @@ import { recordingLog } from '../../../support/adapters/log.ts'
 import { until } from '../../../support/adapters/wait.ts'
 import { MAINNET_GENESIS, MAINNET_SPEC } from '../../../support/chain/spec-server.ts'
 import { folderOf } from '../signer/support.ts'
+import '../../../support/steady-time.ts'
 
 const directory = toAddress(`0x${'11'.repeat(20)}`)
 const spec = { genesisTimeMs: Number(MAINNET_GENESIS.genesis_time) * 1_000, slotDurationMs: 1_000, slotsPerEpoch: 32 }
@@ -59,18 +60,18 @@ describe('doctor and a running operator', { concurrency: true }, () => {
       const findings = await examine({ dataDir: folderOf(t), beaconUrls: [node.url], rpcUrls: [nowhere], url: nowhere, directory })
       const [finding, ...more] = findings.filter(({ what }) => what === 'beacon node')
       assert.match(finding?.found ?? '', sentence)
-      await until('it is not ready', () => reasons().length > 0, 60_000)
+      await until('it is not ready', () => reasons().length > 0)
       assert.deepEqual([reasons(), more], [[`the beacon node ${finding?.found}: ${finding?.advice}`], []])
       if (fault !== 'optimistic') return
       node.fault = 'none'
-      await until('it is ready again', () => reasons().length === 0, 60_000)
+      await until('it is ready again', () => reasons().length === 0)
     })
   }
 
   it('need one node that answers and passes, and the log names the other', async (t) => {
     const states = ['up', 'up']
     const { reasons, log } = operatorWith(t, [(await startNode(t, 'optimistic')).url, (await startNode(t, 'none')).url], states)
-    await until('the fault is found', () => log.lines.some((line) => line.startsWith('a node fails a check')), 60_000)
+    await until('the fault is found', () => log.lines.some((line) => line.startsWith('a node fails a check')))
     assert.deepEqual(reasons(), [])
     states[1] = 'down'
     assert.match(reasons().join(), FAULTS.optimistic)

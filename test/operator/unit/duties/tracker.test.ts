@@ -23,7 +23,7 @@ describe('an attestation that the beacon node refuses', () => {
     const { log, lines } = recordingLog()
     const made = new DutyTracker({ beacon, metrics, log, witness: { included: () => {} } })
     made.due(duty)
-    return { tracker: made, told, lines, look: () => made.onHead(root('head'), AbortSignal.timeout(5_000)) }
+    return { tracker: made, told, lines, look: () => made.onHead(root('head'), new AbortController().signal) }
   }
 
   it('is done if the chain has it, whoever published it first', async () => {
@@ -78,7 +78,7 @@ describe('a sync message', () => {
     tracker.due(duty)
     if (failure === undefined) tracker.completed(duty, 0)
     else tracker.missed(duty, failure)
-    for (const at of slots.keys()) await tracker.onHead(rootAt(at), AbortSignal.timeout(5_000))
+    for (const at of slots.keys()) await tracker.onHead(rootAt(at), new AbortController().signal)
     const [record] = tracker.records()
     return { state: record?.state, included: record?.included, told: told.slice(1) }
   }
@@ -133,7 +133,7 @@ describe('a separate payload', () => {
       const tracker = new DutyTracker({ beacon, metrics, log: recordingLog().log, witness: { included: () => assert.fail('not for pay') } })
       tracker.due(duty)
       tracker.missed(duty, new DutyError('BROADCAST_REFUSED', 'known already'))
-      await tracker.onHead(root('head'), AbortSignal.timeout(5_000))
+      await tracker.onHead(root('head'), new AbortController().signal)
       const expected = isBuiltOn ? ['completed payload', 'included payload 2'] : ['missed payload BROADCAST_REFUSED', 'notIncluded payload']
       assert.deepEqual(told.slice(1), expected)
     }

@@ -5,9 +5,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 import { type Lease, openLease } from '../../../../../operator/adapters/lease/redis-lease.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
+import { until } from '../../../../support/adapters/wait.ts'
 import { startRedis, WITHOUT_REDIS } from '../../../../support/processes/redis.ts'
 
-describe('a lease in Redis', { skip: WITHOUT_REDIS, timeout: 60_000 }, () => {
+describe('a lease in Redis', { skip: WITHOUT_REDIS }, () => {
   const signal = new AbortController().signal
   const canWork = (): boolean => true
   const redisFor = async (test: TestContext) => {
@@ -28,10 +29,10 @@ describe('a lease in Redis', { skip: WITHOUT_REDIS, timeout: 60_000 }, () => {
     const number = await first.take({ canWork }, signal)
     const heard = new Set<string | undefined>()
     const taken = second.take({ canWork, onWait: (trouble) => heard.add(trouble) }, signal)
-    assert.equal(await Promise.race([taken, new Promise((resolve) => setTimeout(resolve, 500, 'waits'))]), 'waits')
+    await until('it waits for the holder', () => heard.has(undefined))
+    assert.equal(await Promise.race([taken, sleep(500, 'waits')]), 'waits')
     await first.release()
     assert.ok((await taken) > number)
-    assert.ok(heard.has(undefined))
   })
 
   it('gets a higher number also after Redis has forgotten everything', async (test) => {

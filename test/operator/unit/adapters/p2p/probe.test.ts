@@ -8,6 +8,7 @@ import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import { probePeer } from '../../../../../operator/adapters/p2p/probe.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { operatorOf, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import '../../../../support/steady-time.ts'
 
 it('a peer answers where it listens, also to its own doppelganger, and nobody else passes for it', async (t) => {
   const network = await startNetwork({

@@ -12,6 +12,7 @@ import { Dialable, type Reach, reachOf } from '../../../../../operator/adapters/
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { peerIdOf, registeredAt } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
+import '../../../../support/steady-time.ts'
 
 const ID = await peerIdOf(new Uint8Array(32).fill(7))
 const at = (host: string) => multiaddr(`/${host}/tcp/9000/p2p/${ID}`)

@@ -13,6 +13,7 @@ import type { Network } from '../../../../../operator/core/ports/network.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
+import '../../../../support/steady-time.ts'
 
 /** A node of one producer. */
 export type TestNode = P2pNetwork & Network

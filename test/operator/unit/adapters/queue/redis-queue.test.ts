@@ -11,7 +11,6 @@ import { until } from '../../../../support/adapters/wait.ts'
 import { startRedis, WITHOUT_REDIS } from '../../../../support/processes/redis.ts'
 
 const PACE_MS = 400
-const PATIENCE_MS = 30_000
 const DONE = { done: true } as const
 const LATER = { done: false, retryInMs: 60_000, reason: 'not yet' } as const
 
@@ -44,10 +43,10 @@ function working(t: TestContext, url: string, { outcome = DONE as Awaited<Return
     return outcome
   })
   const ids = (): string[] => ran.map(({ id }) => id).sort()
-  return { ...queue, log, ran, ids, hasRun: (id: string) => until(`job ${id}`, () => ids().includes(id), PATIENCE_MS) }
+  return { ...queue, log, ran, ids, hasRun: (id: string) => until(`job ${id}`, () => ids().includes(id)) }
 }
 
-describe('JobQueue on BullMQ and Redis', { skip: WITHOUT_REDIS, concurrency: true, timeout: 120_000 }, () => {
+describe('JobQueue on BullMQ and Redis', { skip: WITHOUT_REDIS, concurrency: true }, () => {
   it('runs a job once for its id, also in the next process', async (t) => {
     const { url, keyLike } = await redisFor(t)
     const first = working(t, url)
@@ -116,7 +115,7 @@ describe('JobQueue on BullMQ and Redis', { skip: WITHOUT_REDIS, concurrency: tru
     const forged = [moved, { ...own, text: own.text.replace('the contract', 'a thief') }, { ...own, mac: 'é' }, {}, null, 7]
     for (const data of forged) await stranger.add('q', data)
     const dropped = (): number => queue.log.lines.filter((line) => line.includes('forged job')).length
-    await until('all dropped', () => dropped() === forged.length, PATIENCE_MS)
+    await until('all dropped', () => dropped() === forged.length)
     assert.deepEqual(queue.ids(), ['q'])
   })
 

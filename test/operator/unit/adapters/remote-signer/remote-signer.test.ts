@@ -55,7 +55,7 @@ it('knows every call of the keys', async (test) => {
   assert.deepEqual([...Object.keys(records), 'close', 'restore', 'signRegistration'].sort(), namesIn(signer).sort())
 })
 
-describe('a signer process', { timeout: 300_000 }, () => {
+describe('a signer process', () => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-remote-'))
   const remotes: RemoteSigner[] = []
   const lost: string[] = []

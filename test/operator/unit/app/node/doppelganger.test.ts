@@ -9,6 +9,7 @@ import { recordingLog } from '../../../../support/adapters/log.ts'
 import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { recordingLog as dutyLog, settle, slot, TestClock } from '../../duties/support.ts'
+import '../../../../support/steady-time.ts'
 
 const LISTEN = '/ip4/127.0.0.1/tcp/0'
 const heartbeatsOf = async (producer: number, since: number) =>

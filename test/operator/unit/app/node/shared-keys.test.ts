@@ -7,7 +7,7 @@ import { assertSound, shareWork } from '../../../../support/processes/shared-wor
 import { NETWORK, startSigner } from '../../../../support/processes/signer-process.ts'
 import { folderOf } from '../../signer/support.ts'
 
-it('processes that are killed and paused never contradict each other', { skip: WITHOUT_REDIS, timeout: 300_000 }, async () => {
+it('processes that are killed and paused never contradict each other', { skip: WITHOUT_REDIS }, async () => {
   const outcome = await shareWork({ slots: 60, slotMs: 100, leaseMs: 1_000 })
   assertSound(outcome)
   for (const said of ['attestation', 'block', 'message'])
@@ -17,7 +17,7 @@ it('processes that are killed and paused never contradict each other', { skip: W
     )
 })
 
-it('a process without Redis ousts nobody: it stands by until the one that works has ended', { timeout: 120_000 }, async (t) => {
+it('a process without Redis ousts nobody: it stands by until the one that works has ended', async (t) => {
   const signer = await startSigner(folderOf(t))
   t.after(() => signer.child.kill('SIGKILL'))
   const open = async () => {

@@ -8,7 +8,7 @@ import { folderOf } from '../../signer/support.ts'
 /** Some systems keep their users from mounting anything. */
 const canMount = spawnSync('unshare', ['-rm', 'mount', '-t', 'tmpfs', 'none', '/mnt']).status === 0
 
-it('a signer process outlives a full disk, and signs again when there is room', { skip: !canMount, timeout: 120_000 }, async (test) => {
+it('a signer process outlives a full disk, and signs again when there is room', { skip: !canMount }, async (test) => {
   const script = fileURLToPath(new URL('../../../../support/processes/full-disk.ts', import.meta.url))
   const mounted = 'mount -t tmpfs -o size=3m none "$0" && exec "$@" "$0"'
   const node = [process.execPath, '--disable-warning=ExperimentalWarning', script]

@@ -56,7 +56,7 @@ function hasEnded(pid: number): boolean {
   }
 }
 
-describe('the signer’s process', { timeout: 600_000 }, () => {
+describe('the signer’s process', () => {
   const top = mkdtempSync(join(tmpdir(), 'open-pools-process-'))
   const dataDir = join(top, 'keys')
   const passwordFile = join(dataDir, 'password')

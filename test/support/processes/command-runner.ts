@@ -1,0 +1,38 @@
+// Runs one command of `openpools` after the other, as `cli/main.ts` does. See `openpoolsAgain`.
+import { createProgram } from '../../../cli/program.ts'
+import { runProgram } from '../../../cli/support/run-program.ts'
+import { withSettings } from '../../../cli/support/settings.ts'
+
+export type Order = { readonly args: readonly string[]; readonly env: NodeJS.ProcessEnv }
+
+const EXITED = new Error('the command has ended its process')
+const { exit } = process
+
+async function run({ args, env }: Order): Promise<void> {
+  const said = { stdout: '', stderr: '' }
+  let status: number | undefined
+  for (const name of ['stdout', 'stderr'] as const) {
+    process[name].write = (text: string | Uint8Array, written?: unknown) => {
+      if (status === undefined) said[name] += text
+      if (typeof written === 'function') written()
+      return true
+    }
+  }
+  process.exit = (code) => {
+    status ??= Number(code ?? process.exitCode ?? 0)
+    throw EXITED
+  }
+  for (const name of Object.keys(process.env)) delete process.env[name]
+  Object.assign(process.env, env)
+  process.exitCode = undefined
+  try {
+    await runProgram(withSettings(createProgram()), args)
+  } catch (error) {
+    if (error !== EXITED) throw error
+  }
+  process.send?.({ status: status ?? Number(process.exitCode ?? 0), ...said })
+}
+
+process.on('message', (order: Order) => void run(order))
+process.on('disconnect', () => exit())
+if (!process.connected) exit()
