@@ -81,7 +81,7 @@ describe('local Ethereum', () => {
     while (!controller.signal.aborted) {
       const next = Math.max(1, slotNow() + 1)
       await sleep(Math.max(0, (chain.genesisTime + next) * 1000 + 20 - Date.now()))
-      await validators.runSlot(next)
+      await validators.runSlot(next, () => slotNow() > next)
     }
   }
 
@@ -204,18 +204,19 @@ describe('local Ethereum', () => {
 
   it('takes the blocks, attestations and sync signatures of external validators', async () => {
     const from = slotNow()
+    const followsDuties = ({ message }: electra.SignedBeaconBlock) => validators.inTime.includes(message.slot - 1)
     // One that was proposed late may have been passed over, so blocks count only once the chain has them.
-    const { found, external } = await eventually('three external blocks', async () => {
+    const { found, external } = await eventually('three external blocks, and a block after a slot whose duties were in time', async () => {
       const to = (await client.beacon.getBlockHeader({ blockId: 'head' })).value().header.message.slot
       const found = await blocks(from + 1, to)
       const external = found.filter(({ message }) => validators.active.has(message.proposerIndex))
-      return external.length >= 3 && { found, external }
+      return external.length >= 3 && found.some(followsDuties) && { found, external }
     })
     assert.ok(external.every(({ message }) => toHex(message.body.executionPayload.feeRecipient) === FEE_RECIPIENT))
     assert.ok(external.every(({ message }) => Buffer.from(message.body.graffiti).toString().startsWith('external')))
 
     // The attestations of a slot are all in the next block, which means both the external and the local ones.
-    for (const { message } of found.filter(({ message }) => validators.attested.includes(message.slot - 1))) {
+    for (const { message } of found.filter(followsDuties)) {
       const last = message.body.attestations.filter(({ data }) => data.slot === message.slot - 1)
       const bits = last.flatMap(({ aggregationBits }) => aggregationBits.toBoolArray())
       const committees = (await client.beacon.getEpochCommittees({ stateId: message.slot, slot: message.slot - 1 })).value()

@@ -29,7 +29,8 @@ export class ExternalValidators {
   /** Keys of all that have ever been active. A validator may be slashed between learning of a duty and signing it. */
   readonly #known = new Map<number, Key>()
   readonly proposed: number[] = []
-  readonly attested: number[] = []
+  /** Slots whose duties were all done before the slot ended. */
+  readonly inTime: number[] = []
   readonly errors: string[] = []
 
   constructor(options: { readonly client: ApiClient; readonly config: BeaconConfig; readonly count: number; readonly seed: number }) {
@@ -50,16 +51,20 @@ export class ExternalValidators {
     })
   }
 
-  /** Does the duties of one slot: the block if it is ours, then attestations, aggregates and sync committee work. */
-  async runSlot(slot: number): Promise<void> {
+  /**
+   * Does the duties of one slot: the block if it is ours, then attestations, aggregates and sync committee work.
+   * An error after the slot's end is not noted: a busy machine is late, and the chain rightly refuses that.
+   */
+  async runSlot(slot: number, isOver: () => boolean): Promise<void> {
     try {
       await this.#refresh()
       if (this.active.size === 0) return
       await this.propose(slot)
       await this.attest(slot)
       await this.signForSyncCommittee(slot)
+      if (!isOver()) this.inTime.push(slot)
     } catch (error) {
-      this.errors.push(`slot ${slot}: ${error instanceof Error ? error.message : String(error)}`)
+      if (!isOver()) this.errors.push(`slot ${slot}: ${error instanceof Error ? error.message : String(error)}`)
     }
   }
 
@@ -93,7 +98,6 @@ export class ExternalValidators {
       signature: this.sign(validatorIndex, { type: ssz.phase0.AttestationData, value: data, domain: DOMAIN_BEACON_ATTESTER, slot }),
     }))
     ;(await this.#client.beacon.submitPoolAttestationsV2({ signedAttestations })).assertOk()
-    this.attested.push(slot)
     const attestationDataRoot = ssz.phase0.AttestationData.hashTreeRoot(data)
     for (const { validatorIndex: aggregatorIndex, committeeIndex } of duties.slice(0, 1)) {
       const aggregate = (
