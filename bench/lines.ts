@@ -6,6 +6,8 @@ import { type BenchResult, figure, upperBound } from './support/figures.ts'
 
 /** Slots of one cluster's life. Each life has the next seed, from 1. */
 const SLOTS = 128
+/** So each member leads first four times. */
+const SLOTS_WITH_LIARS = 64
 
 type Row = {
   readonly what: string
@@ -66,28 +68,28 @@ async function benchRow(row: Row): Promise<BenchResult> {
 export const LINES_RUNS = ROWS.map((row) => () => benchRow(row))
 
 const EQUAL_LIE = 'an equal bid, to half of the members'
-const LIES_OF_WORTH = ['a block that pays nothing', 'a poor bid'] as const
 
 /** What liars offer against the bids of honest members. */
 const LIES_AGAINST: readonly (readonly [Proposing['builders'], readonly Lie[]])[] = [
   ['bids', (Object.keys(LIES) as Lie[]).filter((lie) => lie !== EQUAL_LIE)],
-  ['equal bids', [...LIES_OF_WORTH, EQUAL_LIE]],
-  ['one fast relay', LIES_OF_WORTH],
-  ['one relay', LIES_OF_WORTH],
+  ['equal bids', ['a poor bid', EQUAL_LIE]],
+  ['one fast relay', ['a poor bid']],
+  ['one relay', ['a poor bid']],
 ]
 
 /** What five liars cost a cluster on home lines. Nobody is down: they have all seats to spare. */
 async function benchLies(builders: Proposing['builders'], lies: readonly Lie[]): Promise<BenchResult> {
+  const [slots, lines] = [SLOTS_WITH_LIARS, { ...HOME_LINES, down: 0 }]
   const notes = []
   for (const lie of lies) {
     // From Gloas on bids come by gossip, and nobody has a relay.
     for (const fork of builders.endsWith('relay') ? (['fulu'] as const) : FORKS) {
-      const outcomes = await propose({ slots: SLOTS, fork, lines: { ...HOME_LINES, down: 0 }, builders, liars: { members: LIARS, lie } })
+      const outcomes = await propose({ slots, fork, lines, builders, liars: { members: LIARS, lie } })
       const part = (100 * partOfBestBids(outcomes, fork)).toFixed(1)
       notes.push(`${NAMES[fork]}, five members offer ${lie}: the pool gets ${part} % of the best bids`)
     }
   }
-  return { name: 'bids', title: `A cluster of ${SIZE} whose honest members have ${builders}, in ${SLOTS} slots`, figures: [], notes }
+  return { name: 'bids', title: `A cluster of ${SIZE} whose honest members have ${builders}, in ${slots} slots`, figures: [], notes }
 }
 
 /** Has a run for each kind of bids that honest members have. */

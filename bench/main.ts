@@ -46,7 +46,7 @@ const program = configureOutput(new Command('bench'))
   .option('--epochs <n>', 'epochs of 6.4 minutes to record and replay for seats', parseCount, 1)
   .option('--json', 'one JSON object in the place of tables')
   .action(async (names: readonly string[], options: Amounts & { readonly json?: true }) => {
-    const machine = await describeMachine()
+    const machine = describeMachine()
     const { cpu, cores, memoryGb, node, load, fsyncMs } = machine
     if (options.json === undefined)
       console.log(`${cores} × ${cpu}, ${memoryGb} GB, Node ${node}; load ${load}, a synced write ${fsyncMs} ms\n`)

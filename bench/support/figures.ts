@@ -1,4 +1,4 @@
-export type Unit = 'ms' | 'µs' | 'MB' | 'requests'
+export type Unit = 'ms' | 'MB' | 'requests'
 
 /** What was measured of one thing: every sample, or its percentiles. */
 export type Figure = {
@@ -55,17 +55,6 @@ export function upperBound(failures: number, trials: number): number {
     else high = middle
   }
   return high
-}
-
-/** Milliseconds that each of `runs` calls takes, after some that do not count. */
-export async function timed(runs: number, work: () => unknown): Promise<readonly number[]> {
-  const samples: number[] = []
-  for (let run = -Math.ceil(runs / 4); run < runs; run++) {
-    const start = performance.now()
-    await work()
-    if (run >= 0) samples.push(performance.now() - start)
-  }
-  return samples
 }
 
 /** A table for people. */

@@ -1,7 +1,7 @@
 import { closeSync, fsyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
 import { cpus, loadavg, tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
-import { figure, timed } from './figures.ts'
+import { figure } from './figures.ts'
 
 export type Machine = {
   readonly cpu: string
@@ -20,13 +20,15 @@ export type Machine = {
   readonly fsyncMs: number
 }
 
-async function measureFsync(): Promise<number> {
+function measureFsync(): number {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-bench-'))
   const descriptor = openSync(join(folder, 'sync'), 'w')
   const record = Buffer.alloc(500)
-  const samples = await timed(50, () => {
+  const samples = Array.from({ length: 50 }, () => {
+    const start = performance.now()
     writeSync(descriptor, record)
     fsyncSync(descriptor)
+    return performance.now() - start
   })
   closeSync(descriptor)
   rmSync(folder, { recursive: true })
@@ -34,7 +36,7 @@ async function measureFsync(): Promise<number> {
 }
 
 /** Describes the machine on which the figures were measured. */
-export async function describeMachine(): Promise<Machine> {
+export function describeMachine(): Machine {
   const all = cpus()
   return {
     cpu: all[0]?.model ?? 'unknown',
@@ -42,6 +44,6 @@ export async function describeMachine(): Promise<Machine> {
     memoryGb: Math.round(totalmem() / 2 ** 30),
     node: process.version,
     load: Number((loadavg()[0] ?? 0).toFixed(2)),
-    fsyncMs: await measureFsync(),
+    fsyncMs: measureFsync(),
   }
 }

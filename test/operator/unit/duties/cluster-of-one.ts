@@ -1,0 +1,231 @@
+import assert from 'node:assert/strict'
+import type { BlsSignature, Epoch, PoolId, ProducerId, Root, Slot, ValidatorIndex } from '../../../../client/ids.ts'
+import type {
+  AttestationDataValue,
+  BeaconNode,
+  HeadEvent,
+  PayloadStatus,
+  ProducedBlock,
+  ProposerPreferences,
+  Selected,
+  SyncMessage,
+} from '../../../../ethereum/core/ports/beacon.ts'
+import { BeaconError } from '../../../../ethereum/core/ports/beacon.ts'
+import { signingRootOf } from '../../../../ethereum/core/signing-roots.ts'
+import { type DutyMessage, genesisFork } from '../../../../ethereum/core/validator-messages.ts'
+import type { SignedRegistration } from '../../../../operator/duties/builders.ts'
+import { DutyService } from '../../../../operator/duties/service.ts'
+import type { BlockWithPayload } from '../../../../operator/duties/types.ts'
+import { aggregatorMessage, FORK, forkAt, HEADER_ROOTS } from '../../../support/duty-messages.ts'
+import { gatedKey, newDisk, protectedSigner } from '../../simulation/signer.ts'
+import {
+  attestationData,
+  attestationDuty,
+  crypto,
+  FEE_RECIPIENT,
+  recordingLog,
+  recordingMetrics,
+  recordingNetwork,
+  root,
+  slot,
+  TestClock,
+  testPool,
+} from './support.ts'
+
+export const SLOT_MS = 12_000
+const GENESIS_VERSION = '0x10000000'
+export const at = (number: number, part = 0): number => number * SLOT_MS + part
+
+/** A cluster of one: everything but other members' messages, which the simulation has. */
+export function setUp(
+  options: {
+    readonly attestAt?: number
+    readonly proposeAt?: number
+    readonly start?: number
+    readonly isInSyncCommittee?: boolean
+    readonly isRegistering?: boolean
+    /** The slot in which the validator attests to the payload. Payloads come apart from blocks then. */
+    readonly payloadAttestationAt?: number
+  } = {},
+) {
+  const { pool, keys } = testPool(1, 1)
+  const clock = new TestClock()
+  const [{ network }, { log, lines }, { metrics, told }] = [recordingNetwork(), recordingLog(), recordingMetrics()]
+  const published: string[] = []
+  const world = {
+    dutiesFail: false,
+    proposersWait: false,
+    publishFails: 0,
+    onHead: undefined as ((event: HeadEvent) => void) | undefined,
+    included: [] as { slot: Slot; committeeIndex: number; positions: number[]; root: Root }[],
+    proposer: 0,
+    syncPositions: [] as number[],
+    isSelected: false,
+    aggregates: [] as string[],
+    aggregators: [] as number[],
+    registered: [] as string[],
+    dataAsked: 0,
+    dataFails: 0,
+    attested: undefined as AttestationDataValue | undefined,
+    payloadAttestations: [] as PayloadStatus[],
+    preferences: [] as ProposerPreferences[],
+  }
+  const publish = async (name: string): Promise<void> => {
+    if (world.publishFails-- > 0) throw new BeaconError('UNREACHABLE', 'no answer')
+    published.push(`${name} at ${clock.now()}`)
+  }
+  const duties = async <D>(list: readonly D[]) => {
+    if (world.dutiesFail) throw new BeaconError('UNREACHABLE', 'no answer')
+    return { dependentRoot: root('dependent'), duties: list }
+  }
+  const epochOf = (of: number | undefined): number => Math.floor((of ?? -1) / 32)
+  const { attestAt, proposeAt, payloadAttestationAt } = options
+  const block = (of: Slot): ProducedBlock => ({
+    ...{ fork: 'fulu', blinded: false, slot: of, proposerIndex: pool.validatorIndex, parentRoot: root('parent'), ssz: new Uint8Array(10) },
+    ...{ whole: new Uint8Array(1), ...HEADER_ROOTS, blockRoot: root(`block ${of}`), feeRecipient: FEE_RECIPIENT },
+    ...(payloadAttestationAt !== undefined && { envelope: { payloadRoot: root(`payload ${of}`), requestsRoot: root('requests') } }),
+  })
+  const isSigned = (message: DutyMessage, signature: BlsSignature): boolean => {
+    const fork = message.type === 'registration' ? genesisFork(GENESIS_VERSION) : FORK
+    return crypto.scheme.verify(pool.publicKey, signingRootOf(message, fork), signature)
+  }
+  /** The work of an aggregator. Its aggregate names the slot and the subject. */
+  const aggregation = (name: string) => {
+    const selection = ({ slot: of }: { slot: Slot }): DutyMessage =>
+      name === 'aggregate' ? { type: 'selection', slot: of } : { type: 'sync-selection', slot: of, subcommitteeIndex: 0 }
+    const message = (task: { slot: Slot }, { aggregate, proof }: Selected): DutyMessage => {
+      assert.ok(isSigned(selection(task), proof))
+      return aggregatorMessage(pool.validatorIndex, task.slot, root(`${name} ${new TextDecoder().decode(aggregate)}`), proof)
+    }
+    return {
+      ...{ selection, message, isSelected: () => world.isSelected, fits: () => true },
+      collect: async ({ slot: of }: { slot: Slot }, subject: unknown) => new TextEncoder().encode(`${of} ${JSON.stringify(subject)}`),
+      publish: (task: { slot: Slot }, selected: Selected & { signature: BlsSignature }) => {
+        assert.ok(isSigned(message(task, selected), selected.signature))
+        world.aggregates.push(new TextDecoder().decode(selected.aggregate))
+        return publish(`${name} ${task.slot}`)
+      },
+    }
+  }
+  const beacon = {
+    spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32, genesisForkVersion: GENESIS_VERSION, values: {} },
+    forkAt,
+    hasSeparatePayloads: () => payloadAttestationAt !== undefined,
+    payloadCommitteeDuties: (epoch: Epoch) =>
+      duties(
+        epochOf(payloadAttestationAt) === epoch ? [{ validatorIndex: pool.validatorIndex, slot: slot(payloadAttestationAt ?? 0) }] : [],
+      ),
+    payloadStatus: async (of: Slot) => ({ beaconBlockRoot: root(`block ${of}`), slot: of, payloadPresent: true, blobDataAvailable: false }),
+    publishPayloadAttestation: ({ status, signature }: { status: PayloadStatus; signature: BlsSignature }) => {
+      assert.ok(isSigned({ type: 'payload-attestation', status }, signature))
+      world.payloadAttestations.push(status)
+      return publish('payload attestation')
+    },
+    gasLimit: async (block: Root) => (block === root('dependent') ? 85_000_000n : undefined),
+    hasParentPayload: async () => true,
+    publishPreferences: async (preferences: ProposerPreferences, signature: BlsSignature) => {
+      assert.ok(isSigned({ type: 'preferences', preferences: { ...preferences, gasLimit: 85_000_000n } }, signature))
+      world.preferences.push(preferences)
+      // Another member was first.
+      throw new BeaconError('REFUSED', 'known already')
+    },
+    publishPayload: ({ envelope, ...header }: BlockWithPayload, signature: BlsSignature) => {
+      assert.ok(isSigned({ type: 'payload', header, envelope }, signature))
+      return publish('payload')
+    },
+    attesterDuties: (epoch: Epoch) =>
+      duties(attestAt !== undefined && epochOf(attestAt) === epoch ? [{ ...attestationDuty(pool).attester, slot: slot(attestAt) }] : []),
+    proposerDuties: (epoch: Epoch) =>
+      world.proposersWait
+        ? new Promise(() => {})
+        : duties(
+            proposeAt !== undefined && epochOf(proposeAt) === epoch
+              ? [{ publicKey: '0x', validatorIndex: pool.validatorIndex, slot: slot(proposeAt) }]
+              : [],
+          ),
+    syncPeriod: async (epoch: Epoch) => {
+      const duties = options.isInSyncCommittee ? [{ validatorIndex: pool.validatorIndex, positions: [9] }] : []
+      return { from: epoch, until: epoch, duties }
+    },
+    subscribeToSyncCommittee: async () => {},
+    contributions: aggregation('contribution'),
+    aggregates: aggregation('aggregate'),
+    publishSyncMessage: ({ slot: of, head, signature }: SyncMessage) => {
+      assert.ok(isSigned({ type: 'sync-message', slot: of, head }, signature))
+      return publish(`sync message ${of}`)
+    },
+    includedSyncPositions: async () => world.syncPositions,
+    // As Prysm does: in the slot itself only.
+    attestationData: async (of: Slot) => {
+      world.dataAsked++
+      if (world.dataFails-- > 0) throw new BeaconError('UNREACHABLE', 'no answer')
+      if (at(of + 1) <= clock.now()) throw new BeaconError('REFUSED', 'the beacon node answered 400')
+      return attestationData(of)
+    },
+    finality: async () => {
+      const [justified, previousJustified] = [2, 1].map((epoch) => ({ epoch, root: root('source') }))
+      return { justified, previousJustified, finalized: previousJustified, isOptimistic: false }
+    },
+    produceBlock: async (of: Slot, reveal: BlsSignature) => {
+      assert.ok(isSigned({ type: 'randao', epoch: epochOf(of) as Epoch }, reveal))
+      return block(of)
+    },
+    readBlock: async () => block(slot(proposeAt ?? 0)),
+    expectBlock: () => {},
+    prepareProposers: async () => {},
+    registerWithBuilders: async (registrations: readonly SignedRegistration[]) => {
+      for (const { signature, ...registration } of registrations) {
+        const { publicKey, feeRecipient, timestamp, gasLimit } = registration
+        const signed = `pay ${feeRecipient} from ${timestamp}, ${gasLimit}`
+        assert.ok(publicKey === pool.publicKey && isSigned({ type: 'registration', slot: slot(0), registration }, signature))
+        world.registered.push(`${signed} at ${clock.now()}`)
+      }
+    },
+    subscribeToCommittees: async (duties: readonly { readonly slot: Slot; readonly isAggregator: boolean }[]) => {
+      world.aggregators = duties.filter(({ isAggregator }) => isAggregator).map(({ slot: of }) => of)
+    },
+    publishAttestation: ({ data }: { data: AttestationDataValue }) => {
+      world.attested = data
+      return publish('attestation')
+    },
+    publishBlock: () => publish('block'),
+    header: async (id: string) => {
+      const isSlot = /^\d+$/.test(id)
+      const known = id === 'head' ? root('parent') : isSlot ? root(`block ${id}`) : (id as Root)
+      const place = { slot: slot(isSlot ? Number(id) : Math.floor(clock.now() / SLOT_MS)), proposerIndex: world.proposer as ValidatorIndex }
+      return { root: known, parentRoot: root('old'), ...place }
+    },
+    includedAttesters: async () => world.included,
+    follow: ({ onHead }: { onHead: (event: HeadEvent) => void }) => {
+      world.onHead = onHead
+    },
+  } as unknown as BeaconNode
+  const disk = newDisk()
+  const operator = crypto.operator('producer 11')
+  const signer = protectedSigner({ disk, shareOf: () => ({ keys, member: pool.self }), onSigned: () => {}, afterWrite: () => {} })
+  const witnessed: string[] = []
+  const service = new DutyService({
+    ...{ clock, network, log, metrics, beacon, signer, stopwatch: () => clock.now() },
+    operatorKey: gatedKey({ disk, operator, afterWrite: () => {} }),
+    verifyEcdsa: crypto.verifyEcdsa,
+    scheme: crypto.scheme,
+    // Pool 5 registers with builders in epoch 3, in which these tests begin.
+    pools: { at: () => [{ ...pool, members: [11 as ProducerId], poolId: (options.isRegistering ? 5 : 6) as PoolId }] },
+    witness: {
+      signed: (duty, members) => witnessed.push(`${duty.slot} signed by ${members}`),
+      included: ({ slot }) => witnessed.push(`${slot} included`),
+    },
+    settings: { domainSeparator: root('domain'), firstRoundMs: 2_000 },
+  })
+  const head = (of: number): void => {
+    const roots = { previousDutyDependentRoot: root('dependent'), currentDutyDependentRoot: root('dependent') }
+    world.onHead?.({ slot: slot(of), block: root(`head ${of}`), ...roots })
+  }
+  const controller = new AbortController()
+  const start = async (): Promise<void> => {
+    await clock.advanceTo(options.start ?? at(96))
+    service.start(controller.signal)
+    await clock.advanceTo(clock.now())
+  }
+  return { witnessed, service, clock, world, disk, published, told, lines, head, start, controller, pool }
+}
