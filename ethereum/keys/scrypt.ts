@@ -1,4 +1,4 @@
-import { type ScryptOptions, scryptSync } from 'node:crypto'
+import type { ScryptOptions } from 'node:crypto'
 
 // Limits, so that a manipulated key file cannot use up the machine's memory or time.
 /** N·r·p: four times geth's, which is 1 GiB and some seconds. */
@@ -18,7 +18,3 @@ export function boundedRounds(rounds: number): number {
   if (rounds <= MOST_ROUNDS) return rounds
   throw new RangeError(`expected at most ${MOST_ROUNDS} rounds of PBKDF2, got ${rounds}`)
 }
-
-/** Returns 32 bytes made from a password by scrypt (r = 8, p = 1). `cost` is a power of two. */
-export const stretch = (password: string, salt: Uint8Array, cost: number): Buffer =>
-  scryptSync(password.normalize('NFKD'), salt, 32, boundedScrypt(cost, 8, 1))

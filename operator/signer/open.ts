@@ -1,11 +1,10 @@
-import { randomBytes } from 'node:crypto'
+import { hkdfSync, randomBytes } from 'node:crypto'
 import { existsSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Address, BlsSignature, EcdsaSignature, PublicKey, Slot } from '../../client/ids.ts'
-import { boolean, hex, integer, oneOf, record, type Shaped, text } from '../../ethereum/core/shapes.ts'
+import { boolean, hex, oneOf, record, type Shaped, text } from '../../ethereum/core/shapes.ts'
 import { KeyFileError } from '../../ethereum/keys/errors.ts'
-import { stretch } from '../../ethereum/keys/scrypt.ts'
 import { sealWallet, unsealWallet } from '../../ethereum/keys/wallet-file.ts'
 import type { ProducerKeys } from '../core/ports/keys.ts'
 import type { SigningScope } from '../core/ports/signer.ts'
@@ -22,7 +21,7 @@ import type { SignerChain } from './chain/port.ts'
 import { assertNear } from './chain/present.ts'
 import { openKnowledgeStore } from './chain/store.ts'
 import { makePrivateFolder, readIfPresent, syncFolder, writeDurably } from './files.ts'
-import { deriveKey, readKeystore, writeKeystore } from './keys/keystore.ts'
+import { type DerivedKeys, deriveKey, readKeystore, writeKeystore } from './keys/keystore.ts'
 import { assertPrivateKey, createOperatorKey, type GatedKey, randomOperatorKey } from './keys/operator-key.ts'
 import type { ProducerSecrets } from './keys/recovery-phrase.ts'
 import { openShareStore } from './keys/share-store.ts'
@@ -65,7 +64,6 @@ const manifestFile = record(
     databaseId: text(32, /^[0-9a-f]{32}$/),
     operatorAddress: hex<Address>(20),
     signingKey: hex<PublicKey>(48),
-    storage: record({ salt: text(64, /^[0-9a-f]{64}$/), cost: integer(2, 2 ** 20) }),
   },
   { fromPhrase: boolean },
 )
@@ -123,8 +121,7 @@ export async function createSigner(options: {
     derived.key.fill(0)
     const databaseId = randomBytes(16).toString('hex')
     if (options.wasUsed !== true) createDatabase(join(unfinished, FILES.database), databaseId)
-    const storage = { salt: randomBytes(32).toString('hex'), cost }
-    const manifest = { version: 1, databaseId, operatorAddress, signingKey, storage, ...(secrets && { fromPhrase: true }) }
+    const manifest = { version: 1, databaseId, operatorAddress, signingKey, ...(secrets && { fromPhrase: true }) }
     await writeDurably(join(unfinished, FILES.manifest), `${JSON.stringify(manifest, null, 2)}\n`)
     renameSync(unfinished, folder)
     syncFolder(dataDir)
@@ -157,6 +154,17 @@ export function publicKeysOf(dataDir: string): PublicKeys {
 }
 
 /**
+ * Opens the signing key, and makes the key that seals the states of ceremonies. That key follows
+ * from the stretched password by HKDF (RFC 5869), so scrypt runs once for both.
+ */
+async function openSigningKey(path: string, password: string) {
+  const known: DerivedKeys = new Map()
+  const signingKey = createSigningKey(await readKeystore(path, password, known))
+  const stretched = Buffer.concat(await Promise.all(known.values()))
+  return { signingKey, storageKey: new Uint8Array(hkdfSync('sha256', stretched, '', 'Open Pools ceremony states', 32)) }
+}
+
+/**
  * Opens the keys of a data folder, for this process alone. Throws `KeyFileError`, or
  * `ProtectionLostError` if their database of signing records is not there.
  */
@@ -175,7 +183,7 @@ export async function openSigner(options: {
   assertNativeBls()
   const { password, boot = bootId(), chain, pause = () => sleep(PAUSE_MS), isOwn = () => false } = options
   const folder = join(options.dataDir, FOLDER)
-  const { databaseId, storage, operatorAddress } = readManifest(folder)
+  const { databaseId, operatorAddress } = readManifest(folder)
   const database = openDatabase(join(folder, FILES.database), databaseId)
   try {
     const walletPath = join(folder, FILES.operatorKey)
@@ -185,8 +193,7 @@ export async function openSigner(options: {
     if (addressOf(privateKey) !== operatorAddress) {
       throw new KeyFileError('BAD_FILE', `expected the key of ${operatorAddress} in ${walletPath}: put a backup back`, { path: walletPath })
     }
-    const signingKey = createSigningKey(await readKeystore(join(folder, FILES.signingKey), password))
-    const storageKey = stretch(password, Buffer.from(storage.salt, 'hex'), storage.cost)
+    const { signingKey, storageKey } = await openSigningKey(join(folder, FILES.signingKey), password)
     const shareStore = await openShareStore({ folder: join(folder, FILES.shares), password, databaseId })
     const sealed = openSealedStates({ database, folder: join(folder, FILES.ceremonies), storageKey })
     const states = createCeremonyStates(sealed)
