@@ -38,17 +38,16 @@ export async function includedCommittees(
   const root = toRoot(bytesToHex(ssz.phase0.AttestationData.hashTreeRoot(attestation.data)))
   const committees = attestation.committeeBits.getTrueBitIndexes()
   const { aggregationBits: bits } = attestation
-  const attesters = bits.getTrueBitIndexes()
   const sizes = committees.length === 1 ? undefined : await sizesOf(slot)
   const included: IncludedCommittee[] = []
-  let [offset, next] = [0, 0]
+  let offset = 0
   for (const committeeIndex of committees) {
     const size = sizes === undefined ? bits.bitLen : sizes[committeeIndex]
     if (size === undefined) throw new BeaconError('MALFORMED', `slot ${slot} has no committee ${committeeIndex}`, { slot, committeeIndex })
-    const positions: number[] = []
-    for (let attester = attesters[next]; attester !== undefined && attester < offset + size; attester = attesters[++next])
-      positions.push(attester - offset)
-    included.push({ slot, committeeIndex, positions, root })
+    const [first, length] = [offset, Math.min(size, bits.bitLen - offset)]
+    // As lists of numbers, the attesters of a block would take up to 2 MB.
+    const includes = (position: number): boolean => position >= 0 && position < length && bits.get(first + position)
+    included.push({ slot, committeeIndex, positions: { includes }, root })
     offset += size
   }
   return included

@@ -4,7 +4,7 @@ import { type RunningChain, startChain } from '../../devnet/chain/start-chain.ts
 import { connectBeaconNode } from '../../ethereum/beacon/connect.ts'
 import type { BeaconNodeClient } from '../../ethereum/beacon/node.ts'
 import { bytesToHex, toEpoch, toSlot, toValidatorIndex } from '../../ethereum/core/parse.ts'
-import type { FinalizedEvent, HeadEvent } from '../../ethereum/core/ports/beacon.ts'
+import type { FinalizedEvent, HeadEvent, IncludedCommittee } from '../../ethereum/core/ports/beacon.ts'
 import { lateAttestation } from '../../operator/duties/late-attestation.ts'
 import { interview } from '../operator/fuzz/beacon.ts'
 import { LyingRelay } from '../operator/fuzz/relay.ts'
@@ -49,15 +49,15 @@ describe('beacon node adapter on a real chain', () => {
     const epoch = toEpoch(3)
     const { duties } = await node.attesterDuties(epoch, VALIDATORS)
     assert.equal(duties.length, VALIDATORS.length)
-    const seen = new Set<string>()
+    const seen: IncludedCommittee[] = []
     for (let slot = epoch * node.spec.slotsPerEpoch; slot < (epoch + 2) * node.spec.slotsPerEpoch; slot++) {
       const header = await node.header(String(slot))
-      if (header === undefined) continue
-      for (const committee of await node.includedAttesters(header.root)) {
-        for (const position of committee.positions) seen.add(`${committee.slot}/${committee.committeeIndex}/${position}`)
-      }
+      if (header !== undefined) seen.push(...(await node.includedAttesters(header.root)))
     }
-    const missing = duties.filter((duty) => !seen.has(`${duty.slot}/${duty.committeeIndex}/${duty.validatorCommitteeIndex}`))
+    const missing = duties.filter(
+      ({ slot, committeeIndex, validatorCommitteeIndex }) =>
+        !seen.some((one) => one.slot === slot && one.committeeIndex === committeeIndex && one.positions.includes(validatorCommitteeIndex)),
+    )
     assert.deepEqual(missing, [])
   })
 

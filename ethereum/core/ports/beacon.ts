@@ -154,7 +154,7 @@ export type ChainSpec = {
 export type IncludedCommittee = {
   readonly slot: Slot
   readonly committeeIndex: number
-  readonly positions: readonly number[]
+  readonly positions: { includes(position: number): boolean }
   readonly root: Root
 }
 
