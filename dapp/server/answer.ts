@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { extname } from 'node:path'
-import { z } from 'zod'
 import { reasonOf } from '../../client/errors.ts'
 import { isLocalChain } from '../../client/local-chain.ts'
+import { record, text } from '../../ethereum/core/shapes.ts'
 import type { CountCalls } from './count-calls.ts'
 import { filesFor, type PageFile } from './files.ts'
 import { forward, parsed } from './forward.ts'
@@ -16,7 +16,7 @@ const TYPES: Readonly<Record<string, string>> = {
   '.json': 'application/json',
 }
 /** A number of the chain, in decimal digits. */
-const countQuestion = z.object({ request: z.string().regex(/^\d{1,20}$/) })
+const countQuestion = record({ request: text(20, /^\d+$/) })
 const HEADERS = {
   // The page's own policy stands in its HTML, so that it holds on any host. This part works as a
   // header only.
@@ -74,13 +74,13 @@ export function answerPage({ files, directory, rpcUrls, isOperator = false, coun
   const prove = async (request: IncomingMessage, response: ServerResponse, next: CountCalls): Promise<void> => {
     const say = (status: number, said: object) =>
       void response.writeHead(status, { ...HEADERS, 'content-type': 'application/json' }).end(JSON.stringify(said))
-    const asked = countQuestion.safeParse(parsed((await bodyOf(request)) ?? ''))
-    if (!asked.success) return say(400, { error: 'expected the id of a withdrawal request' })
+    const asked = parsed((await bodyOf(request)) ?? '', countQuestion)
+    if (asked === undefined) return say(400, { error: 'expected the id of a withdrawal request' })
     // A beacon state takes gigabytes.
     if (isProving) return say(429, { error: 'Another proof is being made. Try again in a minute.' })
     isProving = true
     try {
-      say(200, { call: (await next(BigInt(asked.data.request))) ?? null })
+      say(200, { call: (await next(BigInt(asked.request))) ?? null })
     } catch (error) {
       say(503, { error: `The balances cannot be proven now: ${reasonOf(error)}` })
     } finally {

@@ -1,6 +1,6 @@
-import { z } from 'zod'
 import { readText } from '../../client/rpc/read-text.ts'
 import { targetOf } from '../../client/rpc/url.ts'
+import { anything, integer, list, oneOf, record, type Shape, text as textOf } from '../../ethereum/core/shapes.ts'
 import { withFailover } from '../../ethereum/endpoints/failover.ts'
 
 /** Methods that the page calls. None of them sends, signs or changes anything. */
@@ -26,8 +26,11 @@ const PATIENCE_MS = 30_000
 /** Milliseconds after which the next client is asked too. */
 const NEXT_MS = 5_000
 
-const question = z.object({ jsonrpc: z.literal('2.0'), id: z.int(), method: z.string(), params: z.array(z.unknown()).optional() })
-const questions = z.union([question, z.array(question).max(1_000)])
+const question = record(
+  { jsonrpc: oneOf('2.0'), id: integer(Number.MIN_SAFE_INTEGER), method: textOf(100) },
+  { params: list(anything, 100) },
+)
+const questions = (value: unknown, at: string) => (Array.isArray(value) ? list(question, 1_000)(value, at) : question(value, at))
 
 /** JSON-RPC's codes. */
 const INVALID = -32_600
@@ -43,17 +46,17 @@ type Passage = { readonly rpcUrls: readonly string[]; readonly isLocal: boolean 
  * or a JSON-RPC error.
  */
 export async function forward(body: string, { rpcUrls, isLocal }: Passage): Promise<string> {
-  const asked = questions.safeParse(parsed(body))
-  if (!asked.success) return JSON.stringify(failure(null, INVALID, 'expected JSON-RPC requests'))
-  const all = [asked.data].flat()
+  const asked = parsed(body, questions)
+  if (asked === undefined) return JSON.stringify(failure(null, INVALID, 'expected JSON-RPC requests'))
+  const all = [asked].flat()
   const failAll = (code: number, message: string) => {
     const failures = all.map(({ id }) => failure(id, code, message))
-    return JSON.stringify(Array.isArray(asked.data) ? failures : failures[0])
+    return JSON.stringify(Array.isArray(asked) ? failures : failures[0])
   }
   const unknown = all.find(({ method }) => !METHODS.has(method) && !(isLocal && method === SENDING))
   if (unknown !== undefined) return failAll(UNKNOWN_METHOD, `this page may not call ${unknown.method}: use your wallet`)
   try {
-    const ask = (rpcUrl: string): Promise<Answer> => post(rpcUrl, JSON.stringify(asked.data))
+    const ask = (rpcUrl: string): Promise<Answer> => post(rpcUrl, JSON.stringify(asked))
     const { status, text } = await withFailover({ servers: rpcUrls, ask, patienceMs: NEXT_MS, isEnough: isJson })
     return isJson({ text }) ? text : failAll(INTERNAL, `the execution client answered with HTTP status ${status}: try again`)
   } catch {
@@ -63,7 +66,7 @@ export async function forward(body: string, { rpcUrls, isLocal }: Passage): Prom
 }
 
 type Answer = { readonly status: number; readonly text: string }
-const isJson = ({ text }: Pick<Answer, 'text'>): boolean => parsed(text) !== undefined
+const isJson = ({ text }: Pick<Answer, 'text'>): boolean => parsed(text, anything) !== undefined
 
 async function post(rpcUrl: string, body: string): Promise<Answer> {
   const { url, headers } = targetOf(rpcUrl)
@@ -76,10 +79,10 @@ async function post(rpcUrl: string, body: string): Promise<Answer> {
   return { status: response.status, text: await readText(response) }
 }
 
-/** Returns undefined for what is no JSON. */
-export function parsed(text: string): unknown {
+/** Returns undefined for what is no JSON of this shape. */
+export function parsed<T>(json: string, shape: Shape<T>): T | undefined {
   try {
-    return JSON.parse(text)
+    return shape(JSON.parse(json), 'the JSON')
   } catch {
     return undefined
   }

@@ -1,6 +1,6 @@
+import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
-import fastify from 'fastify'
-import { OpenPoolsError } from '../../client/errors.ts'
+import { OpenPoolsError, reasonOf } from '../../client/errors.ts'
 import type { Relay } from '../../ethereum/beacon/blocks/relay.ts'
 import { listenFailure } from '../core/listen-failure.ts'
 import type { NodeMetrics } from './metrics.ts'
@@ -10,11 +10,12 @@ export class HttpError extends OpenPoolsError<'CANNOT_LISTEN'> {}
 
 export type HttpServer = { close(): Promise<void> }
 
-const PROMETHEUS = 'text/plain; version=0.0.4; charset=utf-8'
+type Answer = { readonly code: number; readonly type: string; readonly text: string }
 
-/** Paths that other machines may ask for, if the host allows it. */
-const OPEN = ['/health', '/ready', '/status', '/metrics']
+const PROMETHEUS = 'text/plain; version=0.0.4; charset=utf-8'
 const BUILDER_API = /^\/eth\/v\d+\/builder\//
+
+const json = (value: object, code = 200): Answer => ({ code, type: 'application/json; charset=utf-8', text: JSON.stringify(value) })
 
 /**
  * Serves what programs ask, without anything secret, and the web page. Throws `HttpError` when the
@@ -35,28 +36,31 @@ export async function startHttp(options: {
   readonly relay?: Pick<Relay, 'pass'> | undefined
 }): Promise<HttpServer> {
   const { host, port, status, metrics, page, relay } = options
-  const server = fastify({
-    logger: false,
-    forceCloseConnections: true,
-    serverFactory: (answer) =>
-      createServer((request, response) => {
-        const url = request.url ?? ''
-        if (relay !== undefined && BUILDER_API.test(url)) relay.pass(request, response)
-        else (OPEN.includes(url.split('?', 1)[0] ?? '') ? answer : page)(request, response)
-      }),
+  const readiness = ({ ready, notReady }: OperatorStatus): Answer => json({ ready, notReady }, ready ? 200 : 503)
+  /** Paths that other machines may ask for, if the host allows it. */
+  const open = new Map<string, () => Promise<Answer>>([
+    ['/health', async () => json({ alive: true, state: status().state })],
+    ['/ready', async () => readiness(status())],
+    ['/status', async () => json(status())],
+    ['/metrics', async () => ({ code: 200, type: PROMETHEUS, text: await metrics.expose(status()) })],
+  ])
+  const server = createServer((request, response) => {
+    const { url = '', method } = request
+    if (relay !== undefined && BUILDER_API.test(url)) return relay.pass(request, response)
+    const answer = open.get(url.split('?', 1)[0] ?? '')
+    if (answer === undefined) return page(request, response)
+    if (method !== 'GET' && method !== 'HEAD') return void response.writeHead(405, { allow: 'GET, HEAD' }).end()
+    void answer()
+      .catch((error: unknown) => json({ error: reasonOf(error) }, 500))
+      .then(({ code, type, text }) => response.writeHead(code, { 'content-type': type }).end(text))
   })
-  server.get('/health', () => ({ alive: true, state: status().state }))
-  server.get('/ready', (_request, reply) => {
-    const { ready, notReady } = status()
-    return reply.code(ready ? 200 : 503).send({ ready, notReady })
-  })
-  server.get('/status', () => status())
-  server.get('/metrics', async (_request, reply) => reply.type(PROMETHEUS).send(await metrics.expose(status())))
   try {
-    await server.listen({ host, port })
+    await once(server.listen({ host, port }), 'listening')
   } catch (cause) {
     const message = `cannot serve HTTP on ${host}:${port}: ${listenFailure(cause)}; give another --http-host or --http-port`
     throw new HttpError('CANNOT_LISTEN', message, { host, port }, { cause })
   }
-  return { close: () => server.close() }
+  // The system may fail to accept a connection. That must not end the process.
+  server.on('error', () => undefined)
+  return { close: () => new Promise((resolve) => server.close(() => resolve()).closeAllConnections()) }
 }

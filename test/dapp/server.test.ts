@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { after, before, it } from 'node:test'
+import { forward } from '../../dapp/server/forward.ts'
 import { servePage } from '../../dapp/server/serve.ts'
 
 /** An execution client that answers each question with its method. */
@@ -47,6 +48,14 @@ it('passes questions on, and nothing that sends or signs', async () => {
   for (const method of ['eth_sendRawTransaction', 'eth_sendTransaction', 'personal_sign', 'debug_traceCall', 'admin_peers']) {
     assert.match(await ask(method), /"code":-32601.*use your wallet/, method)
   }
+})
+
+it('passes on only what is JSON-RPC', async () => {
+  const question = { jsonrpc: '2.0', id: 7, method: 'eth_call' }
+  const answerTo = async (body: string) => JSON.parse(await forward(body, { rpcUrls: [rpcUrl], isLocal: false }))
+  const bad = [null, { ...question, id: '7' }, { ...question, params: {} }, [[question]], Array(1_001).fill(question)]
+  for (const body of ['{', ...bad.map((one) => JSON.stringify(one))]) assert.equal((await answerTo(body)).error.code, -32_600)
+  assert.equal((await answerTo(JSON.stringify({ ...question, method: 'eth_sign' }))).error.code, -32_601)
 })
 
 it('asks nothing for another website, which can send plain text alone', async () => {

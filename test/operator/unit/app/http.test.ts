@@ -49,3 +49,24 @@ it('serves the web page beside its status, and builds it when somebody looks', a
   assert.equal(await read('/secrets'), 'There is no such page.')
   await http.close()
 })
+
+it('says by its code whether the operator is ready, and outlives a status that fails', async (test) => {
+  const [port = 0] = await freePorts({ host: '127.0.0.1', count: 1 })
+  let notReady: readonly string[] | undefined
+  const status = () => ({ ready: notReady?.length === 0, notReady: notReady ?? assert.fail('no status') }) as OperatorStatus
+  const metrics = { expose: async () => 'up 1' } as unknown as NodeMetrics
+  const http = await startHttp({ host: '127.0.0.1', port, status, metrics, page: () => assert.fail('nobody looks') })
+  test.after(() => http.close())
+  const ask = async (path: string, method = 'GET') => {
+    const response = await fetch(`http://127.0.0.1:${port}${path}`, { method })
+    return [response.status, response.headers.get('content-type')?.split(';')[0], await response.text()]
+  }
+  for (const path of ['/health', '/ready', '/status', '/metrics'])
+    assert.deepEqual(await ask(path), [500, 'application/json', '{"error":"no status"}'])
+  notReady = ['no peers']
+  assert.deepEqual(await ask('/ready'), [503, 'application/json', '{"ready":false,"notReady":["no peers"]}'])
+  notReady = []
+  assert.deepEqual(await ask('/ready', 'HEAD'), [200, 'application/json', ''])
+  assert.deepEqual(await ask('/metrics'), [200, 'text/plain', 'up 1'])
+  assert.deepEqual(await ask('/status', 'POST'), [405, undefined, ''])
+})
