@@ -19,7 +19,7 @@ import { TURNOUT_PAGE } from '../upkeep/core/turnout.ts'
 import { claimantsOf } from '../upkeep/core/turns.ts'
 import { CHAIN_ID, type CrowdExecution, crowdExecution } from './crowd/execution.ts'
 import { clusterOf, EPOCHS, isEnding, makeEvents, POOLS, PRODUCERS, plantCrowd, plantKeys } from './crowd/network.ts'
-import { socketsOf, usageOf } from './crowd/usage.ts'
+import { cpuMsOf, socketsOf, takePeaks } from './crowd/usage.ts'
 import { type BenchChain, benchBeaconServer, benchChain, SLOT_MS, SLOTS_PER_EPOCH } from './seats/beacon.ts'
 import { poolOf, storeShares } from './seats/pools.ts'
 import { openOtherNodes } from './seats/replay.ts'
@@ -129,14 +129,18 @@ type Running = {
   readonly members: readonly ProducerId[]
 }
 
+type Logged = { readonly level: string; readonly time: string; readonly msg: string; readonly reason?: string }
+
 /** Waits until the operator is ready, and then makes blocks. Throws if it misses its turns. */
 async function measure({ operator, execution, chain, members }: Running): Promise<Pick<BenchResult, 'figures' | 'notes'>> {
   const { asked } = execution
   // Each request for the status would cost the operator time.
+  await until('the keys', () => operator.said.includes('operator starts'), 600_000)
+  const opening = takePeaks(operator.pid)
   await until('the start', () => operator.said.includes('operator runs'), 600_000)
   await operator.until('ready', ({ ready }) => ready, 120)
-  const [ready, readyAt, atStart] = [usageOf(operator.pid), Date.now(), asked.length]
-  const [cpu, calls, sockets] = [[ready.cpuMs], [atStart], [] as number[]]
+  const [readyMs, readyAt, atStart] = [cpuMsOf(operator.pid), Date.now(), asked.length]
+  const [cpu, calls, sockets] = [[readyMs], [atStart], [] as number[]]
   const [first, strangers] = [chain.head() + 2, idsUpTo<ProducerId>(PRODUCERS).filter((id) => !members.includes(id))]
   const hasHadTurns = (): boolean => asked.includes('pools.pools') && asked.includes('payroll.upkeepOf')
   for (let nth = 0; nth < SLOTS || (nth < 2 * SLOTS && !hasHadTurns()); nth++) {
@@ -147,7 +151,7 @@ async function measure({ operator, execution, chain, members }: Running): Promis
     await makeEvents(execution, chain, { slot, nth, checkingIn })
     await delay(chain.genesisTimeMs + slot * SLOT_MS + 3_000 - Date.now())
     await Promise.all([operator.status(), operator.metrics()])
-    cpu.push(usageOf(operator.pid).cpuMs)
+    cpu.push(cpuMsOf(operator.pid))
     calls.push(asked.length)
     sockets.push(socketsOf(operator.pid))
   }
@@ -156,16 +160,25 @@ async function measure({ operator, execution, chain, members }: Running): Promis
     throw new Error(`expected the turn at the count and ${members.length} peers, got ${peersConnected}:\n${operator.said.slice(-4_000)}`)
   }
   const stalls = [...operator.said.matchAll(/^stall of (\S+) ms at (\d+)/gm)].map(([, ms, at]) => ({ ms: Number(ms), at: Number(at) }))
-  const longest = (isReady: boolean): number => Math.max(0, ...stalls.filter(({ at }) => at > readyAt === isReady).map(({ ms }) => ms))
+  const lines = [...operator.said.matchAll(/^\{"level".*\}$/gm)].map(([line]) => JSON.parse(line) as Logged)
+  const listensAt = Date.parse(lines.find(({ msg }) => msg === 'operator starts')?.time ?? '')
+  const longest = (from: number, to: number): number => Math.max(0, ...stalls.filter(({ at }) => at > from && at <= to).map(({ ms }) => ms))
+  const later = takePeaks(operator.pid)
   const each = (sums: readonly number[]): readonly number[] => sums.slice(1).map((sum, at) => sum - (sums[at] ?? 0))
-  const warned = new Set([...operator.said.matchAll(/"level":"(?:warn|error)".*?"msg":"([^"]*)"/g)].map(([, message]) => message))
+  // The other members do no duty. So the operator misses each one, and should say that they are why.
+  const warnings = lines.filter(({ level }) => level === 'warn' || level === 'error')
+  const warned = new Set(warnings.map(({ msg, reason }) => (msg === 'duty missed' ? `${msg} (${reason})` : msg)))
   return {
     figures: [
-      figure('CPU time until ready', [ready.cpuMs]),
+      figure('CPU time until ready', [readyMs]),
       figure('CPU time in a slot', each(cpu)),
-      figure('longest stall while it starts', [longest(false)]),
-      figure('longest stall when it is ready', [longest(true)]),
-      figure('memory, at most', [usageOf(operator.pid).peakMb], 'MB'),
+      figure('longest stall before a port is open', [longest(0, listensAt)]),
+      figure('longest stall until it is ready', [longest(listensAt, readyAt)]),
+      figure('longest stall when it is ready', [longest(readyAt, Date.now())]),
+      figure('memory while the keys are opened', [opening.operator + opening.signer], 'MB'),
+      figure('  the signer with scrypt', [opening.signer], 'MB'),
+      figure('memory afterwards, at most', [later.operator + later.signer], 'MB'),
+      figure('  the signer', [later.signer], 'MB'),
       figure('requests until ready', [atStart], 'requests'),
       figure('requests in a slot', each(calls), 'requests'),
     ],

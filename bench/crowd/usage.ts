@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 
 /** Milliseconds of a clock tick in /proc. */
 const TICK_MS = 10
@@ -18,15 +18,24 @@ function familyOf(pid: number): readonly number[] {
   return [pid, ...readdirSync('/proc').filter(isChild).map(Number)]
 }
 
-/** Returns the CPU time (ms) and the most memory (MB) of an operator and its signer, on Linux. */
-export function usageOf(pid: number): { readonly cpuMs: number; readonly peakMb: number } {
-  let [cpuMs, peakMb] = [0, 0]
-  for (const one of familyOf(pid)) {
-    const [user, system] = textOf(one, 'stat').split(') ')[1]?.split(' ').slice(11, 13) ?? []
-    cpuMs += (Number(user) + Number(system)) * TICK_MS
-    peakMb += Number(/VmHWM:\s+(\d+) kB/.exec(textOf(one, 'status'))?.[1]) / 1_024
-  }
-  return { cpuMs, peakMb }
+/** Returns the CPU time of an operator and its signer in ms, on Linux. */
+export function cpuMsOf(pid: number): number {
+  const ticks = familyOf(pid).flatMap((one) => textOf(one, 'stat').split(') ')[1]?.split(' ').slice(11, 13) ?? [])
+  return TICK_MS * ticks.reduce((sum, count) => sum + Number(count), 0)
+}
+
+/**
+ * Returns the most resident memory that an operator and its signer have had since the last call, in
+ * MB. Each counts the pages of Node itself, although they share them.
+ */
+export function takePeaks(pid: number): { readonly operator: number; readonly signer: number } {
+  const [operator = 0, signer = 0] = familyOf(pid).map((one) => {
+    const peak = Number(/VmHWM:\s+(\d+) kB/.exec(textOf(one, 'status'))?.[1]) / 1_024
+    // Sets the peak to the present size (proc_pid_clear_refs(5)).
+    writeFileSync(`/proc/${one}/clear_refs`, '5')
+    return peak
+  })
+  return { operator, signer }
 }
 
 /** Returns the sockets of a process: to peers, to its nodes, and those at which it listens. */

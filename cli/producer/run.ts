@@ -1,7 +1,7 @@
-import { setFlagsFromString } from 'node:v8'
 import { type Command, InvalidArgumentError } from 'commander'
 import { exactEth, gweiText } from '../../client/amounts.ts'
 import { DEFAULT_GAS_LIMITS, type OperatorConfig, type SignerPlace } from '../../operator/app/config.ts'
+import { keepHeapSmall } from '../../operator/app/small-heap.ts'
 import { HAS_DEADLINE } from '../../upkeep/core/ports/chain.ts'
 import { parseHost, parsePath } from '../support/arguments.ts'
 import { command } from '../support/command.ts'
@@ -48,6 +48,7 @@ function keysBy({ passwordFile: own, signer, signerKeyFile: accessKeyFile, redis
 }
 
 async function startNode(config: OperatorConfig): Promise<void> {
+  keepHeapSmall()
   const { run } = await import('./start.ts')
   await run(config)
 }
@@ -120,9 +121,6 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
     ],
   }).action(async ({ rpcUrl, beaconUrl, passwordFile: own, signer, signerKeyFile, redisUrl, ...flags }: Flags) => {
     const keys = keysBy({ passwordFile: own, signer, signerKeyFile, redisUrl })
-    // On a large machine V8 lets new objects take up to 128 MB. With this setting the whole
-    // process needs a third less memory.
-    setFlagsFromString('--semi-space-growth-factor=1')
     await start({ ...flags, keys, rpcUrls: rpcUrl, beaconUrls: beaconUrl })
   })
 }
