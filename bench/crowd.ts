@@ -129,7 +129,7 @@ type Running = {
   readonly members: readonly ProducerId[]
 }
 
-type Logged = { readonly level: string; readonly time: string; readonly msg: string; readonly reason?: string }
+type Logged = { readonly level: string; readonly time: string; readonly msg: string; readonly detail?: string }
 
 /** Waits until the operator is ready, and then makes blocks. Throws if it misses its turns. */
 async function measure({ operator, execution, chain, members }: Running): Promise<Pick<BenchResult, 'figures' | 'notes'>> {
@@ -167,7 +167,7 @@ async function measure({ operator, execution, chain, members }: Running): Promis
   const each = (sums: readonly number[]): readonly number[] => sums.slice(1).map((sum, at) => sum - (sums[at] ?? 0))
   // The other members do no duty. So the operator misses each one, and should say that they are why.
   const warnings = lines.filter(({ level }) => level === 'warn' || level === 'error')
-  const warned = new Set(warnings.map(({ msg, reason }) => (msg === 'duty missed' ? `${msg} (${reason})` : msg)))
+  const warned = new Set(warnings.map(({ msg, detail }) => (detail === undefined ? msg : `${msg} (${detail})`)))
   return {
     figures: [
       figure('CPU time until ready', [readyMs]),
