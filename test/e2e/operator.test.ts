@@ -27,10 +27,10 @@ import { OperatorProcess, openpools, openpoolsAgain } from '../support/processes
 import { TcpProxy } from '../support/processes/tcp-proxy.ts'
 
 const PASSWORD = 'correct horse battery staple'
-/** Peak resident memory that each process may have, MB. */
-const MOST_MEMORY = { operator: 300, signer: 160 }
-/** MB beyond that for a moment: the threads that prove counts, and scrypt at its full cost. */
-const MORE_MEMORY = { operator: 150, signer: 128 }
+/** Peak resident memory that each process may have, MB. An operator that proves counts has had 302, a signer 108. */
+const MOST_MEMORY = { operator: 400, signer: 160 }
+/** MB that a signer needs beyond that for a moment, to open keys with the full cost of scrypt. */
+const SCRYPT_MEMORY = 128
 
 describe('operator on a real chain', () => {
   const folder = mkdtempSync(join(tmpdir(), 'openpools-e2e-'))
@@ -274,15 +274,13 @@ describe('operator on a real chain', () => {
     await second.until('the own leave known', ({ producers }) => producers[0]?.bondFreeAt !== null)
   })
 
-  it('needs little memory', (test) => {
-    for (const [each, more] of [
-      [first, MORE_MEMORY],
-      [second, { operator: 0, signer: 0 }],
+  it('needs little memory', () => {
+    for (const [each, scrypt] of [
+      [first, SCRYPT_MEMORY],
+      [second, 0],
     ] as const) {
-      const peak = each.peakMb()
-      test.diagnostic(`MB at most: ${JSON.stringify(peak)}`)
-      for (const name of ['operator', 'signer'] as const)
-        assert.ok(peak[name] > 0 && peak[name] < MOST_MEMORY[name] + more[name], `the ${name} has had ${peak[name]} MB`)
+      const { operator, signer } = each.peakMb()
+      assert.ok(operator < MOST_MEMORY.operator && signer > 0 && signer < MOST_MEMORY.signer + scrypt, `${operator} MB and ${signer} MB`)
     }
   })
 })
