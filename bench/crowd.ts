@@ -165,7 +165,7 @@ async function measure({ operator, execution, chain, members }: Running): Promis
   const longest = (from: number, to: number): number => Math.max(0, ...stalls.filter(({ at }) => at > from && at <= to).map(({ ms }) => ms))
   const later = takePeaks(operator.pid)
   const each = (sums: readonly number[]): readonly number[] => sums.slice(1).map((sum, at) => sum - (sums[at] ?? 0))
-  // The other members do no duty. So the operator misses each one, and should say that they are why.
+  // The other members do no duty. So the operator misses each one, and says why.
   const warnings = lines.filter(({ level }) => level === 'warn' || level === 'error')
   const warned = new Set(warnings.map(({ msg, detail }) => (detail === undefined ? msg : `${msg} (${detail})`)))
   return {
