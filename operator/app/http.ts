@@ -50,9 +50,8 @@ export async function startHttp(options: {
     const answer = open.get(url.split('?', 1)[0] ?? '')
     if (answer === undefined) return page(request, response)
     if (method !== 'GET' && method !== 'HEAD') return void response.writeHead(405, { allow: 'GET, HEAD' }).end()
-    void answer()
-      .catch((error: unknown) => json({ error: reasonOf(error) }, 500))
-      .then(({ code, type, text }) => response.writeHead(code, { 'content-type': type }).end(text))
+    const send = ({ code, type, text }: Answer): void => void response.writeHead(code, { 'content-type': type }).end(text)
+    answer().then(send, (error: unknown) => send(json({ error: reasonOf(error) }, 500)))
   })
   try {
     await once(server.listen({ host, port }), 'listening')
