@@ -110,7 +110,10 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
 
   it('counts pools from their deposit on', async () => {
     const secrets = [await network.completeDkg(FIRST), await network.completeDkg(SECOND)]
+    // A deposit has to reach the very next block.
+    chain.paceMs = 2_000
     for (const [at, secret] of secrets.entries()) keys.set(at + 1, await network.deposit(at + 1, secret))
+    chain.paceMs = PACE_MS
     // This chain has no entry queue, so the validators may have lost a little by then.
     const lost = 2n * FULL - (await nextCount()).inPools
     assert.ok(lost >= 0n && lost < parseEther('0.1'), `${lost} wei`)
