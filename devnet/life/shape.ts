@@ -1,5 +1,6 @@
 import { parseEther } from 'ethers'
 import { type ProtocolParameters, readParameters } from '../../deploy/parameters.ts'
+import type { ChainOptions } from '../chain/options.ts'
 
 /** The size of a life's network. */
 export type Shape = {
@@ -11,8 +12,8 @@ export type Shape = {
   /** Undefined: as short as this machine allows. */
   readonly slotSeconds: number | undefined
   readonly parameters: ProtocolParameters
-  /** Validators of the local chain's own. They take their part of the blocks. */
-  readonly chainValidators: number
+  /** What differs from the usual local chain. */
+  readonly chain: Partial<Pick<ChainOptions, 'validators' | 'aggregators'>>
 }
 
 /** Clusters of four among seven producers. It takes minutes. */
@@ -22,7 +23,7 @@ export const smallShape = (): Shape => ({
   hidden: 2,
   slotSeconds: undefined,
   parameters: readParameters('devnet'),
-  chainValidators: 16,
+  chain: {},
 })
 
 /**
@@ -39,8 +40,9 @@ export function mainnetShape(): Shape {
     slotSeconds: 12,
     // Bonds are staked too. Full ones would fill a third pool, which two cores cannot carry.
     parameters: { ...readParameters('devnet'), clusterSize, minProducers, bond: parseEther('1') },
-    // Among fewer, both pools would nearly always be in the sync committee.
-    chainValidators: 96,
+    // One member of the sync committee in eight aggregates, as on mainnet. Among fewer validators,
+    // both pools would always be in that committee, and propose a quarter of all blocks.
+    chain: { validators: 96, aggregators: 1 },
   }
 }
 

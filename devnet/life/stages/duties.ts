@@ -6,6 +6,7 @@ import type { DutyFacts, OnEthereum, Stage, WithPools } from '../world.ts'
 /** Attestations of every pool before a member is killed, and before the life goes on. */
 const KILL_AFTER = 3
 const ATTESTATIONS_AT_LEAST = 10
+const WAIT_FOR_BLOCK_EPOCHS = 4
 const DEAD_EPOCHS = 4
 const WAIT_FOR_ROUND_CHANGE_EPOCHS = 12
 /** From the decision who is killed until it is dead for certain. */
@@ -45,6 +46,12 @@ async function nextToLead({ beacon, pools, operators, slotsPerEpoch, leaver }: W
   return operators.find(({ producerIds }) => producerIds.some((id) => id === leader))
 }
 
+/** Returns an operator with a seat. It is killed if no block of ours comes: those can be rare. */
+function anyMember({ pools, operators, leaver }: WithPools): Operator | undefined {
+  const seated = new Set(pools.flatMap(({ members }) => members))
+  return operators.find((operator) => operator !== leaver && operator.producerIds.some((id) => seated.has(id)))
+}
+
 async function leastAttestations(world: WithPools): Promise<{ readonly head: number; readonly least: number; readonly line: string }> {
   const head = (await world.beacon.header('head'))?.slot ?? 0
   const { attestations, proposals, attestationsByValidator } = world.duties.counts(head)
@@ -67,7 +74,12 @@ export const dutiesStage: Stage<WithPools, DutyFacts> = {
       }, signal)
     await reach(KILL_AFTER)
 
-    const victim = await until(() => nextToLead(world), signal)
+    const lastWait = (await leastAttestations(world)).head + WAIT_FOR_BLOCK_EPOCHS * slotsPerEpoch
+    const victim = await until(async () => {
+      const { head, line } = await leastAttestations(world)
+      world.screen.status(`${line}  the leader of our next block will be killed`)
+      return (await nextToLead(world)) ?? (head >= lastWait ? anyMember(world) : undefined)
+    }, signal)
     const before = await roundChanges(world)
     const killedAt = (await leastAttestations(world)).head
     victim.process?.signal('SIGKILL')

@@ -20,15 +20,8 @@ export const startChainStage: Stage<Setup, Ethereum> = {
     const everybody = await createAccounts(world, MNEMONIC)
     screen.status('execution client and beacon chain')
     const dataDir = join(folder, 'chain')
-    const running = await startChain({
-      host: world.site.chainHost,
-      slotSeconds,
-      validators: world.shape.chainValidators,
-      // One member of the sync committee in eight aggregates then, as on mainnet.
-      aggregators: 1,
-      dataDir,
-      logFile: join(dataDir, 'beacon.log'),
-    })
+    const logFile = join(dataDir, 'beacon.log')
+    const running = await startChain({ ...world.shape.chain, host: world.site.chainHost, slotSeconds, dataDir, logFile })
     atEnd(() => running.stop())
     exits.watch({ name: 'the chain', process: running, isExpected: () => false, lastWords: () => 'see chain/beacon.log' })
     if (running.mnemonic !== MNEMONIC) throw new Error('the chain has prefunded the accounts of another mnemonic')
