@@ -12,6 +12,11 @@ export type Shape = {
   /** Undefined: as short as this machine allows. */
   readonly slotSeconds: number | undefined
   readonly parameters: ProtocolParameters
+  /**
+   * Whether a dead member has to cause a round change. Only the first rounds of aggregates need a
+   * leader. Where those are rare, one member of 16 may lead none in a whole life.
+   */
+  readonly needsRoundChange: boolean
   /** What differs from the usual local chain. */
   readonly chain: Partial<Pick<ChainOptions, 'validators' | 'aggregators'>>
 }
@@ -23,6 +28,7 @@ export const smallShape = (): Shape => ({
   hidden: 2,
   slotSeconds: undefined,
   parameters: readParameters('devnet'),
+  needsRoundChange: true,
   chain: {},
 })
 
@@ -40,6 +46,7 @@ export function mainnetShape(): Shape {
     slotSeconds: 12,
     // Bonds are staked too. Full ones would fill a third pool, which two cores cannot carry.
     parameters: { ...readParameters('devnet'), clusterSize, minProducers, bond: parseEther('1') },
+    needsRoundChange: false,
     // One member of the sync committee in eight aggregates, as on mainnet. Among fewer validators,
     // both pools would always be in that committee, and propose a quarter of all blocks.
     chain: { validators: 96, aggregators: 1 },

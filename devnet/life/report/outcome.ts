@@ -87,7 +87,7 @@ export async function readOutcome(world: AfterBond, signal: AbortSignal): Promis
     operatorRssMb: memory.growth('operator', Math.floor(head / world.slotsPerEpoch)),
     block,
   }
-  judge(outcome, broken)
+  judge({ ...outcome, needsRoundChange: shape.needsRoundChange }, broken)
   return outcome
 }
 
@@ -109,6 +109,7 @@ async function dutiesIfEnough({ beacon, duties, counts, machine, chain, slotSeco
 }
 
 type Judged = {
+  readonly needsRoundChange: boolean
   readonly roundChangesWhileKilled: number
   readonly growthPpm: number
   readonly termsPaid: number
@@ -116,9 +117,10 @@ type Judged = {
   readonly missed: readonly ExplainedMiss[]
 }
 
-function judge({ roundChangesWhileKilled, growthPpm, termsPaid, countsWithQueue, missed }: Judged, ofDuties: readonly string[]): void {
+function judge(judged: Judged, ofDuties: readonly string[]): void {
+  const { needsRoundChange, roundChangesWhileKilled, growthPpm, termsPaid, countsWithQueue, missed } = judged
   const rules: readonly (readonly [good: boolean, rule: string])[] = [
-    [roundChangesWhileKilled >= 1, 'at least 1 duty decided by round change while a member was dead, got none'],
+    [!needsRoundChange || roundChangesWhileKilled >= 1, 'at least 1 duty decided by round change while a member was dead, got none'],
     [growthPpm > 0, `bETH to grow, got ${growthPpm} ppm`],
     [termsPaid >= 1, 'at least 1 term that paid its members, got none'],
     [countsWithQueue >= 1, 'at least 1 count that proved a pool in the entry queue, got none'],

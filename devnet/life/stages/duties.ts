@@ -90,7 +90,8 @@ export const dutiesStage: Stage<WithPools, DutyFacts> = {
       changes = Math.max(changes, mostSince(before, await roundChanges(world)))
       world.screen.status(`${line}  ${victim.name} is dead, ${changes} decided by round change`)
       const epochs = (head - killedAt) / slotsPerEpoch
-      return epochs >= DEAD_EPOCHS && (changes > 0 || epochs >= WAIT_FOR_ROUND_CHANGE_EPOCHS) ? true : undefined
+      const isAwaited = world.shape.needsRoundChange && changes === 0 && epochs < WAIT_FOR_ROUND_CHANGE_EPOCHS
+      return epochs >= DEAD_EPOCHS && !isAwaited ? true : undefined
     }, signal)
     startOperator(victim, world.network, world)
     await until(async () => {
