@@ -33,7 +33,7 @@ function blocks(what: string, lives: number, setting: Omit<Proposing, 'slots'>):
 }
 
 const ROWS: readonly Row[] = [
-  attestations('', 60, { fork: 'gloas' }),
+  attestations('', 200, { fork: 'gloas' }),
   attestations('', 4, { fork: 'fulu' }),
   attestations(', each block at the last moment', 6, { fork: 'gloas', late: 1 }),
   ...FORKS.flatMap((fork) =>
