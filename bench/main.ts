@@ -15,7 +15,7 @@ const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Pro
   crowd: () => [async () => (await import('./crowd.ts')).benchCrowd()],
   // This starts a chain, and lives through two years on it.
   page: () => [async () => (await import('./page.ts')).benchPage()],
-  // This takes a quarter of an hour.
+  // This takes half an hour.
   lines: () => LINES_RUNS,
   bids: () => BIDS_RUNS,
   ceremonies: () => [benchCeremonies],
