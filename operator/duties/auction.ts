@@ -1,4 +1,5 @@
-import type { MemberIndex, Milliseconds, Root, Slot } from '../../client/ids.ts'
+import { reasonOf } from '../../client/errors.ts'
+import type { MemberIndex, Milliseconds, Root } from '../../client/ids.ts'
 import { logged } from '../../ethereum/core/background.ts'
 import type { BeaconNode, ProducedBlock } from '../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
@@ -25,6 +26,11 @@ import { DUTY_CODES, dutyId } from './types.ts'
 const LAST_CALL = 1 / 3
 const ECHO = 7 / 18
 const CLOSE = 17 / 36
+/**
+ * Until when a block must be signed to come in its slot, in the same unit. Relays give no payload
+ * once attestations are due.
+ */
+const SIGNED_IN_TIME = { relay: 7 / 8, other: 2 }
 /** A bid must pay a part of what this node's own block would. Nodes know different transactions. */
 const LEAST_PART = 2n
 
@@ -34,7 +40,7 @@ type Ports = {
   readonly builders: Builders
   readonly network: Network
   readonly time: SlotClock
-  readonly view: Pick<BeaconView, 'latest' | 'knows'>
+  readonly view: Pick<BeaconView, 'parentsFor' | 'knows'>
 }
 
 /** A value that may be a block. */
@@ -184,8 +190,10 @@ export class Auction {
    * Blames the source of a block that the cluster has signed, and that did not come. A member that
    * has only prepared or echoed it may be honest, and its bids still count. But without a source
    * its echoes count no more. Otherwise a liar could spoil each block by an echo.
+   * Blames nobody for a late signature. Liars could cause it, to have honest bids ignored.
    */
-  failed(block: ProducedBlock): void {
+  failed(block: ProducedBlock, signedAt: Milliseconds): void {
+    if (signedAt > this.#timeOf(SIGNED_IN_TIME[block.bid?.relay === undefined ? 'other' : 'relay'])) return
     const { pool, slot } = this.duty
     const { sources, echoes, isOwn } = this.#entryOf(encodeBlock(block))
     if (isOwn && block.bid !== undefined) this.#ports.builders.pause(slot)
@@ -207,8 +215,7 @@ export class Auction {
     if (bid !== undefined && !isBidValid) return false
     // Members that see different heads or bids would refuse each other's blocks for ever.
     if (time.clock.now() >= this.#timeOf(1)) return parentRoot === this.#own?.parentRoot || view.knows(parentRoot)
-    // A beacon node builds on the parent of a head that came too late.
-    if (parentRoot !== this.#head() && parentRoot !== this.#own?.parentRoot) return false
+    if (!this.#isParent(parentRoot) && parentRoot !== this.#own?.parentRoot) return false
     const floor = this.#floor()
     if (bid === undefined) return floor === undefined
     return bid.value >= (floor ?? 0n) && bid.value * LEAST_PART >= this.#ownWorth()
@@ -244,22 +251,24 @@ export class Auction {
   #isOffer(entry: Entry): entry is Offer {
     const { block, isOffered, isBidValid } = entry
     if (block === undefined || !isOffered || (block.bid !== undefined && !isBidValid)) return false
-    return this.fits(block) && block.parentRoot === this.#head()
+    return this.fits(block) && this.#isParent(block.parentRoot)
   }
 
-  #head(): Root | undefined {
-    return this.#ports.view.latest((this.duty.slot - 1) as Slot)[0]?.root
+  #isParent(root: Root): boolean {
+    return this.#ports.view.parentsFor(this.duty.slot).includes(root)
   }
 
   /** Reads a block, and has the beacon node check its bid. Never rejects. */
   #check(entry: Entry): Promise<void> {
     const begin = async (): Promise<void> => {
-      const block = await this.read(entry.value)
-      if (entry.isOwn || block.bid === undefined || !this.fits(block) || !(await this.#ports.beacon.isBidValid(block))) return
+      const block = await this.read(entry.value).catch(() => undefined)
+      if (entry.isOwn || block?.bid === undefined || !this.fits(block) || !(await this.#ports.beacon.isBidValid(block))) return
       entry.isBidValid = true
       this.#changed()
     }
-    entry.checking ??= begin().catch(() => undefined)
+    entry.checking ??= begin().catch((failure: unknown) => {
+      this.#ports.log.warn('bid not counted: the beacon node cannot check it', { duty: dutyId(this.duty), reason: reasonOf(failure) })
+    })
     return entry.checking
   }
 

@@ -1,4 +1,4 @@
-import type { Epoch, Root, Slot } from '../../client/ids.ts'
+import type { Epoch, Milliseconds, Root, Slot } from '../../client/ids.ts'
 import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
 import type { AttestationDataValue, BeaconNode, Checkpoint, HeadEvent } from '../../ethereum/core/ports/beacon.ts'
 import { dueIn } from './deadlines.ts'
@@ -37,6 +37,8 @@ export class BeaconView {
   readonly #sought = new Set<Root>()
   readonly #listeners = new Set<() => void>()
   #headSlot = -1
+  /** The newest head that came before its slot's attestations were due. */
+  #timelyHead: Root | undefined
   #sourceEpoch: Epoch | undefined
 
   constructor({ beacon, time }: { readonly beacon: BeaconNode; readonly time: SlotClock }) {
@@ -65,6 +67,7 @@ export class BeaconView {
 
   onHead({ slot, block }: Pick<HeadEvent, 'slot' | 'block'>): void {
     this.#headSlot = slot
+    if (this.#time.clock.now() < this.#dueAt(slot)) this.#timelyHead = block
     this.#remember(block, slot)
     // An attestation that was requested before this block came is out of date.
     if (this.#bySlot.has(slot)) this.#ask(slot).catch(() => undefined)
@@ -87,6 +90,15 @@ export class BeaconView {
     return blocks.sort((a, b) => b.slot - a.slot).slice(0, LATEST)
   }
 
+  /**
+   * Returns the blocks on which honest nodes build the block of a slot: the head, and the block
+   * before it if the head came late (`get_proposer_head` of the consensus specification).
+   */
+  parentsFor(slot: Slot): readonly Root[] {
+    const roots = this.latest((slot - 1) as Slot).map(({ root }) => root)
+    return roots.slice(0, roots[0] === this.#timelyHead ? 1 : 2)
+  }
+
   /** Asks the beacon node for its head, in case an event was missed. */
   async refreshHead(signal: AbortSignal): Promise<void> {
     const head = await this.#beacon.header('head', signal)
@@ -98,7 +110,7 @@ export class BeaconView {
   /** Resolves when the slot's block is the head, or when attestations are due. */
   attestable(slot: Slot, signal: AbortSignal): Promise<void> {
     const { clock } = this.#time
-    const time = this.#time.startOf(slot + dueIn(this.#beacon, slot).attestation)
+    const time = this.#dueAt(slot)
     if (this.#headSlot >= slot || clock.now() >= time) return Promise.resolve()
     return new Promise((resolve, reject) => {
       const finish = (): void => {
@@ -198,6 +210,11 @@ export class BeaconView {
     if (header === undefined || header.slot < this.#time.now() - this.#time.slotsPerEpoch) return
     this.#remember(block, header.slot)
     this.#changed()
+  }
+
+  /** Returns when the attestations of a slot are due. */
+  #dueAt(slot: Slot): Milliseconds {
+    return this.#time.startOf(slot + dueIn(this.#beacon, slot).attestation)
   }
 
   #remember(block: Root, slot: Slot): void {

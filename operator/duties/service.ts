@@ -202,9 +202,7 @@ export class DutyService {
     const next = (epoch + 1) as Epoch
     // Pools that are served from the next epoch on may propose in its first slot.
     const pools = [epoch, next].flatMap((one) => this.#ports.pools.at(one))
-    // From Gloas on signed preferences do that.
-    const isNamed = this.#ports.beacon.hasSeparatePayloads(slot)
-    if (!isNamed) nameFeeRecipients(this.#ports, pools, signal).catch(this.#logged('naming fee recipients', signal))
+    nameFeeRecipients(this.#ports, { pools, slot }, signal).catch(this.#logged('naming fee recipients', signal))
     if (this.#time.isLastOfEpoch(slot)) {
       this.#builders.register(this.#ports.pools.at(next), signal).catch(this.#logged('registering with builders', signal))
     }

@@ -1,4 +1,5 @@
 import { reasonOf } from '../../client/errors.ts'
+import type { Slot } from '../../client/ids.ts'
 import type { BeaconNode, SyncPeriod } from '../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { AttestationDuty, DutyPool } from './types.ts'
@@ -9,15 +10,21 @@ type Ports = { readonly beacon: BeaconNode; readonly log: Log }
 
 /**
  * Names the fee recipient of the blocks that the beacon node builds for these pools. Never rejects.
+ * From Gloas on a node may refuse that, and follow the signed preferences. Teku still needs it.
  */
-export async function nameFeeRecipients({ beacon, log }: Ports, pools: readonly DutyPool[], signal: AbortSignal): Promise<void> {
+export async function nameFeeRecipients(
+  { beacon, log }: Ports,
+  { pools, slot }: { readonly pools: readonly DutyPool[]; readonly slot: Slot },
+  signal: AbortSignal,
+): Promise<void> {
   const recipients = new Map(pools.map(({ validatorIndex, feeRecipient }) => [validatorIndex, feeRecipient]))
   const entries = [...recipients].map(([validatorIndex, feeRecipient]) => ({ validatorIndex, feeRecipient }))
   if (entries.length === 0) return
   try {
     await beacon.prepareProposers(entries, signal)
   } catch (failure) {
-    if (!signal.aborted) log.warn('cannot name the fee recipients', { reason: reasonOf(failure) })
+    const level = beacon.hasSeparatePayloads(slot) ? 'debug' : 'warn'
+    if (!signal.aborted) log[level]('cannot name the fee recipients', { reason: reasonOf(failure) })
   }
 }
 

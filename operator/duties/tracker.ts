@@ -145,7 +145,8 @@ export class DutyTracker {
       const header = known ?? (await this.#ports.beacon.header(root, signal))
       if (header === undefined) return
       if (next !== undefined) this.#excuse({ from: header.slot, next })
-      if (known !== undefined) return
+      // No block has a duty of a later slot.
+      if (known !== undefined || [...this.#awaited.values()].every(({ duty }) => duty.slot > header.slot)) return
       next = header.slot
       const attesters = await this.#ports.beacon.includedAttesters(root, signal)
       const syncPositions = await this.#syncPositionsIn(root, signal)

@@ -30,11 +30,13 @@ export async function isBidValid({ session, blocks, spec }: Node, { slot, parent
  * Beacon API does not tell what a builder still owes for other blocks.
  */
 async function isCovered(session: BeaconSession, bid: BuilderBid, domain: Uint8Array): Promise<boolean> {
-  const found = await session.find({
+  const found = await session.call({
     name: 'builders',
     request: (client, init) =>
       client.beacon.getStateBuilders({ stateId: 'head', builderIds: [bid.builderIndex] }, { ...init, responseWireFormat: 'json' }),
     read: (answer) => answer.value().find(({ index }) => index === bid.builderIndex),
+    // A node that lacks this route is well otherwise.
+    mayRefuse: true,
   })
   if (found?.status !== 'active') return false
   const { version, balance, pubkey } = found.builder

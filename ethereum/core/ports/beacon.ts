@@ -201,7 +201,7 @@ export type BeaconNode = {
   publishPreferences(preferences: ProposerPreferences, signature: BlsSignature, signal?: AbortSignal): Promise<void>
   /**
    * Names the fee recipient of the blocks that the node builds for these validators. From Gloas on
-   * the signed preferences do that.
+   * some nodes take it from the signed preferences instead.
    */
   prepareProposers(
     entries: readonly { readonly validatorIndex: ValidatorIndex; readonly feeRecipient: Hex }[],

@@ -99,10 +99,11 @@ export function proposalStages(
       const publish = (): Promise<void> => beacon.publishBlock(block, signature, signal)
       const isThere = (): Promise<boolean> => hasBlock(ports, block, signal)
       const auction = auctions.of(duty)
+      const signedAt = time.clock.now()
       const isWhole = block.whole !== undefined
       if (!block.blinded) {
         return publishOrWait(time, { what: 'block', isWhole, publish, isThere }, signal).catch((failure: unknown) => {
-          auction.failed(block)
+          auction.failed(block, signedAt)
           throw failure
         })
       }
@@ -114,7 +115,7 @@ export function proposalStages(
         })
       }
       const missing = (): DutyError => {
-        auction.failed(block)
+        auction.failed(block, signedAt)
         return new DutyError('NO_PAYLOAD', refusal)
       }
       return waitFor(time, { isThere, missing }, signal)

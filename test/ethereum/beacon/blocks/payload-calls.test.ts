@@ -171,6 +171,9 @@ describe('payloads that come apart from blocks', () => {
     for (const bad of [...bids, { status: 'exited' }, { key: SecretKey.fromKeygen(new Uint8Array(32).fill(8)) }]) {
       assert.ok(!(await check(bad)), Object.keys(bad).join())
     }
+    // A node without this route says nothing about the bid. Its operator has to learn of that.
+    routes.set('POST /eth/v1/beacon/states/head/builders', (response) => sendJson(response, { code: 404, message: 'no route' }, 404))
+    await assert.rejects(node.isBidValid(await readBought({})), { code: 'NOT_FOUND' })
   })
 
   it('have a committee, which the node names, informs and hears', async () => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { BlsSignature, Epoch, PoolId, ProducerId, Root, Slot, ValidatorIndex } from '../../../../client/ids.ts'
+import type { BlsSignature, Epoch, Hex, PoolId, ProducerId, Root, Slot, ValidatorIndex } from '../../../../client/ids.ts'
 import type {
   AttestationDataValue,
   BeaconNode,
@@ -22,7 +22,6 @@ import {
   attestationData,
   attestationDuty,
   crypto,
-  FEE_RECIPIENT,
   recordingLog,
   recordingMetrics,
   recordingNetwork,
@@ -59,6 +58,7 @@ export function setUp(
     onHead: undefined as ((event: HeadEvent) => void) | undefined,
     included: [] as { slot: Slot; committeeIndex: number; positions: number[]; root: Root }[],
     proposer: 0,
+    feeRecipient: `0x${'00'.repeat(20)}` as Hex,
     syncPositions: [] as number[],
     isSelected: false,
     aggregates: [] as string[],
@@ -82,7 +82,7 @@ export function setUp(
   const { attestAt, proposeAt, payloadAttestationAt } = options
   const block = (of: Slot): ProducedBlock => ({
     ...{ fork: 'fulu', blinded: false, slot: of, proposerIndex: pool.validatorIndex, parentRoot: root('parent'), ssz: new Uint8Array(10) },
-    ...{ whole: new Uint8Array(1), ...HEADER_ROOTS, blockRoot: root(`block ${of}`), feeRecipient: FEE_RECIPIENT },
+    ...{ whole: new Uint8Array(1), ...HEADER_ROOTS, blockRoot: root(`block ${of}`), feeRecipient: world.feeRecipient },
     ...(payloadAttestationAt !== undefined && { envelope: { payloadRoot: root(`payload ${of}`), requestsRoot: root('requests') } }),
   })
   const isSigned = (message: DutyMessage, signature: BlsSignature): boolean => {
@@ -172,7 +172,10 @@ export function setUp(
     },
     readBlock: async () => block(slot(proposeAt ?? 0)),
     expectBlock: () => {},
-    prepareProposers: async () => {},
+    // As Teku does: also after Gloas, only this call says whom a block pays.
+    prepareProposers: async ([named]: readonly { readonly feeRecipient: Hex }[]) => {
+      world.feeRecipient = named?.feeRecipient ?? world.feeRecipient
+    },
     registerWithBuilders: async (registrations: readonly SignedRegistration[]) => {
       for (const { signature, ...registration } of registrations) {
         const { publicKey, feeRecipient, timestamp, gasLimit } = registration

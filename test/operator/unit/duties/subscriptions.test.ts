@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ValidatorIndex } from '../../../../client/ids.ts'
+import type { Slot, ValidatorIndex } from '../../../../client/ids.ts'
 import type { AttesterDuty, BeaconNode, SyncPeriod } from '../../../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../../../ethereum/core/ports/log.ts'
 import { findSubnetPeers, findSyncPeers, nameFeeRecipients } from '../../../../operator/duties/subscriptions.ts'
@@ -8,6 +8,7 @@ import type { DutyPool } from '../../../../operator/duties/types.ts'
 
 const { signal } = new AbortController()
 const poolOf = (index: number) => ({ validatorIndex: index as ValidatorIndex, feeRecipient: `0x${'fe'.repeat(20)}` }) as DutyPool
+const [FULU, GLOAS] = [1, 2] as [Slot, Slot]
 
 /** A beacon node that notes what it is told, or refuses it. */
 function setUp({ refuses = false } = {}) {
@@ -19,6 +20,7 @@ function setUp({ refuses = false } = {}) {
     told.push(entries)
   }
   const beacon = {
+    hasSeparatePayloads: (slot) => slot >= GLOAS,
     prepareProposers: take,
     subscribeToCommittees: take,
     subscribeToSyncCommittee: take,
@@ -29,7 +31,7 @@ function setUp({ refuses = false } = {}) {
 describe('the beacon node', () => {
   it('hears who is paid for blocks, each validator once, though two clusters have it in turn', async () => {
     const { ports, told } = setUp()
-    await nameFeeRecipients(ports, [poolOf(3), poolOf(5), poolOf(3)], signal)
+    await nameFeeRecipients(ports, { pools: [poolOf(3), poolOf(5), poolOf(3)], slot: FULU }, signal)
     assert.deepEqual(told, [[poolOf(3), poolOf(5)]])
   })
 
@@ -49,12 +51,13 @@ describe('the beacon node', () => {
 
   it('is asked nothing for no validators, and may refuse: duties go on', async () => {
     const silent = setUp()
-    await nameFeeRecipients(silent.ports, [], signal)
+    await nameFeeRecipients(silent.ports, { pools: [], slot: FULU }, signal)
     await findSubnetPeers(silent.ports, [], signal)
     await findSyncPeers(silent.ports, [], signal)
     assert.deepEqual(silent.told, [])
     const { ports, warnings } = setUp({ refuses: true })
-    await nameFeeRecipients(ports, [poolOf(3)], signal)
+    // From Gloas on a refusal is no fault.
+    for (const slot of [FULU, GLOAS]) await nameFeeRecipients(ports, { pools: [poolOf(3)], slot }, signal)
     await findSubnetPeers(ports, [{ attester: {} as AttesterDuty, isAggregator: false }], signal)
     await findSyncPeers(ports, [{} as SyncPeriod], signal)
     assert.equal(warnings.length, 3)

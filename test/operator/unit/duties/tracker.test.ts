@@ -55,6 +55,22 @@ describe('an attestation that the beacon node refuses', () => {
   })
 })
 
+it('the tracker reads no block that is older than all duties that it waits for', async () => {
+  const read: number[] = []
+  const beacon = {
+    spec: { slotsPerEpoch: 32 },
+    header: async (id: string) => ({ slot: Number(id), parentRoot: String(Number(id) - 1) }),
+    async includedAttesters(id: string) {
+      read.push(Number(id))
+      return []
+    },
+  } as unknown as BeaconNode
+  const tracker = new DutyTracker({ beacon, metrics: recordingMetrics().metrics, log: recordingLog().log, witness: { included: () => {} } })
+  for (const at of [101, 100]) tracker.due(attestationDuty(testPool().pool, at))
+  await tracker.onHead('102' as Root, new AbortController().signal)
+  assert.deepEqual(read, [102, 101, 100])
+})
+
 describe('a sync message', () => {
   const { pool } = testPool()
   const duty = { type: 'sync-message', pool, slot: slot(100), member: { validatorIndex: pool.validatorIndex, positions: [4, 9] } } as const

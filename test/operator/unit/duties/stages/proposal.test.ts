@@ -4,6 +4,7 @@ import type { Hex, ProducerId, PublicKey, Root, ValidatorIndex } from '../../../
 import type { BeaconNode, ProducedBlock } from '../../../../../ethereum/core/ports/beacon.ts'
 import { BeaconError } from '../../../../../ethereum/core/ports/beacon.ts'
 import { Auctions } from '../../../../../operator/duties/auction.ts'
+import { BeaconView } from '../../../../../operator/duties/beacon-view.ts'
 import { type BidKind, Builders, DISTRUST_EPOCHS, LOCAL_EPOCHS } from '../../../../../operator/duties/builders.ts'
 import { type AgreeQuestion, instanceOf, MAX_VALUE_BYTES } from '../../../../../operator/duties/consensus.ts'
 import { proposalStages } from '../../../../../operator/duties/stages/proposal.ts'
@@ -60,14 +61,16 @@ type Setting = {
   readonly doubted?: number
   /** What this member's node builds if it may ask builders. */
   readonly bought?: ProducedBlock
+  /** Milliseconds into its slot at which the head came. */
+  readonly headAfterMs?: number
   readonly slashable?: boolean
   readonly decided?: ProducedBlock
 }
 
 /** The first member of four, after the auction. */
-async function proposing({ bids = [], echoes = [], doubted, bought, slashable = false, decided = block() }: Setting = {}) {
+async function proposing(setting: Setting = {}) {
+  const { bids = [], echoes = [], doubted, bought, headAfterMs = 3_900, slashable = false, decided = block() } = setting
   const clock = new TestClock()
-  await clock.advanceTo(START)
   const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} }
   const time = new SlotClock(clock, spec)
   const world = { isKnown: false, refusal: undefined as string | undefined, published: 0, read: 0 }
@@ -87,12 +90,14 @@ async function proposing({ bids = [], echoes = [], doubted, bought, slashable = 
     },
     header: async () => (world.isKnown ? {} : undefined),
   } as unknown as BeaconNode
-  const view = {
-    latest: () => [{ root: good.parentRoot, slot: slot(99) }],
+  const view = Object.assign(new BeaconView({ beacon, time }), {
     knows: (parent: Root) => parent !== root('unknown'),
-    onChange: () => () => {},
     refreshHead: async () => {},
-  }
+  })
+  view.onHead({ slot: slot(98), block: root('old') })
+  await clock.advanceTo(START - 12_000 + headAfterMs)
+  view.onHead({ slot: slot(99), block: good.parentRoot })
+  await clock.advanceTo(START)
   const { network, sent } = recordingNetwork()
   const builders = new Builders({ beacon, log: recordingLog().log, time, relays: new Set([RELAY]) })
   if (doubted !== undefined) builders.distrust(pool.members[doubted - 1] as ProducerId, 99, 'echo')
@@ -122,7 +127,7 @@ async function proposing({ bids = [], echoes = [], doubted, bought, slashable = 
   agreed.catch(() => undefined)
   const question = await asked.promise
   return {
-    ...{ clock, world, sent, saidAtOnce, builders, question, agreed, offer },
+    ...{ clock, world, sent, saidAtOnce, builders, auctions, question, agreed, offer },
     async accepts(proposed: ProducedBlock, vouched = false): Promise<boolean> {
       const value = encodeBlock(proposed)
       question.isValid(value, vouched)
@@ -180,6 +185,24 @@ describe('the auction of a block', () => {
       assert.deepEqual([weiOf(await question.input()), await accepts(bad), await accepts(block())], [undefined, false, true])
     }
     assert.equal(weiOf(await (await proposing({ bids: [block({ bid: { wei: 900 } })] })).question.input()), 900)
+  })
+
+  it('counts bids on the parent of a head that came late, so that a block without a bid on that head does not win', async () => {
+    const beside = (wei: number) => block({ parentRoot: root('old'), bid: { wei } })
+    const { question, accepts } = await proposing({ headAfterMs: 4_100, bought: beside(200), bids: [beside(300), block()] })
+    assert.deepEqual([weiOf(await question.input()), await accepts(block())], [300, false])
+    const { question: mixed } = await proposing({ headAfterMs: 4_100, bids: [beside(300), built(400)] })
+    assert.equal(weiOf(await mixed.input()), 400)
+  })
+
+  it('takes no other spelling of a member’s block: nobody would publish it, and that member would be blamed', async () => {
+    const honest = built(200)
+    const { question, auctions } = await proposing({ bids: [honest] })
+    // A decoder of text drops this mark.
+    const copy = encodeBlock({ ...honest, fork: `\ufeff${honest.fork}` })
+    auctions.receive(duty, member(3), copy, 'bid')
+    await settle()
+    assert.equal(question.isValid(copy, true), false)
   })
 
   it('gives the turn to the earlier leader if bids are equal, or if there are none', async () => {
@@ -287,6 +310,21 @@ describe('the proposal stages', () => {
     }
     assert.deepEqual(verdicts, [false, true])
     assert.ok(trusted(100 + DISTRUST_EPOCHS * 32).every(Boolean))
+  })
+
+  it('blame nobody, and go on asking builders, if the cluster has signed too late for the block to come', async () => {
+    const [ours, theirs] = [built(300), block({ mark: 2 })]
+    for (const [one, signedAt, isExcused] of [
+      [own(ours), DUE - 400, true],
+      [built(200), DUE - 400, true],
+      [theirs, DUE + 1_000, false],
+      [theirs, START + 11_000, true],
+    ] as const) {
+      const { builders, clock, publish } = await proposing({ bought: ours, bids: [built(200), theirs] })
+      await clock.advanceTo(signedAt)
+      await assert.rejects(publish(one))
+      assert.equal(builders.isWanted(101) && pool.members.every((producer: ProducerId) => builders.trusts(producer, 101)), isExcused)
+    }
   })
 
   it('blame no member that has only prepared the block that did not come', async () => {
