@@ -170,6 +170,8 @@ export class BeaconView {
   #isVotable({ slot, index, target, beaconBlockRoot }: AttestationDataValue): boolean {
     const at = this.#heads.get(beaconBlockRoot)
     if (at === undefined || at > slot) return false
+    // Honest members wait for the slot's block. A liar would be first with the head before it.
+    if (at < slot && this.#time.clock.now() < this.#dueAt(slot)) return false
     if (index === 1 && (at === slot || !this.#beacon.hasSeparatePayloads(slot))) return false
     return beaconBlockRoot === target.root || at >= target.epoch * this.#time.slotsPerEpoch
   }

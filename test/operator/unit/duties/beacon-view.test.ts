@@ -6,7 +6,10 @@ import { BeaconView } from '../../../../operator/duties/beacon-view.ts'
 import { SlotClock } from '../../../../operator/duties/time.ts'
 import { attestationData, root, settle, slot, TestClock } from './support.ts'
 
-async function setUp() {
+/** Milliseconds into a slot at which attestations are due. */
+const DUE = 4_000
+
+async function setUp(afterMs = 0) {
   const clock = new TestClock()
   const headers = new Map<Root, Slot>()
   const asked: string[] = []
@@ -27,7 +30,7 @@ async function setUp() {
     },
   } as unknown as BeaconNode
   const view = new BeaconView({ beacon, time: new SlotClock(clock, { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 }) })
-  await clock.advanceTo(100 * 12_000)
+  await clock.advanceTo(100 * 12_000 + afterMs)
   const serve = (changed: typeof data): void => {
     data = changed
   }
@@ -76,7 +79,7 @@ describe('the chain view', () => {
   })
 
   it('supports other heads that it knows, and no other source or target', async () => {
-    const { view } = await setUp()
+    const { view } = await setUp(DUE)
     const own = await view.attestationData(slot(100), false)
     view.onHead({ slot: slot(99), block: root('other head') })
     assert.ok(view.supports({ ...own, beaconBlockRoot: root('other head') }))
@@ -85,13 +88,23 @@ describe('the chain view', () => {
     assert.ok(!view.supports({ ...own, slot: slot(99) }))
   })
 
+  it('supports no older head before attestations are due, so that a liar gains nothing by being first', async () => {
+    const { view, clock } = await setUp(DUE - 1)
+    const own = await view.attestationData(slot(100), false)
+    view.onHead({ slot: slot(99), block: root('older') })
+    const older = { ...own, beaconBlockRoot: root('older') }
+    assert.ok(!view.supports(older))
+    await clock.advanceTo(100 * 12_000 + DUE)
+    assert.ok(view.supports(older))
+  })
+
   it('supports an attestation for a payload only with an older block, and only where payloads come apart from blocks', async () => {
     const { view, serve, clock } = await setUp()
     for (const [at, isSeparate] of [
       [100, false],
       [200, true],
     ] as const) {
-      await clock.advanceTo(at * 12_000)
+      await clock.advanceTo(at * 12_000 + DUE)
       serve(attestationData(at))
       const own = await view.attestationData(slot(at), false)
       view.onHead({ slot: slot(at - 1), block: root('older') })
@@ -103,7 +116,7 @@ describe('the chain view', () => {
   })
 
   it('supports no head that nodes would refuse with that target: from before it, or from after the slot', async () => {
-    const { view } = await setUp()
+    const { view } = await setUp(DUE)
     const own = await view.attestationData(slot(100), false)
     view.onHead({ slot: slot(95), block: root('last epoch') })
     view.onHead({ slot: slot(94), block: root('target') })
