@@ -2,9 +2,8 @@ import { once } from 'node:events'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Reached } from '../../core/ports/network.ts'
 import type { PeerNode } from './address-book.ts'
-import { MOST_TARGETS } from './host.ts'
 import { probePeer } from './probe.ts'
-import { Dialable } from './reachability.ts'
+import { Dialable, MOST_TARGETS } from './reachability.ts'
 import type { Connection, Stream } from './types.ts'
 
 /** A stream of this protocol asks for a dial. One byte answers: 1 if the node was there. */

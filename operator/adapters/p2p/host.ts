@@ -7,12 +7,11 @@ import { meteredNoise } from './encryption.ts'
 import { boundedYamux } from './muxer.ts'
 import type { PeerBudget } from './peer-budget.ts'
 import { boundedQuic } from './quic.ts'
+import { MOST_TARGETS } from './reachability.ts'
 import type { Components, Connection } from './types.ts'
 
 /** Milliseconds from one way to dial a node to the next, unless it fails before (RFC 8305). */
 const NEXT_WAY_MS = 500
-/** IP addresses of one node that are dialed. */
-export const MOST_TARGETS = 4
 /** Milliseconds in which a connection must be made. Through a relay that takes five round trips. */
 export const CONNECT_MS = 12_000
 

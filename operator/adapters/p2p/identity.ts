@@ -73,8 +73,14 @@ export function parsePeerAddress(text: string, operator: Address): PeerAddress {
   }
 }
 
+type Registration = { readonly operator: Address; readonly peerAddress: string }
+
+/** Returns whether a producer has registered this peer id, with its proof. Anybody can name it. */
+export const hasPeerId = (producer: Registration, peerId: string): boolean =>
+  producer.peerAddress.includes(peerId) && placeOf(producer)[0]?.peerId === peerId
+
 /** Returns the registered address of a producer in a list. The list is empty if it is unusable. */
-export function placeOf({ operator, peerAddress }: { readonly operator: Address; readonly peerAddress: string }): readonly PeerAddress[] {
+export function placeOf({ operator, peerAddress }: Registration): readonly PeerAddress[] {
   try {
     return [parsePeerAddress(peerAddress, operator)]
   } catch {

@@ -1,11 +1,12 @@
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pOptions } from 'libp2p'
+import { TokenBucket } from '../../core/token-bucket.ts'
 import { isRelayed, limitBytes } from './encryption.ts'
 
 /** Milliseconds in which a connection from an unknown address must prove whose it is. */
 export const HANDSHAKE_MS = 2_000
-/** Handshakes at a time from the address of a wanted peer. Many nodes may share one. */
-const PLACES_OF_KNOWN = 64
+/** Handshakes from all addresses of a wanted peer. With a new key for each, nobody is to blame. */
+export const HANDSHAKES_OF_PEER = { burst: 16, perSecond: 1 }
 /** Handshakes within `HANDSHAKE_MS` from any other address, and from all of them together. */
 const PLACES_OF_STRANGER = 8
 const PLACES_OF_STRANGERS = 128
@@ -13,20 +14,16 @@ const PLACES_OF_STRANGERS = 128
 const SOURCES_KEPT = 4
 
 /** What is known of a connection before its handshake. */
-export type Arrival = {
-  readonly remoteAddr: Multiaddr
-  abort(reason: Error): void
-  addEventListener(type: 'close', listener: () => void): void
-}
+type Arrival = { readonly remoteAddr: Multiaddr }
+/** The addresses of a producer, the oldest first, and the handshakes that are left for them. */
+type Known = { readonly sources: Set<string>; readonly handshakes: TokenBucket }
 
 /**
  * Decides which new connections may begin a handshake. Places are given by source address. So
  * strangers who hold connections open take no place of a member.
  */
 export class InboundLimiter {
-  readonly #sourcesOf = new Map<string, Set<string>>()
-  /** Unfinished handshakes by source address, the oldest first. */
-  readonly #unfinished = new Map<string, Set<Arrival>>()
+  readonly #known = new Map<string, Known>()
   /**
    * The places of strangers, the oldest first. Each is taken for `HANDSHAKE_MS`, even if the
    * handshake ends earlier.
@@ -41,8 +38,9 @@ export class InboundLimiter {
 
   /** Notes the addresses of a registered producer. */
   know(peerId: string, addresses: readonly Multiaddr[]): void {
-    const sources = this.#sourcesOf.get(peerId) ?? new Set<string>()
-    this.#sourcesOf.set(peerId, sources)
+    const known = this.#known.get(peerId) ?? { sources: new Set<string>(), handshakes: new TokenBucket(HANDSHAKES_OF_PEER, 0) }
+    this.#known.set(peerId, known)
+    const { sources } = known
     for (const source of addresses.flatMap((address) => sourceOf(address) ?? [])) {
       sources.delete(source)
       sources.add(source)
@@ -55,38 +53,22 @@ export class InboundLimiter {
 
   /** Takes the places of a producer's addresses back. */
   forget(peerId: string): void {
-    this.#sourcesOf.delete(peerId)
+    this.#known.delete(peerId)
   }
 
   /** Returns whether a connection comes from the address of a wanted peer. */
-  knows({ remoteAddr }: Arrival): boolean {
-    const source = sourceOf(remoteAddr) ?? ''
-    return [...this.#sourcesOf].some(([peerId, sources]) => sources.has(source) && this.#isWanted(peerId))
+  knows(arrival: Arrival): boolean {
+    return this.#wantedAt(arrival).length > 0
   }
 
   /** Returns whether a connection may begin its handshake, and takes its place. */
   admits(arrival: Arrival, now: number): boolean {
-    const source = sourceOf(arrival.remoteAddr)
-    if (source === undefined) return false
-    if (!this.knows(arrival)) return this.admitsStranger(arrival, now)
-    const unfinished = this.#unfinished.get(source) ?? new Set<Arrival>()
-    this.#unfinished.set(source, unfinished)
-    const [oldest] = unfinished
-    if (oldest !== undefined && unfinished.size >= PLACES_OF_KNOWN) {
-      this.identified(oldest)
-      oldest.abort(new Error('a newer connection took the place of this silent one'))
-    }
-    unfinished.add(arrival)
-    arrival.addEventListener('close', () => this.identified(arrival))
-    return true
+    return this.#wantedAt(arrival).some(({ handshakes }) => handshakes.take(1, now)) || this.admitsStranger(arrival, now)
   }
 
-  /** Frees the place of a connection after its handshake. */
-  identified(arrival: Arrival): void {
-    const source = sourceOf(arrival.remoteAddr) ?? ''
-    const unfinished = this.#unfinished.get(source)
-    unfinished?.delete(arrival)
-    if (unfinished?.size === 0) this.#unfinished.delete(source)
+  #wantedAt({ remoteAddr }: Arrival): readonly Known[] {
+    const source = sourceOf(remoteAddr) ?? ''
+    return [...this.#known].flatMap(([peerId, known]) => (known.sources.has(source) && this.#isWanted(peerId) ? [known] : []))
   }
 
   /** Returns whether a connection gets one of the places of strangers, and takes it. */
@@ -130,7 +112,6 @@ export function gaterOf(
     },
     denyInboundEncryptedConnection(id, arrival) {
       clearTimeout(limits.get(arrival))
-      arrivals.identified(arrival)
       return !(mayConnect(id.toString()) ?? !isRelayed(arrival))
     },
   }

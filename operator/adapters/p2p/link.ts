@@ -10,6 +10,8 @@ export const TICK_MS = 250
  * Milliseconds between pings: while messages are sent, and in silence, to a wanted peer or a guest.
  */
 const PING_MS = { busy: 1_000, wanted: 5_000, guest: 10_000 }
+/** Milliseconds of an answer beyond which a connection is slow. Two far lines take 600 together. */
+export const SLOW_MS = 1_000
 /** Milliseconds without an answer after which another connection is better. */
 const LATE_MS = 1_500
 /** Milliseconds without an answer after which a connection is dead: in silence, and in any case. */
@@ -26,6 +28,8 @@ export class Link {
   readyMs: number | undefined
   /** Milliseconds that the last pings took, smoothed. */
   delayMs = 0
+  /** Whether any answer but the first was slow. A relay may hold back messages, and not pings. */
+  wasSlow = false
   #askedAt = 0
   #stream: Stream | undefined
   #isAsked = false
@@ -96,6 +100,7 @@ export class Link {
     const wasWell = this.isWell
     this.heard()
     if (this.#isWaiting) this.delayMs += (performance.now() - this.#askedAt - this.delayMs) / (this.readyMs === undefined ? 1 : 4)
+    this.wasSlow ||= this.#isWaiting && this.readyMs !== undefined && this.#pingMs > SLOW_MS
     this.#isWaiting = false
     this.readyMs ??= 0
     if (!wasWell) this.#onReady()

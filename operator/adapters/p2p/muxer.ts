@@ -18,6 +18,8 @@ export const MAX_STREAMS = 64
  * has opened. The library would keep megabytes there, or answer each line of multistream-select.
  */
 const ANSWER_BYTES = 512
+/** What this node writes on a new stream of the peer, to agree on its protocol. */
+const NEGOTIATION = { lines: 8, bytes: 128 }
 /** Bytes that may wait for a peer that does not read: a window for each channel and circuit. */
 const UNREAD_BYTES = (CHANNELS.length + RELAY_LIMITS.circuitsOfPeer) * STREAM_WINDOW
 
@@ -128,11 +130,20 @@ class YamuxFrames {
 
 /**
  * Lets a stream of the peer get its protocol without waiting until the answer has left. Otherwise
- * the peer's first message could come before, and count as part of the negotiation.
+ * the peer's first message could come before, and count as part of the negotiation. Ends a long
+ * negotiation: the library would answer each "ls" of 4 bytes with the names of all protocols.
  */
 export function negotiatingAtOnce(stream: Stream): Stream {
   const send = stream.send.bind(stream)
-  stream.send = (data) => send(data) || stream.protocol === ''
+  let [lines, bytes] = [0, 0]
+  stream.send = (data) => {
+    if (stream.protocol !== '') return send(data)
+    lines++
+    bytes += data.byteLength
+    if (lines > NEGOTIATION.lines || bytes > NEGOTIATION.bytes) throw new Error('expected the name of a protocol')
+    send(data)
+    return true
+  }
   return stream
 }
 

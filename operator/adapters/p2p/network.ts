@@ -20,7 +20,7 @@ import type { Peer, PeerShell, PeerStatus } from './peer.ts'
 import { GuestBudget } from './peer-budget.ts'
 import { PeerSet, type Peers } from './peer-set.ts'
 import { servePortChecks } from './port-check.ts'
-import { Dialable, isLoopback, NEARBY } from './reachability.ts'
+import { Dialable, isLoopback, ownKindsOf, type Site } from './reachability.ts'
 import { circuits, Relay } from './relay.ts'
 import type { Components, Connection, Stream } from './types.ts'
 
@@ -33,18 +33,11 @@ const MEMBERS_TOLD = 4
  */
 export class NetworkError extends OpenPoolsError<'CANNOT_LISTEN'> {}
 
-export type NetworkOptions = {
+export type NetworkOptions = Site & {
   /** The producers that this node serves. */
   readonly selves: readonly ProducerId[]
   /** The 32-byte ed25519 seed of the node's peer id. */
   readonly seed: Uint8Array
-  /**
-   * Multiaddresses to listen on, such as /ip4/0.0.0.0/tcp/8640. Without any, the node listens at
-   * the port of its registered address, if it has one.
-   */
-  readonly listen: readonly string[]
-  /** Whether the chain is no public one. Then a node without an address dials internal ones too. */
-  readonly isLocalChain?: boolean
   readonly registry?: Registry
   readonly heartbeats?: Heartbeats
   readonly log: Log
@@ -56,7 +49,8 @@ export type P2pNetwork = Awaited<ReturnType<typeof startNetwork>>
  * Starts the libp2p host of all producers of this node, with a stream to each peer for each
  * channel. Throws `NetworkError` if it cannot listen.
  */
-export async function startNetwork({ selves, seed, listen, isLocalChain, registry, heartbeats, log }: NetworkOptions) {
+export async function startNetwork(options: NetworkOptions) {
+  const { selves, seed, listen, registry, heartbeats, log } = options
   const privateKey = await privateKeyFromSeed(seed)
   const peerId = peerIdFromPrivateKey(privateKey).toString()
   const handlers = new Map(selves.map((self) => [self, new Map<Channel, MessageHandler>()]))
@@ -65,10 +59,7 @@ export async function startNetwork({ selves, seed, listen, isLocalChain, registr
   const arrivals = new InboundLimiter((id): boolean => peers.get(id)?.isWanted === true)
   let ownPlaces: readonly Multiaddr[] = []
   let speaker = speakerOf(selves, [], peerId)
-  const own = (): readonly Multiaddr[] => [
-    ...listen.map((text) => multiaddr(text)),
-    ...(ownPlaces.length === 0 && isLocalChain ? NEARBY : ownPlaces),
-  ]
+  const own = (): readonly Multiaddr[] => ownKindsOf(options, ownPlaces)
 
   const dialable = new Dialable()
   const told = new WeakSet<Multiaddr>()

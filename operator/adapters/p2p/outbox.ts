@@ -1,6 +1,6 @@
 import { type Envelope, HEADER_BYTES, headerOf } from './envelopes.ts'
 import { frameHeader } from './frames.ts'
-import type { ChannelLimits } from './limits.ts'
+import { type ChannelLimits, STREAM_WINDOW } from './limits.ts'
 import type { Stream } from './types.ts'
 
 /**
@@ -12,8 +12,6 @@ const STALE_MS = 3_000
 const STUCK_MS = 10_000
 /** Milliseconds for messages on their way when the peer has a newer connection. */
 const CLOSE_MS = 2_000
-/** Bytes up to which messages are joined into one write. */
-const JOIN_BYTES = 64 << 10
 
 type Waiting = { readonly envelope: Envelope; readonly at: number }
 
@@ -79,14 +77,17 @@ export class Outbox {
     this.#watchForStuck(stream)
   }
 
-  /** Sends the next message, joined with those behind it. */
+  /**
+   * Sends the next messages in one write, up to a window. QUIC takes only one write in each turn of
+   * the event loop, and the turns of a busy process are long.
+   */
   #sendNext(stream: Stream): void {
     const pieces: Uint8Array[] = []
     let size = 0
     for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
       const { envelope } = next
       const { bytes } = envelope
-      if (size + bytes.byteLength > JOIN_BYTES) break
+      if (size + bytes.byteLength > STREAM_WINDOW) break
       this.#queue.shift()
       this.#queuedBytes -= bytes.byteLength
       this.sent++

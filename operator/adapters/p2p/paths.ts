@@ -46,8 +46,9 @@ export class Paths {
   #isDialing = false
   #dialAt = 0
   /** Dials since the last direct connection that worked. */
-  dials = 0
-  readonly #asked = new WeakMap<Connection, { readonly at: number; readonly waitMs: number }>()
+  #dials = 0
+  /** When each relay was last asked, and the pause that follows while it keeps that connection. */
+  readonly #asked = new WeakMap<Peer, { readonly at: number; readonly pauseMs: number; readonly connection: string }>()
   /** When the dials through relays began that have not ended. */
   readonly #pending = new Map<Peer, number>()
 
@@ -58,7 +59,7 @@ export class Paths {
 
   /** Whether a dial has failed, and there is no direct connection since. */
   get hasFailed(): boolean {
-    return this.#peer.refused || (this.#peer.direct === undefined && this.dials > (this.#isDialing ? 1 : 0))
+    return this.#peer.refused || (this.#peer.direct === undefined && this.#dials > (this.#isDialing ? 1 : 0))
   }
 
   /** Returns whether the peer needs a relay. */
@@ -70,7 +71,7 @@ export class Paths {
   /** Dials at the next chance, because the peer has a new address. */
   hurry(): void {
     this.#dialAt = 0
-    this.dials = 0
+    this.#dials = 0
   }
 
   /** Starts the dials that are due, through `relays` too. Returns whether it has started one. */
@@ -90,7 +91,7 @@ export class Paths {
     if (node.places.length === 0 || this.#isDialing || now < this.#dialAt || links.some(({ connection }) => connection.direct)) return false
     if (isMember && hasPlace() && peerId > node.peerId && now - (this.#indirectSince ?? now) < SECOND_DIALER_MS) return false
     this.#isDialing = true
-    const waitMs = Math.min(LAST_REDIAL_MS[links.length > 0 ? 'relayed' : 'alone'], FIRST_REDIAL_MS * 2 ** this.dials++)
+    const waitMs = Math.min(LAST_REDIAL_MS[links.length > 0 ? 'relayed' : 'alone'], FIRST_REDIAL_MS * 2 ** this.#dials++)
     const ended = (): void => {
       this.#isDialing = false
       // The random part keeps nodes from returning at the same moment.
@@ -121,22 +122,24 @@ export class Paths {
   }
 
   /**
-   * Returns the relay to ask, and notes that. Those that were asked least come first. Each pair of
-   * nodes has an order of its own, which spreads the circuits.
+   * Returns the relay to ask, and notes that. Relays take turns, so no liar can keep an honest one
+   * from being asked. Each pair of nodes has an order of its own, which spreads the circuits.
    */
   #nextRelay(now: number, relays: readonly Peer[]): Peer | undefined {
     const { node, links } = this.#peer
     const free = relays.flatMap((relay) => {
       const { direct, node: via } = relay
       if (direct === undefined || this.#pending.has(relay) || links.some(({ connection }) => relayOf(connection) === via.peerId)) return []
-      const { at = 0, waitMs = 0 } = this.#asked.get(direct) ?? {}
-      return now < at + waitMs ? [] : [{ relay, direct, waitMs, rank: hash('sha256', this.#dialer.peerId + node.peerId + via.peerId) }]
+      const { at = 0, pauseMs = 0, connection } = this.#asked.get(relay) ?? {}
+      const waitMs = connection === direct.id ? pauseMs : 0
+      return now < at + waitMs ? [] : [{ relay, direct, at, waitMs, rank: hash('sha256', this.#dialer.peerId + node.peerId + via.peerId) }]
     })
-    for (const { relay, direct, waitMs } of free.sort((a, b) => a.waitMs - b.waitMs || (a.rank < b.rank ? -1 : 1))) {
+    for (const { relay, direct, waitMs } of free.sort((a, b) => a.at - b.at || (a.rank < b.rank ? -1 : 1))) {
       const allowed = requests.get(direct) ?? new TokenBucket(RELAY_LIMITS.ownRequests, now)
       requests.set(direct, allowed)
       if (!allowed.take(1, now)) continue
-      this.#asked.set(direct, { at: now, waitMs: Math.min(ASK_AGAIN_MS.last, Math.max(ASK_AGAIN_MS.first, 2 * waitMs)) })
+      const pauseMs = Math.min(ASK_AGAIN_MS.last, Math.max(ASK_AGAIN_MS.first, 2 * waitMs))
+      this.#asked.set(relay, { at: now, pauseMs, connection: direct.id })
       return relay
     }
     return undefined

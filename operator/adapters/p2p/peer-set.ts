@@ -44,6 +44,8 @@ type Entry = {
   wantedAt: number
   /** When it was last wanted or connected. */
   seenAt: number
+  /** When its last dial began. */
+  dialedAt: number
 }
 type Options = { readonly book: AddressBook; readonly shell: PeerShell; readonly dialer: Dialer; readonly secret: Uint8Array }
 
@@ -178,14 +180,17 @@ export class PeerSet {
     const { guests, room } = this.#guests()
     for (const { peer } of guests.slice(room)) peer.dismiss()
     let left = DIALS_A_TICK
-    for (const entry of wanted) {
+    // Peers take turns. Otherwise many that are down would get all dials of a node with many seats.
+    for (const entry of [...wanted].sort((a, b) => a.dialedAt - b.dialedAt)) {
       const relays = (): readonly Peer[] => {
         const shared = spares.filter(({ entries }) => entries.includes(entry))
         const near = (shared.length > 0 ? shared : spares).flatMap((cluster) => [...cluster.entries, ...cluster.relays])
         const all = shared.length > 0 ? near : [...near, ...members, ...witnesses]
         return [...new Set(all)].map(({ peer }) => peer).filter((peer) => peer !== entry.peer && peer.node.places.length > 0)
       }
-      if (left > 0 && entry.paths.advance(now, relays)) left--
+      if (!entry.paths.advance(now, relays)) continue
+      entry.dialedAt = now
+      if (--left === 0) break
     }
   }
 
@@ -235,7 +240,7 @@ export class PeerSet {
     if (known !== undefined) return known
     const peer = new Peer(node, this.#options.shell)
     const rank = hash('sha256', Buffer.concat([this.#options.secret, Buffer.from(`guest ${node.producers[0]}`)]), 'buffer').readUIntBE(0, 6)
-    const entry = { peer, rank, paths: new Paths(peer, this.#options.dialer), memberUntil: 0, wantedAt: 0, seenAt: now }
+    const entry = { peer, rank, paths: new Paths(peer, this.#options.dialer), memberUntil: 0, wantedAt: 0, seenAt: now, dialedAt: 0 }
     this.#entries.set(node.peerId, entry)
     this.#learn(entry, node)
     return entry

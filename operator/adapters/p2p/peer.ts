@@ -4,7 +4,7 @@ import type { PeerNode } from './address-book.ts'
 import { type Envelope, protocolOf, readEnvelope } from './envelopes.ts'
 import { Inbox } from './inbox.ts'
 import { CHANNEL_LIMITS, CONNECTION_LIMITS } from './limits.ts'
-import { Link, relayOf } from './link.ts'
+import { Link, relayOf, SLOW_MS } from './link.ts'
 import { Outbox } from './outbox.ts'
 import { FloodError, type GuestBudget, PeerBudget, spending } from './peer-budget.ts'
 import type { Connection, Stream } from './types.ts'
@@ -23,6 +23,8 @@ const STREAM_TIMEOUT_MS = 10_000
 const CIRCUITS_KEPT_MS = 5_000
 /** Milliseconds by which another circuit must be faster. A change can lose messages. */
 const FASTER_MS = 300
+/** Milliseconds until the next slow circuit is replaced. A busy peer makes all circuits slow. */
+const REPLACE_MS = 60_000
 
 export type PeerStatus = {
   readonly producers: readonly ProducerId[]
@@ -68,6 +70,7 @@ export class Peer {
   #refusalMs = FIRST_REFUSAL_MS
   #refusedUntil = 0
   #pausedUntil = 0
+  #replaceAt = 0
   #closed = false
 
   /** Messages that named a producer of another node, or of none. */
@@ -138,6 +141,9 @@ export class Peer {
   /** Takes a new connection, whoever dialed. */
   opened(connection: Connection): void {
     if (connection.direction === 'inbound') this.budget.guard(connection, () => this.budget.spend('requests'))
+    // Otherwise a few liars could hold all circuits that an honest relay has for this node.
+    const isReplaced = (old: Connection): boolean => old.direction === connection.direction && relayOf(old) === relayOf(connection)
+    if (!connection.direct) this.#end(isReplaced, 'there is a newer circuit through this relay')
     const alike = this.connections.filter(({ direct }) => direct === connection.direct || !this.isWanted)
     if (this.#closed || this.refused || connection.status !== 'open' || alike.length >= MAX_CONNECTIONS) {
       connection.abort(new Error('no more connections of this peer'))
@@ -154,7 +160,6 @@ export class Peer {
 
   /** Reads a new stream: the messages of a channel, or otherwise pings. */
   receiveFrom(from: Connection, stream: Stream, channel?: Channel): void {
-    if (!this.admits(stream)) return
     const link = this.links.find(({ connection }) => connection === from)
     const reader = channel === undefined ? link : this.#inboxes.get(channel)
     reader?.attach(stream)
@@ -175,6 +180,7 @@ export class Peer {
     if (this.links.some(({ connection, isWell, readyMs = 0 }) => connection.direct && isWell && readyMs > CIRCUITS_KEPT_MS)) {
       this.#end(({ direct, direction }) => !direct && direction === 'outbound', 'there is a direct connection')
     }
+    this.#endSlowCircuit()
     for (const outbox of this.#outboxes.values()) outbox.pump()
   }
 
@@ -193,6 +199,15 @@ export class Peer {
     this.#disconnect(new Error('peer removed'))
   }
 
+  /** Makes room for the next relay. Otherwise two liars could keep both circuits for ever. */
+  #endSlowCircuit(): void {
+    const isSpare = ({ connection }: Link): boolean => !connection.direct && connection.direction === 'outbound' && connection !== this.used
+    const slow = this.links.find((link) => link.wasSlow && link.isWell && isSpare(link))
+    if (slow === undefined || Date.now() < this.#replaceAt) return
+    this.#replaceAt = Date.now() + REPLACE_MS
+    slow.connection.abort(new Error('the circuit was slow'))
+  }
+
   #end(isEnded: (connection: Connection) => boolean, reason: string): void {
     for (const connection of this.connections.filter(isEnded)) connection.abort(new Error(reason))
   }
@@ -204,7 +219,7 @@ export class Peer {
    */
   #choose(): void {
     const kept = this.links.filter((link) => link === this.#used)
-    const delayOf = (link: Link): number => link.delayMs - (link === this.#used ? FASTER_MS : 0)
+    const delayOf = (link: Link): number => link.delayMs + (link.wasSlow ? SLOW_MS : 0) - (link === this.#used ? FASTER_MS : 0)
     const well = this.links.filter(({ isWell }) => isWell).sort((a, b) => delayOf(a) - delayOf(b))
     const best = this.links.find(({ connection, isWell }) => connection.direct && isWell) ?? well[0] ?? kept[0]
     if (best === this.#used) return

@@ -1,6 +1,6 @@
 import { once, setMaxListeners } from 'node:events'
 import { tcp } from '@libp2p/tcp'
-import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import type { ProducerId } from '../../../client/ids.ts'
 import { silentLog } from '../../../ethereum/core/ports/log.ts'
@@ -12,7 +12,7 @@ import type { PeerAddress } from './identity.ts'
 import { sayHello, speakerOf } from './lobby.ts'
 import { boundedYamux } from './muxer.ts'
 import { type Peers, WITNESSES } from './peer-set.ts'
-import { Dialable, NEARBY } from './reachability.ts'
+import { Dialable, ownKindsOf, type Site } from './reachability.ts'
 
 /** Members that are asked before a start, beside the witnesses. */
 const MEMBERS_ASKED = 12
@@ -50,14 +50,11 @@ export async function probePeer({ peerId, address }: PeerAddress, timeoutMs: num
 }
 
 /** The node that asks its peers. */
-export type Question = {
+export type Question = Site & {
   readonly heartbeats: Heartbeats
   readonly selves: readonly ProducerId[]
   readonly peers: Peers
   readonly registry?: Registry
-  /** The multiaddresses on which this node will listen. */
-  readonly listen: readonly string[]
-  readonly isLocalChain?: boolean
 }
 
 /**
@@ -65,11 +62,11 @@ export type Question = {
  * messages. Returns what has come after `timeoutMs`. Dials the same addresses as `probePeer`.
  */
 export async function askPeers(question: Question, timeoutMs: number): Promise<HeartbeatReport> {
-  const { heartbeats, selves, peers, registry, listen, isLocalChain } = question
+  const { heartbeats, selves, peers, registry } = question
   const privateKey = heartbeats.owner.key
   const asking = await createHost({ privateKey })
   const ownPlaces = ownPlacesOf(selves, peers.registered).map(({ address }) => address)
-  const own = [...listen.map((text) => multiaddr(text)), ...(ownPlaces.length === 0 && isLocalChain ? NEARBY : ownPlaces)]
+  const own = ownKindsOf(question, ownPlaces)
   // The network tells of unusable addresses later.
   const book = new AddressBook({ selves, peerId: asking.node.peerId.toString(), registry, log: silentLog })
   book.follow(peers.registered)

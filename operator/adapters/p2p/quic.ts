@@ -7,8 +7,6 @@ import { beforeData, type Components, type PeerId, type Stream, withMembers } fr
 
 /** Bytes that may be on their way on a connection. A node keeps no more. */
 const CONNECTION_WINDOW = 4 * STREAM_WINDOW
-/** Bytes of the largest read. */
-const READ_BYTES = 128 << 10
 /**
  * Handshakes at a time, and milliseconds of rest after each. They run outside of the event loop.
  */
@@ -87,7 +85,7 @@ function readingAtOnce(muxers: Muxers): Muxers {
       const read = stream.read.bind(stream)
       let last = 0
       stream.read = async (bytes) => {
-        const piece = await read(Math.min(READ_BYTES, Math.max(bytes, 4 * last)))
+        const piece = await read(Math.min(STREAM_WINDOW, Math.max(bytes, 4 * last)))
         last = piece?.byteLength ?? 0
         return piece
       }

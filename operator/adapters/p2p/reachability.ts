@@ -47,13 +47,35 @@ export function isLoopback(address: Multiaddr): boolean {
 }
 
 /** Stands for the addresses of a node that has none, on a chain of one machine or one building. */
-export const NEARBY = [multiaddr('/ip4/127.0.0.1'), multiaddr('/ip4/10.0.0.1')]
+const NEARBY = [multiaddr('/ip4/127.0.0.1'), multiaddr('/ip4/10.0.0.1')]
+
+/** Where a node runs. */
+export type Site = {
+  /**
+   * Multiaddresses to listen on, such as /ip4/0.0.0.0/tcp/8640. Without any, the node listens at
+   * the port of its registered address, if it has one.
+   */
+  readonly listen: readonly string[]
+  /**
+   * On a public chain a node dials no internal address, wherever it listens. On a local chain it
+   * dials them also if it has no address. Without a chain, its own addresses alone decide.
+   */
+  readonly isLocalChain?: boolean
+}
+
+/** Returns the addresses whose kinds a node may dial beside public ones, for `Dialable`. */
+export function ownKindsOf({ listen, isLocalChain }: Site, places: readonly Multiaddr[]): readonly Multiaddr[] {
+  if (isLocalChain === false) return []
+  return [...listen.map((text) => multiaddr(text)), ...(places.length === 0 && isLocalChain ? NEARBY : places)]
+}
 
 /** Returns the IP addresses of a host. None if its name does not resolve. */
 export type Resolve = (host: string) => Promise<readonly string[]>
 
 /** Milliseconds of the first of two tries. */
 const DNS_MS = 2_000
+/** IP addresses of one node that are dialed. A name can have thousands. */
+export const MOST_TARGETS = 4
 /** Names that no stranger's server answers for. */
 const LOCAL_NAME = /^[^.]+$|\.(local|localhost)$/i
 
@@ -85,8 +107,12 @@ export class Dialable {
     const allowed = new Set<Reach>(['public'])
     for (const ip of (await Promise.all(own.map((address) => this.ipsOf(address)))).flat()) allowed.add(reachOf(ip))
     allowed.delete('never')
+    // The system can take seconds for such a name, and it leads to no public address.
+    const [host] = peer.getComponents()
+    if (allowed.size === 1 && host?.name.startsWith('dns') && LOCAL_NAME.test(host.value ?? '')) return []
     const portAndId = multiaddr(peer.getComponents().slice(1))
     return (await this.ipsOf(peer))
+      .slice(0, MOST_TARGETS)
       .filter((ip) => allowed.has(reachOf(ip)))
       .map((ip) => multiaddr(`/${isIP(ip) === 6 ? 'ip6' : 'ip4'}/${ip}${portAndId}`))
   }

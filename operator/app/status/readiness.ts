@@ -7,7 +7,7 @@ import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { slotAt, slotMsAt, timeOfSlot } from '../../../ethereum/core/slots.ts'
 import { isAround } from '../../../upkeep/core/network.ts'
 import type { ChainFollower } from '../../../upkeep/core/ports/chain.ts'
-import { placeOf } from '../../adapters/p2p/identity.ts'
+import { hasPeerId } from '../../adapters/p2p/identity.ts'
 import type { P2pNetwork } from '../../adapters/p2p/network.ts'
 import { OTHER_SLOTS } from '../checks.ts'
 import type { BeaconHub } from '../node/beacon-hub.ts'
@@ -208,31 +208,31 @@ function isDone(chain: ChainFollower, self: ProducerId): boolean {
 /** Finds producers that this node does not serve, although their address proves its peer id. */
 const unserved = ({ chain, selves }: ReadinessSources, peerId: string): readonly Obstacle[] =>
   [...(chain?.view().head.producers.values() ?? [])]
-    .filter((one) => one.peerAddress.includes(peerId) && !one.isGone && !selves?.includes(one.id) && placeOf(one)[0]?.peerId === peerId)
+    .filter((one) => !one.isGone && !selves?.includes(one.id) && hasPeerId(one, peerId))
     .map(({ id }) => ({ code: 'NOT_SERVED', reason: `producer ${id} is registered for this node, but not served: restart the operator` }))
 
 const slotsText = (count: number): string => (count === 1 ? '1 slot' : `${count} slots`)
 
 /** One good server of a kind is enough. */
 function endpointObstacles(code: ObstacleCode, kind: string, servers: readonly EndpointHealth[]): readonly Obstacle[] {
-  if (servers.some(probePeer)) return []
+  if (servers.some(isUsable)) return []
   return servers.map(({ state, name, reason }) => {
     const which = servers.length === 1 ? kind : `${kind} ${name}`
     return { code, reason: `${which} is ${state === 'otherChain' ? 'on another chain' : 'down'}: ${reason}` }
   })
 }
 
-const probePeer = ({ state }: EndpointHealth): boolean => state === 'up' || state === 'behind'
+const isUsable = ({ state }: EndpointHealth): boolean => state === 'up' || state === 'behind'
 
 /** Each check needs one server that answers and passes it. */
 function checkObstacles(kind: string, servers: readonly EndpointHealth[], checks: NodeFaults['beacon'] = []): readonly Obstacle[] {
   return checks.flatMap((faults) => {
     const failing = servers.flatMap((server, place): Obstacle[] => {
-      const fault = probePeer(server) ? faults[place] : undefined
+      const fault = isUsable(server) ? faults[place] : undefined
       const which = servers.length === 1 ? kind : `${kind} ${server.name}`
       return fault === undefined ? [] : [{ code: 'NODE_CHECK', reason: `${which} ${fault.found}: ${fault.advice}` }]
     })
-    return failing.length === servers.filter(probePeer).length ? failing : []
+    return failing.length === servers.filter(isUsable).length ? failing : []
   })
 }
 

@@ -208,6 +208,19 @@ describe('the limits below the channels', () => {
     assert.ok(answered < 5_000, `${answered} bytes`)
   })
 
+  it('answer a question for all protocols with no list, which would be a hundred times as long', async (test) => {
+    const { dial } = await setUp(test)
+    const { connection, decrypted } = await dial()
+    let answered = 0
+    decrypted.addEventListener('message', ({ data }) => {
+      answered += data.byteLength
+    })
+    decrypted.send(Buffer.concat([header(DATA, SYN, 101, 512), times(128, () => line('ls'))]))
+    // The answer to this shows that the lines were read.
+    await connection.newStream('/unknown').catch(() => undefined)
+    assert.ok(answered < 512, `${answered} bytes`)
+  })
+
   it('keep no unfinished frame, and close a stream only after the last piece of its frame', async (test) => {
     const { dial, node, refusals } = await setUp(test)
     const got: number[] = []

@@ -1,23 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
-import { type Arrival, HANDSHAKE_MS, InboundLimiter } from '../../../../../operator/adapters/p2p/inbound-limiter.ts'
+import { HANDSHAKE_MS, HANDSHAKES_OF_PEER, InboundLimiter } from '../../../../../operator/adapters/p2p/inbound-limiter.ts'
 
-type TestArrival = Arrival & { isOpen: boolean }
-
-function from(ip: string): TestArrival {
-  const closed: (() => void)[] = []
-  const arrival = {
-    remoteAddr: multiaddr(`/ip${ip.includes(':') ? '6' : '4'}/${ip}/tcp/1234`),
-    isOpen: true,
-    abort() {
-      arrival.isOpen = false
-      for (const listener of closed) listener()
-    },
-    addEventListener: (_: 'close', listener: () => void) => closed.push(listener),
-  }
-  return arrival
-}
+const from = (ip: string) => ({ remoteAddr: multiaddr(`/ip${ip.includes(':') ? '6' : '4'}/${ip}/tcp/1234`) })
 
 const isWanted = (peerId: string): boolean => peerId !== 'guest'
 const KNOWN = '203.0.113.7'
@@ -56,20 +42,26 @@ describe('incoming connections', () => {
     assert.ok(countAdmitted(arrivals, Array(1_000).fill(KNOWN)) < 16)
   })
 
-  it('from where a producer last came from are known, and make room for newer ones', () => {
+  it('from where a producer last came from are known', () => {
     const arrivals = new InboundLimiter(isWanted)
     arrivals.know('peer', [multiaddr('/dns4/operator.example/tcp/9000')])
+    assert.ok(!arrivals.knows(from(KNOWN)))
     arrivals.know('peer', [multiaddr(`/ip6/::ffff:${KNOWN}/tcp/40000`)])
-    const silent = times(1_000, () => KNOWN).map(from)
-    assert.ok(silent.every((one) => arrivals.admits(one, 0)))
-    const open = silent.filter(({ isOpen }) => isOpen)
-    assert.deepEqual(open, silent.slice(-open.length), 'the newest stay')
-    assert.ok(open.length >= 32 && open.length <= 128, `${open.length} places`)
-    // A connection whose handshake is over is not closed for others.
-    const [honest] = open
-    assert.ok(honest !== undefined)
-    arrivals.identified(honest)
-    for (let at = 0; at < 1_000; at++) arrivals.admits(from(KNOWN), 0)
-    assert.ok(honest.isOpen)
+    assert.ok(arrivals.knows(from(KNOWN)))
+  })
+
+  it('of a member that lies are few, also from new addresses, and take nothing from an honest one', () => {
+    const arrivals = new InboundLimiter(isWanted)
+    countAdmitted(
+      arrivals,
+      times(200, (at) => `10.0.0.${at}`),
+    )
+    arrivals.know('honest', [from(KNOWN).remoteAddr])
+    const admitted = times(20, (at) => `2001:db8:1:${at}::1`).map((ip) => {
+      arrivals.know('liar', [from(KNOWN).remoteAddr, from(ip).remoteAddr])
+      return countAdmitted(arrivals, Array(50).fill(ip))
+    })
+    assert.deepEqual(admitted, [HANDSHAKES_OF_PEER.burst, ...Array(19).fill(0)])
+    assert.ok(arrivals.admits(from(KNOWN), 0))
   })
 })

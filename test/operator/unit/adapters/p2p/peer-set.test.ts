@@ -42,11 +42,12 @@ function bookOf(self: number, last: number) {
   }
 }
 
-/** Returns the peers of producer 1. Its dials never end. */
-function peersAmong(last: number) {
+/** Returns the peers of producer 1. Its dials never end, or fail at once. */
+function peersAmong(last: number, fail = false) {
   const { book, calls } = bookOf(1, last)
   const dialed = new Set<string>()
-  const dial = ({ peerId }: { readonly peerId: string }) => new Promise(() => dialed.add(peerId))
+  const dial = ({ peerId }: { readonly peerId: string }) =>
+    new Promise((_, reject) => dialed.add(peerId) && fail && reject(new Error('down')))
   const nothing = (): void => {}
   const shell = {
     onEnvelope: nothing,
@@ -87,6 +88,20 @@ describe('the peers of a node among 10,000 producers', () => {
       [[2]],
     )
     assert.equal(peers.all.length, 1 + WITNESSES.wanted)
+  })
+
+  it('all get their turn to be dialed, also if many are down', async (t) => {
+    t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
+    const { peers, dialed } = peersAmong(0, true)
+    const members = [1, ...upTo(40).map((id) => 2 * id)]
+    peers.update(viewOf(1, await Promise.all(members.map(cardOf)), [members]), Date.now())
+    // Each is due again in each tick. Among thousands of members, that holds for more than eight.
+    for (let ticks = 0; ticks < 4; ticks++) {
+      await nextTurn()
+      t.mock.timers.tick(20_000)
+      peers.advance(Date.now())
+    }
+    assert.equal(dialed.size, 40)
   })
 
   it('are drawn alike by all members, also when one of them knows more producers', async () => {

@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
-import { Dialable, type Reach, reachOf } from '../../../../../operator/adapters/p2p/reachability.ts'
+import { Dialable, MOST_TARGETS, ownKindsOf, type Reach, reachOf } from '../../../../../operator/adapters/p2p/reachability.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { peerIdOf, registeredAt } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
@@ -48,6 +48,18 @@ describe('where a node may dial', () => {
     assert.deepEqual(await targets('dns4/inside.example', 'anywhere'), [String(at('ip4/8.8.4.4'))])
     assert.deepEqual(await targets('dns4/rebound.example', 'home'), [String(at('ip4/127.0.0.1'))])
     assert.deepEqual(await targets('dns6/rebound.example', 'home'), [])
+  })
+
+  it('is only public on a public chain, also for a node that listens inside a network', async () => {
+    const asked: string[] = []
+    const dialable = new Dialable(async (host) => {
+      asked.push(host)
+      return Array.from({ length: 200 }, (_, last) => `8.8.8.${last}`)
+    })
+    const own = ownKindsOf({ listen: ['/ip4/192.168.1.5/tcp/9000'], isLocalChain: false }, [at('dns/home.example')])
+    for (const host of ['ip4/192.168.1.1', 'dns/printer.local', 'dns/router']) assert.deepEqual(await dialable.targets(at(host), own), [])
+    assert.equal((await dialable.targets(at('dns/many.example'), own)).length, MOST_TARGETS)
+    assert.deepEqual(asked, ['many.example'], 'no peer can keep the resolver of the system busy')
   })
 
   it('is found while the names of other peers get no answer', async (t) => {

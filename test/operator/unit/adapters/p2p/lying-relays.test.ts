@@ -1,0 +1,102 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { TICK_MS } from '../../../../../operator/adapters/p2p/link.ts'
+import { Paths } from '../../../../../operator/adapters/p2p/paths.ts'
+import { Peer } from '../../../../../operator/adapters/p2p/peer.ts'
+import { GuestBudget } from '../../../../../operator/adapters/p2p/peer-budget.ts'
+import type { Connection } from '../../../../../operator/adapters/p2p/types.ts'
+
+const LIARS = ['liar 1', 'liar 2', 'liar 3', 'liar 4', 'liar 5']
+const VOTE = { from: toProducerId(1), to: toProducerId(2), bytes: Uint8Array.of(1) }
+
+/** Returns a member without an open port, as another one sees it. Time passes only by `pass`. */
+function hiddenMember(t: TestContext) {
+  t.mock.timers.enable({ apis: ['Date', 'setTimeout'], now: 1e9 })
+  t.mock.method(performance, 'now', () => Date.now())
+  const peer = new Peer({ peerId: 'b', producers: [], places: [] }, { guests: new GuestBudget() } as never)
+  Object.assign(peer, { isMember: true, isWanted: true })
+
+  /** Adds a circuit. `delayOf` returns the milliseconds until a ping is answered. */
+  function circuit(relay: string, direction: 'inbound' | 'outbound', delayOf = (): number => 100): void {
+    const answers = new EventTarget()
+    const send = (): unknown => setTimeout(() => answers.dispatchEvent(new MessageEvent('message', { data: Uint8Array.of(1) })), delayOf())
+    const connection = {
+      ...{ direction, direct: false, status: 'open', remoteAddr: { getComponents: () => [{ name: 'p2p', value: relay }] } },
+      newStream: (protocol: string) =>
+        protocol.includes('ping') ? Promise.resolve({ writeStatus: 'writable', writeBufferLength: 0, send }) : new Promise(() => {}),
+      abort: () => peer.ended(connection),
+    } as unknown as Connection
+    peer.opened(connection)
+    peer.receiveFrom(connection, answers as never)
+  }
+
+  async function pass(seconds: number, onTick: () => unknown): Promise<void> {
+    for (let ms = 0; ms < 1_000 * seconds; ms += TICK_MS) {
+      t.mock.timers.tick(TICK_MS)
+      peer.tick()
+      onTick()
+      await nextTurn()
+    }
+  }
+  return { peer, circuit, pass }
+}
+
+const relayNamed = (peerId: string) => ({ node: { peerId }, direct: { id: peerId } }) as unknown as Peer
+
+/** Returns what asks relays for circuits to a peer in each tick. */
+function asking(peer: Peer, relays: readonly Peer[], ask: (relay: Peer) => unknown): () => void {
+  const dialThrough = async (relay: Peer) => ask(relay)
+  const paths = new Paths(peer, { peerId: 'a', hasPlace: () => false, dial: () => assert.fail('it has no address'), dialThrough })
+  return () => paths.advance(Date.now(), () => relays)
+}
+
+describe('five members that lie as relays', () => {
+  it('cannot keep the honest relay from being asked by connecting again and again', async (t) => {
+    const { peer, circuit, pass } = hiddenMember(t)
+    let isBack = false
+    const advance = asking(peer, [...LIARS, 'honest'].map(relayNamed), (relay) => {
+      if (relay.node.peerId !== 'honest') Object.assign(relay, { direct: { id: String(Date.now()) } })
+      else if (isBack) circuit('honest', 'outbound')
+    })
+    await pass(5, advance)
+    isBack = true
+    await pass(10, advance)
+    assert.deepEqual([peer.status.connected, peer.relays], [true, ['honest']])
+  })
+
+  it('cannot keep both circuits, and hold back each vote', async (t) => {
+    const { peer, circuit, pass } = hiddenMember(t)
+    const relays = LIARS.map(relayNamed)
+    let vote = { at: 0, through: peer.relays[0] }
+    // A relay sees by the size what is a vote. All that comes behind it has to wait too.
+    const delayAt = (relay: string): number => Math.max(100, relay === vote.through ? vote.at + 4_000 - Date.now() : 0)
+    let made = 0
+    const advance = asking(peer, relays, ({ node: { peerId } }) => {
+      made++
+      circuit(peerId, 'outbound', peerId === 'honest' ? undefined : () => delayAt(peerId))
+    })
+    await pass(5, advance)
+    relays.push(relayNamed('honest'))
+    const MINUTES = 6
+    for (let slot = 0; slot < 5 * MINUTES; slot++) {
+      vote = { at: Date.now(), through: peer.relays[0] }
+      peer.send('duty', VOTE)
+      await pass(12, advance)
+    }
+    assert.equal(peer.relays[0], 'honest')
+    assert.ok(made <= 2 + MINUTES, `${made} circuits were made`)
+  })
+
+  it('hold one circuit each at an honest relay, which has few for one node', (t) => {
+    const { peer, circuit } = hiddenMember(t)
+    circuit('honest', 'outbound')
+    circuit('another', 'inbound')
+    for (let times = 0; times < 4; times++) circuit('honest', 'inbound')
+    assert.deepEqual(
+      peer.connections.map(({ direction }) => direction),
+      ['inbound', 'inbound', 'outbound'],
+    )
+  })
+})

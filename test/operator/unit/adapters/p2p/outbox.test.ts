@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { CHANNEL_LIMITS, STREAM_WINDOW } from '../../../../../operator/adapters/p2p/limits.ts'
+import { Outbox } from '../../../../../operator/adapters/p2p/outbox.ts'
+
+it('a whole window of messages leaves in one write, because QUIC takes only one in a turn of the event loop', async (t) => {
+  t.mock.timers.enable({ apis: ['Date'] })
+  const stream = Object.assign(new EventTarget(), {
+    ...{ writeStatus: 'writable', writableNeedsDrain: false },
+    send: () => Object.assign(stream, { writableNeedsDrain: true }),
+  })
+  const outbox = new Outbox({ limits: CHANNEL_LIMITS.duty, open: async () => stream as never })
+  const vote = { from: toProducerId(1), to: toProducerId(2), bytes: new Uint8Array(512) }
+  for (let times = 0; times < 1_000; times++) outbox.push(vote)
+  await nextTurn()
+  assert.equal(outbox.sent, STREAM_WINDOW / vote.bytes.length)
+})
