@@ -6,6 +6,7 @@ import { toProducerId } from '../../../ethereum/core/parse.ts'
 import { type Ids, readLastIds, readNetwork, readPoolsFor } from '../../../upkeep/contracts/views.ts'
 import { idsUpTo, type NetworkState, type Pool, type Producer } from '../../../upkeep/core/network.ts'
 import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
+import { hasPeerId } from '../p2p/identity.ts'
 
 /** Producers beyond its clusters that a node knows. */
 export const ACQUAINTANCES = 32
@@ -42,8 +43,7 @@ export class Concerns {
   /** Returns the producers of this node that a state has. */
   selvesIn({ producers }: Pick<NetworkState, 'producers'>): readonly ProducerId[] {
     const { operators, peerId } = this.#own
-    const isOwn = ({ operator, peerAddress }: Producer): boolean =>
-      operators.includes(operator) || (peerId !== undefined && peerAddress.includes(peerId))
+    const isOwn = (one: Producer): boolean => operators.includes(one.operator) || (peerId !== undefined && hasPeerId(one, peerId))
     return [...producers.values()].filter(isOwn).map(({ id }) => id)
   }
 

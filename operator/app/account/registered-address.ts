@@ -1,4 +1,6 @@
 import type { Epoch, ProducerId } from '../../../client/ids.ts'
+import { ChainError } from '../../../client/rpc/errors.ts'
+import type { Clock } from '../../../ethereum/core/ports/clock.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { isAround } from '../../../upkeep/core/network.ts'
 import type { Call, ChainFollower, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
@@ -7,6 +9,9 @@ import { addressToRegister } from '../../adapters/p2p/identity.ts'
 import { movedTo, withProtocolVersion } from '../../protocol/state/protocols.ts'
 import { AppError } from '../errors.ts'
 import { assertReachable } from './register.ts'
+
+/** Milliseconds until a registration is tried again. */
+const RETRY_MS = 60_000
 
 type Registration<P> = {
   readonly chainId: bigint
@@ -52,6 +57,26 @@ export async function keepAddresses<P extends { readonly self: ProducerId }>(
     if (outcome.status === 'refused') throw new AppError('REFUSED', `the contract refused the new address: ${outcome.error}`)
     log.info('address registered', { producer: self, address: wanted })
   }
+}
+
+/**
+ * Registers at the next change of the chain, because what is stored may be old. Tries again after a
+ * `ChainError`: no member accepts a new peer id before the chain has it.
+ */
+export function untilRegistered(
+  { chain, clock }: { readonly chain: Pick<ChainFollower, 'onChange'>; readonly clock: Pick<Clock, 'now'> },
+  register: () => Promise<void>,
+  onFailure: (error: unknown) => void,
+): void {
+  let tryAt = 0
+  chain.onChange(() => {
+    if (clock.now() < tryAt) return
+    tryAt = Number.POSITIVE_INFINITY
+    register().catch((error: unknown) => {
+      if (error instanceof ChainError) tryAt = clock.now() + RETRY_MS
+      onFailure(error)
+    })
+  })
 }
 
 /** Returns a registered address without its peer id. Undefined if there is none in it. */

@@ -19,7 +19,7 @@ import type { Peers } from '../../adapters/p2p/peer-set.ts'
 import { openStoreQueue } from '../../adapters/queue/store-queue.ts'
 import { SlotClock } from '../../duties/time.ts'
 import { pollEachMinute } from '../account/earnings.ts'
-import { keepAddresses } from '../account/registered-address.ts'
+import { keepAddresses, untilRegistered } from '../account/registered-address.ts'
 import type { OperatorConfig } from '../config.ts'
 import { startHttp } from '../http.ts'
 import type { ProcessLog } from '../log.ts'
@@ -181,13 +181,12 @@ export async function startOperator({ config, log, lifecycle, page }: Shell): Pr
   const resources = { clock, beacon, chain, network, queue, log, config, payer, statistics, metrics, lifecycle, isReady }
   board.add({ parameters: deployment.parameters, gas: () => payer.budget.status(), producers: startWork(resources, producers) })
   const time = new SlotClock(clock, spec)
-  // What is stored may be old.
-  const stop = chain.onChange(() => {
-    stop()
+  const register = (): Promise<void> => {
     const epoch = time.epochOf(Math.max(0, time.now()) as Slot)
     const place = { chainId: payer.contracts.chainId, chain, producers, seed, address: config.address, epoch }
-    keepAddresses({ ...place, sendAs: payer.sendAs, log }, signal).catch(logged(log, 'registering the address', signal))
-  })
+    return keepAddresses({ ...place, sendAs: payer.sendAs, log }, signal)
+  }
+  untilRegistered({ chain, clock }, register, logged(log, 'registering the address', signal))
 
   board.enter(RUNNING)
   readiness.report(log)

@@ -14,6 +14,11 @@ import { type Deployment, readDeployment } from '../../../upkeep/contracts/deplo
 import { readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
 import type { NetworkState } from '../../../upkeep/core/network.ts'
 import { recordingLog } from './log.ts'
+import { peerIdOf, seedOf } from './peers.ts'
+
+/** The seed of the node's peer id. */
+export const PEER_SEED = seedOf(1)
+const PEER_ID = await peerIdOf(PEER_SEED)
 
 type Failure = { readonly code?: number; readonly message: string; readonly data?: unknown }
 
@@ -33,7 +38,7 @@ export class SimulatedChain {
   held: ReturnType<NonNullable<Own['held']>> = []
   /** The operator keys of the node. */
   readonly operators: Address[] = []
-  readonly own = { operators: this.operators, peerId: 'PeerOfTheNode', held: () => this.held }
+  readonly own = { operators: this.operators, peerId: PEER_ID, held: () => this.held }
   /** The number of the last final block. Undefined: none is. */
   final: number | undefined
   /** Answers in the place of the client where it returns something. */

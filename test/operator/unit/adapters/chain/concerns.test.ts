@@ -7,9 +7,10 @@ import { toAddress, toPoolId, toProducerId } from '../../../../../ethereum/core/
 import type { Store } from '../../../../../ethereum/core/ports/store.ts'
 import { ACQUAINTANCES, acquaintancesOf } from '../../../../../operator/adapters/chain/concerns.ts'
 import { IDLE_FINALS, type NetworkFeed } from '../../../../../operator/adapters/chain/network-feed.ts'
+import { addressToRegister } from '../../../../../operator/adapters/p2p/identity.ts'
 import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
 import { idsUpTo } from '../../../../../upkeep/core/network.ts'
-import { SimulatedChain } from '../../../../support/adapters/simulated-chain.ts'
+import { PEER_SEED, SimulatedChain } from '../../../../support/adapters/simulated-chain.ts'
 import { type Network, startNetwork } from '../../../../support/network/network.ts'
 import { plantPools, plantProducers } from '../../../../support/network/planted.ts'
 import { newProducer } from '../../../../support/network/signing.ts'
@@ -126,14 +127,18 @@ describe('A node among many producers', () => {
     assert.deepEqual(known(), both([1, 7], [1, 7, 9].flatMap(clusterOf)))
   })
 
-  it('reads a newcomer once, and follows it only if it has the peer id of this node', async () => {
-    const register = (address: string) => {
+  it('reads a newcomer once, and follows it only if it proves that it has the peer id of this node', async () => {
+    const register = async (addressOf: (operator: string) => Promise<string>) => {
       const [owner, operator, signature, key, proof] = newProducer(net.judge(net.producers), net.stranger.address).registration
-      return net.producers.register(owner, operator, signature, key, proof, address, { value: net.parameters.bond })
+      return net.producers.register(owner, operator, signature, key, proof, await addressOf(String(operator)), {
+        value: net.parameters.bond,
+      })
     }
-    assert.deepEqual(await callsAfter(() => register('a stranger')), ['producers 1'])
+    const provenFor = (operator: string) => addressToRegister({ address: '', seed: PEER_SEED, operator: toAddress(operator) })
+    // A stranger copies what this node has registered.
+    assert.deepEqual(await callsAfter(() => register(() => provenFor(operatorOf(SELF)))), ['producers 1'])
     assert.deepEqual(await callsAfter(() => endTerm(3)), ['poolsFor 1'])
-    await register(`/p2p/${chain.own.peerId}`)
+    await register(provenFor)
     await finalize()
     assert.deepEqual(known(), both([7], [...clusterOf(7), ...clusterOf(9), PRODUCERS + 2]))
   })

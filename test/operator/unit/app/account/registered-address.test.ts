@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { Epoch } from '../../../../../client/ids.ts'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { Epoch, Milliseconds } from '../../../../../client/ids.ts'
+import { ChainError } from '../../../../../client/rpc/errors.ts'
 import { toAddress, toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { silentLog } from '../../../../../ethereum/core/ports/log.ts'
 import { addressToRegister } from '../../../../../operator/adapters/p2p/identity.ts'
-import { keepAddresses } from '../../../../../operator/app/account/registered-address.ts'
+import { keepAddresses, untilRegistered } from '../../../../../operator/app/account/registered-address.ts'
 import { protocolAt } from '../../../../../operator/protocol/state/protocols.ts'
 import type { Call, ChainFollower } from '../../../../../upkeep/core/ports/chain.ts'
 
@@ -66,4 +68,20 @@ it('producers that come to an operator register its place and its peer id, each 
     sent.slice(1).map(([by]) => by),
     [1, 2, 3],
   )
+})
+
+it('an operator tries again each minute while its execution client fails, and no more after that', async () => {
+  const listeners: (() => void)[] = []
+  const tries: number[] = []
+  let now = 0 as Milliseconds
+  const register = async (): Promise<void> => {
+    if (tries.push(now) < 3) throw new ChainError('TIMEOUT', 'no answer')
+  }
+  const chain = { onChange: (listener: () => void) => listeners.push(listener) } as never
+  untilRegistered({ chain, clock: { now: () => now } }, register, () => {})
+  for (; now < 300_000; now = (now + 12_000) as Milliseconds) {
+    for (const listener of listeners) listener()
+    await nextTurn()
+  }
+  assert.deepEqual(tries, [0, 60_000, 120_000])
 })
