@@ -1,3 +1,4 @@
+import { addAbortListener } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { quic } from '@chainsafe/libp2p-quic'
 import { SMALL_PACKET, STREAM_WINDOW } from './limits.ts'
@@ -12,6 +13,8 @@ const CONNECTION_WINDOW = 4 * STREAM_WINDOW
  */
 const HANDSHAKES = 16
 const REST_MS = 200
+/** Milliseconds in which a peer must end its side of a stream that this node has ended. */
+export const ENDING_MS = 20_000
 
 type Transport = ReturnType<ReturnType<typeof quic>>
 type Upgrader = Components['upgrader']
@@ -35,7 +38,7 @@ export function boundedQuic(find?: (peerId: string) => PeerBudget | undefined): 
   })
   const metered = (upgrader: Upgrader): Upgrader => {
     const meteredBy = (socket: Socket, options: Upgrade) => {
-      const muxers = readingAtOnce(options.muxerFactory as Muxers)
+      const muxers = withNativeStreams(options.muxerFactory as Muxers, (stream) => endingInTime(readingAtOnce(stream), socket))
       const { protocol } = muxers
       const create: Muxers['createStreamMuxer'] = (connection) =>
         meteredMuxer(muxers.createStreamMuxer(connection), socket, find?.(options.remotePeer.toString()) ?? new PeerBudget())
@@ -69,30 +72,73 @@ function acceptingSeveral<L extends object>(listener: L): L {
   return listener
 }
 
-type Reading = { read(bytes: number): Promise<Uint8Array | null> }
-type Opening = Record<'inboundStream' | 'outboundStream', () => Promise<Reading>>
+/** A stream of the library's native code. */
+type Native = { read(bytes: number): Promise<Uint8Array | null> } & Record<'resetWrite' | 'stopRead', () => Promise<void>>
+type Opening = Record<'inboundStream' | 'outboundStream', () => Promise<Native>>
 
-/**
- * Lets streams read a burst of messages in large pieces. The library asks its thread for 4 KiB at
- * a time, and on a busy machine each answer takes milliseconds.
- */
-function readingAtOnce(muxers: Muxers): Muxers {
+/** Has `change` see each native stream of a connection before the library uses it. */
+function withNativeStreams(muxers: Muxers, change: (stream: Native) => Native): Muxers {
   const { connection } = (muxers as Muxers & { readonly init: { readonly connection: Opening } }).init
   for (const name of ['inboundStream', 'outboundStream'] as const) {
     const open = connection[name].bind(connection)
-    connection[name] = async () => {
-      const stream = await open()
-      const read = stream.read.bind(stream)
-      let last = 0
-      stream.read = async (bytes) => {
-        const piece = await read(Math.min(STREAM_WINDOW, Math.max(bytes, 4 * last)))
-        last = piece?.byteLength ?? 0
-        return piece
-      }
-      return stream
-    }
+    connection[name] = async () => change(await open())
   }
   return muxers
+}
+
+/**
+ * Lets a stream read a burst of messages in large pieces. The library asks its thread for 4 KiB at
+ * a time, and on a busy machine each answer takes milliseconds.
+ */
+function readingAtOnce(stream: Native): Native {
+  const read = stream.read.bind(stream)
+  let last = 0
+  stream.read = async (bytes) => {
+    const piece = await read(Math.min(STREAM_WINDOW, Math.max(bytes, 4 * last)))
+    last = piece?.byteLength ?? 0
+    return piece
+  }
+  return stream
+}
+
+/**
+ * Ends the connection if a stream does not end. The library ends a stream only after its last read
+ * and write. So a peer that sends and reads nothing could keep each stream in memory for ever.
+ */
+function endingInTime(stream: Native, socket: Socket): Native {
+  for (const name of ['resetWrite', 'stopRead'] as const) {
+    const end = stream[name].bind(stream)
+    stream[name] = () => {
+      const late = setTimeout(() => socket.abort(new Error('the peer does not end a stream')), ENDING_MS).unref()
+      return end().finally(() => clearTimeout(late))
+    }
+  }
+  return stream
+}
+
+/**
+ * Lets the wait for a new stream end with its signal. The library waits until the peer allows
+ * another stream, which a liar never does. At most `MAX_STREAMS` wait.
+ */
+function heedingSignals(create: Muxer['createStream']): Muxer['createStream'] {
+  let waiting = 0
+  return async (options) => {
+    if (waiting >= MAX_STREAMS) throw new Error('the peer allows no more streams')
+    waiting++
+    const made = Promise.resolve(create(options)).finally(() => waiting--)
+    const late = Promise.withResolvers<never>()
+    const listening =
+      options?.signal &&
+      addAbortListener(options.signal, () => {
+        late.reject(new Error('the peer has allowed no stream in time'))
+        made.then((stream) => stream.abort(new Error('too late'))).catch(() => undefined)
+      })
+    try {
+      return await Promise.race([made, late.promise])
+    } finally {
+      listening?.[Symbol.dispose]()
+    }
+  }
 }
 
 function meteredMuxer(muxer: Muxer, socket: Socket, budget: PeerBudget): Muxer {
@@ -110,7 +156,7 @@ function meteredMuxer(muxer: Muxer, socket: Socket, budget: PeerBudget): Muxer {
     stream.addEventListener('end', () => setImmediate(() => stream.abort(new Error('the peer has ended the stream'))))
     return stream
   }
-  const create = muxer.createStream.bind(muxer)
+  const create = heedingSignals(muxer.createStream.bind(muxer))
   muxer.createStream = async (options) => meter(await create(options))
   muxer.addEventListener('stream', ({ detail }) => {
     meter(negotiatingAtOnce(detail))
