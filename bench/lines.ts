@@ -67,12 +67,13 @@ async function benchRow(row: Row): Promise<BenchResult> {
 /** Has a run for each row, so that each row is printed when it is done. */
 export const LINES_RUNS = ROWS.map((row) => () => benchRow(row))
 
-const EQUAL_LIE = 'an equal bid, to half of the members'
+const ALL_LIES = Object.keys(LIES) as Lie[]
+const isEqual = (lie: Lie): boolean => lie.startsWith('an equal bid')
 
 /** What liars offer against the bids of honest members. */
 const LIES_AGAINST: readonly (readonly [Proposing['builders'], readonly Lie[]])[] = [
-  ['bids', (Object.keys(LIES) as Lie[]).filter((lie) => lie !== EQUAL_LIE)],
-  ['equal bids', ['a poor bid', EQUAL_LIE]],
+  ['bids', ALL_LIES.filter((lie) => !isEqual(lie))],
+  ['equal bids', ['a poor bid', ...ALL_LIES.filter(isEqual)]],
   ['one fast relay', ['a poor bid']],
   ['one relay', ['a poor bid']],
 ]

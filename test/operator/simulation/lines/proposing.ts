@@ -34,9 +34,11 @@ export const LIES = {
   'a bid on an old parent': { pays: 0, bid: 2_000, age: 5 },
   'a bid that was made for another slot': { pays: 0, bid: 2_000 },
   'an equal bid, to half of the members': { pays: WORTH.most, bid: WORTH.most },
+  'an equal bid, in a block that they publish late': { pays: WORTH.most, bid: WORTH.most },
   'the best bid, to half of the members': { pays: 1_001, bid: 1_001 },
   'the best bid, to half of the members, in an echo': { pays: 1_001, bid: 1_001 },
   'the best bid, in a block that the chain refuses': { pays: 0, bid: 2_000 },
+  'the best bid, in a block that they publish late': { pays: 1_001, bid: 1_001 },
 } as const satisfies Readonly<Record<string, Made>>
 export type Lie = keyof typeof LIES
 
@@ -142,7 +144,8 @@ export async function propose(setting: Proposing): Promise<readonly Outcome[]> {
           const lie = lieOf(madeOf(ssz).by)
           return lieOf(self) === undefined ? lie !== 'a bid that was made for another slot' : lie !== undefined
         }),
-      publishBlock: (block) => cluster.answer(() => publish(self, block)),
+      publishBlock: (block) =>
+        cluster.answer(() => publish(self, block), lieOf(self)?.endsWith('publish late') ? DUE_MS[fork].attestation : undefined),
       publishPayload: async () => {},
       payloadStatus: async (slot) => {
         const beaconBlockRoot = Array.from({ length: SIZE }, (_, at) => rootOf(257 + at, slot)).find((root) => onChain.has(root))
