@@ -8,6 +8,7 @@ import { Pools__factory } from '../typechain-types/factories/contracts/pools/Poo
 import { PoolWithdrawals__factory } from '../typechain-types/factories/contracts/pools/PoolWithdrawals__factory.ts'
 import { Producers__factory } from '../typechain-types/factories/contracts/producers/Producers__factory.ts'
 import { Counts__factory } from '../typechain-types/factories/contracts/staking/Counts__factory.ts'
+import { FeeRecipient__factory } from '../typechain-types/factories/contracts/staking/FeeRecipient__factory.ts'
 import { Payroll__factory } from '../typechain-types/factories/contracts/staking/Payroll__factory.ts'
 import { StakingPool__factory } from '../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
 import { WindDown__factory } from '../typechain-types/factories/contracts/staking/WindDown__factory.ts'
@@ -27,6 +28,7 @@ export const BINDINGS = {
   directory: Directory__factory,
   clock: Clock__factory,
   stakingPool: StakingPool__factory,
+  feeRecipient: FeeRecipient__factory,
   withdrawalQueue: WithdrawalQueue__factory,
   pools: Pools__factory,
   counts: Counts__factory,

@@ -22,6 +22,7 @@ getContractFactory(name: 'IDepositContract', signerOrOptions?: ethers.Signer | F
 getContractFactory(name: 'IDirectory', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IDirectory__factory>
 getContractFactory(name: 'IDkgDisputes', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IDkgDisputes__factory>
 getContractFactory(name: 'IDraws', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IDraws__factory>
+getContractFactory(name: 'IFeeRecipient', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IFeeRecipient__factory>
 getContractFactory(name: 'INetworkViews', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.INetworkViews__factory>
 getContractFactory(name: 'IPayroll', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IPayroll__factory>
 getContractFactory(name: 'IPoolWithdrawals', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.IPoolWithdrawals__factory>
@@ -40,6 +41,7 @@ getContractFactory(name: 'PoolWithdrawals', signerOrOptions?: ethers.Signer | Fa
 getContractFactory(name: 'Pools', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Pools__factory>
 getContractFactory(name: 'Producers', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Producers__factory>
 getContractFactory(name: 'Counts', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Counts__factory>
+getContractFactory(name: 'FeeRecipient', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.FeeRecipient__factory>
 getContractFactory(name: 'Payroll', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.Payroll__factory>
 getContractFactory(name: 'StakingPool', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.StakingPool__factory>
 getContractFactory(name: 'WindDown', signerOrOptions?: ethers.Signer | FactoryOptions): Promise<Contracts.WindDown__factory>
@@ -69,6 +71,7 @@ getContractAt(name: 'IDepositContract', address: string | ethers.Addressable, si
 getContractAt(name: 'IDirectory', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IDirectory>
 getContractAt(name: 'IDkgDisputes', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IDkgDisputes>
 getContractAt(name: 'IDraws', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IDraws>
+getContractAt(name: 'IFeeRecipient', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IFeeRecipient>
 getContractAt(name: 'INetworkViews', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.INetworkViews>
 getContractAt(name: 'IPayroll', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IPayroll>
 getContractAt(name: 'IPoolWithdrawals', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.IPoolWithdrawals>
@@ -87,6 +90,7 @@ getContractAt(name: 'PoolWithdrawals', address: string | ethers.Addressable, sig
 getContractAt(name: 'Pools', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Pools>
 getContractAt(name: 'Producers', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Producers>
 getContractAt(name: 'Counts', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Counts>
+getContractAt(name: 'FeeRecipient', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.FeeRecipient>
 getContractAt(name: 'Payroll', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.Payroll>
 getContractAt(name: 'StakingPool', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.StakingPool>
 getContractAt(name: 'WindDown', address: string | ethers.Addressable, signer?: ethers.Signer): Promise<Contracts.WindDown>
@@ -116,6 +120,7 @@ deployContract(name: 'IDepositContract', signerOrOptions?: ethers.Signer | Deplo
 deployContract(name: 'IDirectory', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDirectory>
 deployContract(name: 'IDkgDisputes', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDkgDisputes>
 deployContract(name: 'IDraws', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDraws>
+deployContract(name: 'IFeeRecipient', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IFeeRecipient>
 deployContract(name: 'INetworkViews', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.INetworkViews>
 deployContract(name: 'IPayroll', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPayroll>
 deployContract(name: 'IPoolWithdrawals', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPoolWithdrawals>
@@ -134,6 +139,7 @@ deployContract(name: 'PoolWithdrawals', signerOrOptions?: ethers.Signer | Deploy
 deployContract(name: 'Pools', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Pools>
 deployContract(name: 'Producers', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Producers>
 deployContract(name: 'Counts', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Counts>
+deployContract(name: 'FeeRecipient', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.FeeRecipient>
 deployContract(name: 'Payroll', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Payroll>
 deployContract(name: 'StakingPool', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.StakingPool>
 deployContract(name: 'WindDown', signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.WindDown>
@@ -163,6 +169,7 @@ deployContract(name: 'IDepositContract', args: any[], signerOrOptions?: ethers.S
 deployContract(name: 'IDirectory', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDirectory>
 deployContract(name: 'IDkgDisputes', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDkgDisputes>
 deployContract(name: 'IDraws', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IDraws>
+deployContract(name: 'IFeeRecipient', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IFeeRecipient>
 deployContract(name: 'INetworkViews', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.INetworkViews>
 deployContract(name: 'IPayroll', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPayroll>
 deployContract(name: 'IPoolWithdrawals', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.IPoolWithdrawals>
@@ -181,6 +188,7 @@ deployContract(name: 'PoolWithdrawals', args: any[], signerOrOptions?: ethers.Si
 deployContract(name: 'Pools', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Pools>
 deployContract(name: 'Producers', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Producers>
 deployContract(name: 'Counts', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Counts>
+deployContract(name: 'FeeRecipient', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.FeeRecipient>
 deployContract(name: 'Payroll', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.Payroll>
 deployContract(name: 'StakingPool', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.StakingPool>
 deployContract(name: 'WindDown', args: any[], signerOrOptions?: ethers.Signer | DeployContractOptions): Promise<Contracts.WindDown>

@@ -85,7 +85,7 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
   const operatorOf = new Map([...keys].map(([producer, key]) => [producer, addressOf(key)]))
   const dutyPools = pools.map(({ id, members, publicKey, publicShares }, at) => ({
     ...{ poolId: id, round: ROUND, members, operators: members.flatMap((one) => operatorOf.get(one) ?? []), protocol: 1 },
-    ...{ quorum: thresholdOf(members.length), publicKey, publicShares, feeRecipient: ADDRESSES.stakingPool },
+    ...{ quorum: thresholdOf(members.length), publicKey, publicShares, feeRecipient: ADDRESSES.feeRecipient },
     validatorIndex: chain.validatorAt(at) as ValidatorIndex,
   }))
   const over = new AbortController()

@@ -52,8 +52,8 @@ interface ICounts {
     /// @notice Each entry of the entry queue needs the id of its pool.
     error WrongQueuedCount(uint256 expected, uint256 actual);
 
-    /// @notice Stores what the contracts have at this block. `count` then proves what pools had
-    ///         before it.
+    /// @notice Fetches the tips, and stores what the contracts have at this block. `count` then
+    ///         proves what pools had before it.
     /// @return snapshotId Its serial number.
     function snapshot() external returns (uint256 snapshotId);
     /// @notice Proves the next pools of a snapshot. The last ones complete the count: the price

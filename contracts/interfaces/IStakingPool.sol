@@ -4,12 +4,12 @@ pragma solidity 0.8.37;
 import {IERC20} from "@openzeppelin/contracts/token/ERC20/IERC20.sol";
 import {IERC20Permit} from "@openzeppelin/contracts/token/ERC20/extensions/IERC20Permit.sol";
 
-/// @title bETH, and all ETH of the network that is neither in a validator nor claimable
+/// @title bETH, and the ETH that waits for pools or for withdrawal requests
 /// @notice Stakers deposit ETH here and hold bETH: shares of one pot. Balances grow with every
 ///         block.
-/// @dev This address is also the withdrawal credentials and the fee recipient of every pool. So
-///      whatever validators earn or give back arrives here, and the ETH that is free is simply this
-///      contract's balance less the open requests, and less what is set aside for new pools.
+/// @dev This address is also the withdrawal credentials of every pool, and `IFeeRecipient` forwards
+///      their tips to it. So the ETH that is free is simply this contract's balance less the open
+///      requests, and less what is set aside for new pools.
 interface IStakingPool is IERC20, IERC20Permit {
     /// @notice Somebody bought shares with ETH.
     event Deposited(address indexed sender, address indexed receiver, uint256 amount, uint256 shares);

@@ -3,6 +3,7 @@ pragma solidity 0.8.37;
 
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {ICounts} from "../interfaces/ICounts.sol";
+import {IFeeRecipient} from "../interfaces/IFeeRecipient.sol";
 import {IPayroll} from "../interfaces/IPayroll.sol";
 import {IPools} from "../interfaces/IPools.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
@@ -59,6 +60,7 @@ contract Counts is BeaconReader, ICounts {
     uint256 private constant MASS = 3;
 
     IStakingPool private immutable STAKING_POOL;
+    IFeeRecipient private immutable FEE_RECIPIENT;
     IWithdrawalQueue private immutable WITHDRAWAL_QUEUE;
     IPools private immutable POOLS;
     IPayroll private immutable PAYROLL;
@@ -73,6 +75,7 @@ contract Counts is BeaconReader, ICounts {
 
     constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) BeaconReader(addresses, chain) {
         STAKING_POOL = IStakingPool(nonZero(addresses.stakingPool));
+        FEE_RECIPIENT = IFeeRecipient(nonZero(addresses.feeRecipient));
         WITHDRAWAL_QUEUE = IWithdrawalQueue(nonZero(addresses.withdrawalQueue));
         POOLS = IPools(nonZero(addresses.pools));
         PAYROLL = IPayroll(nonZero(addresses.payroll));
@@ -84,6 +87,7 @@ contract Counts is BeaconReader, ICounts {
     function snapshot() external returns (uint256 snapshotId) {
         if (STAKING_POOL.isEnded()) revert IStakingPool.WoundDown();
         snapshotId = POOLS.nextSerial();
+        FEE_RECIPIENT.forward();
         IStakingPool.Moment memory moment = STAKING_POOL.moment();
         uint256 lastPoolId = POOLS.lastPoolId();
         _snapshots[snapshotId] = Snapshot({

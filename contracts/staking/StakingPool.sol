@@ -40,6 +40,7 @@ contract StakingPool is BondEther {
 
     IDepositContract private immutable DEPOSIT_CONTRACT;
     IProducers private immutable PRODUCERS;
+    address private immutable FEE_RECIPIENT;
     address private immutable POOLS;
     address private immutable COUNTS;
     address private immutable POOL_WITHDRAWALS;
@@ -62,6 +63,7 @@ contract StakingPool is BondEther {
     {
         if (msg.value != parameters.deadShares) revert DepositTooSmall(parameters.deadShares, msg.value);
         DEPOSIT_CONTRACT = IDepositContract(nonZero(chain.depositContract));
+        FEE_RECIPIENT = nonZero(addresses.feeRecipient);
         POOLS = nonZero(addresses.pools);
         COUNTS = nonZero(addresses.counts);
         POOL_WITHDRAWALS = nonZero(addresses.poolWithdrawals);
@@ -88,9 +90,9 @@ contract StakingPool is BondEther {
         _;
     }
 
-    /// @notice Takes tips of block builders. ETH sent here by mistake is a gift to all holders:
-    ///         nobody gets shares for it.
-    receive() external payable {}
+    /// @notice Takes the tips. Refuses ETH that a person sends without calling `deposit`, which would
+    ///         buy no shares.
+    receive() external payable only(FEE_RECIPIENT) {}
 
     // Questions
 

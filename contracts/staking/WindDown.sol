@@ -4,6 +4,7 @@ pragma solidity 0.8.37;
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {nonZero} from "../types/NonZero.sol";
 import {ICounts} from "../interfaces/ICounts.sol";
+import {IFeeRecipient} from "../interfaces/IFeeRecipient.sol";
 import {IPools} from "../interfaces/IPools.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
 import {IWindDown} from "../interfaces/IWindDown.sol";
@@ -18,6 +19,7 @@ contract WindDown is IWindDown {
     uint256 private constant WITHOUT_POOLS = 13;
 
     IStakingPool private immutable STAKING_POOL;
+    IFeeRecipient private immutable FEE_RECIPIENT;
     IPools private immutable POOLS;
     ICounts private immutable COUNTS;
     IWithdrawalQueue private immutable WITHDRAWAL_QUEUE;
@@ -31,6 +33,7 @@ contract WindDown is IWindDown {
 
     constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) {
         STAKING_POOL = IStakingPool(nonZero(addresses.stakingPool));
+        FEE_RECIPIENT = IFeeRecipient(nonZero(addresses.feeRecipient));
         POOLS = IPools(nonZero(addresses.pools));
         COUNTS = ICounts(nonZero(addresses.counts));
         WITHDRAWAL_QUEUE = IWithdrawalQueue(nonZero(addresses.withdrawalQueue));
@@ -53,6 +56,7 @@ contract WindDown is IWindDown {
 
     /// @inheritdoc IWindDown
     function redeem() external returns (uint256 amount) {
+        FEE_RECIPIENT.forward();
         STAKING_POOL.sweep();
         _surrendered[msg.sender] += STAKING_POOL.surrender(msg.sender);
         amount = _due(msg.sender, _surrendered[msg.sender], _arrivals);
@@ -75,7 +79,7 @@ contract WindDown is IWindDown {
     function redeemable(address owner) external view returns (uint256 amount) {
         if (!STAKING_POOL.isEnded()) return 0;
         uint256 shares = _surrendered[owner] + STAKING_POOL.sharesOf(owner);
-        return _due(owner, shares, _arrivals + address(STAKING_POOL).balance);
+        return _due(owner, shares, _arrivals + address(STAKING_POOL).balance + address(FEE_RECIPIENT).balance);
     }
 
     function _due(address owner, uint256 shares, uint256 arrivals) private view returns (uint256) {

@@ -70,7 +70,8 @@ struct Parameters {
 struct Addresses {
     address directory;
     address clock;
-    address stakingPool; // bETH, and all ETH that is not in a validator or claimable
+    address stakingPool; // bETH, and the ETH that waits for pools or requests
+    address feeRecipient; // tips, until the next snapshot
     address withdrawalQueue;
     address pools;
     address counts;

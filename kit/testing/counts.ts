@@ -25,7 +25,7 @@ export async function heldByValidators(fork: Fork): Promise<bigint> {
   return pot + reserve - balance - sentTo(await poolsOf(fork), 'deposited')
 }
 
-/** Gives the staking pool wei without a call, as withdrawals of validators and tips come. */
+/** Gives the staking pool wei without a call, as withdrawals of validators come. */
 export async function credit({ node, addresses }: Fork, wei: bigint): Promise<void> {
   await node.setBalance(addresses.stakingPool, (await node.provider.getBalance(addresses.stakingPool)) + wei)
 }

@@ -40,11 +40,11 @@ function isAhead(message: DutyMessage, epoch: number, known: KnownTerms): Refusa
 }
 
 /** Refuses to tell builders that they may pay anybody but the stakers. */
-function paysOthers(message: DutyMessage, { domain: { stakingPool } }: KnownTerms): Refusal | undefined {
+function paysOthers(message: DutyMessage, known: KnownTerms): Refusal | undefined {
   if (message.type !== 'registration' && message.type !== 'preferences') return undefined
   const { feeRecipient } = message.type === 'registration' ? message.registration : message.preferences
-  if (feeRecipient.toLowerCase() === stakingPool) return undefined
-  return { rule: 'PAYS_OTHERS', reason: `expected the fee recipient ${stakingPool}, got ${feeRecipient}` }
+  if (feeRecipient.toLowerCase() === known.feeRecipient) return undefined
+  return { rule: 'PAYS_OTHERS', reason: `expected the fee recipient ${known.feeRecipient}, got ${feeRecipient}` }
 }
 
 /**

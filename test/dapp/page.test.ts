@@ -229,7 +229,7 @@ describe('the page', { skip: CHROMIUM === undefined && 'there is no Chromium her
   it('tells a deployment of this source', async () => {
     await visit.to('network')
     await visit.button('Check it').click()
-    await visit.says('All 18 contracts were created by this source, with the parameters of mainnet.')
+    await visit.says('All 19 contracts were created by this source, with the parameters of mainnet.')
     // This chain is none that the page knows.
     await visit.says('./openpools verify')
   })

@@ -10,6 +10,7 @@ import { ICounts__factory } from '../../typechain-types/factories/contracts/inte
 import { IDepositContract__factory } from '../../typechain-types/factories/contracts/interfaces/IDepositContract__factory.ts'
 import { IDirectory__factory } from '../../typechain-types/factories/contracts/interfaces/IDirectory__factory.ts'
 import { IDkgDisputes__factory } from '../../typechain-types/factories/contracts/interfaces/IDkgDisputes__factory.ts'
+import { IFeeRecipient__factory } from '../../typechain-types/factories/contracts/interfaces/IFeeRecipient__factory.ts'
 import { INetworkViews__factory } from '../../typechain-types/factories/contracts/interfaces/INetworkViews__factory.ts'
 import { IPayroll__factory } from '../../typechain-types/factories/contracts/interfaces/IPayroll__factory.ts'
 import { IPools__factory } from '../../typechain-types/factories/contracts/interfaces/IPools__factory.ts'
@@ -30,6 +31,7 @@ export const INTERFACES: Readonly<Record<ContractName, Interface>> = {
   directory: IDirectory__factory.createInterface(),
   clock: IClock__factory.createInterface(),
   stakingPool: IStakingPool__factory.createInterface(),
+  feeRecipient: IFeeRecipient__factory.createInterface(),
   withdrawalQueue: IWithdrawalQueue__factory.createInterface(),
   pools: IPools__factory.createInterface(),
   counts: ICounts__factory.createInterface(),

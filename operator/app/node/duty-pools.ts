@@ -20,7 +20,7 @@ type Sources = {
   readonly chain: ChainFollower
   readonly shares: Pick<ShareSigner, 'pools'>
   readonly indices: ValidatorIndices
-  readonly addresses: Pick<ContractAddresses, 'stakingPool'>
+  readonly addresses: Pick<ContractAddresses, 'feeRecipient'>
 }
 
 /**
@@ -42,7 +42,7 @@ export function createDutyPools({ chain, shares, indices, addresses }: Sources):
       const held = shares.pools()
       const isHeld = known?.held.length === held.length && held.every((share, at) => share === known?.held[at])
       if (!isHeld || known?.view.head !== view.head || known.view.finalized !== view.finalized || known.indices !== indices()) {
-        known = { view, indices: indices(), bind, feeRecipient: addresses.stakingPool, held, epochs: new BoundedMap(EPOCHS_KEPT) }
+        known = { view, indices: indices(), bind, feeRecipient: addresses.feeRecipient, held, epochs: new BoundedMap(EPOCHS_KEPT) }
       }
       const facts = known
       const pools = facts.epochs.get(epoch) ?? held.flatMap((share) => dutyPoolOf(share, facts, epoch) ?? [])

@@ -121,8 +121,10 @@ export type KnownTerms = {
   /** All blocks of earlier epochs are final. */
   readonly finalizedEpoch: Epoch
   readonly slotsPerEpoch: number
-  /** The contracts that deposits and fee recipients have to name. */
+  /** The contracts that deposits have to name. */
   readonly domain: DepositDomain
+  /** The contract that builders have to pay. */
+  readonly feeRecipient: Address
   /** Returns the epoch after the present one, by the signer's own time. */
   nextEpoch(): number
 }

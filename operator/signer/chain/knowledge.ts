@@ -52,6 +52,7 @@ export const termsIn = ({ head, finalized, deployment }: Known): KnownTerms => (
     stakingPool: deployment.addresses.stakingPool,
     genesisForkVersion: deployment.genesisForkVersion,
   },
+  feeRecipient: deployment.addresses.feeRecipient,
   nextEpoch: () => nextEpoch({ deployment, head, finalized }),
 })
 

@@ -23,6 +23,7 @@ export const CONTRACT_NAMES = [
   'directory',
   'clock',
   'stakingPool',
+  'feeRecipient',
   'withdrawalQueue',
   'pools',
   'counts',

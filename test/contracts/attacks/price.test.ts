@@ -51,8 +51,9 @@ describe('Attacks on the price', () => {
     const net = await running()
     const { ethers, networkHelpers, stakingPool, parameters } = net
     for (const address of Object.values(net.addresses)) {
-      await networkHelpers.setBalance(address, (await ethers.provider.getBalance(address)) + 500n * ETH)
+      await networkHelpers.setBalance(address, (await ethers.provider.getBalance(address)) + 250n * ETH)
     }
+    // The staking pool and the fee recipient hold the holders' ETH.
     assert.equal(await profitOf(net), 500n * ETH)
     assert.deepEqual([await priceOf(net), await stakingPool.reserve()], [ETH, 450n * ETH])
     await net.wait({ epochs: 100 })

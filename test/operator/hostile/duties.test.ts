@@ -206,7 +206,7 @@ describe('hostile operators on all machines of a cluster', () => {
   it('get registrations and preferences that pay our contract, and none that pay a thief', async () => {
     const slot = (112 * 32) as Slot
     const registration = (change: object) => {
-      const usual = { publicKey: VALIDATOR, feeRecipient: addresses.stakingPool, gasLimit: 60e6, timestamp: nowMs / 1_000 }
+      const usual = { publicKey: VALIDATOR, feeRecipient: addresses.feeRecipient, gasLimit: 60e6, timestamp: nowMs / 1_000 }
       return { ...requestFor({ type: 'registration', slot, registration: { ...usual, ...change } }), fork: genesisFork(genesisForkVersion) }
     }
     const preferences = (feeRecipient: Hex) =>
@@ -214,7 +214,9 @@ describe('hostile operators on all machines of a cluster', () => {
         type: 'preferences',
         preferences: { dependentRoot: rootOf(1), slot, validatorIndex: 7 as never, feeRecipient, gasLimit: 1n },
       })
-    for (const request of [registration({}), preferences(addresses.stakingPool)]) assert.ok(await gets(request))
+    for (const request of [registration({}), preferences(addresses.feeRecipient)]) assert.ok(await gets(request))
+    // A builder's deposit would pass for its payment.
+    assert.ok(!(await gets(registration({ feeRecipient: addresses.stakingPool }))))
     // Builders keep the latest registration, so one of the far future could never be replaced.
     const bad = [registration({ feeRecipient: THIEF }), registration({ timestamp: 2 ** 40 }), preferences(THIEF)]
     for (const request of bad) assert.ok(!(await gets(request)))

@@ -89,7 +89,7 @@ contract Calls is Laws, PoolSteps {
 
     function give(uint256 seed) external call(seed) {
         uint256 amount = _upTo(1 ether);
-        _must(address(stakingPool), amount, "");
+        _must(addresses.feeRecipient, amount, "");
         profit += int256(amount);
         _reach("a gift");
     }

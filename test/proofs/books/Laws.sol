@@ -23,7 +23,8 @@ abstract contract Laws is CountSteps {
     }
 
     function _checkEther() private view {
-        uint256 all = address(stakingPool).balance + address(windDown).balance + redeemed;
+        uint256 held = address(stakingPool).balance + addresses.feeRecipient.balance + address(windDown).balance;
+        uint256 all = held + redeemed;
         for (uint256 i = 0; i < stakes.length; ++i) {
             all += uint256(stakes[i].balance) * 1 gwei;
         }
@@ -42,7 +43,7 @@ abstract contract Laws is CountSteps {
         for (uint256 i = 0; i < PEOPLE; ++i) {
             redeemable += windDown.redeemable(_person(i));
         }
-        require(redeemable <= address(stakingPool).balance + address(windDown).balance, "law: the end can pay all holders");
+        require(redeemable <= held, "law: the end can pay all holders");
     }
 
     function _checkShares() private view {

@@ -11,6 +11,7 @@ export type { IDepositContract } from './IDepositContract.ts';
 export type { IDirectory } from './IDirectory.ts';
 export type { IDkgDisputes } from './IDkgDisputes.ts';
 export type { IDraws } from './IDraws.ts';
+export type { IFeeRecipient } from './IFeeRecipient.ts';
 export type { INetworkViews } from './INetworkViews.ts';
 export type { IPayroll } from './IPayroll.ts';
 export type { IPoolWithdrawals } from './IPoolWithdrawals.ts';

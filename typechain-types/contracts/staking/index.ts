@@ -2,6 +2,7 @@
 /* tslint:disable */
 /* eslint-disable */
 export type { Counts } from './Counts.ts';
+export type { FeeRecipient } from './FeeRecipient.ts';
 export type { Payroll } from './Payroll.ts';
 export type { StakingPool } from './StakingPool.ts';
 export type { WindDown } from './WindDown.ts';

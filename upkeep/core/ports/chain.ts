@@ -12,6 +12,7 @@ export const CONTRACTS = [
   'directory',
   'clock',
   'stakingPool',
+  'feeRecipient',
   'withdrawalQueue',
   'pools',
   'counts',

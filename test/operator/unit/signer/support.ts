@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import type { Epoch, Hex, MemberIndex, PoolId, ProducerId, PublicKey } from '../../../../client/ids.ts'
+import type { Address, Epoch, Hex, MemberIndex, PoolId, ProducerId, PublicKey } from '../../../../client/ids.ts'
 import { bytesToHex, toPublicKey, toRoot } from '../../../../ethereum/core/parse.ts'
 import type { KnownTerms } from '../../../../operator/core/ports/signer.ts'
 import { blst } from '../../../../operator/protocol/bls/backend.ts'
@@ -66,7 +66,7 @@ export const depositedPool = (changes: Partial<Pool> = {}): Pool =>
   poolWith({ stage: 'indexed', clusterStage: 'serving', terms: [{ round: 0, from: 0 as Epoch }], tweak: TWEAK, ...changes })
 
 /** A deployment on which no epoch is too early. test/operator/hostile has a signer with its own time. */
-export const ANY_TIME = { domain: DOMAIN, nextEpoch: () => Number.POSITIVE_INFINITY }
+export const ANY_TIME = { domain: DOMAIN, feeRecipient: `0x${'fe'.repeat(20)}` as Address, nextEpoch: () => Number.POSITIVE_INFINITY }
 
 /** Returns what the chain says, for good, of the pool of `withShare` after its deposit. */
 export function deposited(changes: Partial<Pool> = {}, terms: Partial<KnownTerms> = {}): KnownTerms {

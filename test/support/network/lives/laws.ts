@@ -41,7 +41,8 @@ export class Laws {
       ...beacon.pendingDeposits.map(({ signature, amount }) => (signature === undefined ? amount : 0)),
     ]
     const gwei = unseen.reduce((sum, amount) => sum - amount, beacon.totalOf(addresses.stakingPool))
-    const assets = BigInt(gwei) * GWEI + (await ethers.provider.getBalance(addresses.stakingPool))
+    const tips = await ethers.provider.getBalance(addresses.feeRecipient)
+    const assets = BigInt(gwei) * GWEI + (await ethers.provider.getBalance(addresses.stakingPool)) + tips
     const snapshotId = await this.#net.snapshot()
     this.#assets.set(snapshotId, assets)
     return snapshotId

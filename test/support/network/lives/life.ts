@@ -121,7 +121,7 @@ export class Life {
       snapshot: [3, async () => this.#open.push(await laws.snapshot())],
       'count a piece': [4, () => this.#countOpen()],
       'miss a payload': [1, async () => beacon.rules.layout === 'progressive' && this.#snapshotBehindGap()],
-      [`tip ${amount}`]: [2, () => net.tip(amount)],
+      [`tip ${amount}`]: [2, () => net.tip(amount, net.addresses.feeRecipient)],
       [`gift ${amount} to ${poolId}`]: [3, async () => publicKey !== '0x' && net.ethereum.mine().then(() => beacon.deposit(gift))],
       [`slash ${poolId}`]: [2, ifValidator(() => beacon.slash(publicKey))],
       [`exit ${poolId}`]: [2, ifValidator(() => beacon.exit(publicKey) && laws.exitedUnasked.add(publicKey))],

@@ -9,9 +9,9 @@ export function moneySteps(deployment: Deployment, { report, validatorOf }: Retu
 
   /** Deposits wei. */
   const stake = (amount: bigint, staker: Signer = deployment.staker) => stakingPool.connect(staker).deposit({ value: amount })
-  /** Gives the staking pool wei without a call, as a block's tips come. */
-  async function tip(amount: bigint): Promise<void> {
-    await networkHelpers.setBalance(addresses.stakingPool, (await ethers.provider.getBalance(addresses.stakingPool)) + amount)
+  /** Gives wei without a call, as a block's tips and a validator's withdrawals come. Tips usually count as forwarded. */
+  async function tip(amount: bigint, to = addresses.stakingPool): Promise<void> {
+    await networkHelpers.setBalance(to, (await ethers.provider.getBalance(to)) + amount)
   }
 
   /** Returns the snapshot's id. */

@@ -45,6 +45,11 @@
           },
           {
             "internalType": "address",
+            "name": "feeRecipient",
+            "type": "address"
+          },
+          {
+            "internalType": "address",
             "name": "withdrawalQueue",
             "type": "address"
           },

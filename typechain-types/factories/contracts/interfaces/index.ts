@@ -11,6 +11,7 @@ export { IDepositContract__factory } from './IDepositContract__factory.ts';
 export { IDirectory__factory } from './IDirectory__factory.ts';
 export { IDkgDisputes__factory } from './IDkgDisputes__factory.ts';
 export { IDraws__factory } from './IDraws__factory.ts';
+export { IFeeRecipient__factory } from './IFeeRecipient__factory.ts';
 export { INetworkViews__factory } from './INetworkViews__factory.ts';
 export { IPayroll__factory } from './IPayroll__factory.ts';
 export { IPoolWithdrawals__factory } from './IPoolWithdrawals__factory.ts';

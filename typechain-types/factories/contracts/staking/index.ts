@@ -2,6 +2,7 @@
 /* tslint:disable */
 /* eslint-disable */
 export { Counts__factory } from './Counts__factory.ts';
+export { FeeRecipient__factory } from './FeeRecipient__factory.ts';
 export { Payroll__factory } from './Payroll__factory.ts';
 export { StakingPool__factory } from './StakingPool__factory.ts';
 export { WindDown__factory } from './WindDown__factory.ts';

@@ -18,7 +18,7 @@ const key = (at: number, tweak = 0n) =>
     .toHex() as PublicKey
 const boundKey = (at: number) => key(at, BigInt(TWEAK))
 const operator = (id: number) => `0x${String(id).repeat(40)}` as Address
-const addresses = { stakingPool: operator(8) }
+const addresses = { feeRecipient: operator(8) }
 
 const MEMBERS = [4, 2, 3, 1]
 const SHARES = [key(2), key(3)]
@@ -79,7 +79,7 @@ describe('duty pools', () => {
         publicKey: boundKey(1),
         publicShares: [boundKey(2), boundKey(3)],
         validatorIndex: 17,
-        feeRecipient: addresses.stakingPool,
+        feeRecipient: addresses.feeRecipient,
       },
     ])
     assert.equal(poolsOf(stateWith(poolWith({ stage: 'exiting' }))).length, 1, 'an exiting validator has duties until it has exited')

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: MIT
+pragma solidity 0.8.37;
+
+import {IFeeRecipient} from "../interfaces/IFeeRecipient.sol";
+import {nonZero} from "../types/NonZero.sol";
+import {Addresses} from "../types/Parameters.sol";
+
+/// @title What the blocks of all pools earn
+contract FeeRecipient is IFeeRecipient {
+    address private immutable STAKING_POOL;
+
+    constructor(Addresses memory addresses) {
+        STAKING_POOL = nonZero(addresses.stakingPool);
+    }
+
+    /// @notice Takes the payment of a builder.
+    receive() external payable {}
+
+    /// @inheritdoc IFeeRecipient
+    function forward() external {
+        uint256 amount = address(this).balance;
+        if (amount == 0) return;
+        emit Forwarded(amount);
+        (bool isSent,) = STAKING_POOL.call{value: amount}("");
+        assert(isSent);
+    }
+}

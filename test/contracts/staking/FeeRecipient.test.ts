@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict'
+import { ETH, refused } from '../../support/network/checks.ts'
+import { eventsOf } from '../../support/network/network.ts'
+import { running, young } from '../../support/network/worlds.ts'
+
+describe('The fee recipient', () => {
+  it('A90 grows by no deposit and by no withdrawal, and gives a builder nothing for its payment', async () => {
+    const net = await running()
+    const { feeRecipient, stakingPool, thief, ethers } = net
+    await net.stake(10n * ETH, thief)
+    assert.equal(await ethers.provider.getBalance(feeRecipient), 0n)
+    assert.notEqual((await stakingPool.withdrawalCredentials()).slice(-40), net.addresses.feeRecipient.slice(2).toLowerCase())
+
+    const shares = await stakingPool.totalShares()
+    await thief.sendTransaction({ to: feeRecipient, value: ETH })
+    assert.equal(await ethers.provider.getBalance(feeRecipient), ETH)
+    const [forwarded] = await eventsOf(feeRecipient.connect(thief).forward(), feeRecipient, 'Forwarded')
+    assert.deepEqual([forwarded?.[0], await ethers.provider.getBalance(feeRecipient), await stakingPool.totalShares()], [ETH, 0n, shares])
+  })
+
+  it('has its tips counted once, whoever forwards them', async () => {
+    const net = await running()
+    const { feeRecipient, stakingPool, addresses } = net
+    const profitOf = async (): Promise<bigint> => (await eventsOf(net.count(), stakingPool, 'ProfitBooked'))[0]?.[0]
+    await net.tip(3n * ETH, addresses.feeRecipient)
+    await net.snapshot()
+    await net.tip(2n * ETH, addresses.feeRecipient)
+    await feeRecipient.forward()
+    await net.tip(ETH, addresses.feeRecipient)
+    assert.deepEqual([await profitOf(), await profitOf()], [6n * ETH, 0n])
+  })
+
+  it('pays holders the tips that come after the end of the network', async () => {
+    const net = await young()
+    const { windDown, stakingPool, staker } = net
+    await net.stake(10n * ETH)
+    await net.wait({ seconds: Number(await windDown.declarableFrom()) - net.ethereum.now })
+    await windDown.declare()
+    await net.tip(await stakingPool.totalSupply(), net.addresses.feeRecipient)
+    assert.equal(await windDown.redeemable(staker), 20n * ETH)
+    assert.equal((await eventsOf(windDown.connect(staker).redeem(), windDown, 'Redeemed'))[0]?.[1], 20n * ETH)
+  })
+
+  it('is the only one whose plain ETH the staking pool takes, so nobody loses a deposit by a wrong call', async () => {
+    const { stakingPool, staker } = await young()
+    await refused(staker.sendTransaction({ to: stakingPool, value: ETH }), 'NotAllowed', staker.address)
+  })
+})
