@@ -90,8 +90,8 @@ contract StakingPool is BondEther {
         _;
     }
 
-    /// @notice Takes the tips. Refuses ETH that a person sends without calling `deposit`, which would
-    ///         buy no shares.
+    /// @notice Takes the tips. Refuses ETH that a person sends without calling `deposit`, which
+    ///         would buy no shares.
     receive() external payable only(FEE_RECIPIENT) {}
 
     // Questions
