@@ -10,6 +10,7 @@ import { systemClock } from '../operator/adapters/clock.ts'
 import { addressToRegister } from '../operator/adapters/p2p/identity.ts'
 import { makeKeys } from '../operator/app/account/keys.ts'
 import { openPeerIdentity } from '../operator/signer/keys/peer-identity.ts'
+import { oneCluster } from '../test/support/adapters/peers.ts'
 import { until } from '../test/support/adapters/wait.ts'
 import { plantProducers } from '../test/support/network/planted.ts'
 import { OperatorProcess, openpools } from '../test/support/processes/operator-process.ts'
@@ -93,7 +94,7 @@ export async function benchCrowd(): Promise<BenchResult> {
   for (const { id, publicKey } of pools) publicKeys[id - 1] = publicKey
   const beacon = benchBeaconServer(chain, publicKeys, () => undefined, CHAIN_ID)
   await Promise.all([beacon.start(), execution.server.start()])
-  for (const { node } of others) node.setPeers(measured)
+  for (const { node } of others) node.follow(oneCluster(measured))
   const nodes = ['--directory', execution.addresses.directory, '--rpc-url', execution.server.url]
   const flags = ['--data-dir', dataDir, ...nodes, '--beacon-url', beacon.url]
   const operator = new OperatorProcess({

@@ -7,6 +7,7 @@ import { systemClock } from '../operator/adapters/clock.ts'
 import { addressToRegister } from '../operator/adapters/p2p/identity.ts'
 import { makeKeys } from '../operator/app/account/keys.ts'
 import { openPeerIdentity } from '../operator/signer/keys/peer-identity.ts'
+import { oneCluster } from '../test/support/adapters/peers.ts'
 import { OperatorProcess } from '../test/support/processes/operator-process.ts'
 import { benchBeaconServer, benchChain, FIRST_MS, SLOT_MS, SLOTS_PER_EPOCH } from './seats/beacon.ts'
 import { benchExecution } from './seats/execution.ts'
@@ -85,7 +86,7 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
   const beacon = benchBeaconServer(chain, publicKeys, (ms) => attestations.push(ms))
   const execution = benchExecution(chain, { pools, peers })
   await Promise.all([beacon.start(), execution.start()])
-  for (const { node } of others) node.setPeers(measured)
+  for (const { node } of others) node.follow(oneCluster(measured))
   const operator = new OperatorProcess({
     args: [
       ...['--data-dir', dataDir, '--password-file', passwordFile, '--directory', ADDRESSES.directory],

@@ -10,7 +10,7 @@ import { publicHostOf } from '../../devnet/life/network/lines.ts'
 import { shell } from '../../devnet/life/network/namespaces.ts'
 import { Processes } from '../../devnet/life/processes.ts'
 import { arrives, statusOf, town } from '../operator/unit/adapters/p2p/town.ts'
-import { registeredAt } from '../support/adapters/peers.ts'
+import { oneCluster, registeredAt } from '../support/adapters/peers.ts'
 import { until } from '../support/adapters/wait.ts'
 import type { Seen } from '../support/processes/peer-process.ts'
 
@@ -106,7 +106,7 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
       [six, 'ip6/::1'],
       [four, 'ip4/127.0.0.1'],
     ] as const) {
-      from.node.setPeers([...open.cards.slice(0, 2), await registeredAt(3, `/${host}/tcp/${PORT}`)])
+      from.node.follow(oneCluster([...open.cards.slice(0, 2), await registeredAt(3, `/${host}/tcp/${PORT}`)]))
     }
     for (const from of [six, four]) await arrives(from, open)
     await until('QUIC', () => [six, four].every((from) => statusOf(from, open)?.by === 'quic'), SLOW_MS)

@@ -2,6 +2,7 @@ import { noise } from '@libp2p/noise'
 import { SMALL_PACKET } from './limits.ts'
 import { readLengths } from './noise-lengths.ts'
 import { FloodError, PeerBudget } from './peer-budget.ts'
+import { readInTurns, type Source } from './read-turns.ts'
 import { holdWindowUpdates } from './window-updates.ts'
 
 type MakeNoise = ReturnType<typeof noise>
@@ -44,6 +45,9 @@ export function meteredNoise(find?: (peerId: string) => PeerBudget | undefined):
           // A relay could cut the bytes into small pieces, to have the peer refused.
           if (bytes < SMALL_PACKET && !isCircuit) budget.spend('packets')
         })
+        // One packet can hold thousands of messages of Noise, and each of them as many frames.
+        readInTurns(socket, budget, isCircuit ? undefined : (socket as MessageStream & Source))
+        readInTurns(result.connection, budget)
         holdWindowUpdates(result.connection)
         readLengths(result.connection, () => {
           budget.guard(socket, () => budget.spend('records'))

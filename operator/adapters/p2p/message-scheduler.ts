@@ -8,22 +8,22 @@ const afterPromises = (work: () => void): void => queueMicrotask(() => process.n
 
 /**
  * Handles messages in order, with pauses. After a busy moment many are there at a time, and
- * everything else would have to wait for the last one. Messages get as much time as the pause
- * before has taken. Otherwise a busy process would read them faster than it handles them.
+ * everything else would have to wait for the last one. Messages get a share of the time that the
+ * pause before has taken. Otherwise they would pile up in a busy process.
  */
 export class MessageScheduler {
   readonly #waiting: (() => void)[] = []
+  readonly #share: number
   #endsAt: number | undefined
+
+  constructor(share = 1) {
+    this.#share = share
+  }
 
   do(work: () => void): void {
     const now = performance.now()
-    if (this.#endsAt === undefined) {
-      this.#endsAt = now + TURN_MS
-      setImmediate(() => {
-        this.#endsAt = undefined
-      })
-    }
-    if (this.#waiting.length === 0 && now < this.#endsAt) {
+    const endsAt = this.#endsAt ?? this.#beginTurn(now + TURN_MS)
+    if (this.#waiting.length === 0 && now < endsAt) {
       work()
       return
     }
@@ -32,10 +32,18 @@ export class MessageScheduler {
     else if (this.#waiting.length > MOST_WAITING) this.#waiting.shift()?.()
   }
 
+  #beginTurn(endsAt: number): number {
+    this.#endsAt = endsAt
+    setImmediate(() => {
+      this.#endsAt = undefined
+    })
+    return endsAt
+  }
+
   #pause(since: number): void {
     setImmediate(() => {
       const now = performance.now()
-      this.#next(now + Math.max(TURN_MS, now - since))
+      this.#next(this.#beginTurn(now + Math.max(TURN_MS, this.#share * (now - since))))
     })
   }
 

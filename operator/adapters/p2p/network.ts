@@ -1,11 +1,11 @@
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
-import type { PoolId, ProducerId, Slot } from '../../../client/ids.ts'
+import type { ProducerId, Slot } from '../../../client/ids.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { listenFailure } from '../../core/listen-failure.ts'
 import { CHANNELS, type Channel, type MessageHandler, type Network, type Reached } from '../../core/ports/network.ts'
-import { AddressBook, ownPlacesOf, type PeerNode, type RegisteredPeer, type Registry } from './address-book.ts'
+import { AddressBook, ownPlacesOf, type PeerNode, type Registry } from './address-book.ts'
 import { DIAL_BACK, DialBack } from './dial-back.ts'
 import { type Envelope, protocolOf } from './envelopes.ts'
 import { answerHeartbeat, CHALLENGE, HEARTBEAT, type HeartbeatReport, type Heartbeats } from './heartbeats.ts'
@@ -234,8 +234,6 @@ export async function startNetwork(options: NetworkOptions) {
     }),
 
     follow,
-    /** Does the same as `follow`, for a network whose producers are all in one cluster. */
-    setPeers: (registered: readonly RegisteredPeer[]): void => follow(oneCluster(registered)),
 
     async close(): Promise<void> {
       clearInterval(ticks)
@@ -244,12 +242,6 @@ export async function startNetwork(options: NetworkOptions) {
     },
   }
 }
-
-/** Returns a network whose producers are all in one cluster. */
-export const oneCluster = (registered: readonly RegisteredPeer[]): Peers => ({
-  clusters: [{ pool: 1 as PoolId, members: registered.map(({ producer }) => producer) }],
-  registered,
-})
 
 /**
  * Listens by TCP, and by QUIC at the same port. "All addresses" includes those of IPv6. Throws

@@ -1,6 +1,7 @@
 import { OpenPoolsError } from '../../../client/errors.ts'
 import { TokenBucket } from '../../core/token-bucket.ts'
 import { CONNECTION_LIMITS, type ConnectionLimits, GUEST_LIMITS, MOST_GUESTS } from './limits.ts'
+import { MessageScheduler } from './message-scheduler.ts'
 
 /**
  * Says how a peer sent more than a connection allows. The peer is refused for a while.
@@ -14,6 +15,9 @@ import { CONNECTION_LIMITS, type ConnectionLimits, GUEST_LIMITS, MOST_GUESTS } f
 export class FloodError extends OpenPoolsError<
   'TOO_MANY_BYTES' | 'TOO_MANY_FRAMES' | 'TOO_MANY_STREAMS' | 'BAD_FRAME' | 'NOT_READING' | 'GUEST_LIMIT'
 > {}
+
+/** The part of a long turn of the event loop for which one peer is read. */
+const SHARE_OF_PEER = 1 / 8
 
 const COSTS = {
   bytes: { limit: 'bytes', code: 'TOO_MANY_BYTES', name: 'bytes' },
@@ -72,6 +76,7 @@ export class GuestBudget {
 export class PeerBudget {
   readonly #onOffence: (reason: Error) => void
   readonly #spend: Spend
+  readonly #turns = new MessageScheduler(SHARE_OF_PEER)
   /** The budget that is charged in place of this one, once it is known whose connection it is. */
   heir: PeerBudget | undefined
 
@@ -84,6 +89,12 @@ export class PeerBudget {
   spend(cost: Cost, count = 1): void {
     const charged = this.heir ?? this
     charged.#spend(cost, count)
+  }
+
+  /** Runs work at once, or later if the peer has had its share of this turn of the event loop. */
+  inTurn(work: () => void): void {
+    const charged = this.heir ?? this
+    charged.#turns.do(work)
   }
 
   /** Runs work on a connection. A `FloodError` of it ends the connection, and is an offence. */

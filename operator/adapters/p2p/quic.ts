@@ -4,6 +4,7 @@ import { quic } from '@chainsafe/libp2p-quic'
 import { SMALL_PACKET, STREAM_WINDOW } from './limits.ts'
 import { MAX_STREAMS, negotiatingAtOnce, StreamAnswers } from './muxer.ts'
 import { PeerBudget } from './peer-budget.ts'
+import { SLICE_BYTES } from './read-turns.ts'
 import { beforeData, type Components, type PeerId, type Stream, withMembers } from './types.ts'
 
 /** Bytes that may be on their way on a connection. A node keeps no more. */
@@ -38,11 +39,13 @@ export function boundedQuic(find?: (peerId: string) => PeerBudget | undefined): 
   })
   const metered = (upgrader: Upgrader): Upgrader => {
     const meteredBy = (socket: Socket, options: Upgrade) => {
-      const muxers = withNativeStreams(options.muxerFactory as Muxers, (stream) => endingInTime(readingAtOnce(stream), socket))
-      const { protocol } = muxers
-      const create: Muxers['createStreamMuxer'] = (connection) =>
-        meteredMuxer(muxers.createStreamMuxer(connection), socket, find?.(options.remotePeer.toString()) ?? new PeerBudget())
-      return { ...options, muxerFactory: { protocol, createStreamMuxer: create } }
+      const muxers = options.muxerFactory as Muxers
+      const create: Muxers['createStreamMuxer'] = (connection) => {
+        const budget = find?.(options.remotePeer.toString()) ?? new PeerBudget()
+        changeNativeStreams(muxers, (stream) => endingInTime(readingInTurns(stream, budget), socket))
+        return meteredMuxer(muxers.createStreamMuxer(connection), socket, budget)
+      }
+      return { ...options, muxerFactory: { protocol: muxers.protocol, createStreamMuxer: create } }
     }
     return withMembers(upgrader, {
       upgradeInbound: (socket: Socket, options: Upgrade) => upgrader.upgradeInbound(socket, meteredBy(socket, options)),
@@ -77,26 +80,32 @@ type Native = { read(bytes: number): Promise<Uint8Array | null> } & Record<'rese
 type Opening = Record<'inboundStream' | 'outboundStream', () => Promise<Native>>
 
 /** Has `change` see each native stream of a connection before the library uses it. */
-function withNativeStreams(muxers: Muxers, change: (stream: Native) => Native): Muxers {
+function changeNativeStreams(muxers: Muxers, change: (stream: Native) => Native): void {
   const { connection } = (muxers as Muxers & { readonly init: { readonly connection: Opening } }).init
   for (const name of ['inboundStream', 'outboundStream'] as const) {
     const open = connection[name].bind(connection)
     connection[name] = async () => change(await open())
   }
-  return muxers
 }
 
 /**
- * Lets a stream read a burst of messages in large pieces. The library asks its thread for 4 KiB at
- * a time, and on a busy machine each answer takes milliseconds.
+ * Fetches a burst of messages in large pieces, and hands it over in the peer's turns. The library
+ * asks its thread for 4 KiB at a time, and on a busy machine each answer takes milliseconds.
  */
-function readingAtOnce(stream: Native): Native {
+function readingInTurns(stream: Native, budget: PeerBudget): Native {
   const read = stream.read.bind(stream)
   let last = 0
+  let rest: Uint8Array | null = null
   stream.read = async (bytes) => {
-    const piece = await read(Math.min(STREAM_WINDOW, Math.max(bytes, 4 * last)))
-    last = piece?.byteLength ?? 0
-    return piece
+    if (rest === null) {
+      rest = await read(Math.min(STREAM_WINDOW, Math.max(bytes, 4 * last)))
+      if (rest === null) return null
+      last = rest.byteLength
+    }
+    await new Promise<void>((resolve) => budget.inTurn(resolve))
+    const slice = rest.subarray(0, SLICE_BYTES)
+    rest = rest.byteLength > SLICE_BYTES ? rest.subarray(SLICE_BYTES) : null
+    return slice
   }
   return stream
 }

@@ -1,8 +1,9 @@
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import type { Address } from '../../../client/ids.ts'
+import type { Address, PoolId } from '../../../client/ids.ts'
 import { toProducerId } from '../../../ethereum/core/parse.ts'
 import type { RegisteredPeer } from '../../../operator/adapters/p2p/address-book.ts'
 import { addressToRegister, privateKeyFromSeed } from '../../../operator/adapters/p2p/identity.ts'
+import type { Peers } from '../../../operator/adapters/p2p/peer-set.ts'
 
 /** The seed of a producer's peer id. */
 export const seedOf = (producer: number): Uint8Array => new Uint8Array(32).fill(producer)
@@ -18,3 +19,9 @@ export async function registeredAt(producer: number, address = '/ip4/127.0.0.1/t
   const operator = operatorOf(producer)
   return { producer: toProducerId(producer), operator, address: await addressToRegister({ address, seed: seedOf(node), operator }) }
 }
+
+/** Returns a network whose producers are all in one cluster. */
+export const oneCluster = (registered: readonly RegisteredPeer[]): Peers => ({
+  clusters: [{ pool: 1 as PoolId, members: registered.map(({ producer }) => producer) }],
+  registered,
+})

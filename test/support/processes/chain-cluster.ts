@@ -23,7 +23,7 @@ import type { DutyPool } from '../../../operator/duties/types.ts'
 import { NEWEST_PROTOCOL } from '../../../operator/protocol/state/protocols.ts'
 import { realCrypto, sha } from '../../operator/simulation/crypto.ts'
 import { gatedKey, newDisk, protectedSigner, ungatedKey } from '../../operator/simulation/signer.ts'
-import { seedOf } from '../adapters/peers.ts'
+import { oneCluster, seedOf } from '../adapters/peers.ts'
 import { until } from '../adapters/wait.ts'
 
 const SIZE = 4
@@ -115,7 +115,7 @@ export async function startChainCluster(
         return { producer, operator, address: await addressToRegister({ address, seed, operator }) }
       }),
     )
-    for (const network of networks.values()) network.setPeers(registered)
+    for (const network of networks.values()) network.follow(oneCluster(registered))
     const isConnected = (): boolean => [...networks.values()].every((one) => one.status().every(({ connected }) => connected))
     await until('all members connected', isConnected, PATIENCE_MS)
   }

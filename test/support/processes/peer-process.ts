@@ -6,7 +6,7 @@ import { silentLog } from '../../../ethereum/core/ports/log.ts'
 import type { RegisteredPeer } from '../../../operator/adapters/p2p/address-book.ts'
 import { startNetwork } from '../../../operator/adapters/p2p/network.ts'
 import type { PeerStatus } from '../../../operator/adapters/p2p/peer.ts'
-import { seedOf } from '../adapters/peers.ts'
+import { oneCluster, seedOf } from '../adapters/peers.ts'
 
 /** `heard` has for each producer when it sent its last message that arrived, in Unix milliseconds. */
 export type Seen = { readonly peers: readonly PeerStatus[]; readonly heard: Readonly<Record<number, number>>; readonly cpuMs: number }
@@ -23,7 +23,7 @@ network.onMessage('duty', (from, bytes) => {
 createInterface({ input: process.stdin })
   .on('line', (line) => {
     registered = JSON.parse(line)
-    node.setPeers(registered)
+    node.follow(oneCluster(registered))
   })
   .on('close', () => process.exit())
 setInterval(() => {

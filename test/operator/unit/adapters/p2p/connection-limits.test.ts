@@ -17,7 +17,7 @@ import { STREAM_WINDOW } from '../../../../../operator/adapters/p2p/limits.ts'
 import { boundedYamux } from '../../../../../operator/adapters/p2p/muxer.ts'
 import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import { PeerBudget } from '../../../../../operator/adapters/p2p/peer-budget.ts'
-import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { oneCluster, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { recordingLog } from '../../duties/support.ts'
 import { answerPings } from './test-nodes.ts'
@@ -61,7 +61,7 @@ async function startNode(test: TestContext, self: number) {
 /** A node, and a registered producer that writes what it likes below libp2p's streams. */
 async function setUp(test: TestContext, { namesMuxer = true } = {}) {
   const victim = await startNode(test, 1)
-  victim.node.setPeers([await registeredAt(2)])
+  victim.node.follow(oneCluster([await registeredAt(2)]))
   const layers = {} as { socket: MessageStream; decrypted: MessageStream }
   const tapped: ReturnType<typeof noise> = (components) => {
     const inner = noise()(components)

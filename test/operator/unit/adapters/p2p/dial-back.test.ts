@@ -9,7 +9,7 @@ import { DIAL_BACK, DialBack } from '../../../../../operator/adapters/p2p/dial-b
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
 import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
-import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { oneCluster, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { answerPings } from './test-nodes.ts'
 
@@ -31,7 +31,7 @@ describe('DialBack', () => {
       // Nobody listens there, as behind a firewall.
       registeredAt(3),
     ])
-    for (const node of [open, other, closed]) node.setPeers(registered)
+    for (const node of [open, other, closed]) node.follow(oneCluster(registered))
     await until('answers', () => open.reached()?.of === 2 && closed.reached() !== undefined, 20_000)
     const [well, badly] = [open.reached(), closed.reached()]
     assert.ok(well !== undefined && well.of > 0 && well.by === well.of, JSON.stringify(well))
@@ -51,7 +51,7 @@ describe('DialBack', () => {
     })
     t.after(() => peer.stop())
     await answerPings(peer)
-    node.setPeers([await registeredAt(2, placeOf(peer.getMultiaddrs()[0]))])
+    node.follow(oneCluster([await registeredAt(2, placeOf(peer.getMultiaddrs()[0]))]))
     await until('connected', () => peer.getConnections().length === 1)
     const [connection] = peer.getConnections()
     assert.ok(connection !== undefined)

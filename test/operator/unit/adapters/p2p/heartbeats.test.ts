@@ -15,7 +15,7 @@ import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identit
 import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import type { Connection } from '../../../../../operator/adapters/p2p/types.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
-import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { oneCluster, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { answerPings } from './test-nodes.ts'
 
@@ -46,14 +46,14 @@ async function bare(t: TestContext, producer: number) {
 /** Connects nodes of producer 1 to producer 2, one after the other. */
 async function connect(nodes: readonly P2pNetwork[], address: unknown): Promise<void> {
   for (const node of nodes) {
-    node.setPeers([await registeredAt(2, placeOf(address))])
+    node.follow(oneCluster([await registeredAt(2, placeOf(address))]))
     await until('connected', () => node.status()[0]?.connected === true)
   }
 }
 
 async function honestPeer(t: TestContext): Promise<P2pNetwork> {
   const peer = await start(t, 2)
-  peer.setPeers([await registeredAt(1)])
+  peer.follow(oneCluster([await registeredAt(1)]))
   return peer
 }
 

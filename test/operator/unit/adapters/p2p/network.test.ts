@@ -14,7 +14,7 @@ import { frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
 import { CHANNEL_LIMITS, CONNECTION_LIMITS, STREAM_WINDOW } from '../../../../../operator/adapters/p2p/limits.ts'
 import type { Network } from '../../../../../operator/core/ports/network.ts'
-import { operatorOf, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { oneCluster, operatorOf, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { answerPings, placeOf, testNodes } from './test-nodes.ts'
 import { stopClock } from './town.ts'
@@ -28,7 +28,7 @@ describe('Network over libp2p', () => {
   it('carries messages between the producers of two nodes, and of one', async () => {
     const [one, two] = await Promise.all([startNode([1, 2]), startNode([3, 4])])
     const registered = await Promise.all([1, 2, 3, 4].map((id) => registeredAt(id, placeOf(id < 3 ? one : two), id < 3 ? 1 : 3)))
-    for (const node of [one, two]) node.setPeers(registered)
+    for (const node of [one, two]) node.follow(oneCluster(registered))
     const got: string[] = []
     const of = (id: number): Network => (id < 3 ? one : two).of(toProducerId(id))
     for (const id of [1, 2, 3, 4]) of(id).onMessage('duty', (from, message) => got.push(`${from} to ${id}: ${text(message)}`))
@@ -50,7 +50,7 @@ describe('Network over libp2p', () => {
   it('ends a connection that has gone silent while it sends, and keeps that of a peer that only has nothing to say', async () => {
     const [node, quiet, gone] = await Promise.all([start(1), start(2), rogue(3)])
     const registered = [await addressOf(node), await addressOf(quiet), await registeredAt(3)]
-    for (const member of [node, quiet]) member.setPeers(registered)
+    for (const member of [node, quiet]) member.follow(oneCluster(registered))
     const connection = await gone.dial(multiaddr(node.addresses()[0]))
     await until('connected', () => node.status().every(({ connected }) => connected))
     ;(connection as unknown as { readonly maConn: { pause(): void } }).maConn.pause()
@@ -71,7 +71,7 @@ describe('Network over libp2p', () => {
     // It has the same peer id and listens elsewhere.
     const next = await start(2)
     next.onMessage('duty', (_, message) => got.push(`next ${text(message)}`))
-    next.setPeers(await Promise.all([a, b].map(addressOf)))
+    next.follow(oneCluster(await Promise.all([a, b].map(addressOf))))
     await until('connected', () => next.status().every(({ connected }) => connected))
     await until('the new process hears', () => {
       a.send(b.self, 'duty', bytes('two'))
@@ -83,7 +83,7 @@ describe('Network over libp2p', () => {
   it('takes no message from a node in the name of a producer that has registered another one', async () => {
     const honest = await start(1)
     const bad = await rogue(3)
-    honest.setPeers([await registeredAt(2), await registeredAt(3), await registeredAt(4, undefined, 3)])
+    honest.follow(oneCluster([await registeredAt(2), await registeredAt(3), await registeredAt(4, undefined, 3)]))
     const got: string[] = []
     honest.onMessage('duty', (from, message) => got.push(`${from} ${text(message)}`))
     const stream = await bad.dialProtocol(multiaddr(honest.addresses()[0] ?? ''), '/open-pools/duty/2')
@@ -154,7 +154,7 @@ describe('Network over libp2p', () => {
     const target = multiaddr(a.addresses()[0] ?? '')
     await stranger.dial(target).catch(() => undefined)
     await until('stranger gone', () => stranger.getConnections().every(({ status }) => status !== 'open'))
-    a.setPeers([])
+    a.follow(oneCluster([]))
     await until('removed peer gone', () => b.status().every(({ connected }) => !connected))
     const got: string[] = []
     a.onMessage('duty', (_, message) => got.push(text(message)))
@@ -174,14 +174,16 @@ describe('Network over libp2p', () => {
       address,
     })
     const proof = victim.address.split('#')[1]
-    a.setPeers([
-      thief,
-      odd(2, 'nonsense'),
-      odd(3, '/ip4/127.0.0.1/tcp/1'),
-      odd(6, '/ip4/127.0.0.1/tcp/1/p2p/'.padEnd(5000, 'x')),
-      odd(7, `/ip4/127.0.0.1/tcp/1/p2p/${a.peerId}#${proof}`),
-      victim,
-    ])
+    a.follow(
+      oneCluster([
+        thief,
+        odd(2, 'nonsense'),
+        odd(3, '/ip4/127.0.0.1/tcp/1'),
+        odd(6, '/ip4/127.0.0.1/tcp/1/p2p/'.padEnd(5000, 'x')),
+        odd(7, `/ip4/127.0.0.1/tcp/1/p2p/${a.peerId}#${proof}`),
+        victim,
+      ]),
+    )
     assert.deepEqual(
       a.status().map(({ producers }) => producers),
       [[5]],
@@ -196,7 +198,7 @@ describe('Network over libp2p', () => {
     it(`drops a registered peer that sends ${name}, for a while, and serves the others`, async () => {
       const [a, b] = await pair()
       const bad = await rogue(3)
-      a.setPeers([await addressOf(b), await registeredAt(3)])
+      a.follow(oneCluster([await addressOf(b), await registeredAt(3)]))
       const target = multiaddr(a.addresses()[0] ?? '')
       const stream = await bad.dialProtocol(target, '/open-pools/duty/2')
       stream.send(bytesOf())
@@ -215,7 +217,7 @@ describe('Network over libp2p', () => {
   it('drops a registered peer that sends without end, while another peer is served', async (test) => {
     const [a, b] = await pair()
     const bad = await rogue(3)
-    a.setPeers([await addressOf(b), await registeredAt(3)])
+    a.follow(oneCluster([await addressOf(b), await registeredAt(3)]))
     let fromBad = 0
     let fromGood = 0
     a.onMessage('duty', (from) => {
@@ -240,7 +242,7 @@ describe('Network over libp2p', () => {
   it('drops a registered peer that opens streams without end', async () => {
     const [a, b] = await pair()
     const bad = await rogue(3)
-    a.setPeers([await addressOf(b), await registeredAt(3)])
+    a.follow(oneCluster([await addressOf(b), await registeredAt(3)]))
     const connection = await bad.dial(multiaddr(a.addresses()[0] ?? ''))
     let opened = 0
     while (connection.status === 'open' && opened < 1000) {
@@ -266,7 +268,7 @@ describe('Network over libp2p', () => {
     raw.add(deaf)
     await answerPings(deaf)
     await deaf.handle('/open-pools/duty/2', (stream) => stream.pause())
-    a.setPeers([await addressOf(b), await registeredAt(3, String(deaf.getMultiaddrs()[0]).replace(/\/p2p\/.*/, ''))])
+    a.follow(oneCluster([await addressOf(b), await registeredAt(3, String(deaf.getMultiaddrs()[0]).replace(/\/p2p\/.*/, ''))]))
     await until('connected', () => a.status().every(({ connected }) => connected))
     const { message, bytes: limit } = CHANNEL_LIMITS.duty
     const [kept, largest] = [(limit.burst + 2 * STREAM_WINDOW) / message, new Uint8Array(message)]
@@ -286,7 +288,7 @@ describe('Network over libp2p', () => {
     await until('lost', () => a.status().every(({ connected }) => !connected))
     a.send(b.self, 'duty', bytes('lost'))
     const again = await start(2, listen)
-    again.setPeers([await addressOf(a)])
+    again.follow(oneCluster([await addressOf(a)]))
     const got: string[] = []
     again.onMessage('duty', (_, message) => got.push(text(message)))
     await until('connected again', () => a.status().every(({ connected }) => connected))

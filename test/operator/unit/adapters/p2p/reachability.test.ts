@@ -10,7 +10,7 @@ import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import { Dialable, MOST_TARGETS, ownKindsOf, type Reach, reachOf } from '../../../../../operator/adapters/p2p/reachability.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
-import { peerIdOf, registeredAt } from '../../../../support/adapters/peers.ts'
+import { oneCluster, peerIdOf, registeredAt } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import '../../../../support/steady-time.ts'
 
@@ -93,7 +93,7 @@ describe('where a node may dial', () => {
     const hosts = ['ip4/127.0.0.1', 'dns4/localhost', 'ip6/::ffff:127.0.0.1']
     const peers = await Promise.all(hosts.map((host, place) => registeredAt(place + 2, `/${host}/tcp/${port}`)))
     try {
-      network.setPeers(peers)
+      network.follow(oneCluster(peers))
       await until('all were refused', () => log.lines.filter((line) => line.startsWith('peer not dialed')).length === hosts.length)
       await delay(600)
       assert.deepEqual(knocks, [])
@@ -101,7 +101,7 @@ describe('where a node may dial', () => {
 
       // Registered on this machine itself, it dials others on it.
       const own = await registeredAt(1, '/ip4/127.0.0.1/tcp/9000')
-      network.setPeers([own, ...peers])
+      network.follow(oneCluster([own, ...peers]))
       await until('a knock', () => knocks.length > 0)
     } finally {
       await network.close()

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { registeredAt } from '../../../../support/adapters/peers.ts'
+import { oneCluster, registeredAt } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { testNodes } from './test-nodes.ts'
 
@@ -18,7 +18,7 @@ describe('Network among strangers that keep silent', () => {
   })
   it('lets a registered producer in, though they hold more connections open than there are places', async () => {
     const a = await start(1)
-    a.setPeers([await registeredAt(2)])
+    a.follow(oneCluster([await registeredAt(2)]))
     const port = Number(/tcp\/(\d+)/.exec(a.addresses()[0] ?? '')?.[1])
     // Not more in a second than libp2p takes of one host.
     for (let batch = 0; batch < 2; batch++) {
@@ -26,7 +26,7 @@ describe('Network among strangers that keep silent', () => {
       await delay(1_050)
     }
     const restarted = await start(2)
-    restarted.setPeers([await addressOf(a)])
+    restarted.follow(oneCluster([await addressOf(a)]))
     await until('connected', () => a.status().every(({ connected }) => connected), 5_000)
   })
 
@@ -43,9 +43,11 @@ describe('Network among strangers that keep silent', () => {
     await once(silent, 'listening')
     const { port } = silent.address() as AddressInfo
     const [a, b] = [await start(1), await start(2)]
-    b.setPeers([await registeredAt(1)])
+    b.follow(oneCluster([await registeredAt(1)]))
     const others = await Promise.all(Array.from({ length: 120 }, (_, at) => registeredAt(100 + at)))
-    a.setPeers([...others.map((one) => ({ ...one, address: one.address.replace('/tcp/1/', `/tcp/${port}/`) })), await addressOf(b)])
+    a.follow(
+      oneCluster([...others.map((one) => ({ ...one, address: one.address.replace('/tcp/1/', `/tcp/${port}/`) })), await addressOf(b)]),
+    )
     await until('connected', () => a.status().some(({ connected }) => connected), 4_000)
   })
 })

@@ -11,7 +11,7 @@ import { PING } from '../../../../../operator/adapters/p2p/link.ts'
 import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import type { Network } from '../../../../../operator/core/ports/network.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
-import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { oneCluster, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import '../../../../support/steady-time.ts'
 
@@ -50,7 +50,7 @@ export function testNodes() {
   async function mesh(size: number): Promise<TestNode[]> {
     const members = await Promise.all(Array.from({ length: size }, (_, at) => start(at + 1)))
     const registered = await Promise.all(members.map(addressOf))
-    for (const member of members) member.setPeers(registered)
+    for (const member of members) member.follow(oneCluster(registered))
     await until('mesh', () => members.every((member) => member.status().every(({ connected }) => connected)))
     return members
   }

@@ -3,10 +3,10 @@ import { describe, it, type TestContext } from 'node:test'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
 import { type HeartbeatReport, Heartbeats } from '../../../../../operator/adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { oneCluster, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
+import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import { assertNoDoppelganger, HEARTBEAT_MS, watchDoppelgangers } from '../../../../../operator/app/node/doppelganger.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
-import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
+import { oneCluster, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { recordingLog as dutyLog, settle, slot, TestClock } from '../../duties/support.ts'
 import '../../../../support/steady-time.ts'
@@ -45,7 +45,7 @@ describe('an operator that starts', { concurrency: true }, () => {
     const [{ node: doppelganger }, { node: peer, card }] = await Promise.all([start(t, 1), start(t, 2)])
     // Nobody listens at the addresses of producers 1 and 3.
     const peers = [await registeredAt(1), card, await registeredAt(3)]
-    for (const node of [doppelganger, peer]) node.setPeers(peers)
+    for (const node of [doppelganger, peer]) node.follow(oneCluster(peers))
     await until('connected', () => [doppelganger, peer].every((node) => node.status()[0]?.connected))
     await doppelganger.beat(slot(77), AbortSignal.timeout(10_000))
     await assert.rejects(look(peers), { code: 'DOPPELGANGER', message: /is connected to peers since 1970-.*: stop it first/ })
