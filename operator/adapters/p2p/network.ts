@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { OpenPoolsError, reasonOf } from '../../../client/errors.ts'
@@ -26,6 +27,8 @@ import type { Components, Connection, Stream } from './types.ts'
 
 /** Members that get the heartbeats of this node, beside its witnesses. */
 const MEMBERS_TOLD = 4
+/** Milliseconds until a registered port that was taken is tried again. They double. */
+const LISTEN_AGAIN_MS = { first: 1_000, last: 600_000 }
 
 /**
  * Says why the peer network cannot start.
@@ -157,13 +160,13 @@ export async function startNetwork(options: NetworkOptions) {
   }
 
   const ports = new Set<string>()
+  const closing = new AbortController()
   /** Listens at the ports that this node has registered, unless it was told where. */
   const listenAsRegistered = (): void => {
     for (const port of listen.length > 0 ? [] : ownPlaces.flatMap((place) => place.getComponents()[1]?.value ?? [])) {
       if (ports.has(port)) continue
       ports.add(port)
-      const failed = (error: unknown) => log.error('others reach this operator only through relays', { reason: reasonOf(error) })
-      listenOn(host, multiaddr(`/ip4/0.0.0.0/tcp/${port}`), log).catch(failed)
+      listenWhenFree(host, multiaddr(`/ip4/0.0.0.0/tcp/${port}`), log, closing.signal).catch(() => undefined)
     }
   }
 
@@ -236,10 +239,23 @@ export async function startNetwork(options: NetworkOptions) {
     follow,
 
     async close(): Promise<void> {
+      closing.abort()
       clearInterval(ticks)
       peers.close()
       await node.stop()
     },
+  }
+}
+
+/** Tries `listenOn` until it works, and logs each failure. Throws if the signal aborts. */
+async function listenWhenFree(host: Host, given: Multiaddr, log: Log, signal: AbortSignal): Promise<void> {
+  for (let waitMs = LISTEN_AGAIN_MS.first; ; waitMs = Math.min(LISTEN_AGAIN_MS.last, 2 * waitMs)) {
+    try {
+      return await listenOn(host, given, log)
+    } catch (error) {
+      log.error('others cannot dial this operator', { reason: reasonOf(error), againInSeconds: waitMs / 1_000 })
+    }
+    await sleep(waitMs, undefined, { signal, ref: false })
   }
 }
 

@@ -19,8 +19,11 @@ const CIRCUITS = 2
 const NEXT_RELAY_MS = 2_000
 /** Relays that are asked for one peer at a time: more than the members that may lie. */
 const MOST_PENDING = 6
-/** Milliseconds until a relay is asked for the same peer again. They double. */
-const ASK_AGAIN_MS = { first: 2_000, last: 60_000 }
+/**
+ * Milliseconds until a relay is asked for the same peer again. They double. A new connection to the
+ * relay only shortens them: the peer counts each circuit, and would refuse this node for too many.
+ */
+const ASK_AGAIN_MS = { first: 2_000, last: 60_000, reconnected: 8_000 }
 
 export type Dialer = {
   readonly peerId: string
@@ -47,7 +50,7 @@ export class Paths {
   #dialAt = 0
   /** Dials since the last direct connection that worked. */
   #dials = 0
-  /** When each relay was last asked, and the pause that follows while it keeps that connection. */
+  /** When each relay was last asked, on which connection, and the pause that follows. */
   readonly #asked = new WeakMap<Peer, { readonly at: number; readonly pauseMs: number; readonly connection: string }>()
   /** When the dials through relays began that have not ended. */
   readonly #pending = new Map<Peer, number>()
@@ -131,7 +134,7 @@ export class Paths {
       const { direct, node: via } = relay
       if (direct === undefined || this.#pending.has(relay) || links.some(({ connection }) => relayOf(connection) === via.peerId)) return []
       const { at = 0, pauseMs = 0, connection } = this.#asked.get(relay) ?? {}
-      const waitMs = connection === direct.id ? pauseMs : 0
+      const waitMs = connection === direct.id ? pauseMs : Math.min(pauseMs, ASK_AGAIN_MS.reconnected)
       return now < at + waitMs ? [] : [{ relay, direct, at, waitMs, rank: hash('sha256', this.#dialer.peerId + node.peerId + via.peerId) }]
     })
     for (const { relay, direct, waitMs } of free.sort((a, b) => a.at - b.at || (a.rank < b.rank ? -1 : 1))) {

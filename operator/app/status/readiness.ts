@@ -21,6 +21,7 @@ export type ObstacleCode =
   | 'PRODUCER_LEFT'
   | 'RECORDS_LOST'
   | 'NOT_SERVED'
+  | 'NOT_REGISTERED'
   | 'BEACON_NODE'
   | 'EXECUTION_CLIENT'
   | 'NODE_CHECK'
@@ -146,6 +147,7 @@ export class Readiness {
     const { selves, chain, network, beacon, faults, lost = [] } = this.#sources
     const obstacles: Obstacle[] = lost.map((reason) => ({ code: 'RECORDS_LOST', reason }))
     if (network !== undefined && lost.length === 0) obstacles.push(...unserved(this.#sources, network.peerId))
+    if (network !== undefined) obstacles.push(...unregistered(this.#sources, network.peerId))
     if (chain !== undefined && selves?.every((self) => isDone(chain, self))) {
       obstacles.push({
         code: 'PRODUCER_LEFT',
@@ -210,6 +212,16 @@ const unserved = ({ chain, selves }: ReadinessSources, peerId: string): readonly
   [...(chain?.view().head.producers.values() ?? [])]
     .filter((one) => !one.isGone && !selves?.includes(one.id) && hasPeerId(one, peerId))
     .map(({ id }) => ({ code: 'NOT_SERVED', reason: `producer ${id} is registered for this node, but not served: restart the operator` }))
+
+/** Finds the first producer of this node that has registered another peer id. */
+function unregistered({ chain, selves = [] }: ReadinessSources, peerId: string): readonly Obstacle[] {
+  if (chain === undefined) return []
+  const { producers } = chain.view().head
+  const id = selves.find((self) => producers.get(self)?.peerAddress.includes(peerId) === false && !isDone(chain, self))
+  if (id === undefined) return []
+  const reason = `producer ${id} has registered another peer id, so no member accepts this operator: if that lasts, check its gas and restart it`
+  return [{ code: 'NOT_REGISTERED', reason }]
+}
 
 const slotsText = (count: number): string => (count === 1 ? '1 slot' : `${count} slots`)
 

@@ -2,11 +2,13 @@ import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { CONNECTION_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
 import { TICK_MS } from '../../../../../operator/adapters/p2p/link.ts'
 import { Paths } from '../../../../../operator/adapters/p2p/paths.ts'
 import { Peer } from '../../../../../operator/adapters/p2p/peer.ts'
 import { GuestBudget } from '../../../../../operator/adapters/p2p/peer-budget.ts'
 import type { Connection } from '../../../../../operator/adapters/p2p/types.ts'
+import { CHANNELS } from '../../../../../operator/core/ports/network.ts'
 
 const LIARS = ['liar 1', 'liar 2', 'liar 3', 'liar 4', 'liar 5']
 const VOTE = { from: toProducerId(1), to: toProducerId(2), bytes: Uint8Array.of(1) }
@@ -64,6 +66,17 @@ describe('five members that lie as relays', () => {
     isBack = true
     await pass(10, advance)
     assert.deepEqual([peer.status.connected, peer.relays], [true, ['honest']])
+  })
+
+  it('cannot make a node build circuits until its peer refuses it for too many requests', async (t) => {
+    const { peer, pass } = hiddenMember(t)
+    let made = 0
+    // Each lets the circuit be made, ends it, and connects again.
+    const advance = asking(peer, LIARS.map(relayNamed), (relay) => Object.assign(relay, { direct: { id: String(made++) } }))
+    const SECONDS = 120
+    await pass(SECONDS, advance)
+    // The peer counts the connection, the ping of yamux, and the streams of pings and channels.
+    assert.ok(made * (3 + CHANNELS.length) < SECONDS * CONNECTION_LIMITS.requests.perSecond, `${made} circuits were made`)
   })
 
   it('cannot keep both circuits, and hold back each vote', async (t) => {

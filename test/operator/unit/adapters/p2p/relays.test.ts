@@ -93,12 +93,16 @@ describe('nodes without an open port', { concurrency: true }, () => {
     await arrives(early, late)
   })
 
-  it('know it when nobody has an open port, and listen once they register one', async (t) => {
+  it('know it when nobody has an open port, and listen once they have registered one, and it is free', async (t) => {
     const [a, b] = await town(t, ['hidden', 'hidden'], [[1, 2]])
     assert.deepEqual([a.node.hasRelay(), statusOf(a, b)?.connected], [false, false])
     const [port] = await freePorts({ host: '127.0.0.1', count: 1 })
+    const other = createServer().listen(port, '0.0.0.0')
+    await once(other, 'listening')
     const cards = a.cards.with(1, await registeredAt(2, `/dns/localhost/tcp/${port}`))
-    for (const { node, self } of [b, a]) node.follow(viewOf(self, cards, [[1, 2]]))
+    b.node.follow(viewOf(2, cards, [[1, 2]]))
+    await until('the error', () => b.log.lines.some((text) => text.includes('the port is taken')), SLOW_MS).finally(() => other.close())
+    a.node.follow(viewOf(1, cards, [[1, 2]]))
     await arrives(a, b)
     assert.ok(a.node.hasRelay())
   })

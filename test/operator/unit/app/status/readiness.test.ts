@@ -87,6 +87,19 @@ describe('readiness', () => {
     assert.deepEqual(readiness.obstacles(), [{ code: 'NOT_SERVED', reason }])
   })
 
+  it('is not there while the chain has another peer id for a producer, which no member would accept', async () => {
+    const { readiness, codes } = await running()
+    const producers = new Map([
+      [1, { id: 1, isGone: false, peerAddress: '/ip4/1.2.3.4/tcp/1/p2p/old' }],
+      [2, { id: 2, isGone: true, peerAddress: '/p2p/old' }],
+    ])
+    const chain = { view: () => ({ head: { producers, pools: new Map() } }), onChange() {} }
+    readiness.add({ selves: [1, 2], network: { peerId: 'new', hasPlace: () => true }, chain } as unknown as Partial<ReadinessSources>)
+    assert.deepEqual([codes(), readiness.canWork()], [['NOT_REGISTERED'], false])
+    producers.set(1, { id: 1, isGone: false, peerAddress: '/ip4/1.2.3.4/tcp/1/p2p/new' })
+    assert.deepEqual(codes(), [])
+  })
+
   it('is not there while the operator starts', () => {
     const clock = new TestClock()
     const readiness = new Readiness({ clock, dataDir }, new AbortController().signal)
