@@ -54,10 +54,11 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
   const peerOf = (from: number, to: number) => seen.get(from)?.peers.find(({ producers }) => producers[0] === to)
   /** Waits until these nodes have all heard each other, by messages that they sent from now on. */
   async function allHear(t: TestContext, what: string, homes: readonly number[] = ALL): Promise<void> {
-    const since = Date.now()
-    const hears = (to: number): boolean => homes.every((from) => from === to || (seen.get(to)?.heard[from] ?? 0) > since)
+    // Here `Date.now` stands still in each stall. It would be behind the clock of the nodes.
+    const since = new Date()
+    const hears = (to: number): boolean => homes.every((from) => from === to || (seen.get(to)?.heard[from] ?? 0) > since.getTime())
     await until(what, () => homes.every(hears), SLOW_MS)
-    t.diagnostic(`${what}: ${Date.now() - since} ms`)
+    t.diagnostic(`${what}: ${Number(new Date()) - since.getTime()} ms`)
   }
 
   it('meet, although one router lets only TCP through, and another one only UDP', async (t) => {
