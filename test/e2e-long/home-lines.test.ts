@@ -58,7 +58,8 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
     const since = new Date()
     const hears = (to: number): boolean => homes.every((from) => from === to || (seen.get(to)?.heard[from] ?? 0) > since.getTime())
     await until(what, () => homes.every(hears), SLOW_MS)
-    t.diagnostic(`${what}: ${Number(new Date()) - since.getTime()} ms`)
+    const end = new Date()
+    t.diagnostic(`${what}: ${end.getTime() - since.getTime()} ms`)
   }
 
   it('meet, although one router lets only TCP through, and another one only UDP', async (t) => {
