@@ -1,4 +1,5 @@
 import { formatEther, HDNodeWallet, parseEther, type Wallet } from 'ethers'
+import { waitForReceipt } from '../../../client/rpc/receipt.ts'
 import type { Connected } from '../../../deploy/chain.ts'
 import { createAccounts } from '../accounts.ts'
 import { OPERATOR_GAS } from '../operators.ts'
@@ -31,7 +32,7 @@ export const joinChainStage = (foreign: Connected & { readonly account: Wallet }
     world.screen.status('sending ETH to everybody')
     const first = await payer.getNonce('pending')
     const sent = await Promise.all(gifts.map((gift, at) => payer.sendTransaction({ ...gift, nonce: first + at })))
-    await Promise.all(sent.map((transaction) => transaction.wait()))
+    await Promise.all(sent.map(({ hash }) => waitForReceipt(provider, hash)))
     const { chainId } = await provider.getNetwork()
     return {
       added: { ...(await startWatchers(foreign)), deployer: payer, operators, stakers },
