@@ -43,6 +43,8 @@ export async function drawNodesAt(url: string, directory: Address): Promise<read
 export async function checkPort(address: string, nodes: readonly Multiaddr[]): Promise<ReturnType<typeof portFinding>> {
   const place = multiaddr(address)
   const [, , host = '', , port] = address.split('/')
+  const ips = await new Dialable().ipsOf(place)
+  if (ips.length === 0) return { found: `${host} has no IP address`, advice: 'check the spelling of that name, and its entry in the DNS' }
   let arrivals = 0
   // A dial that was asked for sends nothing. This program's own request, sent to itself, does.
   const server = createServer((socket) => {
@@ -52,7 +54,6 @@ export async function checkPort(address: string, nodes: readonly Multiaddr[]): P
   await new Promise<unknown>((resolve) => server.once('error', resolve).listen(Number(port), () => resolve(true)))
   try {
     const answers = server.listening ? await Promise.all(nodes.map((node) => askForDial(node, place))) : []
-    const ips = await new Dialable().ipsOf(place)
     const of = answers.filter((ip) => ips.includes(ip ?? '')).length
     if (arrivals < of) await sleep(DIAL_MS)
     if (of > 0) return portFinding({ by: Math.min(arrivals, of), of, ...(isLoopback(place) && { isLoopback: true }) })

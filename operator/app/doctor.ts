@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { ethText } from '../../client/amounts.ts'
 import { fetchReasonOf, reasonOf } from '../../client/errors.ts'
-import type { Address } from '../../client/ids.ts'
+import type { Address, Root } from '../../client/ids.ts'
 import { CHECK_IN_OBSTACLES } from '../../client/operator/check-ins.ts'
 import { statusSentence } from '../../client/rpc/http-status.ts'
 import { toAmount } from '../../client/rpc/quantity.ts'
@@ -23,7 +23,7 @@ import { checkPort, drawNodes } from './doctor-port.ts'
 import { callTo, readNetwork } from './node/execution.ts'
 import { relaysOf } from './relays.ts'
 import { freeBytes } from './status/disk-space.ts'
-import { LOW_BALANCE, NO_PORT, portFinding, readStatus } from './status/table.ts'
+import { LOW_BALANCE, portFindingOf, readStatus } from './status/table.ts'
 import type { OperatorStatus, ProducerStatus } from './status.ts'
 
 export type Checkup = {
@@ -56,7 +56,8 @@ const GIB = 2 ** 30
 export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
   const { address, relayUrl, directory } = checkup
   const status = await statusOf(checkup)
-  const { reached = null, hasAddress, producers = [] } = typeof status === 'object' ? status : {}
+  const { reached = null, producers = [] } = typeof status === 'object' ? status : {}
+  const port = typeof status === 'object' ? portFindingOf(status) : undefined
   const signal = AbortSignal.timeout(60_000)
   const beacons = named('beacon node', checkup.beaconUrls, (url) => loadBeaconSpec(url, signal))
   const clients = named('execution client', checkup.rpcUrls, (url) => ChainRpc.connect({ url }, signal))
@@ -72,11 +73,9 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
     ['network', () => networkFinding(checkup.directory, { beacons, clients }, signal)],
     ...(relayUrl === undefined ? [] : [['relay', () => relayFinding(relayUrl, clients)] as const]),
     ['gas', async () => gasFinding(await firstOf(clients), checkup.dataDir)],
-    ...(reached === null ? [] : [['port', () => ({ what: 'port', ...portFinding(reached) })] as const]),
-    ...(reached !== null || !address
-      ? []
-      : [['port', () => dialFinding(address, readerOf(directory, clients, signal).then(drawNodes))] as const]),
-    ...(!address && hasAddress === false ? [['port', () => ({ what: 'port', found: NO_PORT })] as const] : []),
+    reached === null && address
+      ? ['port', () => dialFinding(address, readerOf(directory, clients, signal).then(drawNodes))]
+      : ['port', () => (port === undefined ? [] : { what: 'port', ...port })],
     ['operator', async () => (typeof status === 'string' ? absenceFinding(status, checkup, clients, signal) : readinessFindings(status))],
     ...producers.filter(({ bondFreeAt }) => bondFreeAt === null).map((one) => ['check-in', () => checkInFinding(one)] as const),
     ['disk', () => diskFinding(checkup.dataDir)],
@@ -143,11 +142,20 @@ async function relayFinding(relayUrl: string, clients: Nodes['clients']): Promis
   const advice = `use a relay of chain ${chainId} that the other members know`
   if (key !== '' && !relaysOf(chainId, relayUrl).has(toPublicKey(key))) return { what, found: 'has an unknown key', advice }
   const sold = await ask(LAST_SOLD)
-  const [last] = sold.ok ? JSON.parse(await readText(sold, MOST_CHARACTERS)) : []
+  const last = sold.ok ? parentHashIn(await readText(sold, MOST_CHARACTERS)) : undefined
   // A program such as mev-boost does not tell this.
   if (last === undefined) return { what, found: `answers, and does not tell its chain. It has to be ${chainId}` }
-  if ((await rpc.block(toRoot(last.parent_hash))) !== undefined) return { what, found: `answers, of chain ${chainId}` }
+  if ((await rpc.block(last)) !== undefined) return { what, found: `answers, of chain ${chainId}` }
   return { what, found: 'sells blocks that the execution client does not know', advice: `if that is synced, ${advice}` }
+}
+
+/** Returns the parent of the first payload in a relay's list. Undefined for any other answer. */
+function parentHashIn(answer: string): Root | undefined {
+  try {
+    return toRoot(JSON.parse(answer)[0].parent_hash)
+  } catch {
+    return undefined
+  }
 }
 
 async function gasFinding(rpc: ChainRpc, dataDir: string): Promise<Finding> {

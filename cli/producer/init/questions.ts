@@ -165,7 +165,7 @@ export async function askAll(flags: InitFlags & { readonly dataDir: string }, ca
       text: `If port ${DEFAULT_PORT} is open: this machine’s public IP address or DNS name (Enter: other operators relay for it)`,
       read: parseReachable,
       async check(value) {
-        if (value === '') return 'ok address: none. Other operators relay for this one'
+        if (value === '') return 'ok address: none. This operator will ask others to relay for it'
         // Loaded only when needed, because libp2p is large.
         const { assertReachable } = await import('../../../operator/app/account/register.ts')
         const { checkPort, drawNodesAt } = await import('../../../operator/app/doctor-port.ts')

@@ -63,7 +63,8 @@ function gasLines(gas: OperatorStatus['gas'], now: number): readonly (readonly [
   ]
 }
 
-export const LOOPBACK_ADVICE = 'the address is of this machine alone: check that --listen names the same'
+export const LOOPBACK_ADVICE =
+  'the address is of this machine alone: check that --listen names the same, and that no other program has the port'
 
 /** Says whether others reach this operator's port, and what to do if most do not. */
 export function portFinding({ by, of, isLoopback }: Reached): { readonly found: string; readonly advice?: string } {
@@ -73,12 +74,13 @@ export function portFinding({ by, of, isLoopback }: Reached): { readonly found: 
     : { found }
 }
 
-/** What is said of the port of an operator that has registered no address. */
-export const NO_PORT = 'none needed: other operators relay for this one'
-
-function portText({ hasAddress, reached }: OperatorStatus): string {
-  if (hasAddress === false) return NO_PORT
-  return reached === null ? '–' : Object.values(portFinding(reached)).join(': ')
+/** Returns what a running operator knows of its port. Undefined before it has read the chain. */
+export function portFindingOf({ hasAddress, reached = null, notReady }: OperatorStatus): ReturnType<typeof portFinding> | undefined {
+  if (reached !== null && hasAddress !== false) return portFinding(reached)
+  if (hasAddress === true) return { found: 'no other operator has dialed it yet' }
+  if (hasAddress !== false) return undefined
+  const isRelayed = notReady.every(({ code }) => code !== 'NO_RELAY' && code !== 'STARTING')
+  return { found: isRelayed ? 'none needed: other operators relay for this one' : 'none, and no operator relays for this one yet' }
 }
 
 function peersText({ peersConnected, peersKnown, peersRelayed, circuits }: OperatorStatus): string {
@@ -163,7 +165,7 @@ export function statusTable(status: OperatorStatus, now = Date.now()): readonly 
     ...gasLines(status.gas, now),
     ['backup', backupText(status, now)],
     ['peers', peersText(status)],
-    ['port', portText(status)],
+    ['port', Object.values(portFindingOf(status) ?? ['–']).join(': ')],
     ...endpoints('beacon node', status.endpoints.beacon, obstacles.has('BEACON_NODE')),
     ...endpoints('execution', status.endpoints.execution, obstacles.has('EXECUTION_CLIENT')),
     ['head', `slot ${orDash(status.head.slot)}, block ${orDash(status.head.block)}`],

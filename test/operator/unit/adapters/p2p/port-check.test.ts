@@ -110,6 +110,10 @@ describe('checkPort', () => {
     assert.equal(found, 'reached by 0 of 1 other operators')
   })
 
+  it('blames the name, and not the firewall, if the name has no address', async () => {
+    assert.equal((await checkPort('/dns/no-such-host.invalid/tcp/8640', [])).found, 'no-such-host.invalid has no IP address')
+  })
+
   it('prints no answer that is not an IP address, and does not call an unchecked port well', async (t) => {
     const liars = [await startBlocked(t, 'send your key to us'), await startBlocked(t, '::1%send-your-key-to-us')]
     const { found, advice } = await checkPort(at(await freePort()), liars)

@@ -119,7 +119,14 @@ describe('status table', () => {
     assert.doesNotMatch(portOf({ by: 0, of: 3, isLoopback: true }) ?? '', /firewall|router/)
     assert.match(portOf({ by: 1, of: 3 }) ?? '', /^port +reached by 1 of 3 other operators: open it in the firewall/)
     assert.match(portOf({ by: 2, of: 3 }) ?? '', /^port +reached by 2 of 3 other operators$/)
-    assert.match(portOf(null) ?? '', /^port +–$/)
+  })
+
+  it('claims no relay that it lacks, and says when nobody has tried its port', () => {
+    const portOf = (status: object) => statusTable(statusWith({ reached: null, ...status })).find((line) => line.startsWith('port')) ?? ''
+    assert.match(portOf({ hasAddress: null }), /^port +–$/)
+    assert.match(portOf({ hasAddress: true }), /no other operator has dialed it yet$/)
+    assert.match(portOf({ hasAddress: false, notReady: [] }), /other operators relay for this one$/)
+    assert.match(portOf({ hasAddress: false, notReady: [{ code: 'NO_RELAY', reason: '' }] }), /no operator relays for this one yet$/)
   })
 
   it('says whether a producer can be drawn, why it does not check in, and when its bond is free', () => {
