@@ -57,7 +57,6 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
   const { address, relayUrl, directory } = checkup
   const status = await statusOf(checkup)
   const { reached = null, producers = [] } = typeof status === 'object' ? status : {}
-  const port = typeof status === 'object' ? portFindingOf(status) : undefined
   const signal = AbortSignal.timeout(60_000)
   const beacons = named('beacon node', checkup.beaconUrls, (url) => loadBeaconSpec(url, signal))
   const clients = named('execution client', checkup.rpcUrls, (url) => ChainRpc.connect({ url }, signal))
@@ -67,15 +66,18 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
     const rpc = await answer
     return nodeFindings({ what, node: { rpc, directory }, well: `synced, of chain ${rpc.identity.chainId}` }, EXECUTION_CHECKS, signal)
   }
+  const portFindings = async (): Promise<readonly Finding[]> => {
+    if (reached === null && address) return [await dialFinding(address, readerOf(directory, clients, signal).then(drawNodes))]
+    const port = typeof status === 'object' ? portFindingOf(status) : undefined
+    return port === undefined ? [] : [{ what: 'port', ...port }]
+  }
   const checks: readonly (readonly [what: string, check: () => Finding | Promise<Finding | readonly Finding[]>])[] = [
     ...beacons.map((node) => [node.what, () => ofBeacon(node)] as const),
     ...clients.map((node) => [node.what, () => ofClient(node)] as const),
     ['network', () => networkFinding(checkup.directory, { beacons, clients }, signal)],
     ...(relayUrl === undefined ? [] : [['relay', () => relayFinding(relayUrl, clients)] as const]),
     ['gas', async () => gasFinding(await firstOf(clients), checkup.dataDir)],
-    reached === null && address
-      ? ['port', () => dialFinding(address, readerOf(directory, clients, signal).then(drawNodes))]
-      : ['port', () => (port === undefined ? [] : { what: 'port', ...port })],
+    ['port', portFindings],
     ['operator', async () => (typeof status === 'string' ? absenceFinding(status, checkup, clients, signal) : readinessFindings(status))],
     ...producers.filter(({ bondFreeAt }) => bondFreeAt === null).map((one) => ['check-in', () => checkInFinding(one)] as const),
     ['disk', () => diskFinding(checkup.dataDir)],
