@@ -8,6 +8,7 @@ import { filesFor } from '../../dapp/server/files.ts'
 import { shortAddress } from '../../dapp/src/format.ts'
 import { SMALL } from '../support/network/network.ts'
 import { CHROMIUM, newPage } from './support/browser.ts'
+import { untilClosed } from './support/forwarding.ts'
 import { type ServedNetwork, serveNetwork } from './support/network.ts'
 import { openPhoneWallet } from './support/phone-wallet.ts'
 import { createRelay, PROJECT_ID } from './support/relay.ts'
@@ -42,16 +43,19 @@ describe('the page with WalletConnect', { skip: CHROMIUM === undefined && 'there
     const { directory } = chain.addresses
     visit = await openVisit({ ...chain, directory, person })
     tab = await visit.tab({ presence: 'absent', isPhone: true })
-    await tab.page.route(/^https:/, async (route) => {
-      const { origin, pathname } = new URL(route.request().url())
-      reached.add(origin)
-      if (origin === NODE) return route.fulfill({ response: await route.fetch({ url: chain.rpcUrl }) })
-      const walletConnect = { projectId, rpc: `${NODE}/v1` }
-      const name = pathname.replace('/stake/', '') || 'index.html'
-      if (name === 'network.json') return route.fulfill({ json: { chainId: Number(chain.chainId), directory, walletConnect } })
-      const body = filesFor(visit.files, walletConnect).find((file) => file.name === name)?.content ?? ''
-      return route.fulfill({ body, contentType: TYPES[extname(name)] ?? 'text/plain' })
-    })
+    await tab.page.route(
+      /^https:/,
+      untilClosed(async (route) => {
+        const { origin, pathname } = new URL(route.request().url())
+        reached.add(origin)
+        if (origin === NODE) return route.fulfill({ response: await route.fetch({ url: chain.rpcUrl }) })
+        const walletConnect = { projectId, rpc: `${NODE}/v1` }
+        const name = pathname.replace('/stake/', '') || 'index.html'
+        if (name === 'network.json') return route.fulfill({ json: { chainId: Number(chain.chainId), directory, walletConnect } })
+        const body = filesFor(visit.files, walletConnect).find((file) => file.name === name)?.content ?? ''
+        return route.fulfill({ body, contentType: TYPES[extname(name)] ?? 'text/plain' })
+      }),
+    )
     const app = await newPage(visit.browser)
     await Promise.all([relay.serve(tab.page), relay.serve(app)])
     phone = await openPhoneWallet(app, { person, chainId: BigInt(chain.chainId), files: visit.files })
