@@ -61,6 +61,16 @@ describe('proofs on the local chain', () => {
       await sleep(PACE_MS)
     }
   }
+  /**
+   * Returns a state of an epoch that changes the mix. One epoch in 90 does not: its four reveals
+   * cancel out if each of its proposers has an even number of slots.
+   */
+  async function stateBeforeNewMix(epoch: number): Promise<AnchoredState> {
+    const early = await stateFrom(epoch)
+    const asked = toEpoch(epochOf(early))
+    const { state } = await stateFrom(asked + 1)
+    return state.randaoMix(asked).mix === state.randaoMix(toEpoch(asked - 1)).mix ? stateBeforeNewMix(asked + 1) : early
+  }
   /** What a contract knows of the chain, and the block root that it looks up under a time. */
   async function known({ timestamp }: Pick<AnchoredState, 'timestamp'>) {
     const { genesisValidatorsRoot, slotsPerEpoch, epochsPerHistoricalVector, values } = beacon.spec
@@ -114,7 +124,7 @@ describe('proofs on the local chain', () => {
 
   it('A35 take the mix of an epoch from any state after it, the same one, and from none before or beyond the vector', async () => {
     const { epochsPerHistoricalVector: vector } = beacon.spec
-    const early = await stateFrom(3)
+    const early = await stateBeforeNewMix(3)
     const asked = toEpoch(epochOf(early))
     assert.throws(() => early.state.randaoMix(asked), { code: 'EPOCH_OUT_OF_VECTOR' })
     const mixes = new Set<string>()
