@@ -76,7 +76,7 @@ export async function examine(checkup: Checkup): Promise<readonly Finding[]> {
     ...clients.map((node) => [node.what, () => ofClient(node)] as const),
     ['network', () => networkFinding(checkup.directory, { beacons, clients }, signal)],
     ...(relayUrl === undefined ? [] : [['relay', () => relayFinding(relayUrl, clients)] as const]),
-    ['gas', async () => gasFinding(await firstOf(clients), checkup.dataDir)],
+    ['gas', () => gasFinding(checkup, clients, signal)],
     ['port', portFindings],
     ['operator', async () => (typeof status === 'string' ? absenceFinding(status, checkup, clients, signal) : readinessFindings(status))],
     ...producers.filter(({ bondFreeAt }) => bondFreeAt === null).map((one) => ['check-in', () => checkInFinding(one)] as const),
@@ -160,7 +160,9 @@ function parentHashIn(answer: string): Root | undefined {
   }
 }
 
-async function gasFinding(rpc: ChainRpc, dataDir: string): Promise<Finding> {
+async function gasFinding(checkup: Checkup, clients: Nodes['clients'], signal: AbortSignal): Promise<Finding> {
+  const { dataDir } = checkup
+  const rpc = await firstOf(clients)
   if (!existsSync(join(dataDir, FOLDER))) {
     const advice = 'make them with "openpools init". If a signer process has them, give its --data-dir'
     return { what: 'gas', found: `cannot be checked: there are no keys in ${dataDir}`, advice }
@@ -168,9 +170,10 @@ async function gasFinding(rpc: ChainRpc, dataDir: string): Promise<Finding> {
   const { operatorAddress } = publicKeysOf(dataDir)
   const balance = toAmount('eth_getBalance', await rpc.request('eth_getBalance', [operatorAddress, 'latest']))
   const finding = { what: 'gas', found: `the operator key holds ${ethText(balance)}` }
-  return balance < LOW_BALANCE
-    ? { ...finding, advice: `send ETH to ${operatorAddress}, or let "register --fund-operator" do that` }
-    : finding
+  if (balance >= LOW_BALANCE) return finding
+  const later = 'It needs none until you register: see "register --fund-operator"'
+  if (await isUnregistered(checkup, clients, signal)) return { ...finding, found: `${finding.found}. ${later}` }
+  return { ...finding, advice: `send ETH to ${operatorAddress}` }
 }
 
 function checkInFinding({ producerId, checkedInAt, checkInObstacle }: ProducerStatus): Finding {
@@ -204,12 +207,17 @@ function readinessFindings(status: OperatorStatus | undefined): readonly Finding
 
 /** An operator has to run once it is registered. It serves no status without its signer. */
 async function absenceFinding(why: string, checkup: Checkup, clients: Nodes['clients'], signal: AbortSignal): Promise<Finding> {
-  const call = { contract: 'producers', method: 'producerOf', args: [publicKeysOf(checkup.dataDir).operatorAddress] } as const
-  const producer = await readerOf(checkup.directory, clients, signal)
+  if (await isUnregistered(checkup, clients, signal)) return { what: 'operator', found: 'is not registered yet, so it need not run' }
+  return { what: 'operator', found: 'does not run, or its signer does not', advice: why }
+}
+
+/** Does the chain say that the folder's keys are of no producer? False if it cannot be read. */
+async function isUnregistered({ dataDir, directory }: Checkup, clients: Nodes['clients'], signal: AbortSignal): Promise<boolean> {
+  const call = { contract: 'producers', method: 'producerOf', args: [publicKeysOf(dataDir).operatorAddress] } as const
+  const producer = await readerOf(directory, clients, signal)
     .then((reader) => reader.read(call))
     .catch(() => undefined)
-  if (producer === 0n) return { what: 'operator', found: 'is not registered yet, so it need not run' }
-  return { what: 'operator', found: 'does not run, or its signer does not', advice: why }
+  return producer === 0n
 }
 
 /** Asks registered nodes to dial the address. If they cannot be read, other findings say why. */

@@ -208,6 +208,10 @@ describe('operator on a real chain', () => {
     const { found = '', advice } = findings.find(({ what }) => what === 'port') ?? {}
     assert.match(found, /^reached by ([12]) of \1 other operators$/, advice)
     assert.equal(findings.find(({ what }) => what === 'operator')?.found, 'is not registered yet, so it need not run')
+    assert.deepEqual(
+      findings.find(({ what }) => what === 'gas'),
+      { what: 'gas', found: 'the operator key holds 0 ETH. It needs none until you register: see "register --fund-operator"' },
+    )
   })
 
   it('does not run beside its own doppelganger, on a copy of the folder', async () => {
