@@ -4,6 +4,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { reasonOf } from '../../../client/errors.ts'
 import type { Address, ProducerId } from '../../../client/ids.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { TokenBucket } from '../../core/token-bucket.ts'
 import { hasPlace, type PeerAddress, parsePeerAddress, placeOf } from './identity.ts'
 
 /** A registered producer, its operator, and the address that it registered. */
@@ -36,6 +37,11 @@ const COLLECT_MS = 100
 /** Producers that a draw reads at a time, and at most. */
 const DRAW_PAGE = 32
 const DRAW_READS = 1_024
+/**
+ * Changes of one producer's address that count. Each new peer id has new limits, and no offence
+ * (docs/decisions/0086-few-changes-of-an-address.md).
+ */
+export const ADDRESS_CHANGES = { burst: 3, perSecond: 1 / 600 }
 
 type Owner = {
   /** The producers that this node serves. */
@@ -55,6 +61,7 @@ export class AddressBook {
   /** The producers that this node follows, and what the registry has said about others. */
   #followed: ReadonlyMap<ProducerId, RegisteredPeer> = new Map()
   readonly #asked = new Map<ProducerId, { readonly card: RegisteredPeer | undefined; readonly at: number }>()
+  readonly #changes = new Map<ProducerId, TokenBucket>()
   #collecting: { readonly producers: Set<ProducerId>; readonly done: Promise<unknown> } | undefined
 
   constructor(owner: Owner) {
@@ -64,7 +71,7 @@ export class AddressBook {
   /** Sets the producers that this node follows. The registry is asked about those that are left. */
   follow(registered: readonly RegisteredPeer[]): void {
     if (this.#owner.registry !== undefined) for (const [producer, card] of this.#followed) this.#asked.set(producer, { card, at: 0 })
-    this.#followed = new Map(registered.map((card) => [card.producer, card]))
+    this.#followed = new Map(registered.map((card) => [card.producer, this.#heeded(card)]))
     for (const producer of this.#followed.keys()) this.#asked.delete(producer)
   }
 
@@ -142,6 +149,7 @@ export class AddressBook {
     const old = [...this.#asked].filter(([, { at }]) => now - at > READ_MS).map(([producer]) => producer)
     for (const producer of old) if (!used.has(producer)) this.#asked.delete(producer)
     for (const producer of this.#read.keys()) if (this.#cardOf(producer) === undefined) this.#read.delete(producer)
+    for (const producer of this.#changes.keys()) if (this.#cardOf(producer) === undefined) this.#changes.delete(producer)
     await this.#ask(old.filter((producer) => used.has(producer)))
   }
 
@@ -150,8 +158,20 @@ export class AddressBook {
     const cards = producers.length === 0 ? [] : await answerOf(this.#owner.registry?.read(producers))
     if (cards === undefined) return false
     const at = Date.now()
-    for (const producer of producers) this.#asked.set(producer, { card: cards.find((card) => card.producer === producer), at })
+    for (const producer of producers) {
+      const card = cards.find((one) => one.producer === producer)
+      this.#asked.set(producer, { card: card && this.#heeded(card), at })
+    }
     return true
+  }
+
+  /** Returns this card, or the known one if the producer has changed its address too often. */
+  #heeded(card: RegisteredPeer): RegisteredPeer {
+    const known = this.#cardOf(card.producer)
+    if (known === undefined || known.address === card.address) return card
+    const changes = this.#changes.get(card.producer) ?? new TokenBucket(ADDRESS_CHANGES, Date.now())
+    this.#changes.set(card.producer, changes)
+    return changes.take(1, Date.now()) ? card : known
   }
 
   #cardOf(producer: ProducerId): RegisteredPeer | undefined {

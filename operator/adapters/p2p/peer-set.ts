@@ -80,14 +80,15 @@ export class PeerSet {
   /** Takes in what the chain says now. Drops the nodes that no producer has registered any more. */
   update(peers: Peers, now: number): void {
     this.#peers = peers
-    this.#options.book.follow(peers.registered)
     for (const drawn of this.#drawn.values()) drawn.at = 0
     this.#read(now)
   }
 
   #read(now: number): void {
     if (this.#isClosed) return
-    const [{ book }, { clusters }] = [this.#options, this.#peers]
+    const [{ book }, { clusters, registered }] = [this.#options, this.#peers]
+    // An address that did not count before may count now.
+    book.follow(registered)
     const seated = book.nodesOf(clusters.flatMap(({ members }) => members))
     this.#entryOf.clear()
     for (const [id, entry] of this.#entries) {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { describe, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { ProducerId } from '../../../../../client/ids.ts'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { AddressBook, type RegisteredPeer, type Registry } from '../../../../../operator/adapters/p2p/address-book.ts'
+import { ADDRESS_CHANGES, AddressBook, type RegisteredPeer, type Registry } from '../../../../../operator/adapters/p2p/address-book.ts'
 import { addressToRegister } from '../../../../../operator/adapters/p2p/identity.ts'
 import { MOST_GUESTS } from '../../../../../operator/adapters/p2p/limits.ts'
 import type { Link } from '../../../../../operator/adapters/p2p/link.ts'
@@ -144,6 +144,59 @@ describe('the peers of a node among 10,000 producers', () => {
     const refused = later[answers.indexOf(undefined)] ?? assert.fail('nobody was refused')
     peers.update(viewOf(1, await Promise.all([1, refused].map(cardOf)), [[1, refused]]), Date.now())
     assert.ok((await admit(refused))?.isMember)
+  })
+})
+
+describe('a producer that registers another peer id in each block', () => {
+  const [LIAR, BLOCK_MS, CHANGE_MS] = [2, 12_000, 1_000 / ADDRESS_CHANGES.perSecond]
+  const BONDS = upTo(10, 5_000)
+  const movedTo = async (bond: number): Promise<RegisteredPeer> => ({
+    ...(await cardOf(LIAR)),
+    address: await addressToRegister({ address: '', seed: seedOf(bond), operator: operatorOf(LIAR) }),
+  })
+
+  /** Lets a member take the peer id of each of its other bonds. Those are guests of the node. */
+  async function moveThroughBonds(t: TestContext): Promise<PeerSet> {
+    t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
+    const { peers } = peersAmong(10_000)
+    const seat = async (card: RegisteredPeer) => peers.update(viewOf(1, [await cardOf(1), card], [[1, LIAR]]), Date.now())
+    // The registry then answers at once, also on a slow machine.
+    await Promise.all(BONDS.map(cardOf))
+    await seat(await cardOf(LIAR))
+    for (const guest of await Promise.all(BONDS.map(async (bond) => peers.admit(await peerIdOf(seedOf(bond)), toProducerId(bond))))) {
+      Object.assign(guest ?? assert.fail('refused'), { links: [{ connection: { direct: true, abort() {} } }] })
+    }
+    for (const bond of BONDS) {
+      t.mock.timers.tick(BLOCK_MS)
+      await seat(await movedTo(bond))
+    }
+    return peers
+  }
+
+  it('gives the limits of a member to few of its guests, and its last address counts later', async (t) => {
+    const peers = await moveThroughBonds(t)
+    const members = () => peers.all.filter(({ isMember }) => isMember).map(({ node }) => node.producers.at(-1))
+    assert.deepEqual(members(), BONDS.slice(0, ADDRESS_CHANGES.burst))
+
+    // The chain says nothing new meanwhile.
+    t.mock.timers.tick(CHANGE_MS)
+    peers.advance(Date.now())
+    const last = await peerIdOf(seedOf(5_009))
+    await until('the last address', () => peers.get(last)?.isMember === true, 60_000)
+  })
+
+  it('is few new nodes also as a witness or a spare relay, which the node does not follow', async (t) => {
+    t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
+    let card = await cardOf(LIAR)
+    const registry = { last: async () => LIAR, read: async () => [card] }
+    const book = new AddressBook({ selves: [], peerId: '', registry, log: recordingLog() })
+    await book.draw(seedOf(1), 1)
+    const found: boolean[] = []
+    for (const bond of BONDS.slice(0, ADDRESS_CHANGES.burst + 1)) {
+      card = await movedTo(bond)
+      found.push((await book.find(await peerIdOf(seedOf(bond)), card.producer)) !== undefined)
+    }
+    assert.deepEqual(found, [true, true, true, false])
   })
 })
 
