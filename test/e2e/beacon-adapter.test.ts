@@ -4,7 +4,7 @@ import { type RunningChain, startChain } from '../../devnet/chain/start-chain.ts
 import { connectBeaconNode } from '../../ethereum/beacon/connect.ts'
 import type { BeaconNodeClient } from '../../ethereum/beacon/node.ts'
 import { bytesToHex, toEpoch, toSlot, toValidatorIndex } from '../../ethereum/core/parse.ts'
-import type { FinalizedEvent, HeadEvent, IncludedCommittee } from '../../ethereum/core/ports/beacon.ts'
+import type { AttestationDataValue, FinalizedEvent, HeadEvent, IncludedCommittee } from '../../ethereum/core/ports/beacon.ts'
 import { lateAttestation } from '../../operator/duties/late-attestation.ts'
 import { interview } from '../operator/fuzz/beacon.ts'
 import { LyingRelay } from '../operator/fuzz/relay.ts'
@@ -21,6 +21,16 @@ describe('beacon node adapter on a real chain', () => {
   const stop = new AbortController()
   const heads: HeadEvent[] = []
   const finalized: FinalizedEvent[] = []
+
+  /**
+   * Waits for a head at a place in its epoch, which ends a row of blocks. A busy machine leaves slots out, and nobody attests in those.
+   */
+  async function endOfRow({ place, blocks }: { readonly place: number; readonly blocks: number }): Promise<HeadEvent> {
+    const fits = ({ slot }: HeadEvent, at: number): boolean =>
+      slot % node.spec.slotsPerEpoch === place && heads[at + 1 - blocks]?.slot === slot + 1 - blocks
+    await until(`${blocks} blocks in a row`, () => fits(heads.at(-1) as HeadEvent, heads.length - 1))
+    return heads.findLast(fits) as HeadEvent
+  }
 
   before(async () => {
     chain = await startChain({ entryQueueEpochs: 0 })
@@ -46,11 +56,12 @@ describe('beacon node adapter on a real chain', () => {
   })
 
   it('finds each attester of an epoch included, at the committee position of its duty', async () => {
-    const epoch = toEpoch(3)
+    const { slotsPerEpoch } = node.spec
+    const epoch = toEpoch((await endOfRow({ place: 0, blocks: slotsPerEpoch + 1 })).slot / slotsPerEpoch - 1)
     const { duties } = await node.attesterDuties(epoch, VALIDATORS)
     assert.equal(duties.length, VALIDATORS.length)
     const seen: IncludedCommittee[] = []
-    for (let slot = epoch * node.spec.slotsPerEpoch; slot < (epoch + 2) * node.spec.slotsPerEpoch; slot++) {
+    for (let slot = epoch * slotsPerEpoch; slot < (epoch + 2) * slotsPerEpoch; slot++) {
       const header = await node.header(String(slot))
       if (header !== undefined) seen.push(...(await node.includedAttesters(header.root)))
     }
@@ -66,25 +77,23 @@ describe('beacon node adapter on a real chain', () => {
     const { attestationDataToSsz } = await import('../../ethereum/beacon/attestations.ts')
     const { ssz } = await import('../../ethereum/ssz.ts')
     const { slotsPerEpoch } = node.spec
-    const isEarly = (): boolean => (heads.at(-1)?.slot ?? 0) % slotsPerEpoch === 1
-    await until('a head early in its epoch', isEarly)
-    const head = await node.header('head')
+    const head = await node.header((await endOfRow({ place: 1, blocks: slotsPerEpoch + 2 })).block)
     const first = (Math.floor((head?.slot ?? 0) / slotsPerEpoch) - 1) * slotsPerEpoch
     const included = new Map<number, string>()
     for (let header = head; header !== undefined && header.slot > first; header = await node.header(header.parentRoot)) {
       for (const { slot, root } of await node.includedAttesters(header.root)) if (slot >= first) included.set(slot, root)
     }
     assert.ok(included.size > slotsPerEpoch, `attestations for ${included.size} slots`)
-    const isOver = (slot: number): boolean => (heads.at(-1)?.slot ?? 0) >= (Math.floor(slot / slotsPerEpoch) + 2) * slotsPerEpoch
+    /** A busy machine may take longer than a slot, or even longer than blocks take attestations. */
+    const ask = (slot: number): Promise<AttestationDataValue | undefined> =>
+      lateAttestation(node, toSlot(slot)).catch(async (error: unknown) => {
+        if (/the head changed meanwhile/.test(String(error))) return ask(slot)
+        if (((await node.header('head'))?.slot ?? 0) < (Math.floor(slot / slotsPerEpoch) + 2) * slotsPerEpoch) throw error
+        return undefined
+      })
     let compared = 0
     for (const [slot, root] of included) {
-      const ask = () => lateAttestation(node, toSlot(slot))
-      const attestation = await ask()
-        .catch(ask)
-        .catch((error: unknown) => {
-          // A busy machine may take longer than blocks take attestations.
-          if (!isOver(slot)) throw error
-        })
+      const attestation = await ask(slot)
       if (attestation === undefined) continue
       assert.equal(bytesToHex(ssz.phase0.AttestationData.hashTreeRoot(attestationDataToSsz(attestation))), root, `slot ${slot}`)
       compared++

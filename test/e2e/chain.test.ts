@@ -63,7 +63,7 @@ describe('local Ethereum', () => {
   const folder = mkdtempSync(join(tmpdir(), 'chain-log-'))
   const logFile = join(folder, 'beacon.log')
   const events: routes.events.BeaconEvent[] = []
-  const heads = () => events.filter((event) => event.type === routes.events.EventType.head).length
+  const heads = (): number[] => events.flatMap((event) => (event.type === routes.events.EventType.head ? [event.message.slot] : []))
 
   const slotNow = (): number => Math.floor(Date.now() / 1000 - chain.genesisTime)
   const validator = async (pubkey: Uint8Array) =>
@@ -75,6 +75,11 @@ describe('local Ethereum', () => {
   const blocks = async (from: number, to: number): Promise<electra.SignedBeaconBlock[]> => {
     const found = await Promise.all(Array.from({ length: to - from + 1 }, (_, i) => block(from + i)))
     return found.filter((each) => each !== undefined)
+  }
+  /** Waits for a block from a slot on. Returns a validator's status right after it, which may last only five slots. */
+  const statusAfter = async (from: number, index: number, fits: (body: electra.BeaconBlockBody) => boolean) => {
+    const { message } = await eventually('its block', async () => (await blocks(from, slotNow())).find(({ message }) => fits(message.body)))
+    return (await client.beacon.getStateValidator({ stateId: message.slot, validatorId: index })).value().status
   }
 
   const runValidators = async (): Promise<void> => {
@@ -144,8 +149,15 @@ describe('local Ethereum', () => {
       receipts.map((receipt) => receipt.status),
       receipts.map(() => 1),
     )
-    const pending = (await client.beacon.getPendingDeposits({ stateId: 'head' })).value()
-    assert.equal(pending.length, EXTERNAL)
+    // On a slow machine the first ones have left the queue by now.
+    const stateId = (await client.beacon.getBlockHeader({ blockId: 'head' })).value().header.message.slot
+    const keys = validators.keys.map(({ pubkey }) => toHex(pubkey))
+    const made = (await client.beacon.postStateValidators({ stateId, validatorIds: keys })).value().map((one) => one.validator)
+    const pending = (await client.beacon.getPendingDeposits({ stateId })).value()
+    assert.deepEqual(
+      [...made, ...pending].map(({ pubkey }) => toHex(pubkey)),
+      keys,
+    )
     void runValidators()
     stopped = startAndStop()
   })
@@ -157,12 +169,13 @@ describe('local Ethereum', () => {
     })
     const header = (await client.beacon.getBlockHeader({ blockId: toHex(finalized.root) })).value()
     const state = ssz.electra.BeaconState.deserialize((await client.debug.getStateV2({ stateId: 'finalized' })).ssz())
-    const root = (await client.beacon.getStateRoot({ stateId: 'finalized' })).value().root
+    const root = (await client.beacon.getStateRoot({ stateId: state.slot })).value().root
     assert.deepEqual(ssz.electra.BeaconState.hashTreeRoot(state), root)
     assert.ok(state.slot >= header.header.message.slot)
     await until('its event', () => events.some((event) => event.type === routes.events.EventType.finalizedCheckpoint))
-    // Every signature of the sync committee is there, and so is every attester.
-    const [first] = await blocks(finalized.epoch * SLOTS_PER_EPOCH + 1, (finalized.epoch + 1) * SLOTS_PER_EPOCH)
+    // Every signature of the sync committee is there, and so is every attester, unless a busy machine has left out the slot before.
+    const early = await blocks(2 * SLOTS_PER_EPOCH, (finalized.epoch + 1) * SLOTS_PER_EPOCH)
+    const first = early.find(({ message }, at) => early[at - 1]?.message.slot === message.slot - 1)
     const { message } = first ?? assert.fail('no block')
     assert.equal(message.body.syncAggregate.syncCommitteeBits.getTrueBitIndexes().length, 32)
     assert.ok(message.body.attestations.every(({ aggregationBits }) => aggregationBits.toBoolArray().every(Boolean)))
@@ -194,17 +207,21 @@ describe('local Ethereum', () => {
     const [entry] = validators.active
     const [validatorIndex, key] = entry ?? assert.fail('no active validator')
     leaver = key
-    const message = { epoch: Math.floor(slotNow() / SLOTS_PER_EPOCH), validatorIndex }
-    const domain = config.getDomainForVoluntaryExit(slotNow())
+    const slot = slotNow()
+    const message = { epoch: Math.floor(slot / SLOTS_PER_EPOCH), validatorIndex }
+    const domain = config.getDomainForVoluntaryExit(slot)
     const signature = key.secret.sign(computeSigningRoot(ssz.phase0.VoluntaryExit, message, domain)).toBytes()
     ;(await client.beacon.submitPoolVoluntaryExit({ signedVoluntaryExit: { message, signature } })).assertOk()
-    await eventually('the exit', async () => (await validator(key.pubkey))?.status === 'active_exiting')
+    assert.equal(await statusAfter(slot, validatorIndex, (body) => body.voluntaryExits.length > 0), 'active_exiting')
     await until('its event', () => events.some((event) => event.type === routes.events.EventType.voluntaryExit))
   })
 
   it('takes the blocks, attestations and sync signatures of external validators', async () => {
     const from = slotNow()
-    const followsDuties = ({ message }: electra.SignedBeaconBlock) => validators.inTime.includes(message.slot - 1)
+    // The last block of an epoch may come after the next one has begun. It changes the source, and no block takes votes for the old one.
+    const followsDuties = ({ message: { slot, body } }: electra.SignedBeaconBlock) =>
+      validators.inTime.includes(slot - 1) &&
+      body.attestations.every(({ data }) => data.slot !== slot - 1 || data.source.epoch === validators.sources.get(data.slot))
     // One that was proposed late may have been passed over, so blocks count only once the chain has them.
     const { found, external } = await eventually('three external blocks, and a block after a slot whose duties were in time', async () => {
       const to = (await client.beacon.getBlockHeader({ blockId: 'head' })).value().header.message.slot
@@ -283,23 +300,22 @@ describe('local Ethereum', () => {
     }
     const attesterSlashing = { attestation1: attestation(1), attestation2: attestation(2) }
     ;(await client.beacon.submitPoolAttesterSlashingsV2({ attesterSlashing })).assertOk()
-    await eventually('both slashings', async () => {
-      const found = (await client.beacon.postStateValidators({ stateId: 'head', validatorIds: indices })).value()
-      return found.every((each) => each.status === 'active_slashed')
-    })
+    assert.equal(await statusAfter(slot, twiceProposing, (body) => body.proposerSlashings.length > 0), 'active_slashed')
+    assert.equal(await statusAfter(slot, twiceAttesting, (body) => body.attesterSlashings.length > 0), 'active_slashed')
   })
 
   it('pays the ether of the exited validator out', async () => {
     await eventually('the withdrawal', async () => (await validator(leaver.pubkey))?.status === 'withdrawal_done')
     const paid = await provider.getBalance(WITHDRAWAL_ADDRESS)
     assert.ok(paid >= parseEther('31.9'), `the withdrawal address got ${paid} wei`)
-    await until('the events of 30 heads', () => heads() > 30)
+    await until('the events of 30 heads', () => heads().length > 30)
   })
 
   it('remembers who had to do what', async () => {
     const current = Math.floor(slotNow() / SLOTS_PER_EPOCH)
-    const past = current - 6
-    assert.ok(past >= 1, `expected to be in epoch 7 at least, it is ${current}`)
+    // A busy machine may leave a whole epoch empty.
+    const past = Math.floor((heads().findLast((slot) => slot < (current - 5) * SLOTS_PER_EPOCH) ?? 0) / SLOTS_PER_EPOCH)
+    assert.ok(past >= 1, `expected a block of six epochs before epoch ${current}`)
     const proposers = (await client.validator.getProposerDuties({ epoch: past })).value()
     const proposed = await blocks(past * SLOTS_PER_EPOCH, (past + 1) * SLOTS_PER_EPOCH - 1)
     assert.ok(proposed.length > 0)

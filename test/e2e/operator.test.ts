@@ -16,6 +16,7 @@ import { contractsAt } from '../../devnet/life/contracts.ts'
 import { until } from '../../devnet/life/wait.ts'
 import { freePorts } from '../../ethereum/endpoints/free-ports.ts'
 import { connectProvider } from '../../ethereum/execution/provider.ts'
+import { transact } from '../../ethereum/transactions/transact.ts'
 import type { LeaveOutcome } from '../../operator/app/account/leave.ts'
 import type { UnsentTransaction } from '../../operator/app/account/producer.ts'
 import type { Registered } from '../../operator/app/account/register.ts'
@@ -162,11 +163,12 @@ describe('operator on a real chain', () => {
     const provider = await connectProvider(chain.executionUrl)
     const { stakingPool, withdrawalQueue } = contractsAt(addresses, provider)
     const staker = wallet(9).connect(provider)
-    await (await stakingPool.connect(staker).deposit({ value: parseEther('0.01') })).wait()
+    // A bare estimate of gas is too little if a count comes between.
+    await transact(staker, await stakingPool.deposit.populateTransaction({ value: parseEther('0.01') }))
     let call: { readonly to: string } | null = null
     // The operators count now and then. If that pays a request first, the next one is tried.
     for (let request = 1; call === null; request++) {
-      await (await withdrawalQueue.connect(staker).requestWithdrawal(parseEther('0.00000001'))).wait()
+      await transact(staker, await withdrawalQueue.requestWithdrawal.populateTransaction(parseEther('0.00000001')))
       const asking = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ request: String(request) }) }
       // The answer is an error until the request is `requestAge` old.
       const answered = async () => {
@@ -195,8 +197,12 @@ describe('operator on a real chain', () => {
   it('finds nothing wrong with its nodes, port and gas', async () => {
     await first.until('an answer about its port', ({ reached }) => reached !== null)
     const flags = ['--data-dir', dataDir('first'), ...network(), '--beacon-url', beacon.url, '--url', first.url]
-    const { stdout } = await openpools(['doctor', '--json', ...flags])
-    const findings = JSON.parse(stdout) as readonly Finding[]
+    // The doctor is right about a chain that stalls for a moment.
+    const unlessStalled = async () => {
+      const { stdout } = await openpools(['doctor', '--json', ...flags])
+      return /slots (behind|old)|no new block/.test(stdout) ? undefined : (JSON.parse(stdout) as readonly Finding[])
+    }
+    const findings = await until(unlessStalled, AbortSignal.timeout(PATIENCE_MS))
     const wrong = findings.filter(({ what, advice }) => advice !== undefined && !['disk', 'memory'].includes(what))
     assert.deepEqual([findings.length, wrong], [9, []])
     assert.equal(findings.find(({ what }) => what === 'port')?.found, 'reached by 1 of 1 other operators')

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { hexlify, Wallet } from 'ethers'
 
 /** Everything that test/support and the contracts' tests make up follows from it: a run is told again by the same one. */
-const SEED = process.env.TEST_SEED ?? 'open pools'
+export const SEED = process.env.TEST_SEED ?? 'open pools'
 let stream = { seed: SEED, count: 0 }
 
 /** From now on everything follows from another seed; without one, from the run's again. Returns what goes on where it was before. */

@@ -88,13 +88,21 @@ Date.now = () => {
 
 /** Node takes a longer time for 1 ms. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1
-const { clearInterval: stopInterval } = globalThis
+const timerOf = (fire: () => void, ms: number): Timer => new Timer(fire, ms > LONGEST_TIMER_MS ? 1 : ms)
+/** Node lets either function end either kind of timer. */
+const end = (timer?: Timer | NodeJS.Timeout): void => (timer instanceof Timer ? void timer.close() : real.clearTimeout(timer))
 Object.assign(globalThis, {
-  setTimeout: (fire: (...args: unknown[]) => void, ms = 0, ...args: unknown[]) =>
-    new Timer(() => fire(...args), ms > LONGEST_TIMER_MS ? 1 : ms),
-  // Node lets either function end either kind of timer.
-  clearTimeout: (timer?: Timer | NodeJS.Timeout) => (timer instanceof Timer ? void timer.close() : real.clearTimeout(timer)),
-  clearInterval: (timer?: Timer | NodeJS.Timeout) => (timer instanceof Timer ? void timer.close() : stopInterval(timer)),
+  setTimeout: (fire: (...args: unknown[]) => void, ms = 0, ...args: unknown[]) => timerOf(() => fire(...args), ms),
+  // Nodes count the ticks of an interval, to find connections that are dead.
+  setInterval(fire: (...args: unknown[]) => void, ms = 0, ...args: unknown[]): Timer {
+    const timer: Timer = timerOf(() => {
+      timer.refresh()
+      fire(...args)
+    }, ms)
+    return timer
+  },
+  clearTimeout: end,
+  clearInterval: end,
 })
 
 AbortSignal.timeout = (ms) => {

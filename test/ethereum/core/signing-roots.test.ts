@@ -4,12 +4,12 @@ import { BitArray, type Type } from '@chainsafe/ssz'
 import * as params from '@lodestar/params'
 import { computeDomain, computeSigningRoot } from '@lodestar/state-transition'
 import { ssz } from '@lodestar/types'
-import fc from 'fast-check'
 import type { BlsSignature, Epoch, Gwei, Hex, PublicKey, Root, Slot, ValidatorIndex } from '../../../client/ids.ts'
 import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
 import { signingRootOf } from '../../../ethereum/core/signing-roots.ts'
 import type { AttestationDataValue } from '../../../ethereum/core/validator-messages.ts'
 import { attestationData, blockHeader, FORK } from '../../support/duty-messages.ts'
+import { fc } from '../../support/properties.ts'
 
 type Message = Parameters<typeof signingRootOf>[0]
 const { ForkSeq } = params

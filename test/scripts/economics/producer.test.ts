@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { USUAL, WAITING } from '../../../client/economics/assumptions.ts'
 import { networkOf } from '../../../client/economics/network.ts'
 import { exitFeeDays, fullLeverage, keptPay, returnOf } from '../../../client/economics/producer.ts'
 import { readParameters } from '../../../deploy/parameters.ts'
 import { PEERS, peerReturn } from '../../../scripts/economics/peers.ts'
+import { fc } from '../../support/properties.ts'
 
 const mainnet = networkOf(readParameters('mainnet'))
 const full = fullLeverage(mainnet)

@@ -31,6 +31,8 @@ export class ExternalValidators {
   readonly proposed: number[] = []
   /** Slots whose duties were all done before the slot ended. */
   readonly inTime: number[] = []
+  /** The epoch of the source for which they have voted, by slot. */
+  readonly sources = new Map<number, number>()
   readonly errors: string[] = []
 
   constructor(options: { readonly client: ApiClient; readonly config: BeaconConfig; readonly count: number; readonly seed: number }) {
@@ -91,6 +93,7 @@ export class ExternalValidators {
     const duties = (await this.#client.validator.getAttesterDuties({ epoch, indices })).value().filter((duty) => duty.slot === slot)
     if (duties.length === 0) return
     const data = (await this.#client.validator.produceAttestationData({ committeeIndex: 0, slot })).value()
+    this.sources.set(slot, data.source.epoch)
     const signedAttestations = duties.map(({ validatorIndex, committeeIndex }) => ({
       committeeIndex,
       attesterIndex: validatorIndex,
@@ -116,7 +119,8 @@ export class ExternalValidators {
   }
 
   async signForSyncCommittee(slot: number): Promise<void> {
-    const epoch = Math.floor(slot / SLOTS_PER_EPOCH)
+    // The committee of the next slot signs (altair/validator.md).
+    const epoch = Math.floor((slot + 1) / SLOTS_PER_EPOCH)
     const duties = (await this.#client.validator.getSyncCommitteeDuties({ epoch, indices: [...this.active.keys()] })).value()
     const [first] = duties
     if (first === undefined) return

@@ -134,7 +134,9 @@ describe('TransactionSender on a real execution client', () => {
     stop.abort()
   })
 
-  it('raises the fee of a stuck transaction', async () => {
+  it('raises the fee of a stuck transaction', async (t) => {
+    // The clock moves once. This client would keep a third version in its pool, where it blocks all that follows.
+    t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
     const to = await put(EMITTER)
     const sender = await open(account, { bumpAfterMs: 2_000 })
     const send = sender.send(requestTo(to))
@@ -142,9 +144,10 @@ describe('TransactionSender on a real execution client', () => {
       const [[, record] = []] = store.list(`transactions/32382/${account.address.toLowerCase()}`)
       return record === undefined ? [] : JSON.parse(record).hashes
     }
+    await sent(1)
+    t.mock.timers.tick(2_001)
     await until('a second version', () => hashes().length > 1)
     assert.equal(hashes().length, 2)
-    // Long before the next rise: this client would keep that in its pool, where it blocks all that follows.
     await mine()
     const outcome = await send
     assert.equal(outcome.status, 'included')

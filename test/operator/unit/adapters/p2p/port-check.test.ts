@@ -11,7 +11,7 @@ import { checkPort } from '../../../../../operator/app/doctor-port.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
-import '../../../../support/steady-time.ts'
+import { stopClock } from './town.ts'
 
 const at = (port: number, host = '127.0.0.1'): string => `/ip4/${host}/tcp/${port}`
 const portOf = (address: Multiaddr): number => Number(address.getComponents()[1]?.value)
@@ -65,7 +65,9 @@ describe('a node that a stranger asks for a dial', () => {
   })
 
   it('has a bound for the dials of all strangers together', async (t) => {
-    const [node, begun] = [await startNode(t, 1), Date.now()]
+    const node = await startNode(t, 1)
+    stopClock(t)
+    const begun = Date.now()
     let dials = 0
     const port = portOf(await serve(t, () => dials++))
     let answers = 0
@@ -73,7 +75,7 @@ describe('a node that a stranger asks for a dial', () => {
     for (let round = 0; round < 4; round++) {
       const said = await Promise.all(Array.from({ length: 8 }, () => askRudely(node, Uint8Array.of(port >> 8, port))))
       answers += said.filter((answer) => answer === '127.0.0.1').length
-      await until('new places', () => Date.now() - begun > 2_100 * (round + 1))
+      t.mock.timers.tick(2_100)
     }
     await until('the dials', () => dials >= answers)
     assert.ok(answers > 0 && dials <= 16 + (Date.now() - begun) / 5_000, `${dials} dials, ${answers} answers`)
@@ -88,7 +90,7 @@ describe('a node that a stranger asks for a dial', () => {
   })
 })
 
-describe('checkPort', () => {
+describe('checkPort', { concurrency: true }, () => {
   it('counts the nodes whose dial arrives, and leaves out those that do not answer', async (t) => {
     const nodes = [await startNode(t, 1), await startNode(t, 2), await startBlocked(t, '127.0.0.1'), multiaddr(at(9))]
     assert.deepEqual(await checkPort(at(await freePort()), nodes), { found: 'reached by 2 of 3 other operators' })

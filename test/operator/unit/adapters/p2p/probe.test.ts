@@ -8,12 +8,12 @@ import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
 import { probePeer } from '../../../../../operator/adapters/p2p/probe.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { operatorOf, registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
-import '../../../../support/steady-time.ts'
+import { freePlace } from './test-nodes.ts'
 
 it('a peer answers where it listens, also to its own doppelganger, and nobody else passes for it', async (t) => {
   const network = await startNetwork({
     ...{ selves: [toProducerId(1)], seed: seedOf(1), log: recordingLog() },
-    listen: ['/ip4/127.0.0.1/tcp/0'],
+    listen: [await freePlace()],
   })
   const place = String(network.addresses()[0]).replace(/\/p2p\/.*/, '')
   const at = async (producer: number, address: string, own = [multiaddr(address)]) => {

@@ -30,9 +30,11 @@ describe('a peer by QUIC', { timeout: 180_000 }, () => {
 
   it('that does not end its side of a stream loses its connection, so that nothing stays in memory', async (t) => {
     const { liar, connection } = await dialLiar(t, 8)
-    await liar.handle('/kept', (kept) => void Object.assign(kept, { sendReset: () => {} }))
+    // The garbage collector would end a stream that nobody holds.
+    const kept: { readonly remoteWriteStatus: string }[] = []
+    await liar.handle('/kept', (one) => void kept.push(Object.assign(one, { sendReset: () => {} })))
     const stream = await connection.newStream('/kept', { signal: AbortSignal.timeout(60_000) })
-    const isEnded = (): boolean => liar.getConnections()[0]?.streams[0]?.remoteWriteStatus !== 'writable'
+    const isEnded = (): boolean => kept[0]?.remoteWriteStatus !== 'writable'
     await until('its side of the stream', () => !isEnded(), 60_000)
     const timers = t.mock.method(globalThis, 'setTimeout')
     const cleared = t.mock.method(globalThis, 'clearTimeout')

@@ -1,7 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
-import { setTimeout as delay } from 'node:timers/promises'
 import { oneCluster, registeredAt } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
 import { testNodes } from './test-nodes.ts'
@@ -20,11 +19,8 @@ describe('Network among strangers that keep silent', () => {
     const a = await start(1)
     a.follow(oneCluster([await registeredAt(2)]))
     const port = Number(/tcp\/(\d+)/.exec(a.addresses()[0] ?? '')?.[1])
-    // Not more in a second than libp2p takes of one host.
-    for (let batch = 0; batch < 2; batch++) {
-      for (let at = 0; at < 40; at++) hold(connect(port, '127.0.0.1'))
-      await delay(1_050)
-    }
+    for (let at = 0; at < 80; at++) hold(connect(port, '127.0.0.1'))
+    await until('the first is turned away', () => sockets.size < 80)
     const restarted = await start(2)
     restarted.follow(oneCluster([await addressOf(a)]))
     await until('connected', () => a.status().every(({ connected }) => connected), 5_000)

@@ -5,6 +5,7 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p, type Libp2p } from 'libp2p'
 import { toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { freePorts } from '../../../../../ethereum/endpoints/free-ports.ts'
 import type { RegisteredPeer } from '../../../../../operator/adapters/p2p/address-book.ts'
 import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
 import { PING } from '../../../../../operator/adapters/p2p/link.ts'
@@ -21,6 +22,12 @@ export type TestNode = P2pNetwork & Network
 /** Where a node listens, without its peer id. */
 export const placeOf = (network: P2pNetwork): string => (network.addresses()[0] ?? '').replace(/\/p2p\/.*/, '')
 
+/**
+ * Returns an address at which a node can listen by TCP and by QUIC. Port 0 would not do: the system
+ * gives the same numbers to the UDP sockets from which nodes dial.
+ */
+export const freePlace = async (): Promise<string> => `/ip4/127.0.0.1/tcp/${(await freePorts({ host: '127.0.0.1', count: 1 }))[0]}`
+
 /** Lets a host without the operator's code answer pings. Only then a node sends messages to it. */
 export const answerPings = (host: Libp2p): Promise<void> =>
   host.handle(PING, async (asking, connection) => {
@@ -33,8 +40,8 @@ export function testNodes() {
   const networks = new Set<P2pNetwork>()
   const raw = new Set<Libp2p>()
 
-  async function startNode(producers: readonly number[], listen = '/ip4/127.0.0.1/tcp/0'): Promise<P2pNetwork> {
-    const selves = producers.map(toProducerId)
+  async function startNode(producers: readonly number[], place?: string): Promise<P2pNetwork> {
+    const [selves, listen] = [producers.map(toProducerId), place ?? (await freePlace())]
     const network = await startNetwork({ selves, seed: seedOf(producers[0] ?? 0), listen: [listen], log: recordingLog() })
     networks.add(network)
     return network

@@ -9,7 +9,7 @@ import type { Network } from '../../../../../operator/core/ports/network.ts'
 import { recordingLog } from '../../../../support/adapters/log.ts'
 import { registeredAt, seedOf } from '../../../../support/adapters/peers.ts'
 import { until } from '../../../../support/adapters/wait.ts'
-import { placeOf } from './test-nodes.ts'
+import { freePlace, placeOf } from './test-nodes.ts'
 
 /** `closed`: nobody listens at the address that it has registered. */
 export type Kind = 'open' | 'hidden' | 'closed'
@@ -43,7 +43,7 @@ export async function town<const Kinds extends readonly Kind[]>(
   const homes: Home[] = []
   for (const [at, kind] of kinds.entries()) {
     const [self, log] = [toProducerId(at + 1), recordingLog()]
-    const listen = kind === 'hidden' ? [] : ['/ip4/127.0.0.1/tcp/0']
+    const listen = kind === 'hidden' ? [] : [await freePlace()]
     const node = await startNetwork({ selves: [self], seed: seedOf(self), listen, isLocalChain: true, registry: registryOf(cards), log })
     t.after(() => node.close())
     cards.push(await registeredAt(self, kind === 'open' ? await front(placeOf(node), self) : kind === 'hidden' ? '' : undefined))

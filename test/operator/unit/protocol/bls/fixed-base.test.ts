@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { herumi } from '../../../../../operator/protocol/bls/backend.ts'
 import { fixedBase } from '../../../../../operator/protocol/bls/fixed-base.ts'
 import { G, H } from '../../../../../operator/protocol/bls/generators.ts'
 import { g1FromEip2537, g1ToCompressed, g1ToEip2537, multiply } from '../../../../../operator/protocol/bls/points.ts'
 import { scalarFromBigInt } from '../../../../../operator/protocol/bls/scalars.ts'
+import { fc } from '../../../../support/properties.ts'
 import { NobleG1, order, scalars } from './support.ts'
 
 describe('multiplication by a fixed base', () => {

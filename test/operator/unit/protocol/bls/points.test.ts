@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
-import fc from 'fast-check'
 import { bytesToHex, toBlsSignature } from '../../../../../ethereum/core/parse.ts'
 import { publicKeyFromEip2537 } from '../../../../../ethereum/keys/eip2537.ts'
 import { assertNativeBls, GROUP_ORDER } from '../../../../../operator/protocol/bls/backend.ts'
@@ -17,6 +16,7 @@ import {
   signatureToEip2537,
 } from '../../../../../operator/protocol/bls/points.ts'
 import { scalarFromBigInt, scalarFromBytes } from '../../../../../operator/protocol/bls/scalars.ts'
+import { fc } from '../../../../support/properties.ts'
 import { NobleG1, order, outsideSubgroup, publicKeyOf, scalars, secretBytes } from './support.ts'
 
 const isBadPoint = (error: unknown) => error instanceof BlsError && error.code === 'BAD_POINT'

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import type { G1 } from '../../../../../operator/protocol/bls/backend.ts'
 import { G, H } from '../../../../../operator/protocol/bls/generators.ts'
 import { g1ToCompressed, multiply } from '../../../../../operator/protocol/bls/points.ts'
 import { evaluateCommitments, haveDegreeBelow, interpolate, sumCommitments } from '../../../../../operator/protocol/bls/polynomials.ts'
 import { evaluate, scalarFromBigInt, scalarToBytes, sumScalars } from '../../../../../operator/protocol/bls/scalars.ts'
+import { fc } from '../../../../support/properties.ts'
 import { evaluateBigInt, field, publicKeyOf, scalars, secretBytes } from './support.ts'
 
 const commit = (coefficients: readonly bigint[], base: G1 = G) => coefficients.map((c) => multiply(base, scalarFromBigInt(c)))

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import type { BlsSignature, Root } from '../../../../../client/ids.ts'
 import { bytesToHex, hexToBytes, toBlsSignature } from '../../../../../ethereum/core/parse.ts'
 import { blst } from '../../../../../operator/protocol/bls/backend.ts'
@@ -11,6 +10,7 @@ import {
   verifyEach,
   verifySignature,
 } from '../../../../../operator/protocol/bls/signatures.ts'
+import { fc } from '../../../../support/properties.ts'
 import { messageOf, NobleG2, publicKeyOf, secretBytes, signatureOutsideSubgroup } from './support.ts'
 
 const message = messageOf(7)

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
-import fc from 'fast-check'
 import { thresholdOf } from '../../../../../client/cluster.ts'
 import type { PartialSignature } from '../../../../../client/ids.ts'
 import { bytesToHex, hexToBytes, toBlsSignature } from '../../../../../ethereum/core/parse.ts'
@@ -10,6 +9,7 @@ import { BlsError } from '../../../../../operator/protocol/bls/errors.ts'
 import { wholeLagrangeCoefficients } from '../../../../../operator/protocol/bls/polynomials.ts'
 import { aggregateSignatures, fastAggregateVerify, verifySignature } from '../../../../../operator/protocol/bls/signatures.ts'
 import { combinePartials, type Partial } from '../../../../../operator/protocol/bls/threshold.ts'
+import { fc } from '../../../../support/properties.ts'
 import {
   evaluateBigInt,
   field,

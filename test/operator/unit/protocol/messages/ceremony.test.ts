@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { concat, keccak256, TypedDataEncoder, ZeroHash } from 'ethers'
-import fc from 'fast-check'
 import type { BlsSignature, Hex, MemberIndex, Root } from '../../../../../client/ids.ts'
 import { bytesToHex } from '../../../../../ethereum/core/parse.ts'
 import { resultOf } from '../../../../../operator/protocol/dkg/result.ts'
@@ -28,6 +27,7 @@ import {
   type SignedJoin,
 } from '../../../../../operator/protocol/messages/ceremony-codec.ts'
 import { domainSeparatorOf, structHasher, typedDigest } from '../../../../../operator/protocol/messages/eip712.ts'
+import { fc } from '../../../../support/properties.ts'
 import { ceremonyFrom, noProof, noSignature } from '../dkg/support.ts'
 
 const ceremony = ceremonyFrom(11n, 4)

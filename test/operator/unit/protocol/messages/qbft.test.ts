@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { TypedDataEncoder, verifyTypedData } from 'ethers'
-import fc from 'fast-check'
 import type { Address, EcdsaSignature, MemberIndex, Root } from '../../../../../client/ids.ts'
 import { CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
 import { addressOf, signEcdsa, verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
@@ -11,6 +10,7 @@ import { decodeCertificate, encodeCertificate, qbftMessage } from '../../../../.
 import * as ssz from '../../../../../operator/protocol/messages/ssz.ts'
 import type { QbftMessage, SignedStatement, Statement } from '../../../../../operator/protocol/qbft/types.ts'
 import { STATEMENT_CODES, type StatementType, ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'
+import { fc } from '../../../../support/properties.ts'
 
 const hex = (size: number): string => `0x${randomBytes(size).toString('hex')}`
 const root = (): Root => hex(32) as Root

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { slotAt, timeOfSlot } from '../../../../../ethereum/core/slots.ts'
 import { type Blocks, presentSlot } from '../../../../../operator/signer/chain/present.ts'
+import { fc } from '../../../../support/properties.ts'
 import { DEPLOYMENT } from '../../../../support/signer-chain.ts'
 
 /** Slots of 12 s, of 10 s from slot 3,200 on, and of 6 s from slot 6,400 on. */
