@@ -76,8 +76,10 @@ describe('local Ethereum', () => {
     const found = await Promise.all(Array.from({ length: to - from + 1 }, (_, i) => block(from + i)))
     return found.filter((each) => each !== undefined)
   }
-  /** Waits for a block from a slot on. Returns a validator's status right after it, which may last only five slots. */
-  const statusAfter = async (from: number, index: number, fits: (body: electra.BeaconBlockBody) => boolean) => {
+  /** Waits for the block of an operation of this slot. Returns a validator's status right after it, which may last only five slots. */
+  const statusAfter = async (slot: number, index: number, fits: (body: electra.BeaconBlockBody) => boolean) => {
+    // The block of an earlier slot may still be under way.
+    const from = heads().findLast((head) => head < slot) ?? 1
     const { message } = await eventually('its block', async () => (await blocks(from, slotNow())).find(({ message }) => fits(message.body)))
     return (await client.beacon.getStateValidator({ stateId: message.slot, validatorId: index })).value().status
   }
