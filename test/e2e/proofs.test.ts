@@ -173,7 +173,7 @@ describe('proofs on the local chain', () => {
     if (keys.length > 1) assert.equal(await judge({ by: sumOf(keys.slice(1)) }), false)
   }
 
-  it('verify the signatures of the chain’s own blocks and attestations, and only as they are', async () => {
+  async function verifyLastBlocks(): Promise<void> {
     const { api, config } = await connect(chain.beaconUrl)
     const { slotsPerEpoch } = beacon.spec
     const validators = await beacon.validators(
@@ -200,7 +200,10 @@ describe('proofs on the local chain', () => {
       const attestationRoot = computeSigningRoot(ssz.phase0.AttestationData, attestation.data, attesterDomain)
       await verifies({ keys: present.map(keyOf), root: attestationRoot, signature: attestation.signature })
     }
-  })
+  }
+
+  // A chain that runs on would forget the state with the committees of the older block.
+  it('verify the signatures of the chain’s own blocks and attestations, and only as they are', () => chain.standingStill(verifyLastBlocks))
 })
 
 async function connect(baseUrl: string): Promise<{ readonly api: ApiClient; readonly config: BeaconConfig }> {
