@@ -2,7 +2,8 @@ import { OpenPoolsError } from '../../../client/errors.ts'
 import { TokenBucket } from '../../core/token-bucket.ts'
 import { HEADER_BYTES } from './envelopes.ts'
 import { FrameReader } from './frames.ts'
-import type { ChannelLimits } from './limits.ts'
+import { type ChannelLimits, DROPPED_MESSAGES } from './limits.ts'
+import { FloodError } from './peer-budget.ts'
 import type { Stream } from './types.ts'
 
 type Receiver = {
@@ -11,12 +12,16 @@ type Receiver = {
   readonly onOffence: (reason: Error) => void
 }
 
-/** Reads what one peer sends on one channel. Drops what is beyond the limits: senders repeat it. */
+/**
+ * Reads what one peer sends on one channel. Drops what is beyond the limits: senders repeat it.
+ * More than `DROPPED_MESSAGES` of that is an offence.
+ */
 export class Inbox {
   readonly #limits: ChannelLimits
   readonly #receiver: Receiver
   readonly #bytes: TokenBucket
   readonly #messages: TokenBucket
+  readonly #drops = new TokenBucket(DROPPED_MESSAGES, Date.now())
   #stream: Stream | undefined
   received = 0
   dropped = 0
@@ -45,12 +50,19 @@ export class Inbox {
         if (this.#messages.take(1, now) && this.#bytes.take(frame.byteLength, now)) {
           this.received++
           this.#receiver.onFrame(new Uint8Array(frame))
-        } else this.dropped++
+        } else this.#drop(now)
       }
     } catch (error) {
       if (!(error instanceof OpenPoolsError)) throw error
       this.#stream = undefined
       this.#receiver.onOffence(error)
     }
+  }
+
+  #drop(now: number): void {
+    this.dropped++
+    if (this.#drops.take(1, now)) return
+    const { burst, perSecond } = DROPPED_MESSAGES
+    throw new FloodError('TOO_MANY_FRAMES', `expected at most ${burst} messages beyond a channel's limits, and ${perSecond} a second`)
   }
 }

@@ -28,6 +28,12 @@ export const CHANNEL_LIMITS: Readonly<Record<Channel, ChannelLimits>> = {
   deposit: { message: 256, bytes: { burst: 128 * KIB, perSecond: 16 * KIB }, messages: { burst: 500, perSecond: 40 } },
 }
 
+/**
+ * The messages of one peer that a channel drops. Each costs time, however few bytes it has. A peer
+ * that sends more is refused for a while.
+ */
+export const DROPPED_MESSAGES: Rate = { burst: 100_000, perSecond: 10_000 }
+
 /** Bytes that may be on their way on one stream. So a vote waits behind no more of a ceremony. */
 export const STREAM_WINDOW = 256 * KIB
 

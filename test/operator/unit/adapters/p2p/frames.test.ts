@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { FrameError, FrameReader, frameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
 import { Inbox } from '../../../../../operator/adapters/p2p/inbox.ts'
-import { CHANNEL_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
+import { CHANNEL_LIMITS, DROPPED_MESSAGES } from '../../../../../operator/adapters/p2p/limits.ts'
 import type { Stream } from '../../../../../operator/adapters/p2p/types.ts'
 import { TokenBucket } from '../../../../../operator/core/token-bucket.ts'
 import { fc } from '../../../../support/properties.ts'
@@ -69,4 +69,21 @@ describe('limits', () => {
       assert.equal(got[0]?.buffer.byteLength, size, 'a message that is kept holds no more memory than its own')
     })
   }
+
+  it('a flood of tiny messages is an offence, also on new streams, and is read no further', (t) => {
+    t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
+    const offences: Error[] = []
+    const inbox = new Inbox(CHANNEL_LIMITS.pay, { onFrame: () => undefined, onOffence: (reason) => offences.push(reason) })
+    const send = (count: number): void => {
+      const stream = Object.assign(new EventTarget(), { abort: () => undefined })
+      inbox.attach(stream as unknown as Stream)
+      const frame = Buffer.concat([frameHeader(1), Buffer.of(1)])
+      stream.dispatchEvent(Object.assign(new Event('message'), { data: Buffer.alloc(count * frame.length, frame) }))
+    }
+    send(messages.burst + DROPPED_MESSAGES.burst)
+    assert.equal(offences.length, 0)
+    send(1_000)
+    assert.match(offences.join(), /messages beyond a channel's limits/)
+    assert.equal(inbox.dropped, DROPPED_MESSAGES.burst + 1)
+  })
 })
