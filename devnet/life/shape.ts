@@ -29,7 +29,9 @@ export const smallShape = (): Shape => ({
   slotSeconds: undefined,
   parameters: readParameters('devnet'),
   needsRoundChange: true,
-  chain: {},
+  // The last slot of an epoch cannot help to justify it in time. Among 16 validators the other
+  // three would need the pools' votes. But a pool that rotates is silent while finality is late.
+  chain: { validators: 32 },
 })
 
 /**

@@ -24,6 +24,8 @@ describe('the page with a beacon node', { skip, timeout: 600_000 }, () => {
     const { beaconUrl, executionUrl: rpcUrl } = chain
     provider = new JsonRpcProvider(rpcUrl, undefined, { pollingInterval: 50, cacheTimeout: -1 })
     network = await deployLive({ provider, beaconUrl })
+    // Without a bond there is no room for deposits.
+    await network.register()
     person = new Wallet(Wallet.createRandom().privateKey, provider)
     await (await deployerOn(provider).sendTransaction({ to: person.address, value: parseEther('10') })).wait()
     const { directory } = network.addresses

@@ -8,12 +8,13 @@ import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { HDNodeWallet } from 'ethers'
 import { startChain } from '../../devnet/chain/start-chain.ts'
+import { smallShape } from '../../devnet/life/shape.ts'
 import { startMinimalNode } from '../support/chain/minimal-node.ts'
 
 const LIFE = fileURLToPath(new URL('../../devnet/life/main.ts', import.meta.url))
 
 it('a network lives its whole life on a beacon node that gives the least', { timeout: 2_400_000 }, async (test) => {
-  const chain = await startChain({ slotSeconds: 2 })
+  const chain = await startChain({ ...smallShape().chain, slotSeconds: 2 })
   test.after(() => chain.stop())
   const minimal = await startMinimalNode(chain.beaconUrl, 'old')
   test.after(() => minimal.stop())
