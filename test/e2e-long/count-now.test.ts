@@ -49,7 +49,8 @@ describe('the page with a beacon node', { skip, timeout: 600_000 }, () => {
     await visit.page.getByText('I do not want to wait for the count').click()
     await visit.says(/Price: .* ETH of gas, in two transactions or more\./)
     await visit.button('Count now').click()
-    await visit.button('Claim 1 ETH').waitFor({ timeout: 120_000 })
+    // Less the exit fee.
+    await visit.button('Claim 0.9995 ETH').waitFor({ timeout: 120_000 })
     assert.ok((await counts.lastCounted()) > before)
     assert.equal((await withdrawalQueue.request(1)).isPaid, true)
     // The snapshot and its proof, and nothing else.
