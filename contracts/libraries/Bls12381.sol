@@ -128,6 +128,7 @@ library Bls12381 {
         uint256 output;
         assembly ("memory-safe") {
             input := mload(0x40)
+            mstore(0x40, add(input, 256))
             mcopy(input, a, 128)
             mcopy(add(input, 128), b, 128)
             output := sum

@@ -1,9 +1,9 @@
-import { createHash } from 'node:crypto'
-import { appendFileSync, existsSync, globSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, globSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { parseFlags, parseNumberFlag, refuse } from '../support/flags.ts'
 import { readSourceUnits, type SourceUnit } from './ast.ts'
 import { listMutants, type Mutant, shuffle } from './mutants.ts'
+import { createRebuild } from './rebuild.ts'
 import { createWorkspace, ROOT, runIn } from './workspace.ts'
 
 const REASONS = 'test/contracts/surviving-mutants.json'
@@ -57,8 +57,9 @@ const workspace = createWorkspace()
 process.on('exit', () => workspace.remove())
 process.on('SIGINT', () => process.exit(130))
 
-const originalCode = await build(control, Buffer.concat([control.text, Buffer.from('// control\n')]))
-if (originalCode === undefined) throw new Error('the control does not compile')
+const rebuild = createRebuild(workspace.root)
+if (rebuild(control.path, `${control.text}// control\n`) !== 'unchanged')
+  throw new Error('unchanged contracts compile to other code than `hardhat build` gives')
 const controlFailure = await findFailingTest(control)
 if (controlFailure !== undefined)
   throw new Error(`unchanged contracts fail, so no result would mean anything: ${controlFailure}`)
@@ -76,11 +77,8 @@ for (const mutant of shuffle(units.flatMap(listMutants), values.seed)) {
     continue
   }
   const unit = units.find((candidate) => candidate.path === path) ?? control
-  const code = await build(
-    unit,
-    Buffer.concat([unit.text.subarray(0, span.start), Buffer.from(replacement), unit.text.subarray(span.end)]),
-  )
-  if (code === undefined || code === originalCode) continue
+  const text = `${unit.text.subarray(0, span.start)}${replacement}${unit.text.subarray(span.end)}`
+  if (rebuild(path, text) !== 'changed') continue
   const failure = await findFailingTest(unit)
   if (failure === undefined) survivors.push(mutant)
   else if (resume) appendFileSync(resume, `${id}\n`)
@@ -95,20 +93,6 @@ const killed = tried - survivors.length
 const unexplained = survivors.filter(({ id }) => reasons[id] === undefined)
 console.log(`${killed} of ${tried} mutants killed. Survivors without a reason in ${REASONS}: ${unexplained.length}`)
 if (tried === 0 || 100 * killed < bar * tried || unexplained.length > 0) process.exitCode = 1
-
-/** Builds the contracts with one source replaced. Returns a hash of all bytecode, or undefined if it does not compile. */
-async function build(changed: SourceUnit, text: Buffer): Promise<string | undefined> {
-  for (const unit of units) writeFileSync(join(workspace.root, unit.path), unit === changed ? text : unit.text)
-  const { status } = await workspace.run(['hardhat', 'build'], TIMEOUT_SECONDS)
-  if (status !== 0) return undefined
-  const hash = createHash('sha256')
-  for (const path of globSync('artifacts/contracts/**/*.json', { cwd: workspace.root }).sort()) {
-    hash.update(
-      (JSON.parse(readFileSync(join(workspace.root, path), 'utf8')) as { readonly bytecode: string }).bytecode,
-    )
-  }
-  return hash.digest('hex')
-}
 
 /** Runs the tests up to the first that fails, and returns its title. Throws if the runner itself breaks: that is no kill. */
 async function findFailingTest({ path }: SourceUnit): Promise<string | undefined> {
