@@ -74,10 +74,11 @@ export function computeNetRate(points: readonly PricePoint[], days: number): Rat
 
 /**
  * Returns whether a rate may be shown as an APR. Validators are paid per epoch, so a devnet with short slots pays a
- * year's rewards within days. On any chain, less than about a day is too short to extrapolate.
+ * year's rewards within days. On any chain, less than about a day is too short to extrapolate. A loss is a
+ * single event, not a rate: 10 % lost in a week would read as an APR of -521 %.
  */
-export function canAnnualize({ secondsPerEpoch }: Pick<Network, 'secondsPerEpoch'>, { days }: Rate): boolean {
-  return secondsPerEpoch >= MAINNET_SECONDS_PER_EPOCH && days >= 0.9
+export function canAnnualize({ secondsPerEpoch }: Pick<Network, 'secondsPerEpoch'>, { days, growth }: Rate): boolean {
+  return secondsPerEpoch >= MAINNET_SECONDS_PER_EPOCH && days >= 0.9 && growth >= 0
 }
 
 /** bETH or wbETH that an account received (positive) or gave away (negative). */

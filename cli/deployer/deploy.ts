@@ -15,7 +15,7 @@ import type { ChainFacts } from '../../deploy/plan.ts'
 import { countDeployed } from '../../deploy/unfinished.ts'
 import { waitForPendingTransactions } from '../../ethereum/transactions/stuck.ts'
 import { approve, type PayerFlags, resolvePayer } from '../support/approve.ts'
-import { withProgramName } from '../support/invocation.ts'
+import { rewriteCommandName } from '../support/invocation.ts'
 import { print } from '../support/print.ts'
 
 type Flags = PayerFlags & {
@@ -45,7 +45,7 @@ export async function deploy(flags: Flags): Promise<void> {
       ? [`This finishes the last deployment of this account, of which ${deployed} contracts exist already.`]
       : []),
     `The registry will be ${addresses.registry}. The account must send nothing else meanwhile.`,
-    withProgramName(
+    rewriteCommandName(
       'If this ends early, "openpools verify" shows whether all contracts exist. If not, run this command again at once: it sends the rest.',
     ),
   ]

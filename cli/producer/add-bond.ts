@@ -33,7 +33,7 @@ export function addBondCommand(): Command {
     summary: 'top up a bond after penalties or losses',
     description: [
       'Pays the amount missing from a full bond, or the producer’s own penalties if they are higher. Rewards do not offset penalties.',
-      'A producer cannot check in while its own penalties exceed half a bond. A loss that all bonds share blocks no check-in.',
+      'While its own penalties exceed half a bond, a producer cannot check in, and so is not drawn into new clusters. A loss that all bonds share does not count.',
       'The owner’s wallet pays, or any other with --key-file. The bond stays the owner’s.',
     ],
     flags: [
@@ -52,20 +52,21 @@ export function addBondCommand(): Command {
       '  --key-file wallet.json --key-password-file wallet.password',
     ],
   }).action(async (flags: Flags, invoked: Command) => {
-    const { rpcUrl: url, registry: at } = flags
+    const { rpcUrl, registry } = flags
     // A --key-file from the settings file or the environment is meant for staking. Only one on the command line
     // overrides the owner's key.
-    const isOwner = flags.ownerKeyFile !== undefined && invoked.getOptionValueSource('keyFile') !== 'cli'
-    const [keyFile, passwordFile] = isOwner
+    const usesOwnerKey = flags.ownerKeyFile !== undefined && invoked.getOptionValueSource('keyFile') !== 'cli'
+    const [keyFile, passwordFile] = usesOwnerKey
       ? [flags.ownerKeyFile, flags.ownerPasswordFile]
       : [flags.keyFile, flags.keyPasswordFile]
-    const { restoreBond, buildRestoreBondTransaction } = await import('../../operator/app/account/restore-bond.ts')
-    const request = { rpcUrl: url, registry: at, producer: resolveProducer(flags, invoked) }
-    const { assertTrustedAt } = await import('../support/trust.ts')
+    const { addBond, buildAddBondTransaction } = await import('../../operator/app/account/add-bond.ts')
+    const request = { rpcUrl, registry, producer: resolveProducer(flags, invoked) }
+    const { assertDeploymentTrusted } = await import('../support/trust.ts')
     if (flags.print) {
-      await assertTrustedAt(flags)
-      const transaction = await buildRestoreBondTransaction(request)
+      await assertDeploymentTrusted(flags)
+      const transaction = await buildAddBondTransaction(request)
       return print({
+        // A transaction is always printed as JSON.
         json: flags.json ?? transaction !== undefined,
         text: ['The bond is full: there is nothing to pay.'],
         data: transaction ?? {},
@@ -76,8 +77,8 @@ export function addBondCommand(): Command {
         'a wallet has to pay: give --key-file and --key-password-file, or --print for a wallet elsewhere',
       )
     }
-    await assertTrustedAt(flags)
-    const outcome = await restoreBond(request, await withPassword({ keyFile, passwordFile }), (summary) =>
+    await assertDeploymentTrusted(flags)
+    const outcome = await addBond(request, await withPassword({ keyFile, passwordFile }), (summary) =>
       confirm(summary, flags),
     )
     const { producerId, missing, transaction } = outcome

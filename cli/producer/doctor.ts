@@ -25,11 +25,11 @@ async function checkDeployment({
   rpcUrls: urls,
   ...request
 }: Pick<DoctorOptions, 'rpcUrls' | 'registry'> & TestChainFlag): Promise<Finding> {
-  const { assertTrustedAt } = await import('../support/trust.ts')
+  const { assertDeploymentTrusted } = await import('../support/trust.ts')
   const what = 'deployment'
   for (const rpcUrl of urls) {
     try {
-      return { what, found: await assertTrustedAt({ ...request, rpcUrl }) }
+      return { what, found: await assertDeploymentTrusted({ ...request, rpcUrl }) }
     } catch (error) {
       const isUnreachable = error instanceof OpenPoolsError && error.code === 'UNREACHABLE'
       if (!isUnreachable) return { what, found: 'is not verified', advice: getErrorMessage(error) }

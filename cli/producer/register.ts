@@ -102,7 +102,7 @@ export function registerCommand(): Command {
     example: ['openpools register', 'openpools register --print --owner 0x…'],
   }).action(async (flags: Flags, invoked: Command) => {
     const { register, buildRegistrationTransactions } = await import('../../operator/app/account/register.ts')
-    const { assertTrustedAt } = await import('../support/trust.ts')
+    const { assertDeploymentTrusted } = await import('../support/trust.ts')
     const { ownerKeyFile: keyFile, ownerPasswordFile } = flags
     // An explicit --owner-key-file overrides the owner in the settings file.
     const bondOwner =
@@ -110,7 +110,7 @@ export function registerCommand(): Command {
     if (flags.print || (keyFile === undefined && bondOwner !== undefined)) {
       if (bondOwner === undefined) throw new InvalidArgumentError('whose is the bond? Give --owner with --print')
       const transactions = await buildRegistrationTransactions({ ...flags, owner: bondOwner })
-      await assertTrustedAt(flags)
+      await assertDeploymentTrusted(flags)
       for (const data of transactions) print({ json: true, text: [], data })
       const advice =
         'Nothing was sent. Send each with the owner’s wallet, such as under "Run validators" of "openpools page".'
@@ -126,7 +126,7 @@ export function registerCommand(): Command {
     const registered = await register(
       { ...flags, owner: bondOwner, wallet: await withPassword({ keyFile, passwordFile: ownerPasswordFile }) },
       async (summary) => {
-        await assertTrustedAt(flags)
+        await assertDeploymentTrusted(flags)
         await confirm(summary, flags)
       },
       (producer) => {

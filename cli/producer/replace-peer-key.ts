@@ -10,9 +10,9 @@ export function replacePeerKeyCommand(): Command {
   return command('replace-peer-key', {
     summary: 'replace the libp2p peer key, if it was stolen',
     description: [
-      'The peer key identifies this operator to other operators. Whoever steals it can pose as a running copy, and so keep the operator from starting.',
-      'This command puts a new key into the data directory. The operator registers it at its next start. Shares, seats and the bond stay.',
-      'Do not use it to get past a copy that really runs: stop that one. Two operators with the same shares can get validators slashed.',
+      'The peer key identifies this operator to other operators. The operator refuses to start while another instance with its keys is online, and a thief of the peer key can fake such an instance.',
+      'This command puts a new key into the data directory. The operator registers it at its next start. Key shares, clusters and the bond are not affected.',
+      'Do not use it to get past an instance that really runs: stop that one. Two operators with the same key shares can get validators slashed.',
     ],
     flags: [dataDir(), passwordFile(), yes(), json()],
     example: ['openpools replace-peer-key'],
@@ -21,8 +21,8 @@ export function replacePeerKeyCommand(): Command {
     const peerId = await replacePeerKey(flags, (summary) => confirm(summary, flags))
     const text = [
       `The new peer id is ${peerId}. Restart the operator and its signer: the operator registers it.`,
-      'If it still finds a copy at an address that is not yours, the owner has to register yours: "openpools register --print --owner …".',
-      'The signer updates its backup at its next start. Other copies and the recovery phrase have the stolen key.',
+      'If it still finds another instance, at a network address that is not yours, register your address with the owner’s wallet: "openpools register --print --owner …".',
+      'The signer updates its backup at its next start. Older backups still hold the stolen key, and the recovery phrase still derives it.',
     ]
     print({ json: flags.json === true, text, data: { peerId } })
   })

@@ -10,8 +10,8 @@ import { createPageLoader } from '../page/loader.ts'
 export function run(config: OperatorConfig): Promise<void> {
   const page = createStatusPageHandler(createPageLoader())
   const verifyDeployment = async (): Promise<string> => {
-    const { assertTrustedAtAny } = await import('../support/trust.ts')
-    return assertTrustedAtAny(config).catch((error: unknown) => {
+    const { assertDeploymentTrustedByAny } = await import('../support/trust.ts')
+    return assertDeploymentTrustedByAny(config).catch((error: unknown) => {
       // A producer that has lost its disk comes back with a new node, which may have pruned the deployment's blocks.
       // The code of all contracts is verified before that error can occur.
       if (error instanceof ChainError && error.code === 'HISTORY_PRUNED') return 'has the code of this release'

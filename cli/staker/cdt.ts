@@ -20,15 +20,23 @@ export async function lock(amount: bigint, flags: WalletFlags): Promise<void> {
   const { network, address } = account
   const balance = await (await getLatestView(network)).read('cdt', 'balanceOf', address)
   if (amount > balance)
-    throw new StakerError('NOTHING_HELD', `${address} holds ${formatExactEth(balance)} CDT: that is all it can lock`)
+    throw new StakerError(
+      'INSUFFICIENT_BALANCE',
+      `${address} holds ${formatExactEth(balance)} CDT: that is all it can lock`,
+    )
   const summary = [
     `Lock ${formatExactEth(amount)} CDT. You receive a part of the fee, and cannot unlock the CDT until its lock has run out.`,
   ]
-  await transact(flags, account, { summary, transactions: lockCdt(network, amount), isPrepared: true }, (receipt) => {
-    const positionId = getReceiptEvents(network, receipt, 'cdtStaking', 'Locked')[0]?.positionId
-    const sentence = `locked ${formatExactEth(amount)} CDT as position ${positionId}; "openpools cdt earned" tells what it earns`
-    return { sentence, data: { positionId, amount } }
-  })
+  await transact(
+    flags,
+    account,
+    { summary, transactions: lockCdt(network, amount), hasDependentTransaction: true },
+    (receipt) => {
+      const positionId = getReceiptEvents(network, receipt, 'cdtStaking', 'Locked')[0]?.positionId
+      const sentence = `locked ${formatExactEth(amount)} CDT as position ${positionId}; "openpools cdt earned" tells what it earns`
+      return { sentence, data: { positionId, amount } }
+    },
+  )
 }
 
 async function readPositions(network: Network, address: string): Promise<readonly CdtPosition[]> {

@@ -21,7 +21,7 @@ export async function stake(amount: bigint, flags: WalletFlags): Promise<void> {
     const { balance } = await readHoldings(account).catch(() => ({ balance: null }))
     const holdingsText =
       balance === null
-        ? '"openpools balance" tells what it came to'
+        ? 'run "openpools balance" to see your bETH'
         : `${address} now holds ${formatEth(balance)} as bETH`
     return { sentence: `staked ${formatEth(amount)}; ${holdingsText}`, data: { address, deposited: amount, balance } }
   })
@@ -33,14 +33,17 @@ export async function wrap(requested: Amount, flags: WalletFlags): Promise<void>
   const { overview, balance } = await readHoldings(account)
   const amount = requested === 'all' ? balance : requested
   if (balance === 0n || amount > balance)
-    throw new StakerError('NOTHING_HELD', `${address} holds ${formatEth(balance)} as bETH: that is all it can wrap`)
+    throw new StakerError(
+      'INSUFFICIENT_BALANCE',
+      `${address} holds ${formatEth(balance)} as bETH: that is all it can wrap`,
+    )
   const summary = [
     `Wrap ${formatEth(amount)} of bETH. You receive about ${formatExactEth((amount * overview.totalShares) / overview.totalAssets)} wbETH.`,
   ]
   await transact(
     flags,
     account,
-    { summary, transactions: actions.wrap(network, amount, address), isPrepared: true },
+    { summary, transactions: actions.wrap(network, amount, address), hasDependentTransaction: true },
     async () => {
       const { wrapped } = await readHoldings(account)
       return {
@@ -58,7 +61,7 @@ export async function unwrap(requested: Amount, flags: WalletFlags): Promise<voi
   const amount = requested === 'all' ? wrapped : requested
   if (wrapped === 0n || amount > wrapped)
     throw new StakerError(
-      'NOTHING_HELD',
+      'INSUFFICIENT_BALANCE',
       `${address} holds ${formatExactEth(wrapped)} wbETH: that is all it can unwrap`,
     )
   const summary = [

@@ -65,12 +65,12 @@ export async function withdraw(requested: Amount, flags: WalletFlags): Promise<v
     amount,
     TEXT_STYLE,
   )
-  const isPrepared = transactions.length > 1
-  const title = `Withdraw ${formatEth(amount)} of your stake.${isPrepared ? ' A first transaction turns wbETH into bETH.' : ''}`
+  const hasDependentTransaction = transactions.length > 1
+  const title = `Withdraw ${formatEth(amount)} of your stake.${hasDependentTransaction ? ' A first transaction turns wbETH into bETH.' : ''}`
   await transact(
     flags,
     account,
-    { summary: [title, ...notices.map(formatNotice)], transactions, isPrepared },
+    { summary: [title, ...notices.map(formatNotice)], transactions, hasDependentTransaction },
     (receipt) => {
       const data = parseWithdrawalRequest(network, receipt)
       const next = '"openpools requests" tells how far it is, and "openpools claim" gets its ETH'

@@ -37,7 +37,7 @@ export type Plan = {
   /** The transactions, in order. Empty if they are only known while the command runs. */
   readonly transactions: readonly Unsigned[]
   /** The second transaction depends on the first, such as on an approval, so it cannot be simulated in advance. */
-  readonly isPrepared?: boolean
+  readonly hasDependentTransaction?: boolean
   /** Estimated gas of the transactions that are not known yet. */
   readonly gas?: bigint
 }
@@ -54,17 +54,17 @@ export async function approve(
   plan: Plan,
 ): Promise<boolean> {
   const { provider, address: from } = payer
-  const { transactions, isPrepared } = plan
+  const { transactions, hasDependentTransaction } = plan
   const value = transactions.reduce((sum, transaction) => sum + transaction.value, 0n)
   await assertBalance({ ...payer, value })
   let gas = plan.gas ?? 0n
-  for (const { estimate, ...transaction } of isPrepared ? transactions.slice(0, 1) : transactions) {
+  for (const { estimate, ...transaction } of hasDependentTransaction ? transactions.slice(0, 1) : transactions) {
     // `eth_call` comes first because some clients omit the revert reason in `eth_estimateGas`.
     if (estimate === undefined) await provider.call({ ...transaction, from })
     gas += estimate ?? (await provider.estimateGas({ ...transaction, from }))
   }
   const [{ chainId }, { gasPrice }] = await Promise.all([provider.getNetwork(), provider.getFeeData()])
-  const gasCaveat = isPrepared
+  const gasCaveat = hasDependentTransaction
     ? ' for the first transaction, and more for the second, which cannot be estimated before'
     : ''
   const summary = [

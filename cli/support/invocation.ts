@@ -19,5 +19,5 @@ function getProgramName({
 }
 
 /** Replaces "openpools" in a text's commands by the way the user started this program, such as `./openpools`. */
-export const withProgramName = (text: string, env = process.env): string =>
+export const rewriteCommandName = (text: string, env = process.env): string =>
   text.replace(PROGRAM, () => getProgramName(env))

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { describeFileError } from '../../ethereum/keys/file-errors.ts'
 import { rejectFlagsConsumedByNpm } from './arguments.ts'
-import { withProgramName } from './invocation.ts'
+import { rewriteCommandName } from './invocation.ts'
 
 /** Joins the lines of a paragraph, so that the terminal can break them. */
 const unwrapLines = (text: string): string => text.replace(/(?<!\n)\n(?!\n)/g, ' ')
@@ -25,19 +25,19 @@ function describeUnknownArgument(program: Command, message: string): string {
 /** Returns a hint that a missing node URL or registry can also come from the environment or the settings file. */
 const getSettingHint = (message: string): string =>
   /required option '--(rpc-url|beacon-url|registry) /.test(message)
-    ? 'On a local network, run the export line that "npm run dev" or "npm start" prints. For producers, "openpools init" saves it.\n'
+    ? 'On a local network, run the export line that "npm run dev" or "npm start" prints. For producers, "openpools init" saves these settings.\n'
     : ''
 
 /**
- * Configures a program's output: help is as wide as the terminal, and an error is one line that begins with the
- * program's name.
+ * Configures a program's output: help is as wide as the terminal, and an error begins with the program's name.
+ * Hints may follow on further lines.
  */
 export function configureOutput(program: Command): Command {
   return program
     .configureHelp({ commandDescription: (command) => unwrapLines(command.description()) })
     .configureOutput({
-      writeOut: (text) => void process.stdout.write(withProgramName(text)),
-      writeErr: (text) => void process.stderr.write(withProgramName(text)),
+      writeOut: (text) => void process.stdout.write(rewriteCommandName(text)),
+      writeErr: (text) => void process.stderr.write(rewriteCommandName(text)),
       outputError: (text, write) =>
         write(
           text.replace(/^error: /, `${program.name()}: `) +
@@ -56,7 +56,7 @@ export async function runProgram(program: Command, args: readonly string[] = pro
   } catch (error) {
     // Loaded only when needed, because it is large.
     const { explain } = await import('../../upkeep/contracts/revert.ts')
-    process.stderr.write(withProgramName(`${program.name()}: ${describeFileError(error) ?? explain(error)}\n`))
+    process.stderr.write(rewriteCommandName(`${program.name()}: ${describeFileError(error) ?? explain(error)}\n`))
     process.exit(1)
   }
 }

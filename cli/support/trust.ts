@@ -3,7 +3,7 @@ import { assertTrusted, type TrustRequest } from '../../deploy/verify/trust.ts'
 import { connectProvider } from '../../ethereum/execution/provider.ts'
 
 /** Connects to `rpcUrl` and runs `assertTrusted`, for commands that have no provider yet. Also throws `WalletError`. */
-export async function assertTrustedAt(flags: TrustRequest & { readonly rpcUrl: string }): Promise<string> {
+export async function assertDeploymentTrusted(flags: TrustRequest & { readonly rpcUrl: string }): Promise<string> {
   const provider = await connectProvider(flags.rpcUrl)
   try {
     return await assertTrusted(provider, flags)
@@ -12,16 +12,16 @@ export async function assertTrustedAt(flags: TrustRequest & { readonly rpcUrl: s
   }
 }
 
-/** Does `assertTrustedAt` with the first execution client that answers. Throws `WalletError` UNREACHABLE if none does. */
-export async function assertTrustedAtAny({
+/** Does `assertDeploymentTrusted` with the first execution client that answers. Throws `WalletError` UNREACHABLE if none does. */
+export async function assertDeploymentTrustedByAny({
   rpcUrls: [rpcUrl = '', ...fallbackUrls],
   ...request
 }: TrustRequest & { readonly rpcUrls: readonly string[] }): Promise<string> {
   try {
-    return await assertTrustedAt({ ...request, rpcUrl })
+    return await assertDeploymentTrusted({ ...request, rpcUrl })
   } catch (error) {
     const isUnreachable = error instanceof OpenPoolsError && error.code === 'UNREACHABLE'
     if (!isUnreachable || fallbackUrls.length === 0) throw error
-    return assertTrustedAtAny({ ...request, rpcUrls: fallbackUrls })
+    return assertDeploymentTrustedByAny({ ...request, rpcUrls: fallbackUrls })
   }
 }

@@ -7,7 +7,7 @@ import type { AttemptRun } from './run.ts'
 
 const STORE_SPACE = 'early-joins'
 
-/** What a member stores about the early wait of one attempt. Times are Unix milliseconds. */
+/** What a member stores about the grace period of one attempt. Times are Unix milliseconds. */
 type EarlyJoinsRecord = {
   readonly waitEndsAt: Milliseconds
   readonly attemptEndsAt: Milliseconds
@@ -17,20 +17,21 @@ type EarlyJoinsRecord = {
 }
 
 /**
- * Tracks which drawn members have joined early, and returns a function that lists them. `gathered` resolves when enough
- * members have joined for the ceremony to proceed, and a join is early if it arrives at most `waitSlots` after that.
- * This member votes only for dealings with a share for every early member, so a dealer cannot shut out a punctual
- * member.
+ * Tracks which members of the incoming cluster have joined early, and returns a function that lists them.
  *
- * The end of the wait and the joins are stored, because a restart must not change the list:
+ * A ceremony does not wait for all members, since some may be down. `enoughJoined` resolves when enough have joined to
+ * proceed, and starts a grace period of `graceSlots`. A join is "early" if it arrives before that period ends. This
+ * member votes only for dealings with a share for every early member, so a dealer cannot shut out a punctual member.
+ *
+ * The end of the grace period and the joins are stored, because a restart must not change the list:
  * - If an honest member dropped out of the list, this member could vote for dealings that leave that member out.
  * - If a Byzantine member got into the list by joining after the dealers had dealt, this member would refuse all honest
  * dealings, and the attempt could fail for lack of its vote.
  */
 export function trackEarlyJoins(
   run: AttemptRun,
-  gathered: Promise<void>,
-  waitSlots: number,
+  enoughJoined: Promise<void>,
+  graceSlots: number,
 ): () => readonly MemberIndex[] {
   const { ports, ceremony, session, signal } = run
   const { clock, store, log } = ports
@@ -38,14 +39,15 @@ export function trackEarlyJoins(
   const key = `${context.poolId}/${context.drawId}/${context.attempt}`
   const attemptEndsAt = getEpochStartTime(ports.beacon.spec, ceremony.until)
 
-  const stored = loadRecord(run, key)
+  const stored = loadRecordAndPrune(run, key)
+  // After a restart, replay the stored joins. Each carries its sender's signature, so who delivers it does not matter.
   for (const join of stored?.joins ?? []) session.receive(ports.self, hexToBytes(join))
   let waitEndsAt = stored?.waitEndsAt
   let members = stored?.members ?? []
   let storedJoinCount = stored?.joins.length ?? 0
 
   function update(): undefined {
-    // The list grows until the wait ends, and is frozen afterwards. `waitEndsAt` is undefined before the wait starts.
+    // The list grows until the grace period ends, and is frozen afterwards. `waitEndsAt` is undefined before it starts.
     if (waitEndsAt === undefined || clock.now() <= waitEndsAt) members = session.listJoined()
     const messages = members.flatMap((member) => session.board.getStatements('join', member))
     if (waitEndsAt === undefined || messages.length === storedJoinCount) return
@@ -63,13 +65,14 @@ export function trackEarlyJoins(
     }
   }
 
-  function startWait(): void {
-    waitEndsAt ??= (clock.now() + slotsToMs(ports, waitSlots)) as Milliseconds
+  function startGracePeriod(): void {
+    waitEndsAt ??= (clock.now() + slotsToMs(ports, graceSlots)) as Milliseconds
     update()
   }
 
-  // Both promises reject only when the attempt is over. `until` calls `update` after each new message.
-  gathered.then(startWait, () => undefined)
+  // `until` calls `update` after each new message until that returns a value, which it never does. So this is a
+  // subscription for the whole attempt. Both promises reject only when the attempt is over.
+  enoughJoined.then(startGracePeriod, () => undefined)
   session.board.until(update, signal).catch(() => undefined)
   return () => {
     update()
@@ -78,7 +81,7 @@ export function trackEarlyJoins(
 }
 
 /** Returns the record of an attempt, and deletes those of attempts that are over. */
-function loadRecord({ ports: { store, clock } }: AttemptRun, key: string): EarlyJoinsRecord | undefined {
+function loadRecordAndPrune({ ports: { store, clock } }: AttemptRun, key: string): EarlyJoinsRecord | undefined {
   let found: EarlyJoinsRecord | undefined
   for (const [storedKey, json] of store.list(STORE_SPACE)) {
     const record: EarlyJoinsRecord = JSON.parse(json)

@@ -5,7 +5,10 @@ import type { Ceremony, CeremonyPorts, CeremonyProgress } from './types.ts'
 
 type StageState = Pick<CeremonyProgress, 'stage' | 'since' | 'waitingFor' | 'timeoutAt' | 'qualified'>
 
-/** Tracks the stage of an attempt and what it waits for, and notifies the observer of each change. */
+/**
+ * Tracks one attempt at a key generation or a resharing: its stage, and the members that it waits for. Notifies the
+ * observer of each change.
+ */
 export class Progress {
   readonly startedAt: Milliseconds
   readonly #ports: Pick<CeremonyPorts, 'observer' | 'clock'>
@@ -51,8 +54,8 @@ export class Progress {
 
   /**
    * Enters a stage. `timeoutMs` is how long the stage waits for members, or null if there is no limit. A stage before
-   * the present one is ignored: a producer in both clusters of a rotation runs two stages at once, and the later one is
-   * shown.
+   * the present one is ignored: a producer in both the outgoing and the incoming cluster runs two stages at once, and
+   * the later one is shown.
    */
   enter(stage: CeremonyStage, timeoutMs: number | null = null): void {
     if (CEREMONY_STAGES.indexOf(stage) < CEREMONY_STAGES.indexOf(this.#stageState.stage)) return
@@ -67,11 +70,11 @@ export class Progress {
    */
   setWaitingFor(waitingFor: readonly MemberIndex[]): void {
     const { waitingFor: known } = this.#stageState
-    const isKnown = known.length === waitingFor.length && known.every((member, i) => member === waitingFor[i])
-    if (!isKnown) this.#set({ waitingFor })
+    const isUnchanged = known.length === waitingFor.length && known.every((member, i) => member === waitingFor[i])
+    if (!isUnchanged) this.#set({ waitingFor })
   }
 
-  setQualified(qualified: readonly MemberIndex[]): void {
+  setQualifiedDealers(qualified: readonly MemberIndex[]): void {
     this.#set({ qualified })
   }
 
@@ -104,7 +107,7 @@ export class Progress {
   }
 }
 
-/** What is missing from the members for which a stage waits. */
+/** The message that each stage awaits from the members, for error texts. */
 const AWAITED_BY_STAGE: Readonly<Record<CeremonyStage, string>> = {
   join: 'join key',
   deal: 'dealing',

@@ -173,7 +173,7 @@ async function receiveShare(run: SharingRun, findings: Findings): Promise<void> 
   progress.enter('agree')
   const choice = await agree()
   session.choose(choice)
-  progress.setQualified(choice.map(({ dealer }) => dealer))
+  progress.setQualifiedDealers(choice.map(({ dealer }) => dealer))
   const chosen = await board.until(() => findOpened(run, choice, findings), signal)
   if (chosen.some(({ hash }) => shares.get(hash) !== 'good')) {
     // The cluster has chosen a dealing without a good share for this member, whose join or complaint came too late.

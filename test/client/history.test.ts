@@ -99,9 +99,10 @@ describe('computeGains', () => {
   it('returns nothing for an account without movements', () => assert.deepEqual(computeGains(points, [], now), []))
 })
 
-it('canAnnualize is false for a period of hours, and on a chain with short slots', () => {
+it('canAnnualize is false for a period of hours, for a loss, and on a chain with short slots', () => {
   const rate = { growth: 0.01, yearly: 3, days: 7 }
   assert.equal(canAnnualize({ secondsPerEpoch: 384 }, rate), true)
   assert.equal(canAnnualize({ secondsPerEpoch: 384 }, { ...rate, days: 0.2 }), false)
+  assert.equal(canAnnualize({ secondsPerEpoch: 384 }, { growth: -0.1, yearly: -5.2, days: 7 }), false)
   assert.equal(canAnnualize({ secondsPerEpoch: 4 }, rate), false)
 })

@@ -55,15 +55,20 @@ describe('a cluster on a chain whose slots change their length twice', { timeout
 
     const head = await node.getHeader('head')
     assert.ok(head)
+    let last: { readonly slot: number; readonly number: number; readonly hash: string } | undefined
     for (let slot = (FIRST_CHANGE - 1) * SLOTS; slot <= head.slot; slot++) {
-      const payload = await node.getExecutionPayload(String(slot))
-      if (payload !== undefined) assert.equal(payload.timestamp, chain.genesisTime + secondsTo(slot), `slot ${slot}`)
+      // From Gloas on, a block names the payload that it builds on. That is its parent's, unless it came too late.
+      const block = await node.getHeader(String(slot))
+      if (block === undefined || !(await node.hasParentPayload(block.root))) continue
+      const parent = (await node.getHeader(block.parentRoot)) ?? assert.fail(`no parent of slot ${slot}`)
+      const payload = (await node.getExecutionPayload(block.root)) ?? assert.fail(`no payload of slot ${parent.slot}`)
+      assert.equal(payload.timestamp, chain.genesisTime + secondsTo(parent.slot), `slot ${parent.slot}`)
+      last = { ...payload, slot: parent.slot }
     }
-    const last = await node.getExecutionPayload(head.root)
     assert.ok(last)
-    assert.equal(Number(await provider.call({ data: ASK_SLOT, blockTag: last.number })), head.slot)
+    assert.equal(Number(await provider.call({ data: ASK_SLOT, blockTag: last.number })), last.slot)
     // A signer reads its time there.
     const { slotNumber } = await provider.send('eth_getBlockByHash', [last.hash, false])
-    assert.equal(Number(slotNumber), head.slot)
+    assert.equal(Number(slotNumber), last.slot)
   })
 })

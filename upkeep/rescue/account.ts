@@ -8,12 +8,12 @@ import { explainRevert } from '../../client/refusals.ts'
  * Says why a staker’s command failed.
  * - REFUSED: a contract refused the transaction
  * - NO_NETWORK: no network at the address of --registry, or none is published for the chain
- * - NOTHING_HELD: the account holds less than the command needs
+ * - INSUFFICIENT_BALANCE: the account holds less than the command needs
  * - NOTHING_TO_CLAIM: no request is paid yet
  * - NO_ACCOUNT: the command needs an address or a key file
  */
 export class StakerError extends OpenPoolsError<
-  'REFUSED' | 'NO_NETWORK' | 'NOTHING_HELD' | 'NOTHING_TO_CLAIM' | 'NO_ACCOUNT'
+  'REFUSED' | 'NO_NETWORK' | 'INSUFFICIENT_BALANCE' | 'NOTHING_TO_CLAIM' | 'NO_ACCOUNT'
 > {}
 
 /** A staker's account in a network. */

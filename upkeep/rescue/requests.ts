@@ -47,7 +47,7 @@ export function buildRequestCalls({ network, address }: Holder, holdings: Holdin
   const { overview } = holdings
   const stake = computeStakeValue(overview, holdings)
   if (stake < network.minRequest) {
-    throw new StakerError('NOTHING_HELD', `${address} holds no bETH: stake first, or use the key that holds it`)
+    throw new StakerError('INSUFFICIENT_BALANCE', `${address} holds no bETH: stake first, or use the key that holds it`)
   }
   const refusal = checkWithdrawal(network, overview, { amount: amount === 'all' ? stake : amount, balance: stake })
   if (refusal !== undefined) throw new StakerError('REFUSED', refusal)

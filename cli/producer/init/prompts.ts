@@ -3,6 +3,7 @@ import { dirname } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
 import { formatEth } from '../../../client/amounts.ts'
 import type { Address } from '../../../client/ids.ts'
+import { isLocalChain } from '../../../client/local-chain.ts'
 import { PUBLISHED_REGISTRIES } from '../../../client/registries.ts'
 import { ChainError } from '../../../client/rpc/errors.ts'
 import { loadBeaconSpec } from '../../../ethereum/beacon/api/spec.ts'
@@ -18,7 +19,7 @@ import { ConfirmError } from '../../support/confirm.ts'
 import { DEFAULT_PORT, parseAddress, parsePeerAddress } from '../../support/flags.ts'
 import { prompt, withPassword } from '../../support/prompt.ts'
 import { isSetExplicitly } from '../../support/settings.ts'
-import { assertTrustedAt } from '../../support/trust.ts'
+import { assertDeploymentTrusted } from '../../support/trust.ts'
 import type { Answers, InitFlags } from './types.ts'
 
 const TIMEOUT_MS = 20_000
@@ -104,7 +105,11 @@ async function promptForNetwork(flags: InitFlags, invoked: Command, isInteractiv
       suggestion: 'http://127.0.0.1:5052',
       read: createUrlParser('--beacon-url'),
       async check(urls) {
-        specs = await Promise.all(urls.map(readSpec))
+        specs = await Promise.all(urls.map(readSpec)).catch((error: unknown) => {
+          if (chainId !== undefined && isLocalChain(chainId))
+            logLine('  "npm run dev" has no beacon node. To try an operator on a local network, use "npm start".')
+          throw error
+        })
         for (const spec of specs) if (chainId !== undefined) assertSameChain({ spec, chainId })
         return `ok beacon node: of chain ${specs[0]?.depositChainId}`
       },
@@ -126,7 +131,7 @@ async function promptForNetwork(flags: InitFlags, invoked: Command, isInteractiv
         )
         for (const spec of specs) assertSameClock(spec, chain)
         try {
-          await assertTrustedAt({ rpcUrl: url, registry: at, testChain: flags.testChain })
+          await assertDeploymentTrusted({ rpcUrl: url, registry: at, testChain: flags.testChain })
         } catch (error) {
           // Recovery must work with a new node that has pruned the deployment's blocks. The contracts' code is verified
           // before that error can occur.

@@ -11,6 +11,8 @@ import { defineSummary, getFullBlockBytes, toHeaderWithRoot } from './summaries.
 // separately, in an envelope: by the builder that won, or by the proposer if the block is self-built.
 const { BeaconBlock, BeaconBlockBody, BlockContents, ExecutionRequests, SignedExecutionPayloadBid } = ssz.gloas
 
+// An SSZ summary replaces large fields by their roots, so it has the root of the full object. Members of a cluster
+// exchange only summaries.
 const BID = defineSummary(ssz.gloas.ExecutionPayloadBid, {})
 const SIGNED_BID = defineSummary(SignedExecutionPayloadBid, { message: BID })
 const BODY = defineSummary(BeaconBlockBody, { signedExecutionPayloadBid: SIGNED_BID })
@@ -34,7 +36,7 @@ export function summarizeSelfBuiltBlock(bytes: Uint8Array): Uint8Array {
   const { block: fullBlock, executionPayloadEnvelope: envelope } = BlockContents.deserialize(bytes)
   const block = BLOCK.summarize(fullBlock)
   const requests = block.body.signedExecutionPayloadBid.message.executionRequestsRoot
-  assertSame({
+  assertPayloadMatchesBlock({
     builder: [envelope.builderIndex, BUILDER_INDEX_SELF_BUILD],
     'block root': [bytesToHex(envelope.beaconBlockRoot), bytesToHex(BLOCK.type.hashTreeRoot(block))],
     'parent root': [bytesToHex(envelope.parentBeaconBlockRoot), bytesToHex(block.parentRoot)],
@@ -51,7 +53,7 @@ export function decodeSelfBuiltBlock(bytes: Uint8Array): BlockFields {
   const block = BLOCK.type.deserialize(bytes.subarray(0, BLOCK.type.maxSize))
   const payload = PAYLOAD.type.deserialize(bytes.subarray(BLOCK.type.maxSize))
   const bid = block.body.signedExecutionPayloadBid.message
-  assertSame({
+  assertPayloadMatchesBlock({
     'builder of the bid': [bid.builderIndex, BUILDER_INDEX_SELF_BUILD],
     slot: [payload.slotNumber, block.slot],
     'block hash': [bytesToHex(payload.blockHash), bytesToHex(bid.blockHash)],
@@ -72,8 +74,8 @@ export function decodeSelfBuiltBlock(bytes: Uint8Array): BlockFields {
 }
 
 /**
- * Decodes the summary of a block with a builder's bid. The bid's value is only the payment that the chain enforces,
- * without any payment that the builder merely promises.
+ * Decodes the summary of a block with a builder's bid. Only the bid's `value` counts, which the protocol enforces. Its
+ * `executionPayment` is merely the builder's promise.
  */
 export function decodeBuilderBlock(bytes: Uint8Array): BlockFields {
   const block = BLOCK.type.deserialize(bytes)
@@ -90,7 +92,7 @@ export function decodeBuilderBlock(bytes: Uint8Array): BlockFields {
   }
 }
 
-function assertSame(pairs: Readonly<Record<string, readonly [got: unknown, expected: unknown]>>): void {
+function assertPayloadMatchesBlock(pairs: Readonly<Record<string, readonly [got: unknown, expected: unknown]>>): void {
   for (const [what, [got, expected]] of Object.entries(pairs)) {
     if (got !== expected)
       throw new Error(`the payload is of another block: expected ${what} ${String(expected)}, got ${String(got)}`)
@@ -102,6 +104,7 @@ export function toSignedGloasBlock(
   block: ProducedBlock,
   signature: BlsSignature,
 ): { readonly signedBlock: gloas.SignedBeaconBlock } {
+  // After Gloas, a block is `blinded` if a builder holds its payload.
   const message = block.blinded
     ? BeaconBlock.deserialize(getFullBlockBytes(block))
     : BlockContents.deserialize(getFullBlockBytes(block)).block

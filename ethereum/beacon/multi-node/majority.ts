@@ -12,7 +12,7 @@ export type SplitStatus = 'outvoted' | 'tied'
 export type Majority = {
   /** The answers with the source and target that won. None in a tie. */
   readonly winners: readonly NodeAttestation[]
-  /** The nodes on other chains. */
+  /** The nodes that do not back the winners, or all nodes in a tie. A node that only lags behind is not listed. */
   readonly losers: readonly BeaconNodeClient[]
 }
 

@@ -1,6 +1,7 @@
 import type { Address, Milliseconds, ProducerId } from '../../../client/ids.ts'
 import { LogPager } from '../../../client/rpc/logs.ts'
 import { parseSafeQuantity, toQuantity } from '../../../client/rpc/quantity.ts'
+import { findRpcError } from '../../../client/rpc/revert.ts'
 import type { Store } from '../../../ethereum/core/ports/store.ts'
 import type { Rpc } from '../../../ethereum/execution/rpc.ts'
 import { decodeEvent, encodeEventFilter } from '../../../upkeep/contracts/events.ts'
@@ -10,6 +11,8 @@ const STORE_NAMESPACE = 'paid'
 const KEY = 'totals'
 /** The longest range of blocks in one request. */
 const MAX_BLOCKS = 2_000
+/** Every execution client keeps the logs of this many recent blocks. Reth's full node keeps 10,064. */
+const MIN_KEPT_BLOCKS = 10_000
 /**
  * bETH is a rebasing token, so the contracts count it in shares whose value changes. The price is read as the value of
  * this many shares, which keeps the rounding error negligible.
@@ -49,14 +52,20 @@ type Sources = {
  * Returns what each of this node's producers has been paid, for the status. Pay accrues in the payroll contract until
  * somebody calls `claimPay`, which sends it to the owner and emits `PayClaimed`. The contract keeps no total, and
  * execution clients prune old logs. So each call adds the newly finalized events to a ledger in the store, which begins
- * with the first call. Throws `ChainError`.
+ * with the first call, and begins anew if the client has pruned the events of an outage. Throws `ChainError`.
  */
 export async function readPaid(sources: Sources): Promise<ReadonlyMap<ProducerId, Paid>> {
   const { ownProducerIds, view, now, contracts, store } = sources
   const { headBlock, finalizedBlock } = view
   const stored = store.get(STORE_NAMESPACE, KEY)
-  const ledger: Ledger = stored === undefined ? { since: now, block: headBlock, totals: {} } : JSON.parse(stored)
-  const events = await readClaims(sources, ledger.block + 1)
+  const empty: Ledger = { since: now, block: headBlock, totals: {} }
+  let ledger: Ledger = stored === undefined ? empty : JSON.parse(stored)
+  const events = await readClaims(sources, ledger.block + 1).catch((error: unknown) => {
+    // Clients have no common error for pruned logs, so any refusal of such old blocks counts as one.
+    if (findRpcError(error) === undefined || headBlock - ledger.block <= MIN_KEPT_BLOCKS) throw error
+    ledger = empty
+    return []
+  })
   const add = (claims: typeof events): void => {
     for (const { id, shares, cdt } of claims) {
       const [sharesBefore, cdtBefore] = ledger.totals[id] ?? ['0', '0']

@@ -301,7 +301,7 @@ describe('the staker’s commands on a real chain', () => {
     try {
       const { status, stdout, stderr } = await openpools(['stake', '--yes', '0.1', '--rpc-url', line.url], env)
       assert.equal(status, 0, stderr)
-      assert.match(stdout, /^staked 0\.1 ETH; "openpools balance" tells what it came to \(gas: /)
+      assert.match(stdout, /^staked 0\.1 ETH; run "openpools balance" to see your bETH \(gas: /)
     } finally {
       await line.stop()
     }

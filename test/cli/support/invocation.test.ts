@@ -4,12 +4,12 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { it } from 'node:test'
-import { withProgramName } from '../../../cli/support/invocation.ts'
+import { rewriteCommandName } from '../../../cli/support/invocation.ts'
 
 const getText = (program: string): string =>
   `Usage: ${program} stake [options]\n\nThen "${program} claim --help".\n  ${program} balance\nopenpools: no openpools at all`
 
-it('withProgramName writes commands the way the program was started', () => {
+it('rewriteCommandName writes commands the way the program was started', () => {
   for (const [env, program] of [
     [{ npm_lifecycle_event: 'openpools' }, 'npm run openpools --'],
     [{ npm_lifecycle_event: 'test' }, 'openpools'],
@@ -17,7 +17,7 @@ it('withProgramName writes commands the way the program was started', () => {
     [{ OPENPOOLS_LAUNCHER: '/usr/bin/openpools', PATH: '/bin:/usr/bin' }, 'openpools'],
     [{ OPENPOOLS_LAUNCHER: '/my $& pools/openpools' }, "'/my $& pools/openpools'"],
   ] as const) {
-    assert.equal(withProgramName(getText('openpools'), env), getText(program))
+    assert.equal(rewriteCommandName(getText('openpools'), env), getText(program))
   }
 })
 

@@ -4,6 +4,7 @@ import { network } from 'hardhat'
 import { at } from '../../support/at.ts'
 import { ClustersModel, EPOCH, type Refusal } from '../../support/clusters/model.ts'
 import { computeDrawSeed, permute } from '../../support/clusters/order.ts'
+import { decodeRevert } from '../../support/network/checks.ts'
 import { getEvents, type Network, NO_QUEUE, SMALL, STAGE, startNetwork } from '../../support/network/network.ts'
 import { signCheckIn } from '../../support/network/signing.ts'
 import { randomInt, useSeed } from '../../support/randomness.ts'
@@ -42,7 +43,7 @@ class FuzzRun {
   async both(name: string, send: () => Promise<unknown>, play: () => Refusal): Promise<void> {
     const refusal = await send().then(
       () => undefined,
-      (error: Error) => /custom error '(\w+)\(/.exec(error.message)?.[1] ?? error.message,
+      (error) => decodeRevert(error).name,
     )
     this.model.now = this.net.ethereum.now - this.net.ethereum.genesisTime
     assert.equal(refusal, play(), name)

@@ -3,6 +3,7 @@ import { network } from 'hardhat'
 import { hexToBytes, toAddress, toEpoch, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
 import { findRevertReason, type ParticipationArgs, type PayCase } from '../../operator/simulation/pay/payroll.ts'
 import { runPay } from '../../operator/simulation/pay/run.ts'
+import { decodeRevert } from '../../support/network/checks.ts'
 import { NO_QUEUE, startNetwork } from '../../support/network/network.ts'
 
 const FULL = 10_000n
@@ -34,8 +35,8 @@ describe('The participation that operators sign, with Byzantine members, crashes
       })
       assert.deepEqual(violations, [], `seed ${seed}`)
       for (const other of [paid, ...createForgeries(paid)]) {
-        const refusal = await payroll.endLastTerm.staticCall(1, plain(other)).then(() => undefined, String)
-        assert.equal(refusal?.match(/custom error '(\w+)/)?.[1], findRevertReason(known, other))
+        const refusal = await payroll.endLastTerm.staticCall(1, plain(other)).then(() => undefined, decodeRevert)
+        assert.equal(refusal?.name, findRevertReason(known, other))
       }
       if (seed < SCHEDULES) continue
       const { cdt } = await payroll.earned(1)

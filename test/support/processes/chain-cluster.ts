@@ -164,7 +164,6 @@ export async function startChainCluster(
   ): DutyService[] {
     const member = self as number as MemberIndex
     const pool: DutyPool = {
-      // Pool 6 registers with builders soon after its validator is active.
       poolId: 6 as PoolId,
       drawId: 0,
       protocol: NEWEST_PROTOCOL,

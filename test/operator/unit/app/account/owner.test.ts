@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { formatNextSteps } from '../../../../../cli/producer/register.ts'
 import { toAddress, toProducerId } from '../../../../../ethereum/core/parse.ts'
+import { addBond, buildAddBondTransaction } from '../../../../../operator/app/account/add-bond.ts'
 import { createKeys } from '../../../../../operator/app/account/keys.ts'
 import { leave } from '../../../../../operator/app/account/leave.ts'
 import {
@@ -11,7 +12,6 @@ import {
   DEFAULT_OPERATOR_FUNDING,
   register,
 } from '../../../../../operator/app/account/register.ts'
-import { buildRestoreBondTransaction, restoreBond } from '../../../../../operator/app/account/restore-bond.ts'
 import { readPublicKeys } from '../../../../../operator/signer/open.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '../../../../dapp/support/active-network.ts'
 import { folderWithPassword } from '../../../../support/passwords.ts'
@@ -35,23 +35,23 @@ describe("the owner's commands", () => {
     rmSync(folder, { recursive: true })
   })
 
-  it('restoreBond pays in what a penalty has taken, and no more', async () => {
+  it('addBond pays in what a penalty has taken, and no more', async () => {
     const request = {
       rpcUrl: chain.rpcUrl,
       registry: toAddress(chain.addresses.registry),
       producer: { id: toProducerId(1) },
     }
-    assert.equal(await buildRestoreBondTransaction(request), undefined)
-    assert.equal((await restoreBond(request, { keyFile }, approve)).transaction, null)
+    assert.equal(await buildAddBondTransaction(request), undefined)
+    assert.equal((await addBond(request, { keyFile }, approve)).transaction, null)
 
     await chain.producers.connect(await chain.as(chain.addresses.pools)).penalize([1], ETH / 10n, 2)
-    const printed = await buildRestoreBondTransaction(request)
-    await assert.rejects(restoreBond(request, { keyFile }, decline), /declined/)
-    const { missing, transaction } = await restoreBond(request, { keyFile }, approve)
+    const printed = await buildAddBondTransaction(request)
+    await assert.rejects(addBond(request, { keyFile }, decline), /declined/)
+    const { missing, transaction } = await addBond(request, { keyFile }, approve)
     assert.equal(printed?.value, missing)
     assert.match(asked.join(), /^Pay 0\.\d+ ETH into the bond of producer 1\..*\n0x\w{40} pays about .+ for gas/)
     assert.match(transaction ?? '', /^0x[0-9a-f]{64}$/)
-    assert.equal((await restoreBond(request, { keyFile }, approve)).missing <= 1n, true)
+    assert.equal((await addBond(request, { keyFile }, approve)).missing <= 1n, true)
   })
 
   it('buildRegistrationTransactions registers new producers, and changes the address of the others', async () => {
@@ -119,7 +119,7 @@ describe("the owner's commands", () => {
     const known = await chain.producers.producer(id + 1)
     assert.deepEqual([standing, refusal, bondUnlocksAt], ['leaving', 'BondLocked', Number(known.bondUnlocksAt) * 1_000])
     assert.ok(asked.at(-1)?.includes(`is free from ${new Date(bondUnlocksAt).getUTCFullYear()}-`))
-    await assert.rejects(buildRestoreBondTransaction(leaving), /has left: nothing can be added/)
+    await assert.rejects(buildAddBondTransaction(leaving), /has left: nothing can be added/)
   })
 
   it('register funds the gas account only if it is low, and says to restart a running operator', async () => {

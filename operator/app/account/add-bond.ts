@@ -28,7 +28,7 @@ export type RestoredBond = {
  * Tops up a producer's bond by what penalties and losses have taken. Any wallet may pay. Throws `AppError`
  * NOT_REGISTERED, OTHER_PRODUCER or REFUSED, or the execution client's error (see `explain`).
  */
-export function restoreBond(request: ProducerRequest, files: KeyFiles, approve: Approve): Promise<RestoredBond> {
+export function addBond(request: ProducerRequest, files: KeyFiles, approve: Approve): Promise<RestoredBond> {
   return withProducer(request, async (chain, producerId) => {
     const wallet = openWallet(files, chain.provider)
     // An interrupted call may have left a pending payment. Wait for it, so that nothing is paid twice.
@@ -46,8 +46,8 @@ export function restoreBond(request: ProducerRequest, files: KeyFiles, approve: 
   })
 }
 
-/** Returns the transaction that `restoreBond` would send. Undefined if nothing is missing. */
-export function buildRestoreBondTransaction(request: ProducerRequest): Promise<UnsentTransaction | undefined> {
+/** Returns the transaction that `addBond` would send. Undefined if nothing is missing. */
+export function buildAddBondTransaction(request: ProducerRequest): Promise<UnsentTransaction | undefined> {
   return withProducer(request, async (chain, producerId) => {
     const missing = await readShortfall(chain, producerId)
     return missing === 0n ? undefined : buildAddBond(chain, producerId, missing)
