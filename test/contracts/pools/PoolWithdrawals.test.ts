@@ -27,8 +27,12 @@ describe('Withdrawals from pools', () => {
     const requestId = await lack(net, 448n * ETH - 1n)
     assert.deepEqual(await asked(net), [[1n, 448n * ETH, false]])
     assert.deepEqual([...(await poolWithdrawals.candidates(8))], [2n, 3n])
-    await net.confirmWithdrawal(1)
+    // Until it is confirmed, the ETH is taken to leave within a term.
+    const { epoch, partialUntil } = await poolWithdrawals.lastRequest(1)
+    assert.equal(partialUntil, epoch + parameters.term)
+    const confirmed = await getEvents(net.confirmWithdrawal(1), poolWithdrawals, 'WithdrawalConfirmed')
     const until = BigInt(beacon.pendingPartials[0]?.withdrawable ?? 0)
+    assert.deepEqual(confirmed.flat(), [1n, 448n * ETH, until])
     assert.deepEqual(
       [(await poolWithdrawals.lastRequest(1)).until, await poolWithdrawals.pendingEther()],
       [until, 448n * ETH],
@@ -66,6 +70,90 @@ describe('Withdrawals from pools', () => {
     await net.confirmWithdrawal(1)
     await assertReverts(net.confirmWithdrawal(1), 'NothingToConfirm', 1)
     await assertReverts(net.withdrawFromPools(), 'NoShortfall', -5, minimum)
+  })
+
+  it('A61 raises a small shortfall to at most 32 ETH, and never so far that less than 32 ETH stay', async () => {
+    const net = await running()
+    const restore = await net.save()
+    await move(net, 1, -440n * ETH)
+    await lack(net, 5n)
+    assert.deepEqual(await asked(net), [[1n, 8n * ETH, false]])
+    await restore()
+    await net.register(30)
+    await net.stake(2_760n * ETH)
+    await net.makePools(6)
+    await lack(net, 5n)
+    assert.deepEqual(await asked(net), [[1n, 32n * ETH, false]])
+  })
+
+  it('counts a withdrawal that is confirmed after its window as pending again, and once', async () => {
+    const net = await running()
+    const { poolWithdrawals, parameters } = net
+    net.beacon.change({ exitQueueDays: 5 })
+    await lack(net, 60n * ETH)
+    await net.withdrawFromPools()
+    await net.wait({ epochs: parameters.confirmationWindow + 1n })
+    assert.equal(await poolWithdrawals.pendingEther(), 0n)
+    const restore = await net.save()
+    await net.confirmWithdrawal(1)
+    assert.equal(await poolWithdrawals.pendingEther(), 60n * ETH)
+
+    // Here another pool's exit drops the first one from the list of pending pools meanwhile.
+    await restore()
+    await net.advance({ epochs: 1 })
+    await net.clusters.connect(await net.as(poolWithdrawals)).retire(2)
+    await net.exitPool(2)
+    await net.confirmWithdrawal(1)
+    assert.equal(await poolWithdrawals.pendingEther(), 540n * ETH)
+  })
+
+  it('takes a requested exit that nobody has reported for confirmed, and asks the next pool only for the rest', async () => {
+    const net = await running()
+    const { poolWithdrawals, parameters } = net
+    net.beacon.change({ exitQueueDays: 5 })
+    await lack(net, 470n * ETH)
+    const stale = await net.buildWithdrawArgs()
+    await net.withdrawFromPools()
+    await net.wait({ epochs: parameters.confirmationWindow + 1n })
+    await assertReverts(poolWithdrawals.withdrawFromPools(...stale), 'NoWithdrawablePool')
+    await lack(net, 530n * ETH)
+    assert.deepEqual(await asked(net), [[2n, 50n * ETH, false]])
+    const { until, partialUntil } = await poolWithdrawals.lastRequest(1)
+    assert.deepEqual([until, partialUntil], [BigInt((await net.getValidator(1)).withdrawable), 0n])
+    assert.equal(await poolWithdrawals.pendingEther(), 530n * ETH)
+  })
+
+  it('counts an exit as pending from its report until the pool is closed', async () => {
+    const net = await running()
+    const { poolWithdrawals, parameters } = net
+    await lack(net, 470n * ETH)
+    await net.withdrawFromPools()
+    await net.wait({ epochs: 1 })
+    await net.report(1)
+    await net.wait({ epochs: parameters.confirmationWindow })
+    assert.equal(await poolWithdrawals.pendingEther(), 480n * ETH)
+    await net.wait({ days: 11 })
+    await net.report(1)
+    assert.equal(await poolWithdrawals.pendingEther(), 0n)
+  })
+
+  it('skipEnded moves the start of each search past the pools that have ended, and no further', async () => {
+    const net = await running()
+    const { poolWithdrawals } = net
+    // `_oldest` has no getter, because it only saves gas.
+    const readOldest = async () => BigInt.asUintN(128, BigInt(await net.ethers.provider.getStorage(poolWithdrawals, 2)))
+    const end = async (poolId: number) => {
+      net.beacon.exit(await net.pools.publicKey(poolId))
+      await net.ethereum.mine()
+      await net.report(poolId)
+    }
+    await end(2)
+    await poolWithdrawals.skipEnded()
+    assert.equal(await readOldest(), 1n)
+    await end(1)
+    await lack(net, 60n * ETH)
+    await net.withdrawFromPools()
+    assert.equal(await readOldest(), 3n)
   })
 
   it('A05 refuses to withdraw or confirm with the proof of another validator, or with a state older than the request', async () => {

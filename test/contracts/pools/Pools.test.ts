@@ -93,7 +93,7 @@ describe('A request for a pool', () => {
     await restore()
     await net.toEpoch(last + 1n)
     await assertReverts(net.deposit(1), 'TooLate', last, last + 1n)
-    await pools.expire(1)
+    assert.deepEqual((await getEvents(pools.expire(1), pools, 'PoolExpired')).flat(), [1n])
     assert.deepEqual([await readStage(net, 1), await net.clusters.isRetired(1)], [STAGE.expired, true])
     assert.deepEqual([await stakingPool.allocatedEther(), await stakingPool.freeEther()], [0n, 100n * ETH + GWEI])
     assert.deepEqual(await readPenalties(net), [])
@@ -147,6 +147,14 @@ describe('The deposit of a pool', () => {
     await assertReverts(pools.expire(1), 'NotRequested', 1)
   })
 
+  it('leaves firstDepositAt at the time of the first one', async () => {
+    const net = await running()
+    const first = await net.pools.firstDepositAt()
+    await net.stake(400n * ETH)
+    await net.makePools()
+    assert.equal(await net.pools.firstDepositAt(), first)
+  })
+
   it('fails for little gas when it comes a block late', async () => {
     const net = await requested()
     await net.draw()
@@ -178,7 +186,8 @@ describe('A report of a pool', () => {
       net.pools.report(1, { ...proof, record: { ...proof.record, index: proof.record.index + 1n } }),
       'LeafNotProven',
     )
-    await net.report(1)
+    const reported = await getEvents(net.report(1), net.pools, 'PoolReported')
+    assert.deepEqual(reported.flat(), [1n, STAGE.indexed, proof.record.index, false])
     const { stage, validator } = await net.pools.pool(1)
     assert.deepEqual(
       [stage, validator, await net.payroll.earningEther()],
@@ -237,11 +246,25 @@ describe('A report of a pool', () => {
     assert.deepEqual(await readPenalties(net), four(FAULT.fall, net))
   })
 
+  for (const [balance, fault] of [
+    [16n, undefined],
+    [17n, FAULT.unaskedExit],
+  ] as const) {
+    it(`A46 takes an unrequested exit at ${balance} ETH for ${fault ? 'a fault' : 'an ejection'}`, async () => {
+      const net = await running()
+      net.beacon.exit(await net.pools.publicKey(1))
+      await move(net, 1, (balance - 480n) * ETH)
+      await net.wait({ epochs: 2 })
+      await net.report(1)
+      assert.deepEqual(await readPenalties(net), fault ? four(fault, net) : [])
+    })
+  }
+
   it('stops the pay of a slashed pool at once, and names the first epoch that has its correlated penalty', async () => {
     const net = await running()
     net.beacon.slashStrangers(0.01)
     await slash(net, [1])
-    await net.report(1)
+    assert.equal((await getEvents(net.report(1), net.pools, 'PoolReported'))[0]?.[3], true)
     await assertReverts(net.report(1), 'NothingToReport', 1)
     assert.deepEqual([await readStage(net, 1), await readPenalties(net)], [STAGE.stopped, four(FAULT.slashed, net)])
     const { penaltyEpoch } = await net.pools.pool(1)

@@ -78,7 +78,13 @@ describe('Bonds', () => {
 
   it('gives a twentieth of a reported penalty to the reporter', async () => {
     const disputes = net.producers.connect(await net.as(net.dkgDisputes))
-    for (let i = 0; i < 3; i++) await disputes.penalizeReported(1, eth(3), FAULT.badDealing, net.stranger)
+    for (const taken of [eth(3), eth(1), 0n]) {
+      const sent = await disputes.penalizeReported(1, eth(3), FAULT.badDealing, net.stranger)
+      await expect(sent)
+        .to.emit(net.producers, 'BondPenalized')
+        .withArgs(1n, FAULT.badDealing, taken, taken / 20n)
+      if (taken === 0n) await expect(sent).not.to.emit(net.stakingPool, 'Transfer')
+    }
     assert.equal(await net.stakingPool.sharesOf(net.stranger), eth(0.2))
   })
 
@@ -89,8 +95,10 @@ describe('Bonds', () => {
     await checkIn()
     await charge([1], 1n)
     await refuses(checkIn(), 'PenaltiesTooHigh').withArgs(1n, eth(2) + 1n)
-    await refuses(net.producers.addBond(1, { value: eth(2.041) }), 'BondTooLarge')
-    await net.producers.addBond(1, { value: 1n })
+    await refuses(net.producers.addBond(1, { value: eth(2.04) + 2n }), 'BondTooLarge')
+    await expect(net.producers.addBond(1, { value: 1n }))
+      .to.emit(net.producers, 'BondAdded')
+      .withArgs(1n, 1n)
     await checkIn()
     await net.producers.addBond(1, { value: eth(2.04) })
     assert.equal((await net.producers.producer(1)).penalties, 0n)
@@ -132,6 +140,20 @@ describe('Bonds', () => {
       [4, 0],
     ] as const)
       expect(await readBondValue(id)).to.be.closeTo(eth(worth), eth(0.0001))
+  })
+
+  it('takes a penalty of one wei, and a top-up of one wei', async () => {
+    await charge([1], 1n)
+    assert.deepEqual([await readBondValue(1), await net.stakingPool.reserve()], [eth(4) - 1n, 1n])
+    await net.producers.addBond(1, { value: 1n })
+    assert.equal(await readBondValue(1), eth(4))
+  })
+
+  it('A27 withdrawBond is refused during a slashing pause', async () => {
+    await leave(2)
+    await net.advance({ days: 78 })
+    await net.stakingPool.connect(await net.as(net.accounting)).bookProfit(0n, 0n, net.ethereum.now, eth(100))
+    await expect(net.producers.withdrawBond(2)).to.be.revertedWithCustomError(net.stakingPool, 'SlashingPauseActive')
   })
 
   it('A47 penalizes nobody after the end of the network', async () => {

@@ -177,6 +177,30 @@ describe('Producers', () => {
     assertGasBelow((eight * BigInt(TURNOUT_PAGE)) / 8n, 25_000_000n, 'turnout')
   })
 
+  it('mayHaveEligible needs that many producers that have not left, the last of them old enough', async () => {
+    const { producers } = net
+    await net.register(1, { checksIn: false })
+    const { eligibleFrom, bondUnlocksAt } = await producers.producer(8)
+    assert.equal(bondUnlocksAt, 0n)
+    await nextAt(eligibleFrom)
+    assert.deepEqual([await producers.mayHaveEligible(7), await producers.mayHaveEligible(8)], [true, false])
+    await net.ethereum.mine()
+    assert.deepEqual([await producers.mayHaveEligible(8), await producers.mayHaveEligible(9)], [true, false])
+    await leave(first)
+    assert.equal(await producers.mayHaveEligible(8), false)
+  })
+
+  it('eligible takes a producer from eligibleFrom to before eligibleUntil, and stops at its maximum', async () => {
+    const walk = (timestamp: bigint, max = 7, to = 7) =>
+      net.producers.eligible({ seed: net.ethers.ZeroHash, listLength: 7, timestamp, from: 0, to, max })
+    const { eligibleFrom, eligibleUntil } = await net.producers.producer(1)
+    const times = [eligibleFrom - 1n, eligibleFrom, eligibleUntil - 1n, eligibleUntil]
+    const isFound = await Promise.all(times.map(async (time) => (await walk(time)).found.includes(1n)))
+    assert.deepEqual(isFound, [false, true, true, false])
+    for (const { found, walked } of [await walk(eligibleUntil - 1n, 3), await walk(eligibleUntil - 1n, 7, 3)])
+      assert.deepEqual([found.length, walked], [3, 3n])
+  })
+
   it('sum their keys, and no key of a producer that does not exist', async () => {
     const sum = aggregateG1([1, 3, 3].map((id) => net.getMember(id).key.toPublicKey()))
     assert.deepEqual([...(await net.producers.sumOfKeys([1, 3, 3]))], Object.values(sum))
@@ -189,12 +213,14 @@ describe('Producers', () => {
     await refuses(heir.proposeOwner(1, net.stranger), 'NotOwner')
     await refuses(heir.acceptOwner(1), 'NotOwner')
     await refuses(heir.setPeerAddress(1, '/dns4/a'), 'NotOwner')
-    await owned.proposeOwner(1, net.stranger)
+    await expect(owned.proposeOwner(1, net.stranger))
+      .to.emit(net.producers, 'OwnerProposed')
+      .withArgs(1n, net.stranger.address)
     await refuses(heir.leaveNetwork(1), 'NotOwner')
     await expect(heir.acceptOwner(1)).to.emit(net.producers, 'OwnerChanged').withArgs(1n, net.stranger.address)
     await refuses(heir.acceptOwner(1), 'NotOwner')
     await refuses(owned.leaveNetwork(1), 'NotOwner')
-    await heir.setPeerAddress(1, 'a'.repeat(256))
+    await expect(heir.setPeerAddress(1, 'a'.repeat(256))).to.emit(net.producers, 'PeerAddressChanged')
     await refuses(heir.setPeerAddress(1, 'a'.repeat(257)), 'PeerAddressTooLong')
     await net.producers.connect(await net.as(first.operator)).setPeerAddress(1, '/dns4/b')
     assert.equal((await net.producers.producer(1)).peerAddress, '/dns4/b')

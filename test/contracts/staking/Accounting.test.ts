@@ -3,7 +3,7 @@ import { ZeroHash } from 'ethers'
 import { network } from 'hardhat'
 import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
 import { assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { move, running, young } from '../../support/network/fixtures.ts'
+import { move, running, slash, young } from '../../support/network/fixtures.ts'
 import { getEvents, getReceipt, type Network, SMALL, STAGE, startNetwork } from '../../support/network/network.ts'
 
 /** Completes a balance proof. Returns the wei that it has found. */
@@ -252,6 +252,59 @@ describe('Accounting', () => {
       net.accounting.proveBalances(...(await net.buildProofArgs(await net.snapshot(), 0))),
       'PayloadMissing',
     )
+  })
+
+  it('A57 refuses a payload hash that the state does not have', async () => {
+    const net = await running()
+    await net.ethereum.missPayload()
+    const [snapshotId, first, length, proof] = await net.buildProofArgs(await net.snapshot())
+    const payload = proof.payload.map((honest) => ({ ...honest, blockHash: ZeroHash }))
+    await assertReverts(net.accounting.proveBalances(snapshotId, first, length, { ...proof, payload }), 'LeafNotProven')
+  })
+
+  it('proveBalances announces the pools that a piece adds, and counts each of them once for its prover', async () => {
+    const net = await withQueued()
+    const { accounting, payroll, stranger } = net
+    await net.addRewards(100n * ETH)
+    await net.proveBalances()
+    await net.wait({ days: 1.5 })
+    const snapshotId = await net.snapshot()
+    const prove = async (first: number, length: number) =>
+      accounting.connect(stranger).proveBalances(...(await net.buildProofArgs(snapshotId, first, length)))
+    for (const [first, length, from, to] of [
+      [1, 1, 1n, 1n],
+      [1, 3, 2n, 3n],
+      [3, 2, 4n, 4n],
+    ] as const) {
+      const [event = []] = await getEvents(prove(first, length), accounting, 'PoolsProven')
+      assert.deepEqual([...event], [snapshotId, stranger.address, from, to])
+    }
+    const completed = accounting.proveBalances(...(await net.buildProofArgs(snapshotId)))
+    const [{ price, parts } = assert.fail()] = await getEvents(completed, payroll, 'BalanceProofPaid')
+    assert.deepEqual([parts, (await payroll.claimableUpkeep(stranger, 1)).shares], [28n + 5n, 4n * price])
+  })
+
+  it('a balance proof pauses until the epoch of the correlated penalty, pays nobody and adds nothing to the history', async () => {
+    const net = await running()
+    const { accounting, stakingPool } = net
+    await slash(net, [1])
+    await net.report(1)
+    const { penaltyEpoch } = await net.pools.pool(1)
+    const length = await accounting.historyLength()
+    const read = async () => [
+      await stakingPool.isSlashingPaused(),
+      await accounting.payableUntil(),
+      await accounting.lastPausedAt(),
+      await accounting.historyLength(),
+    ]
+    await net.toEpoch(penaltyEpoch - 1n)
+    await net.proveBalances()
+    const pausedAt = await stakingPool.lastProofAt()
+    assert.deepEqual(await read(), [true, 0n, pausedAt, length])
+    await net.toEpoch(penaltyEpoch)
+    await net.proveBalances()
+    const payableUntil = (await stakingPool.lastProofAt()) - BigInt(net.toSeconds(net.parameters.minRequestAge))
+    assert.deepEqual(await read(), [false, payableUntil, pausedAt, length + 1n])
   })
 
   it('A62 a balance proof costs no more beside open ones', async () => {

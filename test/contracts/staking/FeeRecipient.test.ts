@@ -24,6 +24,13 @@ describe('The fee recipient', () => {
     )
   })
 
+  it('forwards even a single wei, and announces nothing when it is empty', async () => {
+    const { feeRecipient, addRewards, addresses } = await young()
+    const forward = async () => (await getEvents(feeRecipient.forward(), feeRecipient, 'Forwarded')).flat()
+    await addRewards(1n, addresses.feeRecipient)
+    assert.deepEqual([await forward(), await forward()], [[1n], []])
+  })
+
   it('has its execution rewards counted once, whoever forwards them', async () => {
     const net = await running()
     const { feeRecipient, stakingPool, addresses } = net

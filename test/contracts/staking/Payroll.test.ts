@@ -153,6 +153,87 @@ describe('The payroll', () => {
     assert.equal(await net.payroll.priceAt(net.ethereum.now + 9 * DAY, 3), 0n)
   })
 
+  it('pays the sender of each step in the life of a pool its parts', async () => {
+    await gain(1_000n * ETH)
+    await net.wait({ seconds: DAY + 600 })
+    const { price } = (await getEvent(net.proveBalances(), 'BalanceProofPaid')) ?? assert.fail()
+    const getParts = async (step: () => Promise<unknown>) => {
+      const before = await getUpkeep(net.deployer)
+      await step()
+      return Number((await getUpkeep(net.deployer)) - before) / Number(price)
+    }
+    const poolId = await net.requestPool()
+    const steps = {
+      draw: () => net.draw(),
+      key: () => net.completeDkg(poolId),
+      deposit: () => net.deposit(poolId),
+      report: () => net.wait({ epochs: 30 }).then(() => net.report(poolId)),
+      rotation: () => net.rotate(2),
+      withdrawal: () => net.request(700n * ETH).then(() => net.withdrawFromPools()),
+      exit: async () => {
+        await net.clusters.requestDraw(3)
+        await net.draw()
+        await net.wait({ epochs: net.parameters.deadline + 1n })
+        await net.exitPool(3)
+      },
+    }
+    const parts: Record<string, number> = {}
+    for (const [name, step] of Object.entries(steps)) parts[name] = Math.round(await getParts(step))
+    assert.deepEqual(parts, {
+      draw: 30,
+      key: 37,
+      deposit: 38,
+      report: 18,
+      rotation: 30 + 68,
+      withdrawal: 34,
+      exit: 30 + 34,
+    })
+  })
+
+  it('distributeFee gives the pools what is left of the fee, with a quarter of the spare upkeep and the earlier rest', async () => {
+    const { payroll, stakingPool, staker, stranger } = net
+    const accounting = payroll.connect(await net.as(net.accounting))
+    const weight = 1_120_000n
+    const distribute = async (snapshotId: bigint, timestamp: bigint, fee: bigint) => {
+      await stakingPool.connect(staker).transferShares(payroll, fee)
+      const sent = await accounting.distributeFee({
+        snapshotId,
+        timestamp,
+        prover: stranger,
+        proven: 2,
+        provenBefore: 10,
+      })
+      return [(await getEvent(sent, 'FeeShared'))?.pools, (await getEvent(sent, 'BalanceProofPaid'))?.price]
+    }
+    const from = await payroll.auctionFrom()
+    // A tenth of the fee is set aside, and the auction has not begun.
+    assert.deepEqual(await distribute(101n, from, 10n * weight - 10n), [8n * weight, undefined])
+    assert.equal(await payroll.auctionFrom(), from)
+    assert.deepEqual(await distribute(102n, from, 10n), [weight, undefined])
+    await distribute(103n, from, 390n * weight)
+    // Half of the fund of 40 weights pays 40 parts, and a quarter of the other half is spare.
+    assert.deepEqual(await distribute(104n, from + BigInt(DAY / 2), 0n), [5n * weight, weight / 2n])
+    assert.deepEqual([await getUpkeep(stranger), await payroll.auctionFrom()], [15n * weight, from + BigInt(1.5 * DAY)])
+    assert.equal(await payroll.priceAt(from + BigInt(9 * DAY), 2), weight / 2n)
+  })
+
+  it('claimableUpkeep looks back over as many paid balance proofs as it is asked to', async () => {
+    const snapshotIds: bigint[] = []
+    for (const prover of [net.stranger, net.thief, net.stranger]) {
+      await gain(10n * ETH)
+      await net.wait({ days: 1.5 })
+      const snapshotId = await net.snapshot()
+      await net.accounting.connect(prover).proveBalances(...(await net.buildProofArgs(snapshotId, 1, 1)))
+      await net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId)))
+      if (prover === net.stranger) snapshotIds.unshift(snapshotId)
+    }
+    const find = async (limit: number) => [...(await net.payroll.claimableUpkeep(net.stranger, limit)).snapshotIds]
+    assert.deepEqual([await find(0), await find(2), await find(3)], [[], snapshotIds.slice(0, 1), snapshotIds])
+    const claimable = await getUpkeep(net.stranger)
+    await net.payroll.connect(net.stranger).claimUpkeep([0n, ...snapshotIds])
+    assert.deepEqual([await net.stakingPool.sharesOf(net.stranger), await getUpkeep(net.stranger)], [claimable, 0n])
+  })
+
   it('A09 A73 whatever is done, upkeep costs no more than its part of the fee, and all pay is there', async () => {
     const dice = randomFrom(41n)
     const helpers = [net.deployer, net.stranger, net.thief]

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther, ZeroAddress } from 'ethers'
 import { assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { gain, young } from '../../support/network/fixtures.ts'
+import { finalizeRequests, gain, young } from '../../support/network/fixtures.ts'
+import { getEvents } from '../../support/network/network.ts'
 
 const eth = parseEther
 
@@ -10,9 +11,10 @@ const eth = parseEther
 async function load() {
   const net = await young()
   await net.stake(eth('10'))
-  const counts = net.stakingPool.connect(await net.as(net.accounting))
+  const accounting = net.stakingPool.connect(await net.as(net.accounting))
   const end = net.stakingPool.connect(await net.as(net.windDown))
-  const book = (profit: bigint) => counts.bookProfit(profit, 0n, net.ethereum.now, 0n)
+  const book = (profit: bigint, { proven = 0n, atRisk = 0n } = {}) =>
+    accounting.bookProfit(profit, proven, net.ethereum.now, atRisk)
   return { ...net, net, pool: net.stakingPool.connect(net.staker), book, end }
 }
 
@@ -168,6 +170,146 @@ describe('StakingPool', () => {
     await net.request(eth('1000'))
     assert.deepEqual([await pool.balanceOf(staker), await pool.lastRequestId()], [0n, 2n])
     assertNear(await pool.freeEther(), free - eth('9.995'), 0n)
+  })
+
+  it('emits Transfer and SharesTransferred for every move of shares, so that the logs add up to the balances', async () => {
+    const { net, pool, staker, stranger, withdrawalQueue, windDown } = await load()
+    await pool.transfer(stranger, ETH)
+    await net.request(2n * ETH)
+    await net.addRewards(ETH)
+    await finalizeRequests(net)
+    await net.addRewards(-3n * ETH)
+    await net.proveBalances()
+    const open = await net.request(3n * ETH)
+    await net.wait({ days: 201 })
+    await windDown.declare()
+    await withdrawalQueue.connect(staker).reclaimShares(open)
+    await windDown.connect(staker).redeem()
+    assert.equal(await pool.freeEther(), await net.ethers.provider.getBalance(pool))
+
+    const moves = (await pool.queryFilter(pool.filters.SharesTransferred())).map(({ args }) => args)
+    const transfers = (await pool.queryFilter(pool.filters.Transfer())).map(({ args }) => args)
+    assert.deepEqual(
+      transfers.map(([from, to]) => [from, to]),
+      moves.map(([from, to]) => [from, to]),
+    )
+    const balances = new Map<string, bigint>()
+    for (const [from, to, shares] of moves) {
+      assert.ok(shares > 0n, `an empty transfer from ${from} to ${to}`)
+      balances.set(from, (balances.get(from) ?? 0n) - shares)
+      balances.set(to, (balances.get(to) ?? 0n) + shares)
+    }
+    for (const [account, shares] of balances) {
+      assert.equal(shares, account === ZeroAddress ? -(await pool.totalShares()) : await pool.sharesOf(account))
+    }
+  })
+
+  it('bookProfit takes a tenth of a gain as the fee, and a loss from the reserve and then the bonds, to the wei', async () => {
+    const { pool, book, payroll, producers } = await load()
+    const read = async () => [await pool.sharesOf(payroll), await pool.reserve(), await producers.totalBondShares()]
+    await book(10n)
+    assert.deepEqual(await read(), [1n, 9n, 24n * ETH])
+    await expect(book(1n)).not.to.emit(pool, 'Transfer')
+    assert.deepEqual(await read(), [1n, 0n, 24n * ETH])
+    await expect(book(0n)).to.emit(producers, 'LossCovered').withArgs(1n, false)
+    assert.deepEqual(await read(), [1n, 0n, 24n * ETH - 1n])
+    await book(10n * ETH)
+    assert.deepEqual(await read(), [ETH + 1n, 9n * ETH, 24n * ETH - 1n])
+  })
+
+  it('bookProfit burns nothing for a loss when no bonds are left', async () => {
+    const { pool, book, producers } = await load()
+    await book(-24n * ETH)
+    const sent = await book(-25n * ETH)
+    assert.deepEqual(
+      [await getEvents(sent, pool, 'Transfer'), await getEvents(sent, producers, 'LossCovered')],
+      [[], []],
+    )
+    assert.equal(await pool.totalSupply(), 9n * ETH + GWEI)
+  })
+
+  for (const [limit, profit, proven, perEpoch] of [
+    ['releaseTime', 250n * GWEI, 20n * ETH, GWEI],
+    ['maxGrowth of the proven ETH', ETH, 20n * ETH, (20n * ETH * 3n) / 1_000_000n],
+    ['maxGrowth of the total assets', 10n * ETH, 1_000n * ETH, ((35n * ETH + GWEI) * 3n) / 1_000_000n],
+  ] as const) {
+    it(`releases the reserve at the rate of ${limit} if that is the lowest, also across a deposit`, async () => {
+      const { net, pool, book } = await load()
+      await book(profit, { proven })
+      const since = net.ethereum.now
+      const [total, reserve] = [await pool.totalSupply(), await pool.reserve()]
+      await net.wait({ epochs: 5 })
+      await net.stake(ETH)
+      await net.wait({ epochs: 5 })
+      const released = (perEpoch * BigInt(net.ethereum.now - since)) / BigInt(net.toSeconds(1n))
+      assert.deepEqual([await pool.totalSupply(), await pool.reserve()], [total + ETH + released, reserve - released])
+    })
+  }
+
+  it('pauses exactly while more ETH is at risk than the bonds are worth', async () => {
+    const { net, pool, book, end } = await load()
+    const isPausedBy = (atRisk: bigint, profit = 0n) => book(profit, { atRisk }).then(() => pool.isSlashingPaused())
+    assert.deepEqual([await isPausedBy(24n * ETH), await isPausedBy(24n * ETH + 1n)], [false, true])
+    assert.equal(await pool.maxDeposit(), 0n)
+    for (const call of [() => net.stake(ETH), () => net.register(), () => net.requestPool()])
+      await assertReverts(call(), 'SlashingPauseActive')
+    assert.deepEqual([await isPausedBy(0n, -24n * ETH), await isPausedBy(1n, -24n * ETH)], [false, true])
+    await end.beginWindDown()
+    assert.equal(await pool.isSlashingPaused(), false)
+  })
+
+  it('beginWindDown freezes the price', async () => {
+    const { net, pool, book, end } = await load()
+    await book(ETH, { proven: 20n * ETH })
+    await end.beginWindDown()
+    const total = await pool.totalSupply()
+    await net.wait({ days: 1 })
+    assert.equal(await pool.totalSupply(), total)
+  })
+
+  it('burnToReserve burns the shares of an amount, but no more than the maximum', async () => {
+    const { net, pool, producers } = await load()
+    const bonds = pool.connect(await net.as(producers))
+    await expect(bonds.burnToReserve(ETH, 0n)).not.to.emit(pool, 'Transfer')
+    await bonds.burnToReserve(ETH, 1n)
+    await bonds.burnToReserve(ETH, 2n * ETH)
+    assert.deepEqual([await pool.reserve(), await pool.sharesOf(producers)], [ETH + 1n, 23n * ETH - 1n])
+  })
+
+  it('accepts a request, a pool and a price that are exactly at their limits', async () => {
+    const { net, pool, book, parameters, withdrawalQueue } = await load()
+    const restore = await net.save()
+    const smallest = await withdrawalQueue.request(await net.request(1_000_500_251n))
+    assert.equal(smallest.value, parameters.minRequest)
+    await restore()
+    await net.stake(30n * ETH - GWEI)
+    await net.requestPool()
+    assert.equal(await pool.allocatedEther(), 64n * ETH)
+    await restore()
+    // The bonds burn, and the other shares keep a millionth of their price.
+    const left = (10n * ETH + GWEI) / 1_000_000n
+    await book(left - (await pool.totalSupply()))
+    await net.register()
+    await restore()
+    await book(left - 1n - (await pool.totalSupply()))
+    await assertReverts(net.register(), 'SharesWorthless')
+  })
+
+  it('payRequests stops when the ETH is used up, also exactly at the end of a request', async () => {
+    const { net, pool, withdrawalQueue, networkHelpers } = await load()
+    await net.request(4n * ETH)
+    const queue = pool.connect(await net.as(withdrawalQueue))
+    const pending = { shares: 2n * ETH, value: eth('1.999') }
+    const pay = async (balance: bigint) => {
+      await networkHelpers.setBalance(String(pool.target), balance)
+      const [payments, rest] = await queue.payRequests.staticCall([pending, pending])
+      return [[...payments], [...rest]]
+    }
+    assert.deepEqual(await pay(0n), [[], [0n, 0n]])
+    assert.deepEqual(await pay(1n), [[1n], [pending.shares - 2n, pending.value - 1n]])
+    assert.deepEqual(await pay(pending.value - 2n), [[pending.value - 2n], [2n, 2n]])
+    assert.deepEqual(await pay(pending.value - 1n), [[pending.value - 1n], [1n, 1n]])
+    assert.deepEqual(await pay(pending.value), [[pending.value], [0n, 0n]])
   })
 
   it('A01 refuses privileged calls from anybody but the contracts of its deployment', async () => {

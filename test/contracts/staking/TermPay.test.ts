@@ -67,7 +67,8 @@ describe('The pay of a term', () => {
     for (const [place, id] of members.entries()) {
       const [part, cdt] = [earned, paid.cdt].map((whole) => (whole * BigInt(at(participation, place))) / 40_000n)
       returned -= part ?? 0n
-      await net.payroll.connect(net.stranger).claimPay(id)
+      const claims = await getEvents(net.payroll.connect(net.stranger).claimPay(id), net.payroll, 'PayClaimed')
+      assert.equal(claims.length, part ? 1 : 0)
       await expect(net.payroll.claimPay(id)).not.to.emit(net.payroll, 'PayClaimed')
       const { owner } = net.getMember(id)
       // One share stays in its slot.
@@ -78,6 +79,8 @@ describe('The pay of a term', () => {
     }
     assert.deepEqual([paid.returned, (await net.payroll.earned(1))[0]], [returned, 0n])
     assert.equal(await net.stakingPool.totalShares(), totalShares - returned)
+    // Exactly the CDT of the members was minted.
+    assert.equal(await net.cdt.balanceOf(net.payroll), 0n)
   })
 
   it('A40 A65 needs t members of this cluster, who sign for this pool and term', async () => {
@@ -110,17 +113,52 @@ describe('The pay of a term', () => {
     await net.ceremonies.endTerm(1, result, signed, balance)
   })
 
+  it('accepts a balance that is exactly maxProofAge old', async () => {
+    await net.toEpoch(net.beacon.epoch + 1)
+    const old = await net.balanceOf(1)
+    await net.toEpoch(net.beacon.epoch + 225)
+    const [, result, signed] = await net.buildEndTermArgs(1)
+    await net.ceremonies.endTerm(1, result, signed, old)
+  })
+
   it('A85 is at most an eighth of the growth, and little growth cuts its CDT too', async () => {
     await grow(parseEther('0.08'))
-    const since = (await net.payroll.getBaseline(1)).epoch
+    const before = await net.payroll.getBaseline(1)
     const sent = await net.endTerm(1)
     const { shares, cdt } = await getEvent(sent, 'TermMeasured')
     expect(await net.stakingPool.getPooledEthByShares(shares)).to.be.closeTo(parseEther('0.01'), 2n)
-    const whole = await net.payroll.earned(1, { blockTag: (sent.blockNumber ?? 0) - 1 })
+    const readEarned = (blocksAgo: number) => net.payroll.earned(1, { blockTag: (sent.blockNumber ?? 0) - blocksAgo })
+    const [earlier, whole] = [await readEarned(2), await readEarned(1)]
     assert.ok(whole.shares > shares)
-    const enough = (parseEther('480') * (BigInt(net.beacon.epoch) - since)) / 6_000_000n
-    expect(cdt).to.be.closeTo((whole.cdt * parseEther('0.08')) / enough, cdt / 100n)
+    // The term has earned one more slot of CDT since.
+    const wholeCdt = whole.cdt + (whole.cdt - earlier.cdt)
+    const { epoch } = await net.payroll.getBaseline(1)
+    const enough = (before.balance * GWEI * (epoch - before.epoch)) / 6_000_000n
+    expect(cdt).to.be.closeTo((wholeCdt * parseEther('0.08')) / enough, cdt / 10n ** 9n)
     assert.deepEqual(await readPenalties(), each(0n))
+  })
+
+  for (const [name, end] of [
+    ['endTerm', () => net.endTerm(1)],
+    ['the report of a slashing', () => slash().then(() => net.report(1))],
+  ] as const) {
+    it(`A85 above its cap joins the next fee, after ${name}`, async () => {
+      await grow(parseEther('0.08'))
+      const [earned] = await net.payroll.earned(1)
+      const { shares } = await getEvent(end(), 'TermMeasured')
+      const accounting = net.payroll.connect(await net.as(net.accounting))
+      const proof = { snapshotId: 99, timestamp: 0, prover: net.stranger, proven: 1, provenBefore: 0 }
+      assert.equal((await getEvent(accounting.distributeFee(proof), 'FeeShared')).fee, earned - shares)
+    })
+  }
+
+  it('is burned whole after a missed deadline, with the part above its cap', async () => {
+    await grow(parseEther('0.08'))
+    await overdue()
+    const [earned] = await net.payroll.earned(1)
+    const held = await net.stakingPool.sharesOf(net.payroll)
+    await expect(net.exitPool(1)).to.emit(net.payroll, 'PayReturned').withArgs(1n, earned)
+    assert.equal(await net.stakingPool.sharesOf(net.payroll), held - earned)
   })
 
   it('A85 keeps all its CDT when a lucky block raises its part above that limit', async () => {
@@ -222,13 +260,15 @@ describe('The pay of a term', () => {
       await refuses(net.payroll.returnPay(1), 'NoLastPay')
     })
 
-    it('goes back to the fee if nobody has signed by the deadline', async () => {
+    it('is burned if nobody has signed by the deadline', async () => {
       await refuses(net.payroll.returnPay(1), 'NoLastPay')
       const { shares } = await getEvent(stop(), 'TermMeasured')
       const until = net.beacon.epoch + Number(PARAMETERS.deadline)
       await net.ethereum.mine((until + 1) * 32 - 2)
       await refuses(net.payroll.returnPay(1), 'StillSignable').withArgs(until, until)
+      const held = await net.stakingPool.sharesOf(net.payroll)
       await expect(net.payroll.returnPay(1)).to.emit(net.payroll, 'PayReturned').withArgs(1n, shares)
+      assert.equal(await net.stakingPool.sharesOf(net.payroll), held - shares)
       await refuses(net.payroll.endLastTerm(1, await net.buildParticipationArgs(1)), 'NoLastPay')
     })
 

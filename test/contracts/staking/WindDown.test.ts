@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import type { Signer } from 'ethers'
 import { DAY } from '../../support/ethereum/beacon-rules.ts'
 import { assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { finalizeRequests, running, tenPools, young } from '../../support/network/fixtures.ts'
+import { finalizeRequests, running, slash, tenPools, young } from '../../support/network/fixtures.ts'
 import { getEvents, type Network, REQUEST_FEE } from '../../support/network/network.ts'
 
 const redeem = async ({ windDown }: Network, owner: Signer): Promise<bigint> =>
@@ -13,7 +13,7 @@ async function declareAt(net: Network, timestamp: bigint): Promise<void> {
   assert.equal(await net.windDown.declarableFrom(), timestamp)
   await net.wait({ seconds: Number(timestamp) - net.ethereum.now - 24 })
   await assertReverts(net.windDown.declare(), 'TooEarly', timestamp, timestamp - 12n)
-  await net.windDown.declare()
+  assert.equal((await getEvents(net.windDown.declare(), net.windDown, 'Declared')).length, 1)
 }
 const days = (count: number) => BigInt(count * DAY)
 
@@ -117,6 +117,30 @@ describe('The end of the network', () => {
     await net.poolWithdrawals.exitAll([1, 2, 3, 4, 5, 6, 7, 8, 9, 10], { value: REQUEST_FEE })
     await net.wait({ days: 11 })
     assert.ok((await redeem(net, thief)) > shares)
+  })
+
+  it('counts the 200 days of an unpaid request from the last slashing pause, and not at all while ETH is confirmed', async () => {
+    const net = await running()
+    const { windDown, poolWithdrawals, stakingPool } = net
+    const byProof = async () => (await stakingPool.lastProofAt()) + days(28)
+    const { requestedAt } = await net.withdrawalQueue.request(await net.request(100n * ETH))
+    await net.wait({ days: 190 })
+    await net.proveBalances()
+    assert.equal(await windDown.declarableFrom(), requestedAt + days(200))
+    const restore = await net.save()
+    await slash(net, [2])
+    await net.report(2)
+    await net.proveBalances()
+    assert.equal(await windDown.declarableFrom(), await byProof())
+
+    await restore()
+    await net.withdrawFromPools()
+    await net.confirmWithdrawal(1)
+    const end = (await poolWithdrawals.lastRequest(1)).until + net.parameters.sweepTime
+    await net.toEpoch(end - 1n)
+    assert.equal(await windDown.declarableFrom(), await byProof())
+    await net.toEpoch(end)
+    assert.equal(await windDown.declarableFrom(), requestedAt + days(200))
   })
 
   it('A47 cannot be forced by a request that is paid and never claimed', async () => {

@@ -185,6 +185,38 @@ describe('WithdrawalQueue', () => {
     assert.deepEqual([(await queue.request(1)).claimable, (await queue.request(2)).claimable], [eth('5'), 0n])
   })
 
+  it('reclaimShares announces the shares, and turns what was paid of a request into a paid request', async () => {
+    const { withdrawalQueue, windDown, staker, wait } = await loadPaidInPart()
+    const queue = withdrawalQueue.connect(staker)
+    const { shares } = await queue.request(1)
+    await wait({ days: 29 })
+    await windDown.declare()
+    const [event = []] = await getEvents(queue.reclaimShares(1), queue, 'WithdrawalReturned')
+    const { isPaid, claimable } = await queue.request(1)
+    assert.deepEqual([[...event], isPaid, claimable], [[1n, staker.address, shares], true, eth('5')])
+    await queue.claimWithdrawal(1)
+    assert.equal((await queue.request(1)).claimable, 0n)
+  })
+
+  it('finalize pays at most 32 requests in a call, and only the last of them in part', async () => {
+    const net = await running()
+    const queue = net.withdrawalQueue.connect(net.staker)
+    await queue.requestWithdrawals(Array(35).fill(ETH), net.staker)
+    await finalizeRequests(net)
+    await net.stake(eth('34.5'))
+    assert.equal(await queue.finalize.staticCall(), 32n)
+    await queue.finalize()
+    const paid = await getEvents(queue.finalize(), queue, 'WithdrawalPaid')
+    assert.deepEqual(
+      paid.map(([id, , isWhole]) => [id, isWhole]),
+      [
+        [33n, true],
+        [34n, true],
+        [35n, false],
+      ],
+    )
+  })
+
   it('owes open requests less after a loss', async () => {
     const net = await running()
     await net.request(eth('100'))

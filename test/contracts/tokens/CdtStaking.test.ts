@@ -3,8 +3,9 @@ import { expect } from 'chai'
 import { CdtStakingModel } from '../../support/contracts/cdt-staking-model.ts'
 import { signPermit } from '../../support/contracts/permit.ts'
 import { DAY } from '../../support/ethereum/beacon-rules.ts'
-import { ETH } from '../../support/network/checks.ts'
+import { assertReverts, ETH } from '../../support/network/checks.ts'
 import { young } from '../../support/network/fixtures.ts'
+import { getEvents } from '../../support/network/network.ts'
 import { randomFrom } from '../../support/randomness.ts'
 
 const CDT = ETH
@@ -106,6 +107,33 @@ describe('Locked CDT', () => {
     assert.deepEqual([amount, start], [6n * CDT, BigInt(run.getSlotTime(0))])
     await token.unlock(1, 6n * CDT)
     assert.equal(await cdtStaking.coinSeconds(), 0n)
+  })
+
+  it('unlocks from the time that position() names, down to the smallest lock, and announces each step', async () => {
+    const run = await staked()
+    const { cdtStaking, stakingPool, alice } = run
+    const token = cdtStaking.connect(alice)
+    await expect(token.lock(3n * CDT))
+      .to.emit(cdtStaking, 'Locked')
+      .withArgs(1n, alice.address, 3n * CDT)
+    await expect(token.claim(1)).not.to.emit(cdtStaking, 'Claimed')
+    const unlockableAt = BigInt(run.getSlotTime(MIN_LOCK))
+    assert.deepEqual(
+      [(await token.position(1)).unlockableAt, (await token.position(2)).unlockableAt],
+      [unlockableAt, 0n],
+    )
+    await run.addRewards(ETH)
+    const [{ shares } = assert.fail()] = await getEvents(run.proveBalances(), cdtStaking, 'FeeShared')
+    assert.equal(shares, await stakingPool.sharesOf(cdtStaking))
+    const due = await earned(run, 1)
+    await run.toDay(MIN_LOCK, 2)
+    await assertReverts(token.unlock(1, CDT), 'StillLocked', 1, unlockableAt)
+    const sent = await token.unlock(1, 2n * CDT)
+    await expect(sent)
+      .to.emit(cdtStaking, 'Unlocked')
+      .withArgs(1n, alice.address, 2n * CDT)
+    await expect(sent).to.emit(cdtStaking, 'Claimed').withArgs(1n, alice.address, due)
+    await assertReverts(token.unlock(1, CDT - 1n), 'LockTooSmall', CDT, 1)
   })
 
   it('refuses dust, and callers that do not own a position or pay the fee', async () => {

@@ -23,6 +23,7 @@ describe('The price of wbETH for exchanges and lending markets', () => {
     assert.deepEqual([id, answer, updatedAt], [last, await wrappedBondEther.convertToAssets(ETH), time])
     assert.ok(answer > counted, `${answer}`)
     for (const round of rounds) assert.deepEqual([...(await rateAdapter.getRoundData(round[0] ?? 0n))], round)
+    assert.equal((await rateAdapter.getRoundData(1n))[1], ETH)
     for (const round of [0n, last + 1n]) await assertReverts(rateAdapter.getRoundData(round), 'NoDataPresent', round)
     const facts = [await rateAdapter.decimals(), await rateAdapter.version(), await rateAdapter.description()]
     assert.deepEqual(facts, [18n, 1n, 'wbETH / ETH exchange rate'])

@@ -138,6 +138,20 @@ describe('wbETH', () => {
     await expect(wrapped.depositEth(bob, { value: 1n })).to.be.revertedWithCustomError(stakingPool, 'DepositTooSmall')
   })
 
+  it('emits the events of ERC-4626 on every path, and rounds each preview against the caller', async () => {
+    const run = await staked()
+    const { wrapped, alice, bob } = run
+    const token = wrapped.connect(alice)
+    for (const sent of [() => token.depositEth(bob, { value: ETH }), () => token.deposit(ETH, bob)])
+      await expect(sent()).to.emit(wrapped, 'Deposit').withArgs(alice.address, bob.address, ETH, ETH)
+    await expect(wrapped.connect(bob).redeem(ETH, alice, bob))
+      .to.emit(wrapped, 'Withdraw')
+      .withArgs(bob.address, alice.address, bob.address, ETH, ETH)
+    await gain(run, ETH)
+    assert.deepEqual([await token.previewMint(1n), await token.previewRedeem(1n)], [2n, 1n])
+    assert.deepEqual([await token.previewDeposit(1n), await token.previewWithdraw(1n)], [0n, 1n])
+  })
+
   it('wraps with a permit, though somebody else sent it first; wbETH has permits of its own', async () => {
     const { wrapped, stakingPool, alice, bob } = await staked()
     const spender = String(wrapped.target)
