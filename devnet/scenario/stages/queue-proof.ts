@@ -22,18 +22,20 @@ export const queueProofStage: Stage<Funded, object> = {
     const firstBlock = (await provider.getBlockNumber()) + BLOCKS_TO_QUEUE
     await until(async () => ((await provider.getBlockNumber()) + 1 >= firstBlock ? true : undefined), signal)
     screen.status(`${staker.name} proves the deposits of the pools`)
-    await processes.run('cli/main.ts', [
-      'prove-balances',
-      '--beacon-url',
-      network.beaconUrl,
-      ...getNetworkFlags(network),
-      ...getStakerFlags(staker),
-    ])
     const { accounting } = contracts
-    const completed = await until(
-      async () => (await accounting.queryFilter(accounting.filters.BalanceProofCompleted(), firstBlock)).at(-1),
-      signal,
-    )
+    // The command sends nothing if an operator has just proven the balances. That proof can be from before `firstBlock`,
+    // and then the command has to run again.
+    const completed = await until(async () => {
+      await processes.run('cli/main.ts', [
+        'prove-balances',
+        '--beacon-url',
+        network.beaconUrl,
+        ...getNetworkFlags(network),
+        ...getStakerFlags(staker),
+      ])
+      const proofs = await accounting.queryFilter(accounting.filters.BalanceProofCompleted(), 0)
+      return proofs.findLast(({ blockNumber }) => blockNumber >= firstBlock)
+    }, signal)
     return { added: {}, summary: `${Number(formatEther(completed.args.assets)).toFixed(3)} ETH are proven` }
   },
 }
