@@ -226,6 +226,15 @@ describe('Withdrawals from pools', () => {
     assert.equal(await net.poolWithdrawals.pendingEther(), 0n)
   })
 
+  it('takes the exact fee from a contract that accepts no ETH', async () => {
+    const net = await running()
+    await lack(net, 60n * ETH)
+    const [timestamp, state, records, balances] = await net.buildWithdrawArgs(1)
+    const withoutReceive = net.poolWithdrawals.connect(await net.as(net.accounting))
+    await withoutReceive.withdrawFromPools(timestamp, state, records, balances, { value: 1n })
+    assert.equal(await net.poolWithdrawals.pendingEther(), 60n * ETH)
+  })
+
   it('A23 a pool that exits already is not asked, whether anybody has reported it or not', async () => {
     const net = await running()
     for (const poolId of [1, 2]) net.beacon.exit(await net.pools.publicKey(poolId))

@@ -213,6 +213,17 @@ describe('A report of a pool', () => {
     assert.equal(await net.payroll.earningEther(), 960n * ETH)
   })
 
+  it('A25 penalizes nobody for a requested exit that is paid out in its first withdrawable epoch', async () => {
+    const net = await running()
+    await net.request(470n * ETH)
+    await net.withdrawFromPools()
+    await net.wait({ epochs: 1 })
+    await net.toEpoch((await net.getValidator(1)).withdrawable)
+    await move(net, 1, -480n * ETH)
+    await net.report(1)
+    assert.deepEqual([await readStage(net, 1), await readPenalties(net)], [STAGE.closed, []])
+  })
+
   it('A28 A46 penalizes each member once for an exit that nobody asked for, and not again for a slashing', async () => {
     const net = await running()
     for (const poolId of [1, 2]) net.beacon.exit(await net.pools.publicKey(poolId))

@@ -317,6 +317,7 @@ describe('Producers', () => {
       await nextAt(await net.windDown.declarableFrom())
       await net.windDown.declare()
       for (const { id } of net.members) await net.producers.withdrawBond(id)
+      assert.equal((await net.producers.queryFilter(net.producers.filters.ProducerLeft())).length, net.members.length)
       assert.deepEqual([await net.producers.totalBondShares(), await net.producers.activeBondShares()], [0n, 0n])
     })
 
@@ -338,6 +339,22 @@ describe('Producers', () => {
       const walk = { seed: net.ethers.ZeroHash, listLength: 7, timestamp: net.ethereum.now, from: 0, to: 7, max: 9 }
       const [found] = await net.producers.eligible(walk)
       assert.deepEqual([await net.producers.listLength(), new Set(found)], [7n, new Set([2n, 4n, 5n, 6n, 7n, 8n, 10n])])
+    })
+
+    it('gives a newcomer the list entry of a producer whose check-in expired at the request of the open draw', async () => {
+      const { eligibleUntil } = await net.producers.producer(1)
+      net.absent.add(first.id)
+      await net.advance({ days: 27 })
+      await net.stake(parseEther('40'))
+      await nextAt(eligibleUntil)
+      await net.requestPool()
+      assert.equal(await net.clusters.oldestRequest(), eligibleUntil)
+      await leave(first)
+      await net.wait({ days: 78 })
+      await net.producers.withdrawBond(1)
+      await net.proveBalances()
+      await net.register(1)
+      assert.equal(await net.producers.listLength(), 7n)
     })
 
     it('A34 keeps the list entry from newcomers while an open draw could take the producer', async () => {

@@ -307,6 +307,28 @@ describe('Accounting', () => {
     assert.deepEqual(await read(), [false, payableUntil, pausedAt, length + 1n])
   })
 
+  it('a balance proof does not pause for a slashed pool that the bonds cover', async () => {
+    const net = await running()
+    await move(net, 1, -440n * ETH)
+    await net.addRewards(440n * ETH)
+    await slash(net, [1])
+    await net.report(1)
+    await net.proveBalances()
+    assert.equal(await net.stakingPool.isSlashingPaused(), false)
+  })
+
+  it('a balance proof limits the growth of the price by the whole ETH in validators', async () => {
+    const net = await running()
+    await move(net, 1, -GWEI)
+    await net.addRewards(100n * ETH)
+    await net.proveBalances()
+    const [since, before] = [net.ethereum.now, await net.stakingPool.totalSupply()]
+    await net.wait({ epochs: 1 })
+    const perEpoch = (1_439n * ETH * net.parameters.maxGrowth) / 1_000_000n
+    const growth = (perEpoch * BigInt(net.ethereum.now - since)) / BigInt(net.toSeconds(1n))
+    assert.equal(await net.stakingPool.totalSupply(), before + growth)
+  })
+
   it('A62 a balance proof costs no more beside open ones', async () => {
     const net = await running()
     const { gasUsed: alone } = await getReceipt(net.proveBalances())

@@ -75,6 +75,11 @@ describe('The payroll', () => {
     assert.equal(await net.payroll.earningEther(), 1_160n * ETH)
   })
 
+  it('rounds the weight of a pool down to a thousandth of an ETH', async () => {
+    await net.payroll.connect(await net.as(net.pools)).start(4, 480e9 - 1)
+    assert.equal(await net.payroll.earningEther(), 1_600n * ETH - ETH / 1_000n)
+  })
+
   it('gives a fifth of the fee to lockers of CDT, if there are any', async () => {
     await net.cdt.connect(await net.as(net.payroll)).mint(net.stranger, ETH)
     await net.cdt.connect(net.stranger).approve(net.cdtStaking, ETH)
@@ -263,6 +268,7 @@ describe('The payroll', () => {
     await net.wait({ days: 29 })
     await net.windDown.declare()
     await net.payroll.burnUnpaid([1, 2, 3, 3])
+    assert.equal(await net.payroll.burnUnpaid.staticCall([1, 2, 3]), 0n)
     for (const { id } of net.members) await net.payroll.claimPay(id)
     await net.payroll.claimUpkeep([])
     // Each member that was paid keeps one share in its slot.

@@ -206,7 +206,7 @@ describe('StakingPool', () => {
 
   it('bookProfit takes a tenth of a gain as the fee, and a loss from the reserve and then the bonds, to the wei', async () => {
     const { pool, book, payroll, producers } = await load()
-    const read = async () => [await pool.sharesOf(payroll), await pool.reserve(), await producers.totalBondShares()]
+    const read = async () => [await pool.sharesOf(payroll), await pool.reserve(), await pool.sharesOf(producers)]
     await book(10n)
     assert.deepEqual(await read(), [1n, 9n, 24n * ETH])
     await expect(book(1n)).not.to.emit(pool, 'Transfer')

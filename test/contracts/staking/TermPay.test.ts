@@ -83,6 +83,18 @@ describe('The pay of a term', () => {
     assert.equal(await net.cdt.balanceOf(net.payroll), 0n)
   })
 
+  it('can be claimed if it is CDT alone, as after a term without a balance proof', async () => {
+    await net.endTerm(1)
+    for (const id of members) await net.payroll.claimPay(id)
+    await net.wait({ epochs: PARAMETERS.term })
+    await net.clusters.requestDraw(1)
+    await net.draw()
+    const id = at(await net.clusters.getMembers(1), 0)
+    await net.endTerm(1)
+    const { shares, cdt } = await getEvent(net.payroll.claimPay(id), 'PayClaimed')
+    assert.deepEqual([shares, cdt > 0n], [0n, true])
+  })
+
   it('A40 A65 needs t members of this cluster, who sign for this pool and term', async () => {
     await refuses(net.endTerm(1, { signers: [0, 1] }), 'TooFewSigners')
     await refuses(net.endTerm(1, { termStart: 1n }), 'InvalidClusterSignature')

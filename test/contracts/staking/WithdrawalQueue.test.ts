@@ -115,7 +115,7 @@ describe('WithdrawalQueue', () => {
     await queue.requestWithdrawals([eth('4'), eth('6')], friend)
     assert.deepEqual([...(await queue.requestsOf(friend, 1n, 10n))], [2n, 3n])
     assert.deepEqual([...(await queue.requestsOf(owner, 1n, 10n))], [1n])
-    assert.deepEqual([...(await queue.requestsOf(friend, 3n, 1n))], [3n])
+    assert.deepEqual([...(await queue.requestsOf(friend, 2n, 1n))], [2n])
     await assertReverts(queue.connect(friend).claimWithdrawal(3n), 'NothingToClaim', 3)
     await finalizeRequests(net)
     const receiver = randomWallet().address
