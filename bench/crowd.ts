@@ -202,7 +202,7 @@ async function measure({
   )
   if (!hasHadTurns() || peersConnected < members.length) {
     throw new Error(
-      `expected the turn at the count and ${members.length} peers, got ${peersConnected}:\n${operator.said.slice(-4_000)}`,
+      `expected the turn at the balance proof and ${members.length} peers, got ${peersConnected}:\n${operator.said.slice(-4_000)}`,
     )
   }
   const stalls = [...operator.said.matchAll(/^stall of (\S+) ms at (\d+)/gm)].map(([, ms, at]) => ({

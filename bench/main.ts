@@ -38,7 +38,7 @@ const program = configureOutput(new Command('bench'))
     [
       'Measures clusters of 16 on simulated lines, and what an operator and the web page need of this machine.',
       'Nothing else should run meanwhile: the load when it began is printed with the figures.',
-      'docs/bench.md says what each name measures. "seats" takes 10 minutes, and "lines" 15.',
+      'docs/bench.md says what each name measures. "seats" takes 10 minutes, and "lines" 30.',
     ].join('\n'),
   )
   .addArgument(

@@ -99,7 +99,7 @@ export async function benchState({
   const toMs = ({ user, system }: NodeJS.CpuUsage) => (user + system) / 1e3
   return {
     name: 'state',
-    title: `Beacon state of ${validators.toLocaleString('en-US')} validators (${Math.round(bytes.length / 1e6)} MB), opened for a count of ${pools} pools`,
+    title: `Beacon state of ${validators.toLocaleString('en-US')} validators (${Math.round(bytes.length / 1e6)} MB), opened for a balance proof of ${pools} pools`,
     figures: [
       figure('CPU to open it', [toMs(opened)], 'ms'),
       figure('CPU to prove the balances', [toMs(proven) - toMs(opened)], 'ms'),

@@ -28,7 +28,10 @@ const POOL_CREATION_GAS =
 const GAS = {
   creation: repriceForGlamsterdam(POOL_CREATION_GAS, { added: 12, changed: 22 }),
   term: repriceForGlamsterdam(measured['a term’s draw and its end'], { added: 1, changed: 32 }),
-  balanceProof: repriceForGlamsterdam(measured.snapshot + measured['count, 2 pools'], { added: 4, changed: 10 }),
+  balanceProof: repriceForGlamsterdam(measured.snapshot + measured['proveBalances, 2 pools'], {
+    added: 4,
+    changed: 10,
+  }),
   activePool: 20_400,
   queuedPool: 77_000, // an estimate
   withdrawal: repriceForGlamsterdam(measured['withdrawFromPools, 1 pool'], { added: 4, changed: 5 }),

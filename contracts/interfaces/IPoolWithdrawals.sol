@@ -43,6 +43,7 @@ interface IPoolWithdrawals {
     /// @dev Caller: Anybody. Reverts: `WoundDown`, `NoShortfall`, `NoWithdrawablePool`, `WrongValidator`, `FeeTooLow`,
     ///      `RefundRefused`, or an invalid or expired proof. The shortfall rounds up to a gwei. A partial withdrawal
     ///      takes at least 1/128 of the total assets or 32 ETH, whichever is less, as far as the pool keeps 32 ETH.
+    ///      An overdue pool exits whole, as by `exitPool`, and can cause `StateTooOld`.
     /// @param timestamp Of a block. The proofs are from the state before it.
     /// @param state The proof of the beacon state.
     /// @param records The records of the pools that can be asked, in the order of `candidates`, as many as are needed.
@@ -73,7 +74,7 @@ interface IPoolWithdrawals {
     /// @dev Caller: Anybody. Reverts: `CannotExit`, `NotOverdue`, `WrongValidator`, `StateTooOld`, `FeeTooLow`,
     ///      `RefundRefused`, or an invalid or expired proof.
     /// @param poolId The pool.
-    /// @param proof The validator's record and balance, at most `maxProofAge` old.
+    /// @param proof The validator's record and balance. For an overdue pool, at most `maxProofAge` old.
     function exitPool(PoolId poolId, PoolProof calldata proof) external payable;
     /// @notice Asks pools to exit after the end of the network. Send the fee for each. Anybody, as often as needed.
     /// @dev Caller: Anybody. Reverts: `NotWoundDown`, `NotDeposited`, `FeeTooLow`, `RefundRefused`.

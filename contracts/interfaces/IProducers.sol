@@ -70,7 +70,7 @@ interface IProducers {
     error UnknownProducer(ProducerId producerId);
     /// @notice Every producer bonds the same sum (wei).
     error WrongBond(uint256 expected, uint256 actual);
-    /// @notice The bond is penalized with `missing` wei. No more can be added.
+    /// @notice The bond is whole, or the amount is far above the `missing` wei.
     error BondTooLarge(uint256 missing, uint256 actual);
     error ZeroAccount();
     /// @notice The address operates a producer, now or earlier. Register with a new one.
@@ -201,7 +201,7 @@ interface IProducers {
     /// @param needed Shares that would cover a loss.
     /// @return shares What the bonds gave. It is all that they had if nearly nothing would be left.
     function coverLoss(uint256 needed) external returns (uint256 shares);
-    /// @notice As `poolPenalty`, for one member: a twentieth of what it pays goes to `reporter`.
+    /// @notice As `penalize`, for one member: a twentieth of what it pays goes to `reporter`.
     /// @dev Caller: `DkgDisputes`. As `penalize`. The reward rounds down.
     /// @param member The producer at fault.
     /// @param amount Wei.

@@ -25,7 +25,7 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @notice The last balance proof's snapshot is too old: nobody knows what a share is worth. Anybody may make a
     ///         balance proof.
     error StalePrice(uint256 lastProofAt, uint256 currentTime);
-    /// @notice Many pools are slashed, and their correlated penalties are still to come.
+    /// @notice Slashed pools hold more ETH than the bonds, and their correlated penalties are still to come.
     error SlashingPauseActive();
     /// @notice A share is worth less than a millionth of its first price. No more are sold.
     error SharesWorthless(uint256 totals, uint256 totalShares);
@@ -93,7 +93,7 @@ interface IStakingPool is IERC20, IERC20Permit {
     function isSlashingPaused() external view returns (bool);
     /// @notice Returns the id of the last withdrawal request. 0 before the first.
     function lastRequestId() external view returns (uint256);
-    /// @notice Returns the largest deposit (wei) that is taken now.
+    /// @notice Returns the largest deposit (wei) that is taken now. If it is below `minDeposit`, none is.
     function maxDeposit() external view returns (uint256);
     /// @notice Returns the withdrawal credentials of every pool: type 0x02 with this address.
     function withdrawalCredentials() external view returns (bytes32);

@@ -34,7 +34,7 @@ contract PoolWithdrawals is BeaconReader, IPoolWithdrawals {
     uint256 private constant MIN_PARTIAL_DIVISOR = 128;
     /// @dev Pools that are read at a time.
     uint256 private constant PAGE = 32;
-    /// @dev Pools whose ETH may be on its way at a time. Each costs gas in every call.
+    /// @dev `withdrawFromPools` asks no further pool while so many owe ETH. Each costs gas in every call.
     uint256 private constant MAX_PENDING_POOLS = 1_024;
 
     IStakingPool private immutable STAKING_POOL;
@@ -91,6 +91,8 @@ contract PoolWithdrawals is BeaconReader, IPoolWithdrawals {
             // This state cannot show whether the pool exits. Passing over it could make a second pool exit.
             if (_lastRequests[poolIds[i]].isExit && epoch <= _lastRequests[poolIds[i]].epoch) break;
             if (_canRequestFrom(poolIds[i], records[i].validator, epoch)) {
+                // A pool that owes a partial withdrawal cannot exit, so dust could keep an overdue one alive for ever.
+                _retireIfOverdue(poolIds[i], amounts[i], epoch);
                 shortfall -= Math.min(
                     shortfall,
                     _requestShortfall(poolIds[i], uint256(amounts[i]) * 1 gwei, shortfall)
@@ -116,8 +118,8 @@ contract PoolWithdrawals is BeaconReader, IPoolWithdrawals {
         if (proof.record.index != pool.validator) revert WrongValidator(pool.validator, proof.record.index);
         (uint64 balance, uint256 epoch) = _verify(proof);
         if (!_canRequestFrom(poolId, proof.record.validator, epoch)) revert CannotExit(poolId);
-        if (CLUSTERS.retireOverdue(poolId)) PAYROLL.forfeit(poolId, balance, epoch);
-        else if (!CLUSTERS.isRetired(poolId)) revert NotOverdue(poolId);
+        _retireIfOverdue(poolId, balance, epoch);
+        if (!CLUSTERS.isRetired(poolId)) revert NotOverdue(poolId);
         // The pool may still be listed for what it gave before. It would count twice.
         _prunePendingPools();
         _recordAndSend(poolId, uint256(balance) * 1 gwei, true);
@@ -255,6 +257,12 @@ contract PoolWithdrawals is BeaconReader, IPoolWithdrawals {
     function _isUnconfirmedExit(PoolId poolId, Validator calldata validator) private view returns (bool) {
         BeaconRequest memory last = _lastRequests[poolId];
         return last.isExit && last.until == 0 && validator.exitEpoch != BeaconStates.FAR_FUTURE_EPOCH;
+    }
+
+    /// @dev Retires a pool whose term has missed its deadline, and ends that term without pay.
+    /// @param balance The pool's proven balance (gwei) in `epoch`.
+    function _retireIfOverdue(PoolId poolId, uint64 balance, uint256 epoch) private {
+        if (CLUSTERS.retireOverdue(poolId)) PAYROLL.forfeit(poolId, balance, epoch);
     }
 
     /// @dev Asks a pool for what is lacking, or for all it has. Returns what it gives (wei).

@@ -143,7 +143,7 @@ describe('the client against the real contracts', () => {
 
   async function readReserves() {
     const { view, seen: overview } = await readState()
-    const proof = (await getLastBalanceProof(network, view, overview)) ?? assert.fail('expected a count')
+    const proof = (await getLastBalanceProof(network, view, overview)) ?? assert.fail('expected a balance proof')
     const { netDeposits } = await chain.stakingPool.cashPosition()
     return { count: proof, seen: overview, netDeposits, sums: computeReserves(proof, overview, netDeposits) }
   }

@@ -13,8 +13,8 @@ import { useSeed } from '../support/randomness.ts'
 const ETH = parseEther('1')
 /** The largest transaction that public pools take, bytes. */
 const LARGEST = 128 * 1024
-/** The second edition's gas for each of 300 pools among a million validators. */
-const SECOND_EDITION = 12_976n
+/** The most gas that a balance proof may take for each of 300 pools among a million validators. */
+const MAX_GAS_PER_POOL = 12_976n
 /** The places of t members of 16. */
 const THRESHOLD = Array.from({ length: 11 }, (_, place) => place)
 /** The values of `IPayroll.Upkeep`, by the names of their figures. */
@@ -66,8 +66,8 @@ describe('Gas of the contracts', () => {
     await net.wait({ seconds: 7_200 })
     await measure('snapshot', accounting.takeSnapshot())
     const counted = await net.proveBalances()
-    await measure('count, 300 pools', counted)
-    keep('count, for each of 300 pools', figure('count, 300 pools') / 300n)
+    await measure('proveBalances, 300 pools', counted)
+    keep('proveBalances, for each of 300 pools', figure('proveBalances, 300 pools') / 300n)
     assert.ok(counted.data.length / 2 < LARGEST)
 
     await queue.requestWithdrawal(ETH)
@@ -75,8 +75,8 @@ describe('Gas of the contracts', () => {
     await measure('requestWithdrawal, first', queue.connect(thief).requestWithdrawal(ETH))
     await net.wait({ seconds: 7_200 })
     keep(
-      'count, more for 3 requests that it pays',
-      (await measureGas(net.proveBalances())) - figure('count, 300 pools'),
+      'proveBalances, more for 3 requests that it pays',
+      (await measureGas(net.proveBalances())) - figure('proveBalances, 300 pools'),
     )
     await measure('claimWithdrawal', queue.claimWithdrawal(1))
 
@@ -139,13 +139,13 @@ describe('Gas of the contracts', () => {
     await net.wait({ days: 2 })
     await net.proveBalances()
     await net.wait({ days: 2 })
-    await measure('count, 2 pools', net.proveBalances())
+    await measure('proveBalances, 2 pools', net.proveBalances())
     paying = net
   })
 
-  it('a term costs at most 1.25 million, and a pool of a balance proof no more than in the second edition', () => {
+  it('a term costs at most 1.25 million, and a pool of a balance proof stays within its budget', () => {
     assertGasBelow(figure('a term’s draw and its end'), 1_250_000n, 'a term')
-    assertGasBelow(figure('count, for each of 300 pools'), SECOND_EDITION + 1n, 'a pool of a count')
+    assertGasBelow(figure('proveBalances, for each of 300 pools'), MAX_GAS_PER_POOL + 1n, 'a pool of a balance proof')
   })
 
   it('A73 no work is paid much better or worse for its gas than the proof of a pool in a balance proof', async () => {
@@ -159,8 +159,10 @@ describe('Gas of the contracts', () => {
       await payroll.connect(caller).rewardUpkeep(upkeep, stranger)
       return (await payroll.connect(stranger).claimUpkeep.staticCall([])) / price
     }
-    const aPart = (figure('count, 300 pools') - figure('count, 2 pools')) / 298n
-    const work: [string, bigint, bigint][] = [['a count', figure('snapshot') + figure('count, 2 pools'), parts]]
+    const aPart = (figure('proveBalances, 300 pools') - figure('proveBalances, 2 pools')) / 298n
+    const work: [string, bigint, bigint][] = [
+      ['a balance proof', figure('snapshot') + figure('proveBalances, 2 pools'), parts],
+    ]
     let sum = 0n
     for (const [upkeep, name] of UPKEEP.entries()) {
       const paid = (await getParts(upkeep)) - sum

@@ -64,7 +64,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
   async function nextCount() {
     const { accounting } = network
     const begun = await provider.getBlockNumber()
-    return eventually('a count', async () => {
+    return eventually('a balance proof', async () => {
       for (const { args, blockNumber: block } of await accounting.queryFilter(
         accounting.filters.BalanceProofCompleted(),
         begun,

@@ -62,7 +62,7 @@ export const BOOKS_FAULTS: readonly BooksFault[] = [
     invariant: 'then the bonds',
   },
   {
-    name: 'a count forgets the entry queue',
+    name: 'a balance proof forgets the entry queue',
     contract: 'accounting',
     file: 'contracts/staking/Accounting.sol',
     text: '(uint256(sums.balances) + sums.sent)',

@@ -79,7 +79,7 @@ describe('Withdrawals at the largest sizes', () => {
     for (const old of [1, 2, 3]) net.beacon.exit(await net.pools.publicKey(old))
     await net.wait({ days: 2 })
     for (const id of [1, 2, 3, poolId]) await net.report(id)
-    assertGasBelow(await measureGas(net.proveBalances()), MAX_GAS, 'a count')
+    assertGasBelow(await measureGas(net.proveBalances()), MAX_GAS, 'a balance proof')
     await net.request(50n * ETH)
     assertGasBelow(await measureGas(net.withdrawFromPools(1)), MAX_GAS, 'withdrawFromPools')
     await net.confirmWithdrawal(poolId)

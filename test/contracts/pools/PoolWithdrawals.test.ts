@@ -361,6 +361,22 @@ describe('A pool whose term has not ended in time', () => {
     await assertReverts(net.exitPool(1), 'CannotExit', 1)
   })
 
+  for (const [name, amount] of [
+    ['dust', 3n * GWEI],
+    ['most of its ETH', 470n * ETH],
+  ] as const) {
+    it(`A26 A73 exits and loses its pay when a request for ${name} reaches it before exitPool does`, async () => {
+      const net = await inLastEpoch()
+      ;(await net.getValidator(1)).balance = Number((479n * ETH) / GWEI)
+      await net.wait({ epochs: 1 })
+      await net.request(amount)
+      const sent = await net.withdrawFromPools()
+      assert.equal((await net.poolWithdrawals.lastRequest(1)).isExit, true)
+      assert.equal((await getEvents(sent, net.payroll, 'PayReturned')).length, 1)
+      assert.equal((await getEvents(sent, net.producers, 'BondPenalized')).length, Number(net.parameters.clusterSize))
+    })
+  }
+
   it('A23 is asked again when the beacon chain has dropped the request, and then gives no part', async () => {
     const net = await inLastEpoch()
     const { beacon, parameters } = net

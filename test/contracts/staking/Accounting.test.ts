@@ -334,6 +334,6 @@ describe('Accounting', () => {
     const { gasUsed: alone } = await getReceipt(net.proveBalances())
     for (let i = 0; i < 5; i++)
       await net.accounting.proveBalances(...(await net.buildProofArgs(await net.snapshot(), 1, 1)))
-    assertGasBelow((await getReceipt(net.proveBalances())).gasUsed, alone + 1_000n, 'a count')
+    assertGasBelow((await getReceipt(net.proveBalances())).gasUsed, alone + 1_000n, 'a balance proof')
   })
 })

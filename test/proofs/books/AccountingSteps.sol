@@ -55,7 +55,7 @@ abstract contract AccountingSteps is Beacon {
             _snapshot();
             taken = accounting.getSnapshot(_snapshotId);
         } else {
-            _reach("a count comes after other calls");
+            _reach("a balance proof comes after other calls");
         }
         bytes memory data = abi.encodeCall(
             accounting.proveBalances,
@@ -68,7 +68,7 @@ abstract contract AccountingSteps is Beacon {
             producers.totalBondShares()
         );
         _must(address(accounting), 0, data);
-        if (accounting.lastProvenSnapshotId() != _snapshotId) return _reach("a count is proven in parts");
+        if (accounting.lastProvenSnapshotId() != _snapshotId) return _reach("a balance proof is proven in parts");
 
         int256 change = _profitAtSnapshot - booked;
         // The books cannot lose more than they have.
@@ -85,7 +85,7 @@ abstract contract AccountingSteps is Beacon {
         } else if (change < 0) {
             _reach("the reserve bears a loss");
         }
-        if (change > 0) _reach("a count finds a gain");
+        if (change > 0) _reach("a balance proof finds a gain");
         if (stakingPool.isSlashingPaused()) _reach("the slashing pause holds");
     }
 
@@ -97,7 +97,7 @@ abstract contract AccountingSteps is Beacon {
             max,
             state.validators
         );
-        if (queued.length > 0) _reach("a count proves the entry queue");
+        if (queued.length > 0) _reach("a balance proof proves the entry queue");
         (proof.state, proof.balances) = (_stateProof(state), _balancesProof(state, indices));
         proof.payload = new BlockHashProof[](1);
         proof.payload[0] = BlockHashProof(PAYLOAD, state.tree.branch(_field(LATEST_BLOCK_HASH)));

@@ -76,7 +76,7 @@ export class Ledger {
       producers.totalBondShares(),
       ethers.provider.getBalance(withdrawalQueue),
     ])
-    assert.equal(totalAssets + reserve, this.#worth, 'pot + reserve is not paid in - paid out + booked')
+    assert.equal(totalAssets + reserve, this.#worth, 'totalAssets + reserve is not paid in - paid out + booked')
     assert.equal(shares, this.#totalShares, 'shares do not add up')
     assert.equal(bonds, this.#shares.get(addresses.producers), 'the book of bonds has other shares than its contract')
     const claimable = [...this.requests.values()].reduce((sum, request) => sum + request.claimable, 0n)
