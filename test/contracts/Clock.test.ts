@@ -10,7 +10,8 @@ describe('Clock', () => {
   it('computes slot and epoch from the time while the chain has no SLOTNUM', async () => {
     const net = await young()
     const { clock, beacon } = net
-    await assertReverts(clock.adoptSlotNumber(), 'NoSlotNumber')
+    // With a gas limit the call is mined, also where coverage would first estimate it. So both chains get a block.
+    await assertReverts(clock.adoptSlotNumber({ gasLimit: 1_000_000 }), 'NoSlotNumber')
     assert.deepEqual(
       [await clock.slot(), await clock.epoch(), await clock.usesSlotNumber()],
       [BigInt(beacon.slot), BigInt(beacon.epoch), false],

@@ -16,6 +16,7 @@ import { evaluatePolynomial, scalarFromBigInt, scalarToBytes } from '../../../op
 import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
 import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
 import { g1FromAffine, g1FromBlst, g2FromBlst } from '../../support/contracts/eip2537.ts'
+import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
 import { randomBytes, randomInt } from '../../support/randomness.ts'
 
 const { ethers } = await network.create()
@@ -105,6 +106,6 @@ describe('BoundKey', () => {
   })
 
   it('costs little more than one multiplication and one addition', async () => {
-    expect(await library.gasOfKey(words(getKey(5n)), GROUP_ORDER - 1n)).to.be.lessThan(15_000)
+    assertGasBelow(await library.gasOfKey(words(getKey(5n)), GROUP_ORDER - 1n), 15_000, 'a bound key')
   })
 })
