@@ -41,6 +41,7 @@ describe('beacon node adapter on a real chain', () => {
     chain = await startChain({ entryQueueEpochs: 0 })
     node = await connectBeaconNode({ url: chain.beaconUrl, log: recordingLog() })
     node.follow({ onHead: (event) => heads.push(event), onFinalized: (event) => finalized.push(event) }, stop.signal)
+    await until('finality', () => finalized.length > 0 && finalized.some(({ epoch }) => epoch > 0))
   })
   after(async () => {
     stop.abort()
@@ -48,7 +49,6 @@ describe('beacon node adapter on a real chain', () => {
   })
 
   it('follows the head, its duties’ dependent roots and finality', async () => {
-    await until('finality', () => finalized.length > 0 && finalized.some(({ epoch }) => epoch > 0))
     const head = heads.at(-1)
     assert.ok(head !== undefined)
     const epoch = toEpoch(Math.floor(head.slot / node.spec.slotsPerEpoch))

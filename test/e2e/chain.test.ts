@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { after, before, describe, it } from 'node:test'
+import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ApiClient, getClient, HttpStatusCode, routes } from '@lodestar/api'
 import { type BeaconConfig, chainConfigFromJson, createBeaconConfig } from '@lodestar/config'
@@ -55,7 +55,7 @@ async function startAndStop(): Promise<boolean[]> {
 }
 
 // `npm start` runs this chain in Gloas. These tests keep it in Fulu, which mainnet may still be in.
-describe('local Ethereum in Fulu', () => {
+it('local Ethereum in Fulu', async (t) => {
   let chain: RunningChain
   let client: ApiClient
   let config: BeaconConfig
@@ -99,7 +99,7 @@ describe('local Ethereum in Fulu', () => {
     }
   }
 
-  before(async () => {
+  t.before(async () => {
     chain = await startChain({ logFile, entryQueueEpochs: 0, gloasEpoch: NO_GLOAS })
     provider = new JsonRpcProvider(chain.executionUrl, chain.chainId, { staticNetwork: true, pollingInterval: 200 })
     const bootstrap = getClient({ baseUrl: chain.beaconUrl }, { config: createBeaconConfig({}, new Uint8Array(32)) })
@@ -116,14 +116,14 @@ describe('local Ethereum in Fulu', () => {
     })
   })
 
-  after(async () => {
+  t.after(async () => {
     controller.abort()
     provider?.destroy()
     await chain?.stop()
     rmSync(folder, { recursive: true, force: true })
   })
 
-  it('serves its genesis and configuration', async () => {
+  await t.test('serves its genesis and configuration', async () => {
     const spec = (await client.config.getSpec()).value()
     assert.equal(spec.SLOTS_PER_EPOCH, '4')
     assert.equal(spec.MAX_SEED_LOOKAHEAD, '1')
@@ -143,11 +143,11 @@ describe('local Ethereum in Fulu', () => {
     process.platform === 'linux'
       ? {}
       : { skip: `${process.platform} has no /proc, where Linux lists a process’s sockets` }
-  it('opens no port to other machines', onLinux, () => {
+  await t.test('opens no port to other machines', onLinux, () => {
     assert.deepEqual([chain.pid, chain.executionPid].map(openToOthers), [[], []])
   })
 
-  it('takes deposits', async () => {
+  await t.test('takes deposits', async () => {
     const wallet = new NonceManager(
       HDNodeWallet.fromPhrase(chain.mnemonic, undefined, "m/44'/60'/0'/0/0").connect(provider),
     )
@@ -178,7 +178,7 @@ describe('local Ethereum in Fulu', () => {
     stopped = startAndStop()
   })
 
-  it('finalizes with its own validators, and serves the finalized state', async () => {
+  await t.test('finalizes with its own validators, and serves the finalized state', async () => {
     const finalized = await eventually('finality', async () => {
       const checkpoints = (await client.beacon.getStateFinalityCheckpoints({ stateId: 'head' })).value()
       return checkpoints.finalized.epoch >= 2 && checkpoints.finalized
@@ -197,7 +197,7 @@ describe('local Ethereum in Fulu', () => {
     assert.ok(message.body.attestations.every(({ aggregationBits }) => aggregationBits.toBoolArray().every(Boolean)))
   })
 
-  it('keeps beacon roots on the execution chain (EIP-4788)', async () => {
+  await t.test('keeps beacon roots on the execution chain (EIP-4788)', async () => {
     const { slot } = (await client.beacon.getBlockHeader({ blockId: 'head' })).value().header.message
     const { message } = (await block(slot)) ?? assert.fail('no block')
     const { timestamp, blockNumber } = message.body.executionPayload
@@ -214,7 +214,7 @@ describe('local Ethereum in Fulu', () => {
     assert.deepEqual(message.parentRoot, parent)
   })
 
-  it('activates deposited validators', async () => {
+  await t.test('activates deposited validators', async () => {
     await eventually('activation', async () => validators.active.size === EXTERNAL)
     const entry = await validator(validators.keys[0]?.pubkey ?? new Uint8Array())
     assert.equal(entry?.status, 'active_ongoing')
@@ -225,7 +225,7 @@ describe('local Ethereum in Fulu', () => {
     ;(await client.validator.prepareBeaconProposer({ proposers })).assertOk()
   })
 
-  it('takes a voluntary exit', async () => {
+  await t.test('takes a voluntary exit', async () => {
     const [entry] = validators.active
     const [validatorIndex, key] = entry ?? assert.fail('no active validator')
     leaver = key
@@ -238,7 +238,7 @@ describe('local Ethereum in Fulu', () => {
     await until('its event', () => events.some((event) => event.type === routes.events.EventType.voluntaryExit))
   })
 
-  it('takes the blocks, attestations and sync signatures of external validators', async () => {
+  await t.test('takes the blocks, attestations and sync signatures of external validators', async () => {
     const from = slotNow()
     // The last block of an epoch may come after the next one has begun. It changes the source, and no block takes votes for the old one.
     const followsDuties = ({ message: { slot, body } }: electra.SignedBeaconBlock) =>
@@ -275,7 +275,7 @@ describe('local Ethereum in Fulu', () => {
     assert.deepEqual(validators.errors, [])
   })
 
-  it('refuses what is not valid, and says why', async () => {
+  await t.test('refuses what is not valid, and says why', async () => {
     // Not of the one that leaves: its exit would be refused for having exited.
     const indices = [...validators.active].filter(([, key]) => key !== leaver).map(([index]) => index)
     const duty = await eventually('a slot in which one of them has to attest', async () => {
@@ -314,7 +314,7 @@ describe('local Ethereum in Fulu', () => {
     assert.equal(malformed.status, 400)
   })
 
-  it('slashes a validator on a valid slashing operation', async () => {
+  await t.test('slashes a validator on a valid slashing operation', async () => {
     const indices = [...validators.active.keys()].slice(-2)
     const twiceProposing = indices[0] ?? assert.fail()
     const twiceAttesting = indices[1] ?? assert.fail()
@@ -344,14 +344,14 @@ describe('local Ethereum in Fulu', () => {
     assert.equal(await statusAfter(slot, twiceAttesting, (body) => body.attesterSlashings.length > 0), 'active_slashed')
   })
 
-  it('pays the ether of the exited validator out', async () => {
+  await t.test('pays the ether of the exited validator out', async () => {
     await eventually('the withdrawal', async () => (await validator(leaver.pubkey))?.status === 'withdrawal_done')
     const paid = await provider.getBalance(WITHDRAWAL_ADDRESS)
     assert.ok(paid >= parseEther('31.9'), `the withdrawal address got ${paid} wei`)
     await until('the events of 30 heads', () => heads().length > 30)
   })
 
-  it('serves the duties of past epochs', async () => {
+  await t.test('serves the duties of past epochs', async () => {
     const current = Math.floor(slotNow() / SLOTS_PER_EPOCH)
     // A busy machine may leave a whole epoch empty.
     const past = Math.floor((heads().findLast((slot) => slot < (current - 5) * SLOTS_PER_EPOCH) ?? 0) / SLOTS_PER_EPOCH)
@@ -371,7 +371,7 @@ describe('local Ethereum in Fulu', () => {
     for (const { slot } of attesters) assert.equal(Math.floor(slot / SLOTS_PER_EPOCH), past)
   })
 
-  it('gives up no block when its execution client takes long, and goes on at once', async () => {
+  await t.test('gives up no block when its execution client takes long, and goes on at once', async () => {
     const from = slotNow()
     process.kill(chain.executionPid, 'SIGSTOP')
     // Validators go on attesting, in committees that the block under way draws again once it is there.
@@ -397,11 +397,11 @@ describe('local Ethereum in Fulu', () => {
     )
   })
 
-  it('leaves no process behind when it is stopped', async () => {
+  await t.test('leaves no process behind when it is stopped', async () => {
     assert.deepEqual(await stopped, [false, false])
   })
 
-  it('ends with an error when the execution client dies', async () => {
+  await t.test('ends with an error when the execution client dies', async () => {
     process.kill(chain.executionPid, 'SIGKILL')
     assert.equal(await chain.ended, 1)
     assert.deepEqual([alive(chain.executionPid), alive(chain.pid)], [false, false])

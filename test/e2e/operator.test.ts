@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { after, before, describe, it } from 'node:test'
+import { it } from 'node:test'
 import { encryptKeystoreJson, HDNodeWallet, parseEther } from 'ethers'
 import { openNetwork } from '../../client/network.ts'
 import { parsePrintedCalls } from '../../client/producers.ts'
@@ -37,7 +37,7 @@ const MAX_MEMORY = { operator: 400, signer: 160 }
 /** MB that a signer needs beyond that for a moment, to open keys with the full cost of scrypt. */
 const SCRYPT_MEMORY = 128
 
-describe('operator on a real chain', () => {
+it('operator on a real chain', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'openpools-e2e-'))
   const passwordFile = join(folder, 'password')
   const running: OperatorProcess[] = []
@@ -78,7 +78,7 @@ describe('operator on a real chain', () => {
     return operator
   }
 
-  before(async () => {
+  t.before(async () => {
     writeFileSync(passwordFile, `${PASSWORD}\n`)
     ports = await reserveFreePorts({ host: '127.0.0.1', count: 20 })
     // The first has keys as people make them, so its memory includes that of scrypt.
@@ -103,7 +103,7 @@ describe('operator on a real chain', () => {
     for (const { status, stderr } of await made) assert.equal(status, 0, stderr)
   })
 
-  after(async () => {
+  t.after(async () => {
     await Promise.all(running.map((operator) => operator.stop('SIGKILL')))
     await Promise.all([beacon?.unplug(), execution?.unplug(), chain?.stop()])
     rmSync(folder, { recursive: true, force: true })
@@ -112,7 +112,7 @@ describe('operator on a real chain', () => {
   let first: OperatorProcess
   let second: OperatorProcess
 
-  it('registers with a bond, once', async () => {
+  await t.test('registers with a bond, once', async () => {
     const [one, two] = await Promise.all([
       register('first', 1, ['--fund-operator', '5', '--json']),
       register('second', 2, ['--fund-operator', '5', '--json']),
@@ -127,7 +127,7 @@ describe('operator on a real chain', () => {
     assert.match(again.stderr, /^openpools: operator 0x[0-9a-f]{40} is registered already, as producer [12]: run it\n$/)
   })
 
-  it('prints the registration for a wallet elsewhere, which anybody can send', async () => {
+  await t.test('prints the registration for a wallet elsewhere, which anybody can send', async () => {
     const { address } = wallet(7)
     const printed = await openpools([
       'register',
@@ -156,13 +156,15 @@ describe('operator on a real chain', () => {
     assert.equal((JSON.parse(known.stdout) as LeaveOutcome).owner, address.toLowerCase())
   })
 
-  it('becomes ready and meets the others', async () => {
+  await t.test('becomes ready and meets the others', async () => {
     ;[first, second] = [run('first', 1), run('second', 2)]
     const [one, two] = await Promise.all([first, second].map((each) => each.until('ready', ({ ready }) => ready)))
     assert.deepEqual(new Set([one, two].map((status) => status?.producers[0]?.producerId)), new Set([1, 2]))
+    // The check-in service notices the peer only at the next block.
     const status = await first.until(
       'the other one',
-      ({ ready, peersConnected, peersKnown }) => ready && peersConnected === 1 && peersKnown === 1,
+      ({ ready, peersConnected, peersKnown, producers }) =>
+        ready && peersConnected === 1 && peersKnown === 1 && producers[0]?.checkInObstacle !== 'NOT_REACHED',
     )
     const { title, lead, facts } = getOperatorFacts(status)
     assert.deepEqual([title, lead], ['All is well', `Operator of producer ${status.producers[0]?.producerId}: running`])
@@ -179,9 +181,8 @@ describe('operator on a real chain', () => {
     assert.match(metrics, /^openpools_endpoint_up\{endpoint="execution",server="http:\/\/127\.0\.0\.1:\d+"\} 1$/m)
   })
 
-  it('shows its state at its page', {
-    skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
-  }, async () => {
+  const skip = CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"'
+  await t.test('shows its state at its page', { skip }, async () => {
     const browser = await openBrowser()
     try {
       const page = await newPage(browser)
@@ -194,7 +195,7 @@ describe('operator on a real chain', () => {
     }
   })
 
-  it('has a network whose balance proofs the page for stakers proves', async (test) => {
+  await t.test('has a network whose balance proofs the page for stakers proves', async (test) => {
     const source = { registry, rpcUrls: [chain.executionUrl], beaconUrls: [chain.beaconUrl] }
     const page = await servePage({
       ...source,
@@ -227,7 +228,7 @@ describe('operator on a real chain', () => {
     assert.equal(call.to.toLowerCase(), addresses.accounting.toLowerCase())
   })
 
-  it('does not run twice from one folder, nor unregistered', async () => {
+  await t.test('does not run twice from one folder, nor unregistered', async () => {
     const twice = run('first', 4)
     const stranger = run('stranger', 5)
     assert.equal(await twice.ended, 1)
@@ -242,7 +243,7 @@ describe('operator on a real chain', () => {
     )
   })
 
-  it('does not run with a deployment that fails the verification', async () => {
+  await t.test('does not run with a deployment that fails the verification', async () => {
     // EIP-1167's proxy with STATICCALL in place of DELEGATECALL. It answers like the genuine registry, as a thief's
     // can.
     const runtime = `363d3d373d3d3d363d73${registry.slice(2)}5afa3d82803e903d91602b57fd5bf3`
@@ -257,12 +258,12 @@ describe('operator on a real chain', () => {
     assert.match(misled.said, /^openpools: send no ETH to the deployment /m)
   })
 
-  it('checks in by itself, so that it can be drawn', async () => {
+  await t.test('checks in by itself, so that it can be drawn', async () => {
     const { producers } = await first.until('a check-in', (status) => (status.producers[0]?.drawable ?? null) !== null)
     assert.deepEqual([producers[0]?.checkInObstacle, producers[0]?.bondUnlocksAt], [null, null])
   })
 
-  it('finds nothing wrong with its nodes, port and gas', async () => {
+  await t.test('finds nothing wrong with its nodes, port and gas', async () => {
     await first.until('an answer about its port', ({ reached }) => reached !== null)
     const flags = ['--data-dir', dataDir('first'), ...network(), '--beacon-url', beacon.url, '--url', first.url]
     // The doctor is right about a chain that stalls for a moment.
@@ -276,7 +277,7 @@ describe('operator on a real chain', () => {
     assert.equal(findings.find(({ what }) => what === 'port')?.found, 'reached by 1 of 1 other operators')
   })
 
-  it('dials the port of a producer who has not registered yet', async () => {
+  await t.test('dials the port of a producer who has not registered yet', async () => {
     const flags = ['--data-dir', dataDir('stranger'), ...network(), '--beacon-url', beacon.url, '--address', p2p(9)]
     const findings = JSON.parse((await openpools(['doctor', '--json', ...flags])).stdout) as readonly Finding[]
     const { found = '', advice } = findings.find(({ what }) => what === 'port') ?? {}
@@ -291,7 +292,7 @@ describe('operator on a real chain', () => {
     )
   })
 
-  it('does not run beside its own doppelganger, on a copy of the folder', async () => {
+  await t.test('does not run beside its own doppelganger, on a copy of the folder', async () => {
     for (const route of mapProducerDirs({ from: dataDir('first'), to: dataDir('doppelganger') })) await backUp(route)
     const restored = await openpools(['restore', '--yes', ...keys('doppelganger'), '--beacon-url', beacon.url])
     assert.match(restored.stdout, /^Everything up to slot \d+ counts as signed now/, restored.stderr)
@@ -303,7 +304,7 @@ describe('operator on a real chain', () => {
     )
   })
 
-  it('ends cleanly on SIGTERM and starts again, at another address', async () => {
+  await t.test('ends cleanly on SIGTERM and starts again, at another address', async () => {
     assert.equal(await second.stop(), 0)
     assert.doesNotMatch(second.said, /"level":"(error|fatal)"/)
     await first.until('the other gone', ({ peersConnected }) => peersConnected === 0)
@@ -313,30 +314,33 @@ describe('operator on a real chain', () => {
     await second.until('the new address on chain', () => second.said.includes('address registered'))
   })
 
-  it('waits for a beacon node, starts without an execution client from what is stored, and recovers', async () => {
-    await Promise.all([beacon.unplug(), execution.unplug()])
-    const down = await first.until(
-      'both down',
-      ({ ready, endpoints }) => !ready && endpoints.execution[0]?.state === 'down',
-    )
-    assert.match(
-      down.notReady.map(({ reason }) => reason).join(),
-      /the execution client is down: no execution client answers/,
-    )
-    await second.stop('SIGKILL')
-    second = run('second', 6)
-    const waiting = await second.until('waiting', ({ state }) => state.startsWith('waiting for the beacon node: '))
-    assert.equal(waiting.ready, false)
-    await beacon.plugIn()
-    const begun = await second.until('running', ({ state }) => state === 'running')
-    assert.deepEqual([begun.ready, begun.producers.length], [false, 1])
-    assert.ok(begun.notReady.some(({ code }) => code === 'EXECUTION_CLIENT'))
-    await execution.plugIn()
-    for (const each of [first, second])
-      await each.until('ready', ({ ready, peersConnected }) => ready && peersConnected === 1)
-  })
+  await t.test(
+    'waits for a beacon node, starts without an execution client from what is stored, and recovers',
+    async () => {
+      await Promise.all([beacon.unplug(), execution.unplug()])
+      const down = await first.until(
+        'both down',
+        ({ ready, endpoints }) => !ready && endpoints.execution[0]?.state === 'down',
+      )
+      assert.match(
+        down.notReady.map(({ reason }) => reason).join(),
+        /the execution client is down: no execution client answers/,
+      )
+      await second.stop('SIGKILL')
+      second = run('second', 6)
+      const waiting = await second.until('waiting', ({ state }) => state.startsWith('waiting for the beacon node: '))
+      assert.equal(waiting.ready, false)
+      await beacon.plugIn()
+      const begun = await second.until('running', ({ state }) => state === 'running')
+      assert.deepEqual([begun.ready, begun.producers.length], [false, 1])
+      assert.ok(begun.notReady.some(({ code }) => code === 'EXECUTION_CLIENT'))
+      await execution.plugIn()
+      for (const each of [first, second])
+        await each.until('ready', ({ ready, peersConnected }) => ready && peersConnected === 1)
+    },
+  )
 
-  it('shows its ceremonies, none yet', async () => {
+  await t.test('shows its ceremonies, none yet', async () => {
     const { status, stdout } = await openpoolsShared(['ceremony', '--once', '--url', first.url])
     assert.deepEqual(
       [status, stdout],
@@ -344,7 +348,7 @@ describe('operator on a real chain', () => {
     )
   })
 
-  it('leaves by the owner, and is told what keeps the bond', async () => {
+  await t.test('leaves by the owner, and is told what keeps the bond', async () => {
     const leave = async (...more: readonly string[]) =>
       openpoolsShared(['leave', '--yes', ...keys('second').slice(0, 2), ...network(), ...more])
     const printed = JSON.parse((await leave('--print')).stdout) as Record<keyof UnsentTransaction, string>
@@ -370,7 +374,7 @@ describe('operator on a real chain', () => {
     await second.until('the own leave known', ({ producers }) => producers[0]?.bondUnlocksAt !== null)
   })
 
-  it('needs little memory', () => {
+  await t.test('needs little memory', () => {
     for (const [each, scrypt] of [
       [first, SCRYPT_MEMORY],
       [second, 0],

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { after, before, describe, it } from 'node:test'
+import { it } from 'node:test'
 import { JsonRpcProvider, type NonceManager } from 'ethers'
 import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
 import { createBeaconNode } from '../../ethereum/beacon/node.ts'
@@ -23,7 +23,7 @@ import { deployLive } from '../support/network/live-network.ts'
 const TIMEOUT_MS = 180_000
 
 // A real execution client and real beacon states, both driven to another branch.
-describe('the network through a reorganization', () => {
+it('the network through a reorganization', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-reorg-'))
   const stop = new AbortController()
   let chain: ForkingChain
@@ -59,14 +59,14 @@ describe('the network through a reorganization', () => {
     [...producers.values()].map(({ operator }) => operator)
   const register = async (): Promise<string> => (await live.register()).operator.toLowerCase()
 
-  before(async () => {
+  t.before(async () => {
     chain = await ForkingChain.start({ slotsBehind: 400, paceMs: 150 })
     provider = new JsonRpcProvider(chain.executionUrl, undefined, { pollingInterval: 100, cacheTimeout: -1 })
     live = await deployLive({ provider, beaconUrl: chain.beaconUrl })
     store = openStore(join(folder, 'state.sqlite'))
     follower = await follow(stop.signal)
   })
-  after(async () => {
+  t.after(async () => {
     stop.abort()
     provider?.destroy()
     await chain?.stop()
@@ -74,31 +74,34 @@ describe('the network through a reorganization', () => {
     rmSync(folder, { recursive: true, force: true })
   })
 
-  it('forgets a producer of the abandoned branch, and has the one that took its number, final too', async () => {
-    const first = await register()
-    await until('the first', () => operatorsIn(follower.view().head).includes(first), TIMEOUT_MS)
-    const common = chain.slot
-    chain.attests = false
-    const gone = await register()
-    await until('the second on branch A', () => operatorsIn(follower.view().head).includes(gone), TIMEOUT_MS)
-    assert.ok(!operatorsIn(follower.view().finalized).includes(gone))
+  await t.test(
+    'forgets a producer of the abandoned branch, and has the one that took its number, final too',
+    async () => {
+      const first = await register()
+      await until('the first', () => operatorsIn(follower.view().head).includes(first), TIMEOUT_MS)
+      const common = chain.slot
+      chain.attests = false
+      const gone = await register()
+      await until('the second on branch A', () => operatorsIn(follower.view().head).includes(gone), TIMEOUT_MS)
+      assert.ok(!operatorsIn(follower.view().finalized).includes(gone))
 
-    await chain.leaveAfter(common)
-    chain.attests = true
-    await until('branch B', () => !operatorsIn(follower.view().head).includes(gone), TIMEOUT_MS)
-    // What the branch took away, its nonces are free again.
-    ;(live.producers.runner as NonceManager).reset()
-    const second = await register()
-    await until(
-      'the second on branch B is final',
-      () => operatorsIn(follower.view().finalized).includes(second),
-      TIMEOUT_MS,
-    )
-    assert.deepEqual(operatorsIn(follower.view().head), [first, second])
-    assert.deepEqual(operatorsIn(follower.view().finalized), [first, second])
-  })
+      await chain.leaveAfter(common)
+      chain.attests = true
+      await until('branch B', () => !operatorsIn(follower.view().head).includes(gone), TIMEOUT_MS)
+      // What the branch took away, its nonces are free again.
+      ;(live.producers.runner as NonceManager).reset()
+      const second = await register()
+      await until(
+        'the second on branch B is final',
+        () => operatorsIn(follower.view().finalized).includes(second),
+        TIMEOUT_MS,
+      )
+      assert.deepEqual(operatorsIn(follower.view().head), [first, second])
+      assert.deepEqual(operatorsIn(follower.view().finalized), [first, second])
+    },
+  )
 
-  it('starts again with what is final', async () => {
+  await t.test('starts again with what is final', async () => {
     const again = await follow(stop.signal)
     assert.deepEqual(operatorsIn(again.view().finalized), operatorsIn(follower.view().finalized))
     assert.deepEqual(operatorsIn(again.view().head), operatorsIn(follower.view().head))
