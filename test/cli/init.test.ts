@@ -24,6 +24,7 @@ import { mapProducerDirs } from '../../operator/app/producer-dirs.ts'
 import { readSettings } from '../../operator/app/signer/settings.ts'
 import { backUp } from '../../operator/signer/backup.ts'
 import { createPeerIdentity, openPeerIdentity } from '../../operator/signer/keys/peer-identity.ts'
+import { createPhrase } from '../../operator/signer/keys/recovery-phrase.ts'
 import { createSigner, openSigner } from '../../operator/signer/open.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '../dapp/support/active-network.ts'
 import { startMainnet } from '../operator/unit/app/account/support.ts'
@@ -70,92 +71,97 @@ describe('openpools init', () => {
     assert.equal(existsSync(dataDir), false)
   })
 
-  it('writes all settings that "register" needs, which then asks for confirmation', async () => {
-    const [port] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
-    const rest = ['--address', `/ip4/127.0.0.1/tcp/${port}`, '--owner-key-file', keyFile, '--backup-dir', backup]
-    made = await done('init', ...network, ...rest, '--phrase-file', phraseFile, '--count', '2', '--light-kdf')
-    for (const file of ['settings.env', 'password']) assert.equal(statSync(join(dataDir, file)).mode & 0o777, 0o600)
-    assert.match(
-      readFileSync(join(dataDir, 'settings.env'), 'utf8'),
-      new RegExp(`^OPENPOOLS_ADDRESS=/ip4/127.0.0.1/tcp/${port}$`, 'm'),
-    )
-    const unasked = await atHome(['register'])
-    assert.match(
-      unasked.stderr,
-      /^Register 2 producers at .*\n {2}bond +8 ETH.*\n.*bears a loss.*\n {2}operator 0\.1 ETH[\s\S]*add --yes/,
-    )
-    const { producers } = await done('register', '--yes')
-    assert.equal(producers.length, 2)
-    const leave = ['leave', '--producer', String(producers[0].producerId)]
-    assert.match((await atHome(leave)).stderr, /This is final[\s\S]*for gas[\s\S]*add --yes/)
-    assert.equal((await done(...leave, '--status')).status, 'active')
-  })
+  it('sets up a data directory that later commands use', async (t) => {
+    await t.test('writes all settings that "register" needs, which then asks for confirmation', async () => {
+      const [port] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
+      const rest = ['--address', `/ip4/127.0.0.1/tcp/${port}`, '--owner-key-file', keyFile, '--backup-dir', backup]
+      made = await done('init', ...network, ...rest, '--phrase-file', phraseFile, '--count', '2', '--light-kdf')
+      for (const file of ['settings.env', 'password']) assert.equal(statSync(join(dataDir, file)).mode & 0o777, 0o600)
+      assert.match(
+        readFileSync(join(dataDir, 'settings.env'), 'utf8'),
+        new RegExp(`^OPENPOOLS_ADDRESS=/ip4/127.0.0.1/tcp/${port}$`, 'm'),
+      )
+      const unasked = await atHome(['register'])
+      assert.match(
+        unasked.stderr,
+        /^Register 2 producers at .*\n {2}bond +8 ETH.*\n.*bears a loss.*\n {2}operator 0\.1 ETH[\s\S]*add --yes/,
+      )
+      const { producers } = await done('register', '--yes')
+      assert.equal(producers.length, 2)
+      const leave = ['leave', '--producer', String(producers[0].producerId)]
+      assert.match((await atHome(leave)).stderr, /This is final[\s\S]*for gas[\s\S]*add --yes/)
+      assert.equal((await done(...leave, '--status')).status, 'active')
+    })
 
-  it('prefers a flag to the environment, and the environment to the settings file', async () => {
-    const env = { OPENPOOLS_URL: 'http://127.0.0.1:2' }
-    appendFileSync(join(dataDir, 'settings.env'), 'OPENPOOLS_URL=http://127.0.0.1:3\n')
-    assert.match((await atHome(['status', '--url', 'http://127.0.0.1:4'], env)).stderr, /127\.0\.0\.1:4/)
-    assert.match((await atHome(['status'], env)).stderr, /127\.0\.0\.1:2/)
-    assert.match((await atHome(['status'])).stderr, /127\.0\.0\.1:3/)
-  })
+    await t.test('prefers a flag to the environment, and the environment to the settings file', async () => {
+      const env = { OPENPOOLS_URL: 'http://127.0.0.1:2' }
+      appendFileSync(join(dataDir, 'settings.env'), 'OPENPOOLS_URL=http://127.0.0.1:3\n')
+      assert.match((await atHome(['status', '--url', 'http://127.0.0.1:4'], env)).stderr, /127\.0\.0\.1:4/)
+      assert.match((await atHome(['status'], env)).stderr, /127\.0\.0\.1:2/)
+      assert.match((await atHome(['status'])).stderr, /127\.0\.0\.1:3/)
+    })
 
-  it('passes the backup directory on to the signer', () => {
-    assert.equal(readSettings(['--data-dir', dataDir], {}).backupDir, backup)
-  })
+    await t.test('passes the backup directory on to the signer', () => {
+      assert.equal(readSettings(['--data-dir', dataDir], {}).backupDir, backup)
+    })
 
-  it('recovers all producers from the phrase, and they sign nothing until "restore"', async (t) => {
-    const next = join(home, 'next')
-    for (const route of mapProducerDirs({ from: dataDir, to: backup })) await backUp(route)
-    const back = await done(
-      'init',
-      '--recover',
-      '--phrase-file',
-      phraseFile,
-      '--data-dir',
-      next,
-      ...network,
-      '--light-kdf',
+    await t.test('recovers all producers from the phrase, and they sign nothing until "restore"', async (test) => {
+      const next = join(home, 'next')
+      for (const route of mapProducerDirs({ from: dataDir, to: backup })) await backUp(route)
+      const back = await done(
+        'init',
+        '--recover',
+        '--phrase-file',
+        phraseFile,
+        '--data-dir',
+        next,
+        ...network,
+        '--light-kdf',
+      )
+      assert.deepEqual(back.producers, made.producers)
+      const password = readFileSync(join(next, 'password'), 'utf8').trim()
+      assert.deepEqual(openPeerIdentity({ dataDir: next, password }), openPeerIdentity({ dataDir, password }))
+      const folders = [next, join(next, 'producers/2')]
+      for (const folder of folders)
+        await assert.rejects(openSigner({ dataDir: folder, password }), { code: 'PROTECTION_LOST' })
+      // A signer on these keys must not replace the shares with nothing.
+      await assert.rejects(backUp({ from: next, to: backup }), /choose another directory/)
+      await done(
+        'restore',
+        '--yes',
+        '--data-dir',
+        next,
+        '--from',
+        backup,
+        '--beacon-url',
+        (await startMainnet(test)).beaconUrl,
+      )
+      for (const folder of folders) {
+        const signer = await openSigner({ dataDir: folder, password })
+        assert.ok(Number(signer.restoredIn) > 0)
+        signer.close()
+      }
+    })
+
+    await t.test(
+      'keeps the user’s own lines in the settings file, and reports an invalid one without its value',
+      async () => {
+        const file = join(dataDir, 'settings.env')
+        appendFileSync(file, '# mine\nOPENPOOLS_LOG_LEVEL="debug"\n')
+        const kept = readFileSync(file, 'utf8')
+        await done('init')
+        assert.equal(readFileSync(file, 'utf8'), kept)
+        for (const [line, expected] of [
+          ['OPENPOOLS_RCP_URL=hush', 'OPENPOOLS_RCP_URL is no setting'],
+          ['hush', 'expected NAME=value'],
+        ]) {
+          writeFileSync(file, `${kept}${line}\n`)
+          const { stderr } = await atHome(['status'])
+          assert.ok(stderr.startsWith(`openpools: line ${kept.split('\n').length} of ${file}: ${expected}`), stderr)
+          assert.doesNotMatch(stderr, /hush/)
+        }
+      },
     )
-    assert.deepEqual(back.producers, made.producers)
-    const password = readFileSync(join(next, 'password'), 'utf8').trim()
-    assert.deepEqual(openPeerIdentity({ dataDir: next, password }), openPeerIdentity({ dataDir, password }))
-    const folders = [next, join(next, 'producers/2')]
-    for (const folder of folders)
-      await assert.rejects(openSigner({ dataDir: folder, password }), { code: 'PROTECTION_LOST' })
-    // A signer on these keys must not replace the shares with nothing.
-    await assert.rejects(backUp({ from: next, to: backup }), /choose another directory/)
-    await done(
-      'restore',
-      '--yes',
-      '--data-dir',
-      next,
-      '--from',
-      backup,
-      '--beacon-url',
-      (await startMainnet(t)).beaconUrl,
-    )
-    for (const folder of folders) {
-      const signer = await openSigner({ dataDir: folder, password })
-      assert.ok(Number(signer.restoredIn) > 0)
-      signer.close()
-    }
-  })
-
-  it('keeps the user’s own lines in the settings file, and reports an invalid one without its value', async () => {
-    const file = join(dataDir, 'settings.env')
-    appendFileSync(file, '# mine\nOPENPOOLS_LOG_LEVEL="debug"\n')
-    const kept = readFileSync(file, 'utf8')
-    await done('init')
-    assert.equal(readFileSync(file, 'utf8'), kept)
-    for (const [line, expected] of [
-      ['OPENPOOLS_RCP_URL=hush', 'OPENPOOLS_RCP_URL is no setting'],
-      ['hush', 'expected NAME=value'],
-    ]) {
-      writeFileSync(file, `${kept}${line}\n`)
-      const { stderr } = await atHome(['status'])
-      assert.ok(stderr.startsWith(`openpools: line ${kept.split('\n').length} of ${file}: ${expected}`), stderr)
-      assert.doesNotMatch(stderr, /hush/)
-    }
   })
 
   it('prints no phrase into a pipe', async () => {
@@ -224,13 +230,15 @@ describe('openpools init', () => {
     const old = join(home, 'old')
     const passwordFile = join(home, 'old-password')
     writeFileSync(passwordFile, 'correct horse battery')
+    const otherPhraseFile = join(home, 'other-phrase')
+    writeFileSync(otherPhraseFile, createPhrase().words)
     const keys = { dataDir: old, password: 'correct horse battery', scryptCost: 1_024 }
     await Promise.all([createSigner(keys), createPeerIdentity(keys)])
     const init = ['init', '--data-dir', old, '--password-file', passwordFile, '--light-kdf']
     const { producers } = await done(...init, '--count', '2')
     assert.equal(producers.length, 2)
     assert.match(
-      (await atHome([...init, '--recover', '--phrase-file', phraseFile])).stderr,
+      (await atHome([...init, '--recover', '--phrase-file', otherPhraseFile])).stderr,
       /do not come from this recovery phrase/,
     )
   })

@@ -16,9 +16,7 @@ import { openVisit, type Visit } from './support/visit.ts'
 /** The id of a chain whose explorers the page knows. */
 const HOODI = 560_048
 
-/**
- * A network with pools, a producer that joins and leaves, and a wind-down. Each test continues from the previous one.
- */
+/** A network with pools, a producer that joins and leaves, and a wind-down, which is final and so comes last. */
 describe('the page of a network with pools', {
   skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
 }, () => {
@@ -116,92 +114,95 @@ describe('the page of a network with pools', {
     await visit.waitForText(`${earnings.toFixed(3).replace('-', '−')} ETH, `)
   })
 
-  it('registers a producer with what the command line prints', async () => {
-    const key = newKey()
-    const { address: operator, privateKey } = randomWallet()
-    const printed = async (owner: string) => {
-      const registration = { owner, operator, key }
-      const args = [
-        owner,
-        operator,
-        operatorSignature(chain.verifier(chain.producers), registration, privateKey),
-        g1(key.toPublicKey()),
-      ] as const
-      const possession = proofOfPossession(chain.verifier(chain.producers), registration)
-      const { to, data } = await chain.producers.register.populateTransaction(
-        ...args,
-        possession,
-        '/ip4/203.0.113.7/tcp/9000/p2p/12D3#proof',
+  it('takes a producer from registering to leaving', async (t) => {
+    await t.test('registers a producer with what the command line prints', async () => {
+      const key = newKey()
+      const { address: operator, privateKey } = randomWallet()
+      const printed = async (owner: string) => {
+        const registration = { owner, operator, key }
+        const args = [
+          owner,
+          operator,
+          operatorSignature(chain.verifier(chain.producers), registration, privateKey),
+          g1(key.toPublicKey()),
+        ] as const
+        const possession = proofOfPossession(chain.verifier(chain.producers), registration)
+        const { to, data } = await chain.producers.register.populateTransaction(
+          ...args,
+          possession,
+          '/ip4/203.0.113.7/tcp/9000/p2p/12D3#proof',
+        )
+        return JSON.stringify({ chainId: String(chain.chainId), to, data, value: String(chain.parameters.bond) })
+      }
+      await visit.to('producer')
+      await visit.connect()
+      const field = visit.page.getByLabel('Paste its output')
+      await field.fill('openpools: wrong password')
+      await visit.waitForText('Paste all that the command has printed')
+      await field.fill(await printed(randomWallet().address))
+      await visit.waitForText('This names another owner')
+      await field.fill(await printed(user.address))
+      await visit.button('Register a producer').click()
+      await visit.waitForText('Your producer')
+      await visit.waitForText('/ip4/203.0.113.7/tcp/9000')
+      await visit.waitForText('Its operator checks in by itself while it is ready to work.')
+      assert.equal((await chain.producers.producer(10)).owner, user.address)
+    })
+
+    await t.test('changes the address with what the command line prints, for the owner alone', async () => {
+      const moved = '/dns4/pools.example.org/tcp/9000/p2p/12D3#proof'
+      const printed = async (producer: number) => {
+        const { to, data } = await chain.producers.setPeerAddress.populateTransaction(producer, moved)
+        return JSON.stringify({ chainId: String(chain.chainId), to, data, value: '0' })
+      }
+      await visit.page.getByText('Change the address').click()
+      const field = visit.page.getByLabel('Paste its output')
+      await field.fill((await printed(10)).replace(chain.addresses.producers, chain.addresses.pools))
+      await visit.waitForText('Paste all that the command has printed, for this network.')
+      await field.fill(await printed(1))
+      const asked = visit.wallet.transactionRequests
+      await visit.button('Change the address').click()
+      await visit.waitForText('This producer belongs to another account.')
+      assert.equal(visit.wallet.transactionRequests, asked)
+      await field.fill(await printed(10))
+      await visit.waitForText('Others will reach producer 10 at /dns4/pools.example.org/tcp/9000')
+      await visit.button('Change the address').click()
+      await visit.waitForText('Done. If you start the operator with --address, give it the new one from now on.')
+      assert.equal((await chain.producers.producer(10)).peerAddress, moved)
+      await visit.page.getByRole('definition').getByText('/dns4/pools.example.org/tcp/9000').waitFor()
+    })
+
+    await t.test('shows the reason of a penalty, and tops up the bond', async () => {
+      await chain.producers.connect(await chain.as(chain.addresses.payroll)).penalize([10], ETH, 4)
+      await visit.to('producer')
+      await visit.waitForText('its pool lost balance during a term')
+      await visit.button(/^Top up with/).click()
+      await visit.waitForText('Done. The bond is full again.')
+      const [hash] = (await chain.provider.getBlock('latest'))?.transactions ?? []
+      assert.equal(
+        await visit.page.getByRole('link', { name: '↗' }).getAttribute('href'),
+        `https://hoodi.etherscan.io/tx/${hash}`,
       )
-      return JSON.stringify({ chainId: String(chain.chainId), to, data, value: String(chain.parameters.bond) })
-    }
-    await visit.to('producer')
-    await visit.connect()
-    const field = visit.page.getByLabel('Paste its output')
-    await field.fill('openpools: wrong password')
-    await visit.waitForText('Paste all that the command has printed')
-    await field.fill(await printed(randomWallet().address))
-    await visit.waitForText('This names another owner')
-    await field.fill(await printed(user.address))
-    await visit.button('Register a producer').click()
-    await visit.waitForText('Your producer')
-    await visit.waitForText('/ip4/203.0.113.7/tcp/9000')
-    await visit.waitForText('Its operator checks in by itself while it is ready to work.')
-    assert.equal((await chain.producers.producer(10)).owner, user.address)
-  })
+      const { shares, penalties } = await chain.producers.producer(10)
+      assert.equal(penalties, 0n)
+      const bond = (shares * (await chain.stakingPool.totalSupply())) / (await chain.stakingPool.totalShares())
+      assert.ok(bond + 10n ** 9n >= chain.parameters.bond, `expected a whole bond, got ${bond}`)
+    })
 
-  it('changes the address with what the command line prints, for the owner alone', async () => {
-    const moved = '/dns4/pools.example.org/tcp/9000/p2p/12D3#proof'
-    const printed = async (producer: number) => {
-      const { to, data } = await chain.producers.setPeerAddress.populateTransaction(producer, moved)
-      return JSON.stringify({ chainId: String(chain.chainId), to, data, value: '0' })
-    }
-    await visit.page.getByText('Change the address').click()
-    const field = visit.page.getByLabel('Paste its output')
-    await field.fill((await printed(10)).replace(chain.addresses.producers, chain.addresses.pools))
-    await visit.waitForText('Paste all that the command has printed, for this network.')
-    await field.fill(await printed(1))
-    const asked = visit.wallet.transactionRequests
-    await visit.button('Change the address').click()
-    await visit.waitForText('This producer belongs to another account.')
-    assert.equal(visit.wallet.transactionRequests, asked)
-    await field.fill(await printed(10))
-    await visit.waitForText('Others will reach producer 10 at /dns4/pools.example.org/tcp/9000')
-    await visit.button('Change the address').click()
-    await visit.waitForText('Done. If you start the operator with --address, give it the new one from now on.')
-    assert.equal((await chain.producers.producer(10)).peerAddress, moved)
-    await visit.page.getByRole('definition').getByText('/dns4/pools.example.org/tcp/9000').waitFor()
-  })
-
-  it('shows the reason of a penalty, and tops up the bond', async () => {
-    await chain.producers.connect(await chain.as(chain.addresses.payroll)).penalize([10], ETH, 4)
-    await visit.to('producer')
-    await visit.waitForText('its pool lost balance during a term')
-    await visit.button(/^Top up with/).click()
-    await visit.waitForText('Done. The bond is full again.')
-    const [hash] = (await chain.provider.getBlock('latest'))?.transactions ?? []
-    assert.equal(
-      await visit.page.getByRole('link', { name: '↗' }).getAttribute('href'),
-      `https://hoodi.etherscan.io/tx/${hash}`,
-    )
-    const { shares, penalties } = await chain.producers.producer(10)
-    assert.equal(penalties, 0n)
-    const bond = (shares * (await chain.stakingPool.totalSupply())) / (await chain.stakingPool.totalShares())
-    assert.ok(bond + 10n ** 9n >= chain.parameters.bond, `expected a whole bond, got ${bond}`)
-  })
-
-  it('lets a producer leave, and says what its bond waits for', async () => {
-    await visit.page.getByText('Leave the network').click()
-    await visit.page.getByLabel('I want producer 10 to leave for good').check()
-    await visit.button(/^Leave$/).click()
-    await visit.button('Withdraw the bond').waitFor()
-    await visit.waitForText(
-      `Its bond unlocks on ${formatDate(Number((await chain.producers.producer(10)).bondUnlocksAt))}`,
-    )
-    assert.ok(await visit.button('Withdraw the bond').isDisabled())
+    await t.test('lets a producer leave, and says what its bond waits for', async () => {
+      await visit.page.getByText('Leave the network').click()
+      await visit.page.getByLabel('I want producer 10 to leave for good').check()
+      await visit.button(/^Leave$/).click()
+      await visit.button('Withdraw the bond').waitFor()
+      await visit.waitForText(
+        `Its bond unlocks on ${formatDate(Number((await chain.producers.producer(10)).bondUnlocksAt))}`,
+      )
+      assert.ok(await visit.button('Withdraw the bond').isDisabled())
+    })
   })
 
   it('shows a producer its seats, and what its terms have paid', async () => {
+    await visit.ensureConnected()
     const { producers, payroll, clusters, stakingPool } = chain
     const member = (await clusters.getMembers(1))[1] ?? 0n
     await producers.connect(await chain.as((await producers.producer(member)).owner)).proposeOwner(member, user.address)
@@ -234,6 +235,7 @@ describe('the page of a network with pools', {
   })
 
   it('locks CDT, and gives it back', async () => {
+    await visit.ensureConnected()
     const cdt = Cdt__factory.connect(chain.addresses.cdt, chain.provider)
     await chain.giveCdt(user.address, 500n * ETH)
     await visit.to('cdt')
@@ -255,10 +257,13 @@ describe('the page of a network with pools', {
     assert.equal(await cdt.balanceOf(user.address), 500n * ETH)
   })
 
-  it('fits its window and breaks no accessibility rule', () =>
-    visit.assertReadable(['reserves', 'pools/1', 'producers/1', 'network', 'contracts', 'producer', 'cdt']))
+  it('fits its window and breaks no accessibility rule', async () => {
+    await visit.ensureConnected()
+    await visit.assertReadable(['reserves', 'pools/1', 'producers/1', 'network', 'contracts', 'producer', 'cdt'])
+  })
 
   it('offers only redemption after a wind-down', async () => {
+    await visit.ensureConnected()
     await (await chain.stakingPool.connect(user).deposit({ value: 2n * ETH })).wait()
     await (await chain.withdrawalQueue.connect(user).requestWithdrawal(ETH / 2n)).wait()
     const wrapper = WrappedBondEther__factory.connect(chain.addresses.wrappedBondEther, user)

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { after, before, describe, it } from 'node:test'
+import { after, before, beforeEach, describe, it } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
 import { createStatusPageHandler } from '../../dapp/server/handler.ts'
 import { getOperatorFacts } from '../../dapp/src/operator-facts.ts'
@@ -84,6 +84,11 @@ const STATUS = {
     ],
   },
 } as unknown as OperatorStatus
+const NOT_READY: OperatorStatus = {
+  ...STATUS,
+  ready: false,
+  notReady: [{ code: 'HEAD_OLD', reason: 'the beacon node’s head is 11 slots old' }],
+}
 
 describe('the operator’s status page', {
   skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
@@ -102,6 +107,12 @@ describe('the operator’s status page', {
     browser = await openBrowser()
     page = await newPage(browser)
   })
+  beforeEach(async () => {
+    status = STATUS
+    await page.goto('about:blank')
+    await page.goto(`${url}#operator`)
+    await waitForText('Duties since it started')
+  })
   after(async () => {
     await browser?.close()
     await http?.close()
@@ -110,7 +121,6 @@ describe('the operator’s status page', {
   const waitForText = (text: string | RegExp) => page.getByText(text).first().waitFor()
 
   it('names the reason of each missed duty, and the producers for which a key waits', async () => {
-    await page.goto(`${url}#operator`)
     await waitForText('Ready, but it has missed blocks')
     const missed = page.getByRole('row', { name: /201/ })
     assert.match((await missed.textContent()) ?? '', /^no decision in timeproposal: no quorum1201$/)
@@ -179,16 +189,13 @@ describe('the operator’s status page', {
   })
 
   it('updates by itself, and shows why the operator is not ready', async () => {
-    status = {
-      ...STATUS,
-      ready: false,
-      notReady: [{ code: 'HEAD_OLD', reason: 'the beacon node’s head is 11 slots old' }],
-    }
+    status = NOT_READY
     await waitForText('Needs attention')
     await waitForText('the beacon node’s head is 11 slots old')
   })
 
   it('breaks no accessibility rule, and works by keyboard', async () => {
+    status = NOT_READY
     await assertReadable(page, url, ['operator'])
     await assertKeyboard(page, url, ['operator'])
   })

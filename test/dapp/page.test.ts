@@ -26,7 +26,7 @@ const HOUR = 3_600
 /** Makes the page refresh now, as when the user comes back to its tab. */
 const REFRESH = "document.dispatchEvent(new Event('visibilitychange'))"
 
-/** One user with one wallet and one tab. Each test goes on where the one before ended. */
+/** One user with one wallet and one tab. Steps that build on each other are subtests of one test. */
 describe('the page', {
   skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
 }, () => {
@@ -46,187 +46,193 @@ describe('the page', {
 
   const pool = () => StakingPool__factory.connect(chain.addresses.stakingPool, chain.provider)
   const balanceOf = () => pool().balanceOf(user.address)
+
   it('shows the loss cover and the risks without a wallet', async () => {
     await visit.waitForText(/^Loss cover128(\.\d)? ETHabsorbs losses up to 26\.\d\d %$/)
     await visit.waitForText('Nobody has audited these contracts.')
   })
 
-  it('stakes by keyboard alone, and rejects invalid amounts before the wallet prompts', async () => {
-    await visit.waitForText('Total staked')
-    await visit.tabTo('Connect')
-    await visit.page.keyboard.press('Enter')
-    await visit.tabTo('Test Wallet')
-    await visit.page.keyboard.press('Enter')
-    await visit.waitForText('You have 100 ETH')
-    await visit.tabTo('Amount')
-    await visit.page.keyboard.type('4000')
-    await visit.waitForText(/^Only 259\d(\.\d+)? ETH can be staked now\. Stakes are limited by the producers’ bonds/)
-    await visit.page.keyboard.press('Control+A')
-    await visit.page.keyboard.type('0.001')
-    await visit.waitForText('The smallest deposit is 0.01 ETH.')
-    assert.equal(visit.wallet.transactionRequests, 0)
-    await visit.page.keyboard.press('Control+A')
-    await visit.page.keyboard.type('1.5')
-    await visit.tabTo('Details')
-    await visit.page.keyboard.press('Enter')
-    await visit.waitForText('ETH earns nothing in Ethereum’s entry queue')
-    await visit.waitForText('at most 24 times the producers’ bonds')
-    await visit.waitForText(/^about (< )?0\.000\d+ ETH$/)
-    await visit.tabTo('Stake 1.5 ETH')
-    await visit.page.keyboard.press('Enter')
-    await visit.waitForText('Done. 1.5 ETH is staked')
-    await visit.page.locator('.growing', { hasText: '1.5000' }).waitFor()
-    // Shares are whole numbers.
-    assert.ok((await balanceOf()) >= (3n * ETH) / 2n - 2n)
-  })
+  it('takes a staker through staking, wrapping and withdrawing', async (t) => {
+    await t.test('stakes by keyboard alone, and rejects invalid amounts before the wallet prompts', async () => {
+      await visit.waitForText('Total staked')
+      await visit.tabTo('Connect')
+      await visit.page.keyboard.press('Enter')
+      await visit.tabTo('Test Wallet')
+      await visit.page.keyboard.press('Enter')
+      await visit.waitForText('You have 100 ETH')
+      await visit.tabTo('Amount')
+      await visit.page.keyboard.type('4000')
+      await visit.waitForText(/^Only 259\d(\.\d+)? ETH can be staked now\. Stakes are limited by the producers’ bonds/)
+      await visit.page.keyboard.press('Control+A')
+      await visit.page.keyboard.type('0.001')
+      await visit.waitForText('The smallest deposit is 0.01 ETH.')
+      assert.equal(visit.wallet.transactionRequests, 0)
+      await visit.page.keyboard.press('Control+A')
+      await visit.page.keyboard.type('1.5')
+      await visit.tabTo('Details')
+      await visit.page.keyboard.press('Enter')
+      await visit.waitForText('ETH earns nothing in Ethereum’s entry queue')
+      await visit.waitForText('at most 24 times the producers’ bonds')
+      await visit.waitForText(/^about (< )?0\.000\d+ ETH$/)
+      await visit.tabTo('Stake 1.5 ETH')
+      await visit.page.keyboard.press('Enter')
+      await visit.waitForText('Done. 1.5 ETH is staked')
+      await visit.page.locator('.growing', { hasText: '1.5000' }).waitFor()
+      // Shares are whole numbers.
+      assert.ok((await balanceOf()) >= (3n * ETH) / 2n - 2n)
+    })
 
-  it('says that nothing was sent when the user declines', async () => {
-    visit.wallet.declinesAfter = 0
-    await visit.page.getByLabel('Amount').fill('1')
-    await visit.button('Stake 1 ETH').click()
-    await visit.waitForText('You declined in your wallet. Nothing was sent.')
-    visit.wallet.declinesAfter = Number.POSITIVE_INFINITY
-  })
+    await t.test('says that nothing was sent when the user declines', async () => {
+      visit.wallet.declinesAfter = 0
+      await visit.page.getByLabel('Amount').fill('1')
+      await visit.button('Stake 1 ETH').click()
+      await visit.waitForText('You declined in your wallet. Nothing was sent.')
+      visit.wallet.declinesAfter = Number.POSITIVE_INFINITY
+    })
 
-  it('names the wrong network, and switches', async () => {
-    visit.wallet.chainId = OTHER_CHAIN
-    await visit.to('stake')
-    await visit.waitForText('Your wallet is on Ethereum. This page is for chain 31337.')
-    await visit.button('Switch to chain 31337').click()
-    await visit.button('Stake').waitFor()
-    assert.equal(visit.wallet.chainId, toQuantity(chain.chainId))
-  })
+    await t.test('names the wrong network, and switches', async () => {
+      visit.wallet.chainId = OTHER_CHAIN
+      await visit.to('stake')
+      await visit.waitForText('Your wallet is on Ethereum. This page is for chain 31337.')
+      await visit.button('Switch to chain 31337').click()
+      await visit.button('Stake').waitFor()
+      assert.equal(visit.wallet.chainId, toQuantity(chain.chainId))
+    })
 
-  it('shows the balance grow with each block', async () => {
-    const shown = async () => Number((await visit.page.locator('.growing').textContent())?.replace(/[^\d.]/g, ''))
-    await chain.wait({ seconds: 20 * HOUR })
-    await chain.earn(ETH)
-    await visit.to('stake')
-    await visit.page.locator('.growing .unit').waitFor()
-    const before = await shown()
-    await chain.wait({ seconds: HOUR })
-    await visit.page.evaluate(REFRESH)
-    await until('a larger balance', async () => (await shown()) > before)
-  })
+    await t.test('shows the balance grow with each block', async () => {
+      const shown = async () => Number((await visit.page.locator('.growing').textContent())?.replace(/[^\d.]/g, ''))
+      await chain.wait({ seconds: 20 * HOUR })
+      await chain.earn(ETH)
+      await visit.to('stake')
+      await visit.page.locator('.growing .unit').waitFor()
+      const before = await shown()
+      await chain.wait({ seconds: HOUR })
+      await visit.page.evaluate(REFRESH)
+      await until('a larger balance', async () => (await shown()) > before)
+    })
 
-  it('asks the wallet to list a token', async () => {
-    await visit.page.locator('.wallet').click()
-    await visit.button('wbETH').click()
-    await visit.button('Close').click()
-    await until('the question to the wallet', () => visit.wallet.tokens.length > 0)
-    assert.deepEqual(visit.wallet.tokens, [chain.addresses.wrappedBondEther])
-  })
+    await t.test('asks the wallet to list a token', async () => {
+      await visit.page.locator('.wallet').click()
+      await visit.button('wbETH').click()
+      await visit.button('Close').click()
+      await until('the question to the wallet', () => visit.wallet.tokens.length > 0)
+      assert.deepEqual(visit.wallet.tokens, [chain.addresses.wrappedBondEther])
+    })
 
-  it('exports every reward, to the wei', async () => {
-    await chain.wait({ seconds: 20 * HOUR })
-    await chain.earn(ETH / 1_000n)
-    await chain.wait({ seconds: 24 * HOUR })
-    await chain.proveBalances()
-    await visit.to('rewards')
-    await visit.waitForText('You have earned')
-    await visit.page.locator('.chart').waitFor()
-    const rows = await downloadTaxFile(visit.page)
-    const balance = await balanceOf()
-    assert.ok(balance > (3n * ETH) / 2n)
-    assert.equal(rows.at(-1)?.stake, balance)
-    assert.equal(sumRewards(rows), balance - (3n * ETH) / 2n)
-  })
+    await t.test('exports every reward, to the wei', async () => {
+      await chain.wait({ seconds: 20 * HOUR })
+      await chain.earn(ETH / 1_000n)
+      await chain.wait({ seconds: 24 * HOUR })
+      await chain.proveBalances()
+      await visit.to('rewards')
+      await visit.waitForText('You have earned')
+      await visit.page.locator('.chart').waitFor()
+      const rows = await downloadTaxFile(visit.page)
+      const balance = await balanceOf()
+      assert.ok(balance > (3n * ETH) / 2n)
+      assert.equal(rows.at(-1)?.stake, balance)
+      assert.equal(sumRewards(rows), balance - (3n * ETH) / 2n)
+    })
 
-  it('wraps with one batch and no permit if the wallet supports batches', async () => {
-    visit.wallet.atomic = 'supported'
-    await visit.to('wrap')
-    await visit.waitForText('You have')
-    await visit.page.getByLabel('Amount').fill('0.25')
-    await visit.button('Wrap 0.25 bETH').click()
-    await visit.waitForText('Done. 0.25 bETH are now wbETH.')
-    assert.equal(visit.wallet.signatures, 0)
-    assert.equal(visit.wallet.batches, 1)
-    await visit.waitForText(/held as 1\.2\d+ bETH and 0\.2\d+ wbETH/)
-  })
+    await t.test('wraps with one batch and no permit if the wallet supports batches', async () => {
+      visit.wallet.atomic = 'supported'
+      await visit.to('wrap')
+      await visit.waitForText('You have')
+      await visit.page.getByLabel('Amount').fill('0.25')
+      await visit.button('Wrap 0.25 bETH').click()
+      await visit.waitForText('Done. 0.25 bETH are now wbETH.')
+      assert.equal(visit.wallet.signatures, 0)
+      assert.equal(visit.wallet.batches, 1)
+      await visit.waitForText(/held as 1\.2\d+ bETH and 0\.2\d+ wbETH/)
+    })
 
-  it('requests a withdrawal with one transaction, and shows its steps', async () => {
-    await visit.to('withdraw')
-    await visit.waitForText(/You have 1\.5/)
-    const asked = visit.wallet.transactionRequests
-    await visit.tabTo('Amount')
-    await visit.page.keyboard.type('0.5')
-    await visit.tabTo('Details')
-    await visit.page.keyboard.press('Enter')
-    await visit.waitForText(/^The ETH is there\..*at least 1 hour after the request/)
-    await visit.waitForText('0.49975 ETH, or less')
-    await visit.waitForText('0.00025 ETH (0.05 %)')
-    await visit.waitForText('A request earns nothing, and cannot be cancelled.')
-    await visit.tabTo('Request 0.5 ETH')
-    await visit.page.keyboard.press('Enter')
-    await visit.waitForText('Done. Your request is on the list below.')
-    assert.equal(visit.wallet.transactionRequests, asked + 1, 'one signature')
-    await visit.page.locator('[aria-current=step]').filter({ hasText: 'Balances proven' }).waitFor()
-  })
+    await t.test('requests a withdrawal with one transaction, and shows its steps', async () => {
+      await visit.to('withdraw')
+      await visit.waitForText(/You have 1\.5/)
+      const asked = visit.wallet.transactionRequests
+      await visit.tabTo('Amount')
+      await visit.page.keyboard.type('0.5')
+      await visit.tabTo('Details')
+      await visit.page.keyboard.press('Enter')
+      await visit.waitForText(/^The ETH is there\..*at least 1 hour after the request/)
+      await visit.waitForText('0.49975 ETH, or less')
+      await visit.waitForText('0.00025 ETH (0.05 %)')
+      await visit.waitForText('A request earns nothing, and cannot be cancelled.')
+      await visit.tabTo('Request 0.5 ETH')
+      await visit.page.keyboard.press('Enter')
+      await visit.waitForText('Done. Your request is on the list below.')
+      assert.equal(visit.wallet.transactionRequests, asked + 1, 'one signature')
+      await visit.page.locator('[aria-current=step]').filter({ hasText: 'Balances proven' }).waitFor()
+    })
 
-  it('has a reminder for the calendar, and the command for stakers who do not want to wait', async () => {
-    const downloading = visit.page.waitForEvent('download')
-    await visit.button(/^Remind me on/).click()
-    const file = readFileSync(await (await downloading).path(), 'utf8')
-    const [, day = ''] = /DTSTART;VALUE=DATE:(\d{8})\r\n/.exec(file) ?? []
-    const due = (await chain.networkHelpers.time.latest()) + 48 * HOUR + 3_840
-    assert.equal(
-      day,
-      new Date(due * 1_000).toISOString().slice(0, 10).replaceAll('-', ''),
-      'two proof intervals after minRequestAge',
+    await t.test('has a reminder for the calendar, and the command for stakers who do not want to wait', async () => {
+      const downloading = visit.page.waitForEvent('download')
+      await visit.button(/^Remind me on/).click()
+      const file = readFileSync(await (await downloading).path(), 'utf8')
+      const [, day = ''] = /DTSTART;VALUE=DATE:(\d{8})\r\n/.exec(file) ?? []
+      const due = (await chain.networkHelpers.time.latest()) + 48 * HOUR + 3_840
+      assert.equal(
+        day,
+        new Date(due * 1_000).toISOString().slice(0, 10).replaceAll('-', ''),
+        'two proof intervals after minRequestAge',
+      )
+      assert.match(file, /SUMMARY:Claim 0\.4997 ETH from Open Pools\r\n/)
+      await visit.page.getByText('Do not wait for the next balance proof').click()
+      await visit.waitForText('No proof can pay your last request before')
+      await visit.waitForText(`./openpools prove-balances --registry ${chain.addresses.registry} --rpc-url …`)
+    })
+
+    await t.test('claims a request after a balance proof', async () => {
+      await chain.wait({ seconds: 2 * HOUR })
+      await chain.proveBalances()
+      await visit.to('withdraw')
+      const before = await chain.provider.getBalance(user.address)
+      await visit.button('Claim 0.4997 ETH').waitFor()
+      await visit.tabTo('Claim 0.4997 ETH')
+      await visit.page.keyboard.press('Enter')
+      await visit.waitForText('Done. 0.4997 ETH are in your account.')
+      const paid = (await chain.provider.getBalance(user.address)) - before
+      assert.ok(paid > (ETH * 49n) / 100n, `expected 0.5 ETH less gas, got ${paid} wei`)
+    })
+
+    await t.test('takes the exit fee off the rewards', async () => {
+      await visit.to('rewards')
+      await visit.waitForText('with 0.00025 ETH of exit fees taken off')
+    })
+
+    await t.test('leaves no bETH or wbETH after a request of "Max"', async () => {
+      await chain.earn(ETH / 1_000n)
+      await visit.to('withdraw')
+      await visit.waitForText(/You have 1\.0/)
+      // The last proof's gain is released into the balance meanwhile.
+      await visit.button('Max').click()
+      await chain.wait({ seconds: HOUR })
+      await visit.button(/^Request/).click()
+      await visit.waitForText('is on the list below.')
+      assert.equal(await balanceOf(), 0n)
+      assert.equal(await pool().sharesOf(chain.addresses.wrappedBondEther), 0n)
+    })
+
+    await t.test('stakes all but the gas, for wbETH', async () => {
+      await chain.networkHelpers.setBalance(user.address, ETH)
+      await visit.to('stake')
+      await visit.waitForText('You have 1 ETH')
+      await visit.page.getByLabel('wbETH').check()
+      await visit.button('Max').click()
+      await visit.button(/^Stake 0\.9/).click()
+      await visit.waitForText(/held as 0\.\d+ wbETH/)
+      const left = await chain.provider.getBalance(user.address)
+      assert.ok(left > 0n && left < ETH / 50n, `expected some gas, got ${left} wei`)
+    })
+
+    await t.test('can be used by keyboard alone', () =>
+      visit.assertKeyboard(['stake', 'wrap', 'withdraw', 'rewards', 'network', 'contracts', 'producer', 'cdt']),
     )
-    assert.match(file, /SUMMARY:Claim 0\.4997 ETH from Open Pools\r\n/)
-    await visit.page.getByText('Do not wait for the next balance proof').click()
-    await visit.waitForText('No proof can pay your last request before')
-    await visit.waitForText(`./openpools prove-balances --registry ${chain.addresses.registry} --rpc-url …`)
+
+    await t.test('fits its window and breaks no accessibility rule', () =>
+      visit.assertReadable(['stake', 'withdraw', 'rewards']),
+    )
   })
-
-  it('claims a request after a balance proof', async () => {
-    await chain.wait({ seconds: 2 * HOUR })
-    await chain.proveBalances()
-    await visit.to('withdraw')
-    const before = await chain.provider.getBalance(user.address)
-    await visit.button('Claim 0.4997 ETH').waitFor()
-    await visit.tabTo('Claim 0.4997 ETH')
-    await visit.page.keyboard.press('Enter')
-    await visit.waitForText('Done. 0.4997 ETH are in your account.')
-    const paid = (await chain.provider.getBalance(user.address)) - before
-    assert.ok(paid > (ETH * 49n) / 100n, `expected 0.5 ETH less gas, got ${paid} wei`)
-  })
-
-  it('takes the exit fee off the rewards', async () => {
-    await visit.to('rewards')
-    await visit.waitForText('with 0.00025 ETH of exit fees taken off')
-  })
-
-  it('leaves no bETH or wbETH after a request of "Max"', async () => {
-    await chain.earn(ETH / 1_000n)
-    await visit.to('withdraw')
-    await visit.waitForText(/You have 1\.0/)
-    // The last proof's gain is released into the balance meanwhile.
-    await visit.button('Max').click()
-    await chain.wait({ seconds: HOUR })
-    await visit.button(/^Request/).click()
-    await visit.waitForText('is on the list below.')
-    assert.equal(await balanceOf(), 0n)
-    assert.equal(await pool().sharesOf(chain.addresses.wrappedBondEther), 0n)
-  })
-
-  it('stakes all but the gas, for wbETH', async () => {
-    await chain.networkHelpers.setBalance(user.address, ETH)
-    await visit.to('stake')
-    await visit.waitForText('You have 1 ETH')
-    await visit.page.getByLabel('wbETH').check()
-    await visit.button('Max').click()
-    await visit.button(/^Stake 0\.9/).click()
-    await visit.waitForText(/held as 0\.\d+ wbETH/)
-    const left = await chain.provider.getBalance(user.address)
-    assert.ok(left > 0n && left < ETH / 50n, `expected some gas, got ${left} wei`)
-  })
-
-  it('can be used by keyboard alone', () =>
-    visit.assertKeyboard(['stake', 'wrap', 'withdraw', 'rewards', 'network', 'contracts', 'producer', 'cdt']))
-
-  it('fits its window and breaks no accessibility rule', () => visit.assertReadable(['stake', 'withdraw', 'rewards']))
 
   it('verifies a deployment of this source', async () => {
     await visit.to('contracts')
@@ -237,6 +243,7 @@ describe('the page', {
   })
 
   it('offers a test account on a local chain, so that nobody needs a wallet to try it', async () => {
+    await visit.ensureConnected()
     await visit.page.locator('.wallet').click()
     await visit.button('Disconnect').click()
     await visit.connect('Test account')
@@ -301,6 +308,7 @@ describe('the page', {
   })
 
   it('sends nothing if the wallet has switched chains without an event', async () => {
+    await visit.ensureConnected()
     await chain.networkHelpers.setBalance(user.address, 10n * ETH)
     await visit.to('stake')
     await visit.waitForText('You have 10 ETH')
@@ -339,6 +347,8 @@ describe('the page', {
   })
 
   it('shows in each tab what was done in another, and what a reorganization has undone', async () => {
+    await visit.ensureConnected()
+    await chain.networkHelpers.setBalance(user.address, 10n * ETH)
     const undo = await chain.save()
     const tab = await visit.tab()
     await tab.to('stake')

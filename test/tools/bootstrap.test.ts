@@ -59,45 +59,50 @@ describe('bootstrap', () => {
   })
   after(() => rmSync(root, { recursive: true, force: true }))
 
-  it('installs once if two commands start together, even after a killed one left its lock', async () => {
-    const { pid: dead } = spawnSync(process.execPath, ['--version'])
-    symlinkSync(String(dead), join(root, '.setting-up'))
-    const both = await Promise.all([start('one'), start('two')])
-    assert.deepEqual(
-      both.map(({ code, stdout }) => [code, stdout]),
-      [
-        [0, 'said one\n'],
-        [0, 'said two\n'],
-      ],
-      both.map(({ stderr }) => stderr).join('\n'),
-    )
-    const waited = both.filter(({ stderr }) =>
-      /^setup: another command \(process \d+\) is setting up, waiting for it …\n/.test(stderr),
-    )
-    assert.equal(waited.length, 1)
-    assert.equal(installations(), 'begun\nended\n')
-    assert.throws(() => readlinkSync(join(root, '.setting-up')), { code: 'ENOENT' })
-  })
+  it('installs only when it must', async (t) => {
+    await t.test('installs once if two commands start together, even after a killed one left its lock', async () => {
+      const { pid: dead } = spawnSync(process.execPath, ['--version'])
+      symlinkSync(String(dead), join(root, '.setting-up'))
+      const both = await Promise.all([start('one'), start('two')])
+      assert.deepEqual(
+        both.map(({ code, stdout }) => [code, stdout]),
+        [
+          [0, 'said one\n'],
+          [0, 'said two\n'],
+        ],
+        both.map(({ stderr }) => stderr).join('\n'),
+      )
+      const waited = both.filter(({ stderr }) =>
+        /^setup: another command \(process \d+\) is setting up, waiting for it …\n/.test(stderr),
+      )
+      assert.equal(waited.length, 1)
+      assert.equal(installations(), 'begun\nended\n')
+      assert.throws(() => readlinkSync(join(root, '.setting-up')), { code: 'ENOENT' })
+    })
 
-  it('does not install again while the lock file is unchanged', async () => {
-    assert.deepEqual(await start('three'), { code: 0, stdout: 'said three\n', stderr: '' })
-    assert.equal(installations(), 'begun\nended\n')
-  })
+    await t.test('does not install again while the lock file is unchanged', async () => {
+      assert.deepEqual(await start('three'), { code: 0, stdout: 'said three\n', stderr: '' })
+      assert.equal(installations(), 'begun\nended\n')
+    })
 
-  it('installs again after the lock file changes, without removing packages under a running command', async () => {
-    writeFileSync(join(root, 'package-lock.json'), `${readFileSync(join(root, 'package-lock.json'), 'utf8')}\n`)
-    let absent = 0
-    const poll = setInterval(() => {
-      if (!existsSync(join(root, 'node_modules/word/word.js'))) absent++
-    }, 20)
-    const ended = await start('four')
-    clearInterval(poll)
-    assert.deepEqual(ended.stdout, 'said four\n', ended.stderr)
-    assert.equal(installations(), 'begun\nended\n'.repeat(2))
-    assert.ok(absent <= 1, 'the packages were gone for longer than it takes to rename a folder')
-    assert.deepEqual(
-      readdirSync(root).filter((name) => name.startsWith('.setting-up')),
-      [],
+    await t.test(
+      'installs again after the lock file changes, without removing packages under a running command',
+      async () => {
+        writeFileSync(join(root, 'package-lock.json'), `${readFileSync(join(root, 'package-lock.json'), 'utf8')}\n`)
+        let absent = 0
+        const poll = setInterval(() => {
+          if (!existsSync(join(root, 'node_modules/word/word.js'))) absent++
+        }, 20)
+        const ended = await start('four')
+        clearInterval(poll)
+        assert.deepEqual(ended.stdout, 'said four\n', ended.stderr)
+        assert.equal(installations(), 'begun\nended\n'.repeat(2))
+        assert.ok(absent <= 1, 'the packages were gone for longer than it takes to rename a folder')
+        assert.deepEqual(
+          readdirSync(root).filter((name) => name.startsWith('.setting-up')),
+          [],
+        )
+      },
     )
   })
 

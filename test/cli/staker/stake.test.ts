@@ -191,71 +191,73 @@ describe('the staker’s commands on a real chain', () => {
     assert.equal(stdout, `${address} has no open withdrawal requests\n`, stderr)
   })
 
-  it('stake prints rounded amounts, and exact ones with --json', async () => {
-    const deposited = await openpools(['stake', '--yes', '0.5'], env)
-    assert.match(
-      deposited.stdout,
-      /^staked 0\.5 ETH; 0x\w{40} now holds 0\.5 ETH as bETH \(gas: \S+ \w+\)\n$/,
-      deposited.stderr,
-    )
-    assert.match(String((await json('balance')).balance), /^(5|4)\d{17}$/)
-  })
+  it('take one stake in, through wbETH, and out again', async (t) => {
+    await t.test('stake prints rounded amounts, and exact ones with --json', async () => {
+      const deposited = await openpools(['stake', '--yes', '0.5'], env)
+      assert.match(
+        deposited.stdout,
+        /^staked 0\.5 ETH; 0x\w{40} now holds 0\.5 ETH as bETH \(gas: \S+ \w+\)\n$/,
+        deposited.stderr,
+      )
+      assert.match(String((await json('balance')).balance), /^(5|4)\d{17}$/)
+    })
 
-  it('wrap and unwrap convert between bETH and wbETH', async () => {
-    const { wrapped } = await json('wrap', '0.2')
-    assert.equal((await json('balance')).wrapped, wrapped)
-    assert.match(
-      (await runCommand(['balance'], env)).stdout,
-      /holds 0\.3 ETH as bETH, and 0\.\d+ wbETH worth 0\.2 ETH\n/,
-    )
-    await json('wrap', 'all')
-    await json('unwrap', 'all')
-    assert.equal((await json('balance')).wrapped, '0')
-    // The withdrawal below takes both tokens in one command.
-    await json('wrap', '0.2')
-  })
+    await t.test('wrap and unwrap convert between bETH and wbETH', async () => {
+      const { wrapped } = await json('wrap', '0.2')
+      assert.equal((await json('balance')).wrapped, wrapped)
+      assert.match(
+        (await runCommand(['balance'], env)).stdout,
+        /holds 0\.3 ETH as bETH, and 0\.\d+ wbETH worth 0\.2 ETH\n/,
+      )
+      await json('wrap', 'all')
+      await json('unwrap', 'all')
+      assert.equal((await json('balance')).wrapped, '0')
+      // The withdrawal below takes both tokens in one command.
+      await json('wrap', '0.2')
+    })
 
-  it('withdraw queues a request, which claim pays out after prove-balances', async () => {
-    await assertFails(['withdraw', '0.6'], /^openpools: You have 0\.5 ETH staked, less than 0\.6 ETH\.\n/, env)
-    await assertFails(
-      ['withdraw', '0.000000000000000001'],
-      /^openpools: The smallest withdrawal is 0\.000000001 ETH, after the exit fee\.\n/,
-      env,
-    )
-    const notices =
-      /^You receive: 0\.49975 ETH.*\nExit fee: 0\.00025 ETH .*\nWait: The ETH is there\..*\nFinal: .*cannot be cancelled/m
-    await assertFails(['withdraw', 'all'], notices, env)
-    const requested = await runCommand(['withdraw', '--yes', 'all'], env)
-    assert.match(
-      requested.stdout,
-      /^request 1 for 0\.49975 ETH is queued; "openpools requests" tells how far it is/,
-      requested.stderr,
-    )
-    assert.equal((await json('balance')).wrapped, '0')
-    const expected =
-      /^request 1 for 0\.49975 ETH waits for a balance proof, ready (between 20\S+ \d\d:\d\d UTC and|at about) 20\S+ \d\d:\d\d UTC\n$/
-    assert.match((await runCommand(['requests'], env)).stdout, expected)
-    await assertFails(
-      ['claim'],
-      /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.49975 ETH waits for a balance proof\n/,
-      env,
-    )
-    await assertFails(['claim', '1'], /^openpools: The ETH of this request is not here yet\.\n/, env)
+    await t.test('withdraw queues a request, which claim pays out after prove-balances', async () => {
+      await assertFails(['withdraw', '0.6'], /^openpools: You have 0\.5 ETH staked, less than 0\.6 ETH\.\n/, env)
+      await assertFails(
+        ['withdraw', '0.000000000000000001'],
+        /^openpools: The smallest withdrawal is 0\.000000001 ETH, after the exit fee\.\n/,
+        env,
+      )
+      const notices =
+        /^You receive: 0\.49975 ETH.*\nExit fee: 0\.00025 ETH .*\nWait: The ETH is there\..*\nFinal: .*cannot be cancelled/m
+      await assertFails(['withdraw', 'all'], notices, env)
+      const requested = await runCommand(['withdraw', '--yes', 'all'], env)
+      assert.match(
+        requested.stdout,
+        /^request 1 for 0\.49975 ETH is queued; "openpools requests" tells how far it is/,
+        requested.stderr,
+      )
+      assert.equal((await json('balance')).wrapped, '0')
+      const expected =
+        /^request 1 for 0\.49975 ETH waits for a balance proof, ready (between 20\S+ \d\d:\d\d UTC and|at about) 20\S+ \d\d:\d\d UTC\n$/
+      assert.match((await runCommand(['requests'], env)).stdout, expected)
+      await assertFails(
+        ['claim'],
+        /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.49975 ETH waits for a balance proof\n/,
+        env,
+      )
+      await assertFails(['claim', '1'], /^openpools: The ETH of this request is not here yet\.\n/, env)
 
-    const { minRequestAge } = await openNetwork(provider, env.OPENPOOLS_REGISTRY)
-    const timeNow = async () => (await provider.getBlock('latest'))?.timestamp ?? 0
-    const eligibleAt = (await timeNow()) + minRequestAge
-    await until('minRequestAge', async () => (await timeNow()) >= eligibleAt)
-    const proven = await runCommand(['prove-balances', '--yes'], env)
-    assert.match(
-      proven.stdout,
-      /^proved the balances of all pools in 2 transactions, for \S+ ETH of gas\n/,
-      proven.stderr,
-    )
-    const [request] = (await json('requests')).requests as readonly { readonly stage: string }[]
-    assert.equal(request?.stage, 'ready')
-    assert.match((await runCommand(['claim', '--yes'], env)).stdout, /^0\.49975 ETH paid to 0x\w{40} \(gas: /)
-    assert.deepEqual((await json('requests')).requests, [])
+      const { minRequestAge } = await openNetwork(provider, env.OPENPOOLS_REGISTRY)
+      const timeNow = async () => (await provider.getBlock('latest'))?.timestamp ?? 0
+      const eligibleAt = (await timeNow()) + minRequestAge
+      await until('minRequestAge', async () => (await timeNow()) >= eligibleAt)
+      const proven = await runCommand(['prove-balances', '--yes'], env)
+      assert.match(
+        proven.stdout,
+        /^proved the balances of all pools in 2 transactions, for \S+ ETH of gas\n/,
+        proven.stderr,
+      )
+      const [request] = (await json('requests')).requests as readonly { readonly stage: string }[]
+      assert.equal(request?.stage, 'ready')
+      assert.match((await runCommand(['claim', '--yes'], env)).stdout, /^0\.49975 ETH paid to 0x\w{40} \(gas: /)
+      assert.deepEqual((await json('requests')).requests, [])
+    })
   })
 
   it('rescue withdraws the whole stake, also next to an open request', async () => {

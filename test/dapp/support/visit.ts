@@ -97,6 +97,10 @@ export async function openVisit({ chainId, registry, rpcUrl, beaconUrl, user }: 
     browser,
     complaints,
     tab,
+    /** Connects the first tab's wallet, unless the page remembers it already. */
+    ensureConnected: async () => {
+      if ((await page.evaluate('localStorage.length')) === 0) await first.connect()
+    },
     assertKeyboard: (screens: readonly string[]) => assertKeyboard(page, server.url, screens),
     assertReadable: (screens: readonly string[]) => assertReadable(page, server.url, screens),
     close: async () => {

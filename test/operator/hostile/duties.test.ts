@@ -1,5 +1,5 @@
 // The operators of all members are hostile, and the signers are real. Starting 27 signers is slow, and their slashing
-// records only move forward in time. So the tests share them, each in later epochs than the one before.
+// records only move forward in time. So the tests share them, and none goes back to an earlier epoch.
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -233,6 +233,7 @@ describe('hostile operators on all machines of a cluster', () => {
   })
 
   it('get no exit, credential change or second vote by disguising it as another message type', async () => {
+    await begin(112)
     const exit = ssz.phase0.VoluntaryExit.hashTreeRoot({ epoch: 112, validatorIndex: 7 })
     const change = { validatorIndex: 7, fromBlsPubkey: hexToBytes(VALIDATOR), toExecutionAddress: hexToBytes(THIEF) }
     const vote = {
@@ -279,6 +280,7 @@ describe('hostile operators on all machines of a cluster', () => {
   })
 
   it('have no call that signs a bare root', async () => {
+    await begin(112)
     const root = computeLodestarRoot(
       ssz.phase0.VoluntaryExit.hashTreeRoot({ epoch: 0, validatorIndex: 7 }),
       params.DOMAIN_VOLUNTARY_EXIT,
@@ -303,6 +305,7 @@ describe('hostile operators on all machines of a cluster', () => {
   })
 
   it('get preferences that pay our contract, and none that pay a thief', async () => {
+    await begin(112)
     const slot = (112 * 32) as Slot
     const preferences = (feeRecipient: Hex) =>
       requestFor({
@@ -387,6 +390,7 @@ describe('hostile operators on all machines of a cluster', () => {
   })
 
   it('get no check-in and no participation signed for a future time', async () => {
+    await begin(127)
     const getFailureCode = async (contract: Hex, message: object) => {
       const domainSeparator = getDomainSeparator({ chainId, contract: contract as never })
       return (await getOperator(1).call('operatorKey.sign', { ...message, domainSeparator })).failure?.code
