@@ -23,7 +23,7 @@ export function createProgram(): Command {
     [
       'Open Pools: liquid staking on distributed validators. Stake ETH, or run validators as a block producer.',
       '',
-      'A staker begins with "verify" and "stake", a producer with "init", "register" and "run". Every command that spends ETH shows the cost and asks for confirmation.',
+      'A staker begins with "stake", a producer with "init", "register" and "run". Every command that spends ETH shows the cost and asks for confirmation.',
       'Most flags can be environment variables instead: --rpc-url is OPENPOOLS_RPC_URL, and so on. "init" keeps them in ~/.openpools/settings.env.',
     ].join('\n'),
   )

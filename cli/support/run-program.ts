@@ -22,11 +22,22 @@ function describeUnknownArgument(program: Command, message: string): string {
   return argument === undefined || message.includes(argument) ? '' : `('${argument}' is not understood here)\n`
 }
 
-/** Returns a hint that a missing node URL or registry can also come from the environment or the settings file. */
-const getSettingHint = (message: string): string =>
-  /required option '--(rpc-url|beacon-url|registry) /.test(message)
-    ? 'On a local network, run the export line that "npm run dev" or "npm start" prints. For producers, "openpools init" saves these settings.\n'
-    : ''
+const NETWORK_HINT =
+  'On a local network, run the export line that "npm run dev" or "npm start" prints. For producers, "openpools init" saves these settings.'
+/** Where a required setting can come from, other than its flag. */
+const SETTING_HINTS: Readonly<Record<string, string>> = {
+  'rpc-url': NETWORK_HINT,
+  registry: NETWORK_HINT,
+  'beacon-url':
+    'This command needs a beacon node. "npm start" runs one, but "npm run dev" does not. For producers, "openpools init" saves its URL.',
+  'data-dir': 'If this machine is not set up yet, run "openpools init".',
+}
+
+/** Returns the hint for the required setting that an error of Commander misses, if there is one. */
+function getSettingHint(message: string): string {
+  const hint = SETTING_HINTS[/required option '--([a-z-]+) /.exec(message)?.[1] ?? '']
+  return hint === undefined ? '' : `${hint}\n`
+}
 
 /**
  * Configures a program's output: help is as wide as the terminal, and an error begins with the program's name.

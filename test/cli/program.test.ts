@@ -69,7 +69,7 @@ describe('openpools', { concurrency: 2 }, () => {
 
   it('reports invalid flags in one sentence, and exits with status 1', async () => {
     const cases: readonly (readonly [args: readonly string[], expected: RegExp])[] = [
-      [['restore'], /^openpools: required option '--data-dir <dir>' not specified/],
+      [['restore'], /^openpools: required option '--data-dir <dir>' not specified\n.*run "openpools init"/],
       [
         ['restore', '--datadir', 'x'],
         /^openpools: required option '--data-dir <dir>' not specified\n\('--datadir' is not understood here\)\n/,

@@ -53,7 +53,10 @@ describe('the staker’s commands with bad arguments', () => {
     [['withdraw', 'much', ...network], /^openpools: command-argument value 'much' is invalid for argument 'amount'/],
     [['claim', '0', ...network], /^openpools: .*Expected its number, from 1\./],
     [['cdt', 'lock', 'x', ...network], /^openpools: command-argument value 'x' is invalid for argument 'amount'/],
-    [['rescue', ...network, '--key-file', 'key'], /^openpools: required option '--beacon-url <url>' not specified/],
+    [
+      ['rescue', ...network, '--key-file', 'key'],
+      /^openpools: required option '--beacon-url <url>' not specified\nThis command needs a beacon node/,
+    ],
     [['claim', ...network], /^openpools: which account pays\? Give --key-file, or --print and --from/],
     [['balance', ...network], /^openpools: which account\? Give its address, or --key-file/],
     [['balance', ...network, '0x12'], /^openpools: .*Expected an address \(0x and 40 hex digits\)/],

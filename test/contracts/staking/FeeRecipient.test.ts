@@ -57,7 +57,6 @@ describe('The fee recipient', () => {
 
   it('is the only one whose plain ETH the staking pool takes, so nobody loses a deposit by a wrong call', async () => {
     const { stakingPool, staker } = await young()
-    const transfer = { to: stakingPool, value: ETH, gasLimit: 100_000 }
-    await assertReverts(staker.sendTransaction(transfer), 'Unauthorized', staker.address)
+    await assertReverts(staker.sendTransaction({ to: stakingPool, value: ETH }), 'Unauthorized', staker.address)
   })
 })

@@ -14,7 +14,9 @@ const ERRORS = new Interface(
 
 /** Returns the contract's error behind an exception. Throws the exception if it is none. */
 export function decodeRevert(error: unknown): { readonly name: string; readonly args: readonly unknown[] } {
-  const { data } = error as { readonly data?: unknown }
+  const { data: outer } = error as { readonly data?: unknown }
+  // Where Hardhat has no stack trace, as under coverage, the return data lies one level deeper.
+  const data = typeof outer === 'object' && outer !== null && 'data' in outer ? outer.data : outer
   const parsed = typeof data === 'string' && data.length >= 10 ? ERRORS.parseError(data) : null
   if (parsed === null || parsed.name === 'Panic') throw error
   return parsed
