@@ -1,4 +1,3 @@
-import { ChainError } from '../../client/rpc/errors.ts'
 import { createStatusPageHandler } from '../../dapp/server/handler.ts'
 import type { OperatorConfig } from '../../operator/app/config.ts'
 import { createLog } from '../../operator/app/log.ts'
@@ -11,12 +10,7 @@ export function run(config: OperatorConfig): Promise<void> {
   const page = createStatusPageHandler(createPageLoader())
   const verifyDeployment = async (): Promise<string> => {
     const { assertDeploymentTrustedByAny } = await import('../support/trust.ts')
-    return assertDeploymentTrustedByAny(config).catch((error: unknown) => {
-      // A producer that has lost its disk comes back with a new node, which may have pruned the deployment's blocks.
-      // The code of all contracts is verified before that error can occur.
-      if (error instanceof ChainError && error.code === 'HISTORY_PRUNED') return 'has the code of this release'
-      throw error
-    })
+    return assertDeploymentTrustedByAny({ ...config, allowPrunedHistory: true })
   }
   return runService(createLog(config.logLevel, config.logFormat), ({ log, lifecycle }) =>
     startOperator({ config, log, lifecycle, page, verifyDeployment }),

@@ -1,6 +1,7 @@
 import { getBytes, type JsonRpcProvider } from 'ethers'
 import { isLocalChain } from '../../client/local-chain.ts'
 import { PUBLISHED_REGISTRIES } from '../../client/registries.ts'
+import { ChainError } from '../../client/rpc/errors.ts'
 import { DeployError } from '../errors.ts'
 import { KNOWN_CHAINS } from '../known-chains.ts'
 import { listNetworksFor, readParameters } from '../parameters.ts'
@@ -15,6 +16,11 @@ export type TrustRequest = {
   readonly registry: string
   /** The id of a chain that the user has declared to be a test chain. It has no effect on mainnet. */
   readonly testChain?: bigint | undefined
+  /**
+   * Accept the contracts' code alone if the client has pruned the deployment's blocks. This is for a producer that has
+   * already bonded and comes back with a new node, and never for a command that sends ETH to the deployment.
+   */
+  readonly allowPrunedHistory?: boolean | undefined
 }
 
 /**
@@ -27,7 +33,8 @@ export type TrustRequest = {
  * @returns A description of what was checked, for the user.
  * @throws DeployError NOT_VERIFIED, or ChainError HISTORY_PRUNED if the client no longer has the deployment's blocks.
  */
-export async function assertTrusted(provider: JsonRpcProvider, { registry, testChain }: TrustRequest): Promise<string> {
+export async function assertTrusted(provider: JsonRpcProvider, request: TrustRequest): Promise<string> {
+  const { registry, testChain, allowPrunedHistory = false } = request
   // Transactions are signed for this chain id, so a malicious client gains nothing by reporting a local one.
   const { chainId } = await provider.getNetwork()
   if (PUBLISHED_REGISTRIES[String(chainId)]?.toLowerCase() === registry.toLowerCase())
@@ -51,7 +58,12 @@ export async function assertTrusted(provider: JsonRpcProvider, { registry, testC
   const chain = KNOWN_CHAINS.get(chainId)
   if (chain === undefined)
     throw refuse(`this release does not know chain ${chainId}, so it cannot check the deposit contract${hint}`)
-  const verification = await verifyDeployment(provider, registry)
+  const verification = await verifyDeployment(provider, registry).catch((error: unknown) => {
+    if (allowPrunedHistory && error instanceof ChainError && error.code === 'HISTORY_PRUNED') return undefined
+    throw error
+  })
+  if (verification === undefined)
+    return 'has the code of this release, but its parameters are unchecked because the client has pruned its blocks'
   const faulty = verification.contracts.find(({ faults }) => faults.length > 0)
   if (faulty !== undefined) throw refuse(`${faulty.name}: ${faulty.faults.join('; ')}`)
   const sets = new Map(listNetworksFor(chain).map((network) => [network, readParameters(network)]))

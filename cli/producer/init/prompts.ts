@@ -5,7 +5,6 @@ import { formatEth } from '../../../client/amounts.ts'
 import type { Address } from '../../../client/ids.ts'
 import { isLocalChain } from '../../../client/local-chain.ts'
 import { PUBLISHED_REGISTRIES } from '../../../client/registries.ts'
-import { ChainError } from '../../../client/rpc/errors.ts'
 import { loadBeaconSpec } from '../../../ethereum/beacon/api/spec.ts'
 import { toAddress } from '../../../ethereum/core/parse.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
@@ -130,13 +129,12 @@ async function promptForNetwork(flags: InitFlags, invoked: Command, isInteractiv
           async ({ deployment }) => deployment,
         )
         for (const spec of specs) assertSameClock(spec, chain)
-        try {
-          await assertDeploymentTrusted({ rpcUrl: url, registry: at, testChain: flags.testChain })
-        } catch (error) {
-          // Recovery must work with a new node that has pruned the deployment's blocks. The contracts' code is verified
-          // before that error can occur.
-          if (flags.recover !== true || !(error instanceof ChainError) || error.code !== 'HISTORY_PRUNED') throw error
-        }
+        await assertDeploymentTrusted({
+          rpcUrl: url,
+          registry: at,
+          testChain: flags.testChain,
+          allowPrunedHistory: flags.recover,
+        })
         return `ok network: ${at}, with a bond of ${formatEth(parameters.bond)} for each producer. Bonds bear losses before stakers do`
       },
     },

@@ -78,6 +78,20 @@ describe('assertTrusted', () => {
     )
   })
 
+  it('accepts the code alone from a client with pruned history, but only if the caller allows it', async (test) => {
+    const { provider, deploy } = await startChain(test, 1)
+    const { registry, producers } = await deploy()
+    const send = provider.send.bind(provider)
+    test.mock.method(provider, 'send', async (method: string, params: unknown[]) =>
+      method === 'eth_getBlockByNumber' && params[1] === true ? null : send(method, params),
+    )
+    await assert.rejects(assertTrusted(provider, { registry }), { code: 'HISTORY_PRUNED' })
+    assert.match(await assertTrusted(provider, { registry, allowPrunedHistory: true }), /parameters are unchecked/)
+
+    await provider.send('hardhat_setCode', [producers, `${await provider.getCode(producers)}00`])
+    await assert.rejects(assertTrusted(provider, { registry, allowPrunedHistory: true }), { code: 'NOT_VERIFIED' })
+  })
+
   it('rejects a deployment on an unknown chain, unless that is declared a test chain', async (test) => {
     const { provider, deploy } = await startChain(test, 8_453)
     const { registry } = await deploy()
