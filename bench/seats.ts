@@ -13,7 +13,7 @@ import { openPeerIdentity } from '../operator/signer/keys/peer-identity.ts'
 import { oneCluster } from '../test/support/adapters/peers.ts'
 import { OperatorProcess } from '../test/support/processes/operator-process.ts'
 import { benchBeaconServer, benchChain, FIRST_MS, SLOT_MS, SLOTS_PER_EPOCH } from './seats/beacon.ts'
-import { benchExecution } from './seats/execution.ts'
+import { createMockExecutionClient } from './seats/execution.ts'
 import { ADDRESSES } from './seats/names.ts'
 import { makePools, OTHERS, OWN, operatorKeys, storeShares } from './seats/pools.ts'
 import { RECORDED_FROM_MS, record } from './seats/record.ts'
@@ -102,7 +102,7 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
   const attestations: number[] = []
   const publicKeys = pools.map(({ publicKey }) => publicKey)
   const beacon = benchBeaconServer(chain, publicKeys, (ms) => attestations.push(ms))
-  const execution = benchExecution(chain, { pools, peers })
+  const execution = createMockExecutionClient(chain, { pools, peers })
   await Promise.all([beacon.start(), execution.start()])
   for (const { node } of others) node.follow(oneCluster(measured))
   const operator = new OperatorProcess({

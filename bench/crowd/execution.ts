@@ -6,7 +6,7 @@ import { sendJson, TestServer } from '../../test/support/adapters/http.ts'
 import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
 import { CONTRACTS, type ContractName } from '../../upkeep/core/ports/chain.ts'
 import { type BenchChain, SLOT_MS, SLOTS_PER_EPOCH } from '../seats/beacon.ts'
-import { createBlock, FACTS, hex, parseBlockTag } from '../seats/execution.ts'
+import { createBlock, hex, MAINNET_CONSTANTS, parseBlockTag } from '../seats/execution.ts'
 import { encodeRoot } from '../seats/names.ts'
 
 export const CHAIN_ID = 31_337
@@ -37,7 +37,7 @@ export async function crowdExecution(chain: BenchChain) {
   const { depositContract, withdrawalRequests } = systemContracts
   for (const { address, code } of [depositContract, withdrawalRequests]) await ask('hardhat_setCode', address, code)
   const facts = {
-    ...FACTS,
+    ...MAINNET_CONSTANTS,
     genesisTime: chain.genesisTimeMs / 1_000,
     genesisValidatorsRoot: chain.genesisValidatorsRoot,
   }
@@ -52,7 +52,9 @@ export async function crowdExecution(chain: BenchChain) {
   const ends: { readonly slot: number; readonly block: number }[] = []
   const getEnd = (slot: number): number => ends.findLast((end) => end.slot <= slot)?.block ?? 0
   const getSlot = (at: unknown): number =>
-    typeof at === 'string' ? parseBlockTag(chain, at) : chain.numberIn((at as { readonly blockHash: string }).blockHash)
+    typeof at === 'string'
+      ? parseBlockTag(chain, at)
+      : chain.decodeRootNumber((at as { readonly blockHash: string }).blockHash)
 
   /** Ends a slot. The first slot that is ended has all that was planted. */
   async function endSlot(slot: number): Promise<void> {
@@ -63,12 +65,12 @@ export async function crowdExecution(chain: BenchChain) {
     const [from, to] =
       blockHash === undefined
         ? [getSlot(fromBlock), getSlot(toBlock)]
-        : [chain.numberIn(blockHash), chain.numberIn(blockHash)]
+        : [chain.decodeRootNumber(blockHash), chain.decodeRootNumber(blockHash)]
     if (getEnd(from - 1) === getEnd(to)) return []
     const logs = await ask('eth_getLogs', { ...filter, fromBlock: hex(getEnd(from - 1) + 1), toBlock: hex(getEnd(to)) })
     return (logs as readonly { readonly blockNumber: string }[]).map((log) => {
       const slot = ends.find(({ block }) => block >= Number(log.blockNumber))?.slot ?? 0
-      return { ...log, blockNumber: hex(slot), blockHash: encodeRoot(6, slot) }
+      return { ...log, blockNumber: hex(slot), blockHash: encodeRoot('executionBlock', slot) }
     })
   }
 
@@ -80,7 +82,7 @@ export async function crowdExecution(chain: BenchChain) {
     const name = CONTRACTS.find((contract) => addresses[contract].toLowerCase() === to.toLowerCase())
     asked.push(name === undefined ? method : `${name}.${INTERFACES[name].getFunction(data.slice(0, 10))?.name}`)
     if (method === 'eth_getBlockByNumber') return createBlock(chain, getSlot(first))
-    if (method === 'eth_getBlockByHash') return createBlock(chain, chain.numberIn(String(first)))
+    if (method === 'eth_getBlockByHash') return createBlock(chain, chain.decodeRootNumber(String(first)))
     if (method === 'eth_blockNumber') return hex(chain.head())
     if (method === 'eth_getLogs') return getLogs(first as Filter)
     if (method === 'eth_getCode') return ask(method, first, 'latest')

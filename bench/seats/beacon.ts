@@ -36,8 +36,8 @@ export const FIRST_MS = FIRST_EPOCH * SLOTS_PER_EPOCH * SLOT_MS
 export function benchChain(genesisTimeMs: number, clock: Clock) {
   const head = (): number => Math.floor((clock.now() - genesisTimeMs - BLOCK_MS) / SLOT_MS)
   const epoch = (): number => Math.floor(head() / SLOTS_PER_EPOCH)
-  const blockBefore = (at: number): Root => encodeRoot(1, at * SLOTS_PER_EPOCH - 1)
-  const checkpoint = (at: number) => ({ epoch: at as Epoch, root: encodeRoot(1, at * SLOTS_PER_EPOCH) })
+  const blockBefore = (at: number): Root => encodeRoot('beaconBlock', at * SLOTS_PER_EPOCH - 1)
+  const checkpoint = (at: number) => ({ epoch: at as Epoch, root: encodeRoot('beaconBlock', at * SLOTS_PER_EPOCH) })
   /** Calls the listener with each new head. */
   const follow = (onHead: (event: HeadEvent) => void): void => {
     const slot = (head() + 1) as Slot
@@ -46,20 +46,20 @@ export function benchChain(genesisTimeMs: number, clock: Clock) {
         previousDutyDependentRoot: blockBefore(epoch() - 1),
         currentDutyDependentRoot: blockBefore(epoch()),
       }
-      onHead({ slot, block: encodeRoot(1, slot), ...roots })
+      onHead({ slot, block: encodeRoot('beaconBlock', slot), ...roots })
       follow(onHead)
     })
   }
   return {
     genesisTimeMs,
-    genesisValidatorsRoot: encodeRoot(9, 9),
+    genesisValidatorsRoot: encodeRoot('genesis', 9),
     head,
     epoch,
     follow,
     finalized: () => epoch() - 2,
     checkpoint,
     /** Returns the slot or number that a root names. */
-    numberIn: (root: string): number => Number(BigInt(`0x${root.slice(4)}`)),
+    decodeRootNumber: (root: string): number => Number(BigInt(`0x${root.slice(4)}`)),
     validatorAt: (at: number): number => FIRST_VALIDATOR + at,
     /** Returns the block that decides the attesters of an epoch. */
     dependentRoot: (at: number): Root => blockBefore(at - 1),
@@ -69,7 +69,7 @@ export function benchChain(genesisTimeMs: number, clock: Clock) {
       return {
         slot,
         index: 0,
-        beaconBlockRoot: encodeRoot(1, slot),
+        beaconBlockRoot: encodeRoot('beaconBlock', slot),
         source: checkpoint(target - 1),
         target: checkpoint(target),
       }
@@ -112,9 +112,13 @@ function createBlockBuilder(chain: BenchChain) {
       data,
       signature: new Uint8Array(96),
     }))
-    Object.assign(message, { slot, parentRoot: hexToBytes(encodeRoot(1, slot - 1)) })
+    Object.assign(message, { slot, parentRoot: hexToBytes(encodeRoot('beaconBlock', slot - 1)) })
     const timestamp = chain.genesisTimeMs / 1_000 + slot * 12
-    Object.assign(body.executionPayload, { blockNumber: slot, blockHash: hexToBytes(encodeRoot(6, slot)), timestamp })
+    Object.assign(body.executionPayload, {
+      blockNumber: slot,
+      blockHash: hexToBytes(encodeRoot('executionBlock', slot)),
+      timestamp,
+    })
     return ssz.fulu.SignedBeaconBlock.serialize(block)
   }
 }
@@ -135,7 +139,7 @@ export function benchBeaconServer(
   const getKey = (index: string): PublicKey =>
     keys[Number(index) - FIRST_VALIDATOR] ?? (`0x${'00'.repeat(48)}` as PublicKey)
   const getSlot = (id = ''): number =>
-    id === 'head' ? chain.head() : id.startsWith('0x') ? chain.numberIn(id) : Number(id)
+    id === 'head' ? chain.head() : id.startsWith('0x') ? chain.decodeRootNumber(id) : Number(id)
   const committee = Array.from({ length: COMMITTEE_SIZE }, (_, at) => String(FIRST_VALIDATOR / 2 + at))
   const forks = FORKS.flatMap((name, at) => [
     [`${name}_FORK_EPOCH`, '0'],
@@ -157,7 +161,7 @@ export function benchBeaconServer(
     status: 'active_ongoing',
     validator: {
       pubkey: getKey(index),
-      withdrawal_credentials: encodeRoot(2, 0),
+      withdrawal_credentials: encodeRoot('credentials', 0),
       effective_balance: '480000000000',
       slashed: false,
       activation_eligibility_epoch: '0',
@@ -186,12 +190,16 @@ export function benchBeaconServer(
       ({ id }) => {
         const slot = getSlot(id)
         const roots = {
-          parent_root: encodeRoot(1, slot - 1),
-          state_root: encodeRoot(3, slot),
-          body_root: encodeRoot(4, slot),
+          parent_root: encodeRoot('beaconBlock', slot - 1),
+          state_root: encodeRoot('state', slot),
+          body_root: encodeRoot('body', slot),
         }
         const message = { slot: String(slot), proposer_index: '1', ...roots }
-        return { root: encodeRoot(1, slot), canonical: true, header: { message, signature: `0x${'00'.repeat(96)}` } }
+        return {
+          root: encodeRoot('beaconBlock', slot),
+          canonical: true,
+          header: { message, signature: `0x${'00'.repeat(96)}` },
+        }
       },
     ],
     [
@@ -269,13 +277,14 @@ export function benchBeaconServer(
     tell('head', {
       slot: String(slot),
       block,
-      state: encodeRoot(3, slot),
+      state: encodeRoot('state', slot),
       epoch_transition: slot % SLOTS_PER_EPOCH === 0,
       previous_duty_dependent_root: previousDutyDependentRoot,
       current_duty_dependent_root: currentDutyDependentRoot,
     })
     const { epoch, root } = served(chain.checkpoint(chain.finalized()))
-    if (slot % SLOTS_PER_EPOCH === 0) tell('finalized_checkpoint', { block: root, state: encodeRoot(3, 0), epoch })
+    if (slot % SLOTS_PER_EPOCH === 0)
+      tell('finalized_checkpoint', { block: root, state: encodeRoot('state', 0), epoch })
   })
 
   return new TestServer(({ url = '', method }, response, body) => {

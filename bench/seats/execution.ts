@@ -8,14 +8,14 @@ import { RpcRefusal, rpcServer } from '../../test/support/adapters/json-rpc.ts'
 import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
 import { CONTRACTS } from '../../upkeep/core/ports/chain.ts'
 import type { BenchChain } from './beacon.ts'
-import { ADDRESSES, encodeRoot, ROUND } from './names.ts'
+import { ADDRESSES, DRAW_ID, encodeRoot } from './names.ts'
 import type { BenchPool } from './pools.ts'
 
-const TRANSACTIONS = 200
+const TRANSACTIONS_PER_BLOCK = 200
 export const hex = (value: number | bigint): string => `0x${value.toString(16)}`
 
-/** What the contracts know of mainnet. */
-export const FACTS = {
+/** The beacon chain constants that the contracts are deployed with. */
+export const MAINNET_CONSTANTS = {
   secondsPerSlot: 12,
   slotsPerEpoch: 32,
   epochsPerHistoricalVector: 65_536,
@@ -28,13 +28,13 @@ export const FACTS = {
 /** Returns the execution block of a slot. It has the same number. */
 export const createBlock = (chain: BenchChain, number: number) => ({
   number: hex(number),
-  hash: encodeRoot(6, number),
-  parentHash: encodeRoot(6, Math.max(0, number - 1)),
+  hash: encodeRoot('executionBlock', number),
+  parentHash: encodeRoot('executionBlock', Math.max(0, number - 1)),
   gasLimit: hex(60_000_000),
   timestamp: hex(chain.genesisTimeMs / 1_000 + number * 12),
   baseFeePerGas: hex(10n ** 9n),
   logsBloom: `0x${'ff'.repeat(256)}`,
-  transactions: Array.from({ length: TRANSACTIONS }, (_, at) => encodeRoot(7, at)),
+  transactions: Array.from({ length: TRANSACTIONS_PER_BLOCK }, (_, at) => encodeRoot('transaction', at)),
 })
 
 /** Returns the number of the block that a request names. */
@@ -42,11 +42,12 @@ export const parseBlockTag = (chain: BenchChain, id: string): number =>
   id === 'latest' || id === 'pending' ? chain.head() : id === 'finalized' ? chain.finalized() * 32 : Number(id)
 
 /** Returns a value of an ABI type. What is not given is zero. */
-function filled(type: ParamType, value: unknown): unknown {
-  if (type.isArray()) return ((value ?? []) as readonly unknown[]).map((item) => filled(type.arrayChildren, item))
+function withZeroDefaults(type: ParamType, value: unknown): unknown {
+  if (type.isArray())
+    return ((value ?? []) as readonly unknown[]).map((item) => withZeroDefaults(type.arrayChildren, item))
   if (type.isTuple())
     return type.components.map((part) =>
-      filled(part, (value as Readonly<Record<string, unknown>> | undefined)?.[part.name]),
+      withZeroDefaults(part, (value as Readonly<Record<string, unknown>> | undefined)?.[part.name]),
     )
   if (value !== undefined) return value
   const { baseType } = type
@@ -56,11 +57,8 @@ function filled(type: ParamType, value: unknown): unknown {
   return baseType.startsWith('bytes') ? `0x${'00'.repeat(Number(baseType.slice(5)))}` : 0n
 }
 
-/**
- * Returns an execution client with the contracts of a network on which nothing is due. It has a
- * block in each slot.
- */
-export function benchExecution(
+/** Returns a mock JSON-RPC server for a deployment that needs no upkeep transactions. Every slot has a block. */
+export function createMockExecutionClient(
   chain: BenchChain,
   { pools, peers }: { readonly pools: readonly BenchPool[]; readonly peers: readonly RegisteredPeer[] },
 ) {
@@ -77,20 +75,21 @@ export function benchExecution(
   }))
   const views = pools.map(({ members, publicKey, tweak, group }, at) => ({
     poolId: at + 1,
+    // `sent` is in gwei, and `deposited` is the serial number of the deposit.
     pool: { validator: chain.validatorAt(at), sent: 32e9, deposited: at + 1, stage: POOL_STAGES.indexOf('indexed') },
     keys: { groupKey: group.publicKey, tweak, publicKey },
     cluster: {
       stage: CLUSTER_STAGES.indexOf('serving'),
       members,
       publicSharesHash: hashPublicShares(group.publicShares),
-      drawId: ROUND,
-      latestDrawId: ROUND,
+      drawId: DRAW_ID,
+      latestDrawId: DRAW_ID,
       termStart: chain.epoch(),
     },
   }))
   const byIds = (all: readonly unknown[]) => (ids: readonly bigint[]) => [ids.map((id) => all[Number(id) - 1])]
   const facts = {
-    ...FACTS,
+    ...MAINNET_CONSTANTS,
     genesisTime: chain.genesisTimeMs / 1_000,
     genesisValidatorsRoot: chain.genesisValidatorsRoot,
   }
@@ -99,12 +98,13 @@ export function benchExecution(
     'views.lastIds': () => [producers.length, pools.length],
     'views.producers': byIds(producers),
     'views.pools': byIds(views),
-    // The operator has a seat in each pool.
+    // The operator is a member of every pool's cluster.
     'views.poolsFor': (_: never, poolIds: readonly bigint[]) => [poolIds],
     'producers.getProducerId': (operator: string) => [
       peers.find((peer) => peer.operator === operator.toLowerCase())?.producer,
     ],
     'stakingPool.lastProofAt': () => [now()],
+    // These two are far in the future, so no balance proof and no draw is due.
     'payroll.auctionFrom': () => [2n ** 39n],
     'clusters.oldestRequest': () => [2n ** 256n - 1n],
     'withdrawalQueue.finalize': () => [0],
@@ -114,18 +114,18 @@ export function benchExecution(
     const method = name && INTERFACES[name].getFunction(data.slice(0, 10))
     if (!name || !method) throw new Error(`nobody answers a call of ${to} with ${data}`)
     const answer = answers[`${name}.${method.name}`]
-    // The contracts refuse what is not due.
+    // Without an entry in `answers`, a call that changes state reverts, and a view returns zeros.
     if (answer === undefined && !method.constant) return new RpcRefusal(3, 'execution reverted', '0x')
     const values = answer?.(...(INTERFACES[name].decodeFunctionData(method, data).toArray() as never[])) ?? []
     return INTERFACES[name].encodeFunctionResult(
       method,
-      method.outputs.map((type, at) => filled(type, values[at])),
+      method.outputs.map((type, at) => withZeroDefaults(type, values[at])),
     )
   }
   return rpcServer({
     eth_chainId: () => '0x1',
     eth_getBlockByNumber: (id) => createBlock(chain, parseBlockTag(chain, id)),
-    eth_getBlockByHash: (id) => createBlock(chain, chain.numberIn(id)),
+    eth_getBlockByHash: (id) => createBlock(chain, chain.decodeRootNumber(id)),
     eth_getLogs: () => [],
     eth_syncing: () => false,
     eth_getBalance: () => hex(10n ** 18n),

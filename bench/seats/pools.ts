@@ -9,7 +9,7 @@ import { listProducerDirs } from '../../operator/app/producer-dirs.ts'
 import { blst, GROUP_ORDER } from '../../operator/protocol/bls/backend.ts'
 import { openShareStore } from '../../operator/signer/keys/share-store.ts'
 import { FILES, readManifest, SIGNER_DIR } from '../../operator/signer/open.ts'
-import { ROUND } from './names.ts'
+import { DRAW_ID } from './names.ts'
 
 export const SEATS = 200
 /** The producers of the operator that is measured: as many as 100 ETH pay for. */
@@ -79,7 +79,7 @@ export async function storeShares(
       if (place === 0) continue
       const info = {
         poolId,
-        drawId: ROUND,
+        drawId: DRAW_ID,
         attempt: 1,
         members,
         memberIndex: place as MemberIndex,

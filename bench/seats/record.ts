@@ -19,7 +19,7 @@ import { Random } from '../../test/operator/simulation/random.ts'
 import { ProcessClock, Scheduler } from '../../test/operator/simulation/scheduler.ts'
 import { rootToSign } from '../../test/support/duty-messages.ts'
 import { type BenchChain, benchBeaconServer, benchChain, FIRST_MS, SLOT_MS } from './beacon.ts'
-import { ADDRESSES, ROUND } from './names.ts'
+import { ADDRESSES, DRAW_ID } from './names.ts'
 import { type BenchPool, OWN } from './pools.ts'
 
 /** Milliseconds from genesis to the start of the recording. Aggregators are selected early. */
@@ -89,7 +89,7 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
   const operatorAddresses = new Map([...keys].map(([producer, key]) => [producer, privateKeyToAddress(key)]))
   const dutyPools = pools.map(({ id, members, publicKey, publicShares }, at) => ({
     poolId: id,
-    drawId: ROUND,
+    drawId: DRAW_ID,
     members,
     operators: members.flatMap((member) => operatorAddresses.get(member) ?? []),
     protocol: 1,

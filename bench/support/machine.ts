@@ -8,15 +8,9 @@ export type Machine = {
   readonly cores: number
   readonly memoryGb: number
   readonly node: string
-  /**
-   * Processes that wanted to run when the benchmark began, over the last minute: above the cores,
-   * figures are of little use.
-   */
+  /** The one-minute load average at the start. Results are unreliable if it exceeds `cores`. */
   readonly load: number
-  /**
-   * Milliseconds that writing and syncing 500 bytes takes in the folder for temporary files,
-   * median.
-   */
+  /** The median time to write and fsync 500 bytes in the temporary directory. */
   readonly fsyncMs: number
 }
 

@@ -6,12 +6,12 @@ import { getLatestView, type Network } from '../../client/network.ts'
 import { type CdtPosition, getCdtPositions, getOverview } from '../../client/queries.ts'
 import { StakerError } from '../../upkeep/rescue/account.ts'
 import {
+  confirmAndSend,
   connect,
   connectAccount,
   printResult,
   type ReadFlags,
   resolveAddress,
-  transact,
   type WalletFlags,
 } from './connection.ts'
 
@@ -27,14 +27,14 @@ export async function lock(amount: bigint, flags: WalletFlags): Promise<void> {
   const summary = [
     `Lock ${formatExactEth(amount)} CDT. You receive a part of the fee, and cannot unlock the CDT until its lock has run out.`,
   ]
-  await transact(
+  await confirmAndSend(
     flags,
     account,
     { summary, transactions: lockCdt(network, amount), hasDependentTransaction: true },
     (receipt) => {
       const positionId = getReceiptEvents(network, receipt, 'cdtStaking', 'Locked')[0]?.positionId
-      const sentence = `locked ${formatExactEth(amount)} CDT as position ${positionId}; "openpools cdt earned" tells what it earns`
-      return { sentence, data: { positionId, amount } }
+      const message = `locked ${formatExactEth(amount)} CDT as position ${positionId}; "openpools cdt earned" tells what it earns`
+      return { message, data: { positionId, amount } }
     },
   )
 }
@@ -64,24 +64,29 @@ async function describeEarnings(
 }
 
 export async function claim(positionId: bigint, flags: WalletFlags): Promise<void> {
-  const account = await connectAccount(flags, { isExit: true })
+  const account = await connectAccount(flags, { skipVerification: true })
   const summary = [
     `Claim what position ${positionId} has earned. You receive ${await describeEarnings(account, positionId)}.`,
   ]
-  await transact(flags, account, { summary, transactions: [claimCdt(account.network, positionId)] }, (receipt) => {
-    const shares = getReceiptEvents(account.network, receipt, 'cdtStaking', 'Claimed')[0]?.shares ?? 0n
-    const outcome = shares === 0n ? 'had earned nothing yet' : 'has paid what it had earned, in bETH'
-    return { sentence: `position ${positionId} ${outcome}`, data: { positionId, shares } }
-  })
+  await confirmAndSend(
+    flags,
+    account,
+    { summary, transactions: [claimCdt(account.network, positionId)] },
+    (receipt) => {
+      const shares = getReceiptEvents(account.network, receipt, 'cdtStaking', 'Claimed')[0]?.shares ?? 0n
+      const outcome = shares === 0n ? 'had earned nothing yet' : 'has paid what it had earned, in bETH'
+      return { message: `position ${positionId} ${outcome}`, data: { positionId, shares } }
+    },
+  )
 }
 
 export async function unlock(positionId: bigint, amount: bigint, flags: WalletFlags): Promise<void> {
-  const account = await connectAccount(flags, { isExit: true })
+  const account = await connectAccount(flags, { skipVerification: true })
   const what = `${formatExactEth(amount)} CDT of position ${positionId}`
   const summary = [`Unlock ${what}. You receive them, and ${await describeEarnings(account, positionId)}.`]
   const transactions = [unlockCdt(account.network, positionId, amount)]
-  await transact(flags, account, { summary, transactions }, () => ({
-    sentence: `unlocked ${what}`,
+  await confirmAndSend(flags, account, { summary, transactions }, () => ({
+    message: `unlocked ${what}`,
     data: { positionId, amount },
   }))
 }

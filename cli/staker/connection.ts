@@ -8,8 +8,8 @@ import { explainError } from '../../client/refusals.ts'
 import { ReceiptError } from '../../client/rpc/receipt.ts'
 import { connectProvider } from '../../ethereum/execution/provider.ts'
 import { waitForPendingTransactions } from '../../ethereum/transactions/stuck.ts'
-import { transact as sendAndWait } from '../../ethereum/transactions/transact.ts'
-import { type Account, StakerError, throwRefusal } from '../../upkeep/rescue/account.ts'
+import { transact } from '../../ethereum/transactions/transact.ts'
+import { type Account, rethrowRevert, StakerError } from '../../upkeep/rescue/account.ts'
 import { approve, type KeyFlags, type PayerFlags, type Plan, resolvePayer } from '../support/approve.ts'
 import type { TestChainFlag } from '../support/flags.ts'
 import { print } from '../support/print.ts'
@@ -52,12 +52,12 @@ export async function connectTrusted(flags: ConnectionFlags & TestChainFlag): Re
 
 /**
  * Connects an account that is to send transactions.
- * @param options.isExit the command sends no ETH and approves no token. Then the deployment is not
- * checked, so that a staker can also leave one that this release or this node cannot verify.
+ * @param options.skipVerification only for commands that send no ETH and approve no token. It lets a staker withdraw
+ * even from a deployment that this release or this node cannot verify.
  */
-export async function connectAccount(flags: WalletFlags, { isExit = false } = {}): Promise<Payer> {
+export async function connectAccount(flags: WalletFlags, { skipVerification = false } = {}): Promise<Payer> {
   const { address, wallet: key } = await resolvePayer(flags)
-  const network = await (isExit ? connect(flags) : connectTrusted(flags))
+  const network = await (skipVerification ? connect(flags) : connectTrusted(flags))
   const wallet = key?.connect(network.provider)
   // An interrupted run may have left a transaction pending. What we send next depends on its result.
   if (wallet !== undefined) await waitForPendingTransactions(wallet)
@@ -68,36 +68,37 @@ export async function connectAccount(flags: WalletFlags, { isExit = false } = {}
 
 /**
  * Sends a transaction, and tries once more if it was mined but reverted. That happens when another account has done the
- * same step first. The second try then fails in its simulation, at no cost, and reports the contract's error.
+ * same step first. The second try then fails in its simulation, at no cost, and reports the contract's error. If the
+ * simulation passes instead, the transaction is sent again, and both cost gas.
  */
 export async function sendWithRetry(wallet: Wallet, request: TransactionRequest): Promise<TransactionReceipt> {
   try {
-    return await sendAndWait(wallet, request)
+    return await transact(wallet, request)
   } catch (error) {
-    if (error instanceof ReceiptError && error.code === 'REVERTED') return sendAndWait(wallet, request)
+    if (error instanceof ReceiptError && error.code === 'REVERTED') return transact(wallet, request)
     throw error
   }
 }
 
 type Calls = Plan & { readonly transactions: readonly Call[] }
 type Report = (last: TransactionReceipt, all: readonly TransactionReceipt[]) => Promise<Outcome> | Outcome
-type Outcome = { readonly sentence: string; readonly data: object }
+type Outcome = { readonly message: string; readonly data: object }
 
 /**
  * Asks the user to approve the calls, sends them in order, and prints the result of `report` with their cost. Throws
  * `StakerError` REFUSED if a call would revert, and then does not send it.
  */
-export async function transact(flags: WalletFlags, payer: Payer, plan: Calls, report: Report): Promise<void> {
+export async function confirmAndSend(flags: WalletFlags, payer: Payer, plan: Calls, report: Report): Promise<void> {
   const { network, address, send } = payer
-  if (!(await approve(flags, { provider: network.provider, address }, plan).catch(throwRefusal))) return
+  if (!(await approve(flags, { provider: network.provider, address }, plan).catch(rethrowRevert))) return
   const receipts: TransactionReceipt[] = []
-  for (const call of plan.transactions as readonly Call[]) receipts.push(await send(call).catch(throwRefusal))
+  for (const call of plan.transactions as readonly Call[]) receipts.push(await send(call).catch(rethrowRevert))
   const last = receipts.at(-1)
   if (last === undefined) throw new Error('expected a transaction, got none')
-  const { sentence, data } = await report(last, receipts)
+  const { message, data } = await report(last, receipts)
   const gasUsed = receipts.reduce((sum, receipt) => sum + receipt.gasUsed, 0n)
   const cost = sumGasFees(receipts)
-  printResult(flags, `${sentence} ${formatGasFee(cost)}`, { ...data, transaction: last.hash, gasUsed, cost })
+  printResult(flags, `${message} ${formatGasFee(cost)}`, { ...data, transaction: last.hash, gasUsed, cost })
 }
 
 /** Prints sentences or, with --json, one object whose amounts are decimal strings of wei. */

@@ -3,9 +3,9 @@ import { formatEth, formatExactEth } from '../../client/amounts.ts'
 import { getLatestView } from '../../client/network.ts'
 import { getDepositNotices } from '../../client/notices.ts'
 import { convertToAssets, getOverview } from '../../client/queries.ts'
-import { StakerError } from '../../upkeep/rescue/account.ts'
+import { type Account, StakerError } from '../../upkeep/rescue/account.ts'
 import { type Amount, readHoldings } from '../../upkeep/rescue/requests.ts'
-import { connectAccount, transact, type WalletFlags } from './connection.ts'
+import { confirmAndSend, connectAccount, type WalletFlags } from './connection.ts'
 import { formatNotice, TEXT_STYLE } from './format.ts'
 
 export async function stake(amount: bigint, flags: WalletFlags): Promise<void> {
@@ -16,14 +16,9 @@ export async function stake(amount: bigint, flags: WalletFlags): Promise<void> {
     `Stake ${formatEth(amount)}. You receive ${formatEth(amount)} as bETH.`,
     ...notices.map(formatNotice),
   ]
-  await transact(flags, account, { summary, transactions: [actions.deposit(network, amount)] }, async () => {
-    // The deposit has succeeded, so a node that stops answering now must not make the command fail.
-    const { balance } = await readHoldings(account).catch(() => ({ balance: null }))
-    const holdingsText =
-      balance === null
-        ? 'run "openpools balance" to see your bETH'
-        : `${address} now holds ${formatEth(balance)} as bETH`
-    return { sentence: `staked ${formatEth(amount)}; ${holdingsText}`, data: { address, deposited: amount, balance } }
+  await confirmAndSend(flags, account, { summary, transactions: [actions.deposit(network, amount)] }, async () => {
+    const { balance, text } = await readNewBalance(account, 'bETH')
+    return { message: `staked ${formatEth(amount)}; ${text}`, data: { address, deposited: amount, balance } }
   })
 }
 
@@ -40,22 +35,19 @@ export async function wrap(requested: Amount, flags: WalletFlags): Promise<void>
   const summary = [
     `Wrap ${formatEth(amount)} of bETH. You receive about ${formatExactEth((amount * overview.totalShares) / overview.totalAssets)} wbETH.`,
   ]
-  await transact(
+  await confirmAndSend(
     flags,
     account,
     { summary, transactions: actions.wrap(network, amount, address), hasDependentTransaction: true },
     async () => {
-      const { wrapped } = await readHoldings(account)
-      return {
-        sentence: `wrapped ${formatEth(amount)}; ${address} now holds ${formatExactEth(wrapped)} wbETH`,
-        data: { address, amount, wrapped },
-      }
+      const { balance, text } = await readNewBalance(account, 'wbETH')
+      return { message: `wrapped ${formatEth(amount)}; ${text}`, data: { address, amount, wrapped: balance } }
     },
   )
 }
 
 export async function unwrap(requested: Amount, flags: WalletFlags): Promise<void> {
-  const account = await connectAccount(flags)
+  const account = await connectAccount(flags, { skipVerification: true })
   const { network, address } = account
   const { overview, wrapped } = await readHoldings(account)
   const amount = requested === 'all' ? wrapped : requested
@@ -67,9 +59,25 @@ export async function unwrap(requested: Amount, flags: WalletFlags): Promise<voi
   const summary = [
     `Unwrap ${formatExactEth(amount)} wbETH. You receive ${formatEth(convertToAssets(overview, amount))} as bETH.`,
   ]
-  await transact(flags, account, { summary, transactions: [actions.unwrap(network, amount, address)] }, async () => {
-    const { balance } = await readHoldings(account)
-    const sentence = `unwrapped ${formatExactEth(amount)} wbETH; ${address} now holds ${formatEth(balance)} as bETH`
-    return { sentence, data: { address, amount, balance } }
-  })
+  await confirmAndSend(
+    flags,
+    account,
+    { summary, transactions: [actions.unwrap(network, amount, address)] },
+    async () => {
+      const { balance, text } = await readNewBalance(account, 'bETH')
+      return { message: `unwrapped ${formatExactEth(amount)} wbETH; ${text}`, data: { address, amount, balance } }
+    },
+  )
+}
+
+/**
+ * Reads a token balance after a successful transaction. It is null if the node has stopped answering: the command must
+ * not fail then, or the user would send the transaction again.
+ */
+async function readNewBalance(account: Account, token: 'bETH' | 'wbETH') {
+  const holdings = await readHoldings(account).catch(() => null)
+  if (holdings === null) return { balance: null, text: `run "openpools balance" to see your ${token}` }
+  const balance = token === 'bETH' ? holdings.balance : holdings.wrapped
+  const amount = token === 'bETH' ? `${formatEth(balance)} as bETH` : `${formatExactEth(balance)} wbETH`
+  return { balance, text: `${account.address} now holds ${amount}` }
 }

@@ -14,12 +14,12 @@ import {
   readHoldings,
 } from '../../upkeep/rescue/requests.ts'
 import {
+  confirmAndSend,
   connect,
   connectAccount,
   printResult,
   type ReadFlags,
   resolveAddress,
-  transact,
   type WalletFlags,
 } from './connection.ts'
 import { formatNotice, formatPeriod, formatRequest, TEXT_STYLE } from './format.ts'
@@ -51,7 +51,7 @@ export async function showRequests(owner: Address | undefined, flags: ReadFlags)
 }
 
 export async function withdraw(requested: Amount, flags: WalletFlags): Promise<void> {
-  const account = await connectAccount(flags, { isExit: true })
+  const account = await connectAccount(flags, { skipVerification: true })
   const holdings = await readHoldings(account)
   const transactions = buildRequestCalls(account, holdings, requested)
   const { network } = account
@@ -67,20 +67,20 @@ export async function withdraw(requested: Amount, flags: WalletFlags): Promise<v
   )
   const hasDependentTransaction = transactions.length > 1
   const title = `Withdraw ${formatEth(amount)} of your stake.${hasDependentTransaction ? ' A first transaction turns wbETH into bETH.' : ''}`
-  await transact(
+  await confirmAndSend(
     flags,
     account,
     { summary: [title, ...notices.map(formatNotice)], transactions, hasDependentTransaction },
     (receipt) => {
       const data = parseWithdrawalRequest(network, receipt)
       const next = '"openpools requests" tells how far it is, and "openpools claim" gets its ETH'
-      return { sentence: `request ${data.requestId} for ${formatEth(data.amount)} is queued; ${next}`, data }
+      return { message: `request ${data.requestId} for ${formatEth(data.amount)} is queued; ${next}`, data }
     },
   )
 }
 
 export async function claim(requestId: bigint | undefined, flags: WalletFlags): Promise<void> {
-  const account = await connectAccount(flags, { isExit: true })
+  const account = await connectAccount(flags, { skipVerification: true })
   const { network, address } = account
   const { open } = await readHoldings(account)
   const requestIds =
@@ -93,13 +93,13 @@ export async function claim(requestId: bigint | undefined, flags: WalletFlags): 
   const summary = [
     `Claim ${requestIds.length === 1 ? `request ${requestIds[0]}` : `${requestIds.length} requests`}. You receive ${formatEth(payout)}.`,
   ]
-  await transact(
+  await confirmAndSend(
     flags,
     account,
     { summary, transactions: await claimInBatches(network, requestIds, address) },
     (_, receipts) => {
       const amount = receipts.reduce((sum, receipt) => sum + parseClaimedAmount(network, receipt), 0n)
-      return { sentence: `${formatEth(amount)} paid to ${address}`, data: { requestIds, amount } }
+      return { message: `${formatEth(amount)} paid to ${address}`, data: { requestIds, amount } }
     },
   )
 }

@@ -44,13 +44,13 @@ const toErrorResponse = (id: number | null, code: number, message: string) => ({
   error: { code, message },
 })
 
-type ForwardOptions = { readonly rpcUrls: readonly string[]; readonly isLocal: boolean }
+type ForwardOptions = { readonly rpcUrls: readonly string[]; readonly allowSend: boolean }
 
 /**
  * Forwards the page's JSON-RPC requests to the first execution client that responds. Returns its response, or a
  * JSON-RPC error.
  */
-export async function forwardRpc(body: string, { rpcUrls, isLocal }: ForwardOptions): Promise<string> {
+export async function forwardRpc(body: string, { rpcUrls, allowSend }: ForwardOptions): Promise<string> {
   const payload = parseJson(body, bodySchema)
   if (payload === undefined) return JSON.stringify(toErrorResponse(null, INVALID_REQUEST, 'expected JSON-RPC requests'))
   const requests = [payload].flat()
@@ -58,7 +58,7 @@ export async function forwardRpc(body: string, { rpcUrls, isLocal }: ForwardOpti
     const failures = requests.map(({ id }) => toErrorResponse(id, code, message))
     return JSON.stringify(Array.isArray(payload) ? failures : failures[0])
   }
-  const forbidden = requests.find(({ method }) => !READ_METHODS.has(method) && !(isLocal && method === SEND_METHOD))
+  const forbidden = requests.find(({ method }) => !READ_METHODS.has(method) && !(allowSend && method === SEND_METHOD))
   if (forbidden !== undefined)
     return failAll(METHOD_NOT_FOUND, `this page may not call ${forbidden.method}: use your wallet`)
   try {

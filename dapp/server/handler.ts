@@ -49,7 +49,7 @@ export function createPageHandler({ files, registry, rpcUrls, buildProofCall }: 
   const getChainId = async (): Promise<bigint> => {
     if (cachedChainId !== undefined) return cachedChainId
     const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'eth_chainId', params: [] })
-    const { result } = JSON.parse(await forwardRpc(body, { rpcUrls, isLocal: false })) as {
+    const { result } = JSON.parse(await forwardRpc(body, { rpcUrls, allowSend: false })) as {
       readonly result?: unknown
     }
     if (typeof result !== 'string' || !/^0x[0-9a-f]+$/i.test(result))
@@ -90,16 +90,15 @@ export function createPageHandler({ files, registry, rpcUrls, buildProofCall }: 
   }
 
   return restrictToLocalhost(async (request, response, path) => {
-    // Another website cannot send this content type without a CORS preflight, which fails. Its requests could overload
-    // the clients.
+    // Requiring JSON forces a CORS preflight, which fails. So no other website can flood the clients from here.
     if (request.method === 'POST' && request.headers['content-type'] !== 'application/json') {
       return void response.writeHead(415, HEADERS).end('expected JSON')
     }
     if (request.method === 'POST' && path === '/rpc') {
       const body = await readBody(request)
-      if (body === undefined) return void response.writeHead(413).end()
-      const isLocal = await getChainId().then(isLocalChain, () => false)
-      const result = await forwardRpc(body, { rpcUrls, isLocal })
+      if (body === undefined) return void response.writeHead(413, HEADERS).end()
+      const allowSend = await getChainId().then(isLocalChain, () => false)
+      const result = await forwardRpc(body, { rpcUrls, allowSend })
       return void response.writeHead(200, { ...HEADERS, 'content-type': 'application/json' }).end(result)
     }
     if (request.method === 'POST' && path === '/proof' && buildProofCall !== undefined)

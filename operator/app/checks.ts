@@ -70,30 +70,31 @@ async function readSyncStatus(url: string, signal: AbortSignal) {
   const response = Object(
     await getData({ url, path: '/eth/v1/node/syncing', timeoutMs: REQUEST_TIMEOUT_MS }, signal),
   ) as Record<string, unknown>
-  return { response, head: Number(response.head_slot), behind: Number(response.sync_distance) }
+  return { response, head: Number(response.head_slot), distance: Number(response.sync_distance) }
 }
 
 async function checkSync({ url, spec }: CheckedBeaconNode, signal: AbortSignal): Promise<CheckResult> {
   const slotNow = (): number => Math.max(0, getSlotAt(spec, Date.now()))
   const slotAtRequest = slotNow()
-  const { response, head, behind } = await readSyncStatus(url, signal)
+  const { response, head, distance } = await readSyncStatus(url, signal)
   if (response.el_offline === true)
     return toFailed('has no execution client', 'start the execution client that it uses')
-  if (behind > (response.is_syncing === true ? MAX_SYNC_DISTANCE : spec.slotsPerEpoch))
-    return toFailed(`is ${behind} slots behind`, WAIT_FOR_SYNC)
+  if (distance > (response.is_syncing === true ? MAX_SYNC_DISTANCE : spec.slotsPerEpoch))
+    return toFailed(`is ${distance} slots behind`, WAIT_FOR_SYNC)
   if (response.is_optimistic === true) return toFailed('waits for its execution client', 'wait until that is synced')
-  // `head + behind` is the current slot by the node's clock. `ahead` and `late` are the slots by which the local clock
-  // is ahead of it or behind it. Each is measured at the end of the request that favours the local clock.
-  const ahead = slotAtRequest - head - behind
-  const late = head + behind - slotNow()
+  // `head + distance` is the current slot by the node's clock. It is compared with the local slot before the request
+  // in one direction and after it in the other, so that latency never counts as clock skew.
+  const clockAhead = slotAtRequest - head - distance
+  const clockBehind = head + distance - slotNow()
   // One slot of difference is tolerated. But some nodes report a sync distance of 0 whenever they are not syncing, even
-  // after empty slots. Their `head + behind` then lags, so the local clock may be a whole epoch ahead of it.
-  const isOff = ahead > (behind === 0 ? spec.slotsPerEpoch : 1) || late > 1
-  if (!isOff) return PASSED
-  const found = `has another time: this clock is ${ahead > 1 ? `${ahead} slots ahead` : `${late} slots behind`}`
+  // after empty slots. Their `head + distance` then lags, so the local clock may be a whole epoch ahead of it.
+  const isSkewed = clockAhead > (distance === 0 ? spec.slotsPerEpoch : 1) || clockBehind > 1
+  if (!isSkewed) return PASSED
+  const skew = clockAhead > 1 ? `${clockAhead} slots ahead` : `${clockBehind} slots behind`
+  const found = `disagrees about the time: this clock is ${skew}`
   const clockAdvice = `set the clock of both machines, and keep them right with NTP. ${SLOT_DURATION_HINT}`
   // With a distance of 0, the node does not reveal its own clock. Its head may simply be old.
-  if (ahead > 1 && behind === 0) {
+  if (clockAhead > 1 && distance === 0) {
     return toFailed(found, `check whether the node is overloaded or has no peers. Otherwise ${clockAdvice}`)
   }
   return toFailed(found, clockAdvice)
@@ -106,7 +107,7 @@ async function checkEvents({ url, spec }: CheckedBeaconNode, signal: AbortSignal
   const checkSignal = AbortSignal.any([signal, done.signal])
   const graceMs = Math.max(MIN_EVENT_GRACE_MS, slotMs / 3)
   const advice =
-    'let a proxy pass /eth/v1/events at once (nginx: proxy_buffering off), or give the URL of the node itself'
+    'disable proxy buffering for /eth/v1/events (nginx: proxy_buffering off), or give the URL of the node itself'
   const waitForHeadEvent = (topic: string) =>
     new Promise<CheckResult>((resolve, reject) => {
       const handlers = {
@@ -123,7 +124,7 @@ async function checkEvents({ url, spec }: CheckedBeaconNode, signal: AbortSignal
   const eventArrived = Promise.any(['head', 'head_v2'].map(waitForHeadEvent)).catch(
     ({ errors: [error] }: AggregateError) => {
       if (error instanceof BeaconError && error.data.status !== undefined)
-        return toFailed(`gives no events: ${getErrorMessage(error)}`, advice)
+        return toFailed(`does not serve events: ${getErrorMessage(error)}`, advice)
       throw error
     },
   )
@@ -162,7 +163,7 @@ async function checkStates({ url }: CheckedBeaconNode, signal: AbortSignal): Pro
     await response.body?.cancel()
     return PASSED
   }
-  const found = `gives no full states: ${toHttpError({ path, response, detail: await readText(response) }).message}`
+  const found = `does not serve full states: ${toHttpError({ path, response, detail: await readText(response) }).message}`
   return toFailed(found, 'turn on its debug API, and let a proxy pass it: balance proofs and pay need it')
 }
 
@@ -183,10 +184,10 @@ async function checkLogs({ rpc, registry }: CheckedClient, signal: AbortSignal):
       [{ address: registry, fromBlock: 'latest', toBlock: 'latest' }],
       signal,
     )
-    return Array.isArray(logs) ? PASSED : toFailed('gives no logs: expected a list', advice)
+    return Array.isArray(logs) ? PASSED : toFailed('does not serve logs: expected a list', advice)
   } catch (error) {
     const hasResponded = error instanceof ChainError && (error.code === 'REFUSED' || error.data.status !== undefined)
     if (!hasResponded) throw error
-    return toFailed(`gives no logs: ${getErrorMessage(error)}`, advice)
+    return toFailed(`does not serve logs: ${getErrorMessage(error)}`, advice)
   }
 }

@@ -58,7 +58,7 @@ it('forwards read methods, and rejects methods that send or sign', async () => {
 
 it('rejects a body that is not JSON-RPC', async () => {
   const question = { jsonrpc: '2.0', id: 7, method: 'eth_call' }
-  const answerTo = async (body: string) => JSON.parse(await forwardRpc(body, { rpcUrls: [rpcUrl], isLocal: false }))
+  const answerTo = async (body: string) => JSON.parse(await forwardRpc(body, { rpcUrls: [rpcUrl], allowSend: false }))
   const bad = [null, { ...question, id: '7' }, { ...question, params: {} }, [[question]], Array(1_001).fill(question)]
   for (const body of ['{', ...bad.map((invalidBody) => JSON.stringify(invalidBody))])
     assert.equal((await answerTo(body)).error.code, -32_600)

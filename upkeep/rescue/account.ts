@@ -35,7 +35,7 @@ export type Progress = {
 }
 
 /** Rethrows an error: as `StakerError` REFUSED if it is a revert with a message for stakers, otherwise unchanged. */
-export function throwRefusal(cause: unknown): never {
+export function rethrowRevert(cause: unknown): never {
   const refusal = explainRevert(cause)
   throw refusal === undefined ? cause : new StakerError('REFUSED', refusal, {}, { cause })
 }

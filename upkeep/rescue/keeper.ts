@@ -7,7 +7,7 @@ import { getSlotTimestamp, type PoolTaskContext, read } from '../task.ts'
 import { type ProofTarget, proveAllBalances, readLastProofTime } from '../tasks/balance-proofs.ts'
 import { expirePools, filterLivePools, report, type StakedPool, withValidators } from '../tasks/pools.ts'
 import { isSlashingPaused, predictPauseEnd } from '../tasks/slashing-pause.ts'
-import { declareWindDown, isUnpaid } from '../tasks/wind-down.ts'
+import { declareWindDown, hasOverdueRequest } from '../tasks/wind-down.ts'
 import {
   canWithdrawFrom,
   confirmWithdrawals,
@@ -62,7 +62,7 @@ export class Keeper {
     if (target !== undefined && target.since <= getSlotTimestamp(context)) await proveAllBalances(context, target)
     // If no pool can provide the missing ETH, the user is paid only by a wind-down: the permanent end of the network,
     // after which all holders share whatever ETH there is.
-    if (isEmpty || (free < 0n && (await isUnpaid(context)))) await declareWindDown(context)
+    if (isEmpty || (free < 0n && (await hasOverdueRequest(context)))) await declareWindDown(context)
     return describeWait(context, {
       free: await this.#readFreeEtherAfter(context, last),
       payableFrom,

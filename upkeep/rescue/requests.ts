@@ -14,7 +14,7 @@ import {
   type WithdrawalRequest,
 } from '../../client/queries.ts'
 import { checkWithdrawal } from '../../client/refusals.ts'
-import { type Account, type Progress, StakerError, throwRefusal } from './account.ts'
+import { type Account, type Progress, rethrowRevert, StakerError } from './account.ts'
 
 /** Wei, or all that an account holds. */
 export type Amount = bigint | 'all'
@@ -76,7 +76,7 @@ export async function claimAll(
   const ids = open.filter(({ claimable }) => claimable > 0n).map(({ id }) => id)
   let paid = 0n
   for (const call of await claimInBatches(network, ids, address)) {
-    const receipt = await send(call).catch(throwRefusal)
+    const receipt = await send(call).catch(rethrowRevert)
     const amount = parseClaimedAmount(network, receipt)
     onSent('withdrawalQueue.claimWithdrawals', receipt, `claimed ${formatEth(amount)}`)
     paid += amount

@@ -9,7 +9,7 @@ import { explain } from '../contracts/revert.ts'
 import { ProofsError } from '../core/ports/proofs.ts'
 import { isWoundDown, type PoolTaskContext } from '../task.ts'
 import { declareWindDown } from '../tasks/wind-down.ts'
-import { type Account, dryRun, type Progress, StakerError, throwRefusal } from './account.ts'
+import { type Account, dryRun, type Progress, rethrowRevert, StakerError } from './account.ts'
 import { type Nodes, openContext } from './context.ts'
 import { Keeper } from './keeper.ts'
 import { type Amount, buildRequestCalls, claimAll, parseWithdrawalRequest, readHoldings } from './requests.ts'
@@ -61,7 +61,7 @@ async function startRescue(account: Account, { amount, nodes, progress, signal }
   const first = await getContext()
   const { wrapped } = await readHoldings(account)
   if (amount === 'all' && wrapped > 0n) {
-    const receipt = await send(unwrap(network, wrapped, address)).catch(throwRefusal)
+    const receipt = await send(unwrap(network, wrapped, address)).catch(rethrowRevert)
     progress.onSent('wrappedBondEther.redeem', receipt, `unwrapped ${formatExactEth(wrapped)} wbETH`)
   }
   const holdings = await readHoldings(account)
@@ -71,7 +71,7 @@ async function startRescue(account: Account, { amount, nodes, progress, signal }
     needsNewRequest(network, { amount, held: holdings.balance, open: holdings.open.length })
   ) {
     for (const call of buildRequestCalls(account, holdings, amount)) {
-      const receipt = await send(call).catch(throwRefusal)
+      const receipt = await send(call).catch(rethrowRevert)
       if (call.to === network.addresses.wrappedBondEther) {
         progress.onSent('wrappedBondEther.redeem', receipt, 'unwrapped the wbETH that the request needs')
         continue

@@ -5,7 +5,7 @@ import { EMPTY_BALANCE } from '../core/network.ts'
 import type { PoolTaskContext } from '../task.ts'
 import { filterLivePools, withValidators } from '../tasks/pools.ts'
 import { exitAll } from '../tasks/wind-down.ts'
-import { type Account, type Progress, throwRefusal } from './account.ts'
+import { type Account, type Progress, rethrowRevert } from './account.ts'
 import { claimAll, readHoldings } from './requests.ts'
 
 /** In wei. While more ETH is expected, a smaller amount is left for a later redemption, to save gas. */
@@ -25,7 +25,7 @@ export async function redeemAfterWindDown(account: Account, context: PoolTaskCon
     if (stage !== 'ready')
       progress.onSent(
         'withdrawalQueue.reclaimShares',
-        await send(reclaimShares(network, id)).catch(throwRefusal),
+        await send(reclaimShares(network, id)).catch(rethrowRevert),
         `took request ${id} back`,
       )
   }
@@ -35,7 +35,7 @@ export async function redeemAfterWindDown(account: Account, context: PoolTaskCon
   if (due >= MIN_PAYMENT || (isComplete && due > 0n)) {
     progress.onSent(
       'windDown.redeem',
-      await send(redeem(network)).catch(throwRefusal),
+      await send(redeem(network)).catch(rethrowRevert),
       `took ${formatEth(due)}, your part of what has arrived`,
     )
     paid += due

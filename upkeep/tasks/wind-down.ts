@@ -36,24 +36,24 @@ export const windDownTask: Task = {
     }
     if (!isGracePeriodOver(context)) return
     const age = getSlotTimestamp(context) - Number(await read(context, 'stakingPool', 'lastProofAt'))
-    if (age >= getPeriodSeconds(context, 'windDownAfter') || (await isUnpaid(context))) await declareWindDown(context)
+    if (age >= getPeriodSeconds(context, 'windDownAfter') || (await hasOverdueRequest(context)))
+      await declareWindDown(context)
   },
 }
 
-/** Returns whether a request is older than `unpaidAfter`, and no ETH is on its way. */
-export async function isUnpaid(context: TaskContext): Promise<boolean> {
-  const from = await readUnpaidDeadline(context)
+/** Returns whether the oldest withdrawal request is overdue, and no ETH from validators is on its way. */
+export async function hasOverdueRequest(context: TaskContext): Promise<boolean> {
+  const deadline = await readUnpaidDeadline(context)
   return (
-    from !== undefined &&
-    from <= getSlotTimestamp(context) &&
+    deadline !== undefined &&
+    deadline <= getSlotTimestamp(context) &&
     (await read(context, 'poolWithdrawals', 'pendingEther')) === 0n
   )
 }
 
 /**
- * Returns the Unix time in seconds from which the oldest open request lets anybody declare the wind-down: `unpaidAfter`
- * after the request, or after the last balance proof that found payments paused for a slashing, if that is later.
- * Undefined if no request is open.
+ * Returns when the oldest open withdrawal request becomes overdue (Unix seconds), or undefined if none is open. The
+ * period `unpaidAfter` starts with the request, and restarts with each balance proof during a slashing pause.
  */
 export async function readUnpaidDeadline(context: TaskContext): Promise<number | undefined> {
   const requested = Number(await read(context, 'withdrawalQueue', 'waitingSince'))
@@ -71,8 +71,8 @@ export async function declareWindDown(context: TaskContext): Promise<void> {
 }
 
 /**
- * After the wind-down, requests the exit of all pools whose validators can exit. The contracts need no validator index
- * for that.
+ * After the wind-down, requests exits for the next batch of `context.pools` whose validators can exit. Repeated calls
+ * reach all of them. The contracts need no validator index for that.
  */
 export async function exitAll(context: PoolTaskContext): Promise<void> {
   const active = (await withValidators(context, filterLivePools(context))).filter(({ validator }) =>

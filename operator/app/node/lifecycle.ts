@@ -16,7 +16,7 @@ export type Lifecycle = {
   /** Closes everything. Resolves when that is done, or took too long. */
   stop(reason: string): Promise<void>
   /** Closes everything, and ends the process with status 1. */
-  end(reason: string): void
+  fail(reason: string): void
 }
 
 /**
@@ -77,12 +77,12 @@ export function startLifecycle(log: ProcessLog): Lifecycle {
   if (hasTerminal) process.on('SIGHUP', onSignal)
   process.on('uncaughtException', onUnhandled)
   process.on('unhandledRejection', onUnhandled)
-  const end = (reason: string): void => {
+  const fail = (reason: string): void => {
     if (controller.signal.aborted) return
     log.fatal('ending: start again to take part', { reason })
     stopAndExit(reason, 1)
   }
-  return { signal: controller.signal, onStop: (name, close) => void closers.push({ name, close }), stop, end }
+  return { signal: controller.signal, onStop: (name, close) => void closers.push({ name, close }), stop, fail }
 }
 
 type Start = (process: { readonly log: ProcessLog; readonly lifecycle: Lifecycle }) => Promise<void>

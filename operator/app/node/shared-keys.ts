@@ -40,7 +40,7 @@ async function connect(
   const accessKey = readAccessKey(accessKeyFile)
   for (;;) {
     try {
-      return await connectSigner({ host, port, accessKey }, { onLost: lifecycle.end })
+      return await connectSigner({ host, port, accessKey }, { onLost: lifecycle.fail })
     } catch (error) {
       if (!(error instanceof RemoteSignerError) || error.code !== 'UNREACHABLE') throw error
       log.warn('waiting for the signer process', { reason: error.message })
@@ -87,7 +87,7 @@ export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Pr
   if (url === undefined) return { producers, seed, lost, backups, takeOver: takeOverIfFree }
   // Only an operator with Redis loads its client.
   const { openLease } = await import('../../adapters/lease/redis-lease.ts')
-  const onLost = (): void => lifecycle.end('another process has taken over')
+  const onLost = (): void => lifecycle.fail('another process has taken over')
   const lease = openLease({
     url,
     name: producers[0]?.operatorKey.address ?? '',

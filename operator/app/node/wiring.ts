@@ -240,7 +240,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
     network,
     heartbeats,
     assumeSigned: () => assumeSigned(resumeOptions, signal),
-    end: lifecycle.end,
+    end: lifecycle.fail,
   }
   watchDoppelgangers(doppelgangerOptions, heartbeatSlot, signal).catch(
     logFailure(log, 'looking for doppelgangers', signal),

@@ -10,8 +10,8 @@ keepHeapSmall()
 
 try {
   const settings = readSettings(process.argv.slice(2), process.env)
-  const { runChild, runListening } = await import('./run.ts')
-  await (settings.isChild ? runChild(settings) : runListening(settings))
+  const { runChild, runStandalone } = await import('./run.ts')
+  await (settings.isChild ? runChild(settings) : runStandalone(settings))
 } catch (error) {
   process.stderr.write(`openpools: ${describeFileError(error) ?? getErrorMessage(error)}\n`)
   process.exit(1)

@@ -16,14 +16,14 @@ import { openSigners } from './open-signers.ts'
 import type { SignerSettings } from './settings.ts'
 
 /** Opens the keys. Returns a function that serves a connection. Throws like `openSigners`. */
-async function createServer(settings: SignerSettings, log: Log, lifecycle: Lifecycle) {
+async function createConnectionHandler(settings: SignerSettings, log: Log, lifecycle: Lifecycle) {
   const opened = await openSigners(settings, lifecycle.onStop)
   const onError = (error: unknown): void => {
     if (error instanceof OpenPoolsError) log.debug('a call is refused', { reason: error.message })
     else log.warn('a call failed', { reason: getErrorMessage(error) })
     // A full disk is no reason to exit: signing resumes once there is space.
     const isFull = error instanceof Error && getSqliteErrorCode(error.cause) === SQLITE_FULL
-    if (error instanceof ProtectionLostError && !isFull) lifecycle.end(error.message)
+    if (error instanceof ProtectionLostError && !isFull) lifecycle.fail(error.message)
   }
   const admit: SignerServerOptions['admit'] = ({ registry }) => {
     if (registry === settings.registry) return
@@ -38,14 +38,14 @@ async function createServer(settings: SignerSettings, log: Log, lifecycle: Lifec
  * Runs the signer as a service of its own. It serves the operator processes that have its access key, until a signal
  * stops it. Throws like `runService`.
  */
-export const runListening = (settings: SignerSettings): Promise<void> =>
+export const runStandalone = (settings: SignerSettings): Promise<void> =>
   runService(createLog(settings.logLevel, settings.logFormat), async ({ log, lifecycle }) => {
     const { dataDir, host, accessKeyFile } = settings
-    const serve = await createServer(settings, log, lifecycle)
+    const serve = await createConnectionHandler(settings, log, lifecycle)
     // Imported here, so that a child signer, which opens no port, does not load it.
     const { listen } = await import('../../adapters/remote-signer/listen.ts')
     const port = await listen({ ...settings, accessKey: await openAccessKey(dataDir), log }, serve)
-    log.info('signer runs', { host, port, accessKey: accessKeyFile })
+    log.info('signer runs', { host, port, accessKeyFile })
   })
 
 /** Runs the signer as a child of an operator process. It serves only its parent, and exits when the parent is gone. */
@@ -56,7 +56,7 @@ export async function runChild(settings: SignerSettings): Promise<void> {
   const exit = (): void => process.exit(0)
   socket.once('close', () => void lifecycle.stop('the operator has ended').then(exit, exit))
   try {
-    const serve = await createServer(settings, log, lifecycle)
+    const serve = await createConnectionHandler(settings, log, lifecycle)
     serve(socket)
   } catch (error) {
     // The operator shows typed errors to the user. Others are logged here, because their messages are not passed on.

@@ -296,19 +296,26 @@ describe('the staker’s commands on a real chain', () => {
     assert.equal(wrapped, '0')
   })
 
-  it('stake reports success if the node stops answering after the deposit', async () => {
-    let isSilent = false
-    const line = createFaultyProxy(chain.executionUrl, (method) => {
-      isSilent ||= method === 'eth_sendRawTransaction'
-      return isSilent && method === 'eth_call' ? 'unheard' : undefined
+  it('stake, wrap and unwrap report success if the node stops answering after their last transaction', async () => {
+    let unsent = 0
+    const proxy = createFaultyProxy(chain.executionUrl, (method) => {
+      if (method === 'eth_sendRawTransaction') unsent -= 1
+      return unsent <= 0 && method === 'eth_call' ? 'unheard' : undefined
     })
-    await line.start()
+    await proxy.start()
     try {
-      const { status, stdout, stderr } = await openpools(['stake', '--yes', '0.1', '--rpc-url', line.url], env)
-      assert.equal(status, 0, stderr)
-      assert.match(stdout, /^staked 0\.1 ETH; run "openpools balance" to see your bETH \(gas: /)
+      for (const [command, amount, transactions, expected] of [
+        ['stake', '0.1', 1, /^staked 0\.1 ETH; run "openpools balance" to see your bETH \(gas: /],
+        ['wrap', '0.05', 2, /^wrapped 0\.05 ETH; run "openpools balance" to see your wbETH \(gas: /],
+        ['unwrap', 'all', 1, /^unwrapped \S+ wbETH; run "openpools balance" to see your bETH \(gas: /],
+      ] as const) {
+        unsent = transactions
+        const { status, stdout, stderr } = await openpools([command, '--yes', amount, '--rpc-url', proxy.url], env)
+        assert.equal(status, 0, stderr)
+        assert.match(stdout, expected)
+      }
     } finally {
-      await line.stop()
+      await proxy.stop()
     }
   })
 })

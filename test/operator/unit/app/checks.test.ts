@@ -18,8 +18,8 @@ const FAULTS = {
   optimistic: /waits for its execution client/,
   'events held back': /its events are held back/,
   'headers held back': /its events are held back/,
-  'events refused': /gives no events: .*403/,
-  'states refused': /gives no full states: .*403/,
+  'events refused': /does not serve events: .*403/,
+  'states refused': /does not serve full states: .*403/,
 } as const
 
 /** A beacon node with slots of a second, behind a proxy. */

@@ -113,7 +113,7 @@ describe('runDoctor', () => {
       return `${finding?.found}; ${finding?.advice}`
     }
     assert.equal(await found({ eth_getLogs: () => [] }), 'synced, of chain 1; undefined')
-    assert.match(await found({}), /^gives no logs: .*; let it serve eth_getLogs/)
+    assert.match(await found({}), /^does not serve logs: .*; let it serve eth_getLogs/)
   })
 
   it('tells an open port from a closed one, whether or not a program listens there already', async (t) => {

@@ -27,7 +27,7 @@ it('a process without Redis displaces nobody, and stands by until the active one
     const close = () => Promise.all(closers.map((closer) => closer()))
     t.after(close)
     const onStop = (_: string, closer: () => unknown): void => void closers.push(closer)
-    const lifecycle = { signal: t.signal, onStop, stop: async () => {}, end: () => {} }
+    const lifecycle = { signal: t.signal, onStop, stop: async () => {}, fail: () => {} }
     return { ...(await openSharedKeys(signer, { lifecycle, log: recordingLog() })), close }
   }
   const first = await open()

@@ -26,7 +26,7 @@ it('startOperator requires --single-user on mainnet, and sets no watermark befor
     signal: ended.signal,
     onStop: (_: string, close: () => unknown) => void closers.unshift(close),
     stop: async () => {},
-    end: assert.fail,
+    fail: assert.fail,
   }
   const recorded = recordingLog()
   const log = {
