@@ -86,6 +86,13 @@ describe('Withdrawals from pools', () => {
     assert.deepEqual(await asked(net), [[1n, 32n * ETH, false]])
   })
 
+  it('covers a shortfall of one wei with the one gwei that a pool can spare', async () => {
+    const net = await running()
+    await move(net, 1, GWEI - 448n * ETH)
+    await lack(net, 1n)
+    assert.deepEqual([await asked(net), await net.poolWithdrawals.pendingEther()], [[[1n, GWEI, false]], GWEI])
+  })
+
   it('counts a withdrawal that is confirmed after its window as pending again, and once', async () => {
     const net = await running()
     const { poolWithdrawals, parameters } = net

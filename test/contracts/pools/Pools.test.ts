@@ -31,9 +31,18 @@ async function followExit(net: Network, poolId: number): Promise<void> {
   await net.report(poolId)
   assert.equal(await readStage(net, poolId), STAGE.stopped)
   await net.wait({ days: 11 })
-  await net.report(poolId)
+  // The last term was measured when the pool stopped.
+  assert.deepEqual(await getEvents(net.report(poolId), net.payroll, 'TermMeasured'), [])
   assert.equal(await readStage(net, poolId), STAGE.closed)
 }
+
+describe('Pools.pools', () => {
+  it('returns exactly the ABI encoding of its list, which it writes in assembly', async () => {
+    const { pools, ethers } = await running()
+    const returned = await ethers.provider.call(await pools.pools.populateTransaction(2, 3))
+    assert.equal(returned, pools.interface.encodeFunctionResult('pools', [await pools.pools(2, 3)]))
+  })
+})
 
 describe('A request for a pool', () => {
   it('sets aside all free ETH in whole gwei, from 64 ETH up to maxPoolSize', async () => {
@@ -155,6 +164,14 @@ describe('The deposit of a pool', () => {
     assert.equal(await net.pools.firstDepositAt(), first)
   })
 
+  it('is refused if it names another parent block', async () => {
+    const net = await requested()
+    await net.draw()
+    await net.completeDkg(1)
+    const [poolId, groupKey, parentNumber, count, signature] = (await net.buildDepositArgs(1)).call
+    await assertReverts(net.pools.deposit(poolId, groupKey, parentNumber - 1, count, signature), 'StaleDeposit')
+  })
+
   it('fails for little gas when it comes a block late', async () => {
     const net = await requested()
     await net.draw()
@@ -211,6 +228,8 @@ describe('A report of a pool', () => {
     await followExit(net, 1)
     assert.deepEqual(await readPenalties(net), [])
     assert.equal(await net.payroll.earningEther(), 960n * ETH)
+    const { poolWithdrawals } = net
+    assert.equal((await poolWithdrawals.queryFilter(poolWithdrawals.filters.WithdrawalConfirmed())).length, 1)
   })
 
   it('A25 penalizes nobody for a requested exit that is paid out in its first withdrawable epoch', async () => {

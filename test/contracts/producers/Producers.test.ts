@@ -285,6 +285,14 @@ describe('Producers', () => {
       assert.deepEqual([...found].toSorted(), [2n, 3n, 4n, 5n, 6n, 7n])
     })
 
+    it('A34 counts only from the next second if it is the first, and comes just as the activation delay ends', async () => {
+      const members = await net.register(1, { checksIn: false })
+      const { eligibleFrom } = await net.producers.producer(8)
+      await nextAt(eligibleFrom)
+      await checkIn(members)
+      assert.equal((await net.producers.producer(8)).eligibleFrom, eligibleFrom + 1n)
+    })
+
     it('A87 lets anybody expel a producer that has not checked in for 77 days', async () => {
       const from = (await net.producers.producer(1)).checkedIn + 77n * 86_400n
       await nextAt(from - 12n)

@@ -245,6 +245,23 @@ describe('Accounting', () => {
     )
   })
 
+  it('needs the payload hash only with the first piece of a balance proof', async () => {
+    const net = await running()
+    const snapshotId = await net.snapshot()
+    await net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId, 1, 1)))
+    const [, first, length, proof] = await net.buildProofArgs(snapshotId, 2)
+    await net.accounting.proveBalances(snapshotId, first, length, { ...proof, payload: [] })
+    assert.equal(await net.accounting.lastProvenSnapshotId(), snapshotId)
+  })
+
+  it('needs no proof of the entry queue if no pool waits in it', async () => {
+    const net = await running()
+    const [snapshotId, first, length, proof] = await net.buildProofArgs(await net.snapshot())
+    const deposits = { ...proof.deposits, leaves: [], siblings: [] }
+    await net.accounting.proveBalances(snapshotId, first, length, { ...proof, deposits })
+    assert.equal(await net.accounting.lastProvenSnapshotId(), snapshotId)
+  })
+
   it('checks the payload also for a proof that begins at pool 0', async () => {
     const net = await running()
     await net.ethereum.missPayload()

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther, type Signer } from 'ethers'
 import { network } from 'hardhat'
+import { Payroll__factory } from '../../../typechain-types/index.ts'
 import { at } from '../../support/at.ts'
 import {
   getEvents,
@@ -44,6 +45,13 @@ describe('The payroll', () => {
   async function gain(amount: bigint) {
     await net.addRewards(amount)
     return at(await getEvents(net.proveBalances(), net.payroll, 'FeeShared'), 0)
+  }
+  /** Distributes a fee (shares) as a balance proof of 40 parts would. Returns the pools' shares and a part's price. */
+  async function distribute(snapshotId: bigint, timestamp: bigint, fee: bigint) {
+    await net.stakingPool.connect(net.staker).transferShares(net.payroll, fee)
+    const proof = { snapshotId, timestamp, prover: net.stranger, proven: 2, provenBefore: 10 }
+    const sent = await net.payroll.connect(await net.as(net.accounting)).distributeFee(proof)
+    return [(await getEvent(sent, 'FeeShared'))?.pools, (await getEvent(sent, 'BalanceProofPaid'))?.price]
   }
 
   it('shares the commission among the pools with an index, by their ETH, until they stop', async () => {
@@ -196,30 +204,45 @@ describe('The payroll', () => {
   })
 
   it('distributeFee gives the pools what is left of the fee, with a quarter of the spare upkeep and the earlier rest', async () => {
-    const { payroll, stakingPool, staker, stranger } = net
-    const accounting = payroll.connect(await net.as(net.accounting))
+    const { payroll, stranger } = net
     const weight = 1_120_000n
-    const distribute = async (snapshotId: bigint, timestamp: bigint, fee: bigint) => {
-      await stakingPool.connect(staker).transferShares(payroll, fee)
-      const sent = await accounting.distributeFee({
-        snapshotId,
-        timestamp,
-        prover: stranger,
-        proven: 2,
-        provenBefore: 10,
-      })
-      return [(await getEvent(sent, 'FeeShared'))?.pools, (await getEvent(sent, 'BalanceProofPaid'))?.price]
-    }
     const from = await payroll.auctionFrom()
     // A tenth of the fee is set aside, and the auction has not begun.
     assert.deepEqual(await distribute(101n, from, 10n * weight - 10n), [8n * weight, undefined])
     assert.equal(await payroll.auctionFrom(), from)
+    assert.deepEqual(await distribute(102n, from, 8n), [0n, undefined])
     assert.deepEqual(await distribute(102n, from, 10n), [weight, undefined])
     await distribute(103n, from, 390n * weight)
     // Half of the fund of 40 weights pays 40 parts, and a quarter of the other half is spare.
     assert.deepEqual(await distribute(104n, from + BigInt(DAY / 2), 0n), [5n * weight, weight / 2n])
     assert.deepEqual([await getUpkeep(stranger), await payroll.auctionFrom()], [15n * weight, from + BigInt(1.5 * DAY)])
     assert.equal(await payroll.priceAt(from + BigInt(9 * DAY), 2), weight / 2n)
+  })
+
+  it('distributeFee pays a balance proof if a part is worth one share, and records no payment of nothing', async () => {
+    const late = (await net.payroll.auctionFrom()) + BigInt(DAY)
+    assert.deepEqual(await distribute(101n, late, 400n), [0n, undefined])
+    assert.deepEqual(await distribute(102n, late + BigInt(2 * DAY), 0n), [0n, 1n])
+  })
+
+  it('begins the first auction one balanceProofInterval after its deployment', async () => {
+    const payroll = await new Payroll__factory(net.deployer).deploy(net.addresses, net.facts, net.parameters)
+    assert.equal(await payroll.auctionFrom(), BigInt(net.ethereum.now + DAY))
+  })
+
+  it('finds no new fee after a claim of upkeep', async () => {
+    await gain(100n * ETH)
+    await net.wait({ days: 1.5 })
+    await net.proveBalances(net.stranger)
+    await expect(net.payroll.connect(net.stranger).claimUpkeep([])).to.emit(net.payroll, 'UpkeepClaimed')
+    assert.equal(await net.payroll.connect(net.stranger).claimUpkeep.staticCall([]), 0n)
+    assert.equal((await gain(0n)).fee, 0n)
+  })
+
+  it('credits a new term only with the CDT that was emitted since its start', async () => {
+    await net.advance({ days: 2 })
+    await net.rotate(1)
+    assert.deepEqual([...(await net.payroll.earned(1))], [0n, 0n])
   })
 
   it('claimableUpkeep looks back over as many paid balance proofs as it is asked to', async () => {

@@ -70,6 +70,7 @@ describe('The pay of a term', () => {
       const claims = await getEvents(net.payroll.connect(net.stranger).claimPay(id), net.payroll, 'PayClaimed')
       assert.equal(claims.length, part ? 1 : 0)
       await expect(net.payroll.claimPay(id)).not.to.emit(net.payroll, 'PayClaimed')
+      assert.deepEqual([...(await net.payroll.claimPay.staticCall(id))], [0n, 0n])
       const { owner } = net.getMember(id)
       // One share stays in its slot.
       assert.deepEqual(
@@ -243,6 +244,16 @@ describe('The pay of a term', () => {
     await net.report(1)
     assert.deepEqual(await readPenalties(), each(parseEther('0.085')))
     await slash()
+    await net.report(1)
+    assert.deepEqual(await readPenalties(), each(CHARGE))
+  })
+
+  it('A28 A65 costs a member one penalty at most for the balance losses before and after a missed deadline', async () => {
+    await grow(-parseEther('0.3'))
+    await overdue()
+    await net.exitPool(1)
+    await grow(-parseEther('3'))
+    await net.wait({ epochs: 10 })
     await net.report(1)
     assert.deepEqual(await readPenalties(), each(CHARGE))
   })
