@@ -60,10 +60,13 @@ process.on('SIGINT', () => process.exit(130))
 const rebuild = createRebuild(workspace.root)
 if (rebuild(control.path, `${control.text}// control\n`) !== 'unchanged')
   throw new Error('unchanged contracts compile to other code than `hardhat build` gives')
-const controlFailure = await findFailingTest(control)
+const controlStart = performance.now()
+const controlFailure = await findFailingTest(control, TIMEOUT_SECONDS)
 if (controlFailure !== undefined)
   throw new Error(`unchanged contracts fail, so no result would mean anything: ${controlFailure}`)
 console.log('control: survived')
+// Some mutants send a test into an endless loop that fills the memory. The margin is for a busy machine.
+const mutantTimeoutSeconds = 60 + Math.ceil((3 * (performance.now() - controlStart)) / 1_000)
 
 const { resume } = values
 const killedBefore = new Set(resume && existsSync(resume) ? readFileSync(resume, 'utf8').split('\n') : [])
@@ -79,7 +82,7 @@ for (const mutant of shuffle(units.flatMap(listMutants), values.seed)) {
   const unit = units.find((candidate) => candidate.path === path) ?? control
   const text = `${unit.text.subarray(0, span.start)}${replacement}${unit.text.subarray(span.end)}`
   if (rebuild(path, text) !== 'changed') continue
-  const failure = await findFailingTest(unit)
+  const failure = await findFailingTest(unit, mutantTimeoutSeconds)
   if (failure === undefined) survivors.push(mutant)
   else if (resume) appendFileSync(resume, `${id}\n`)
   tried += 1
@@ -95,15 +98,15 @@ console.log(`${killed} of ${tried} mutants killed. Survivors without a reason in
 if (tried === 0 || 100 * killed < bar * tried || unexplained.length > 0) process.exitCode = 1
 
 /** Runs the tests up to the first that fails, and returns its title. Throws if the runner itself breaks: that is no kill. */
-async function findFailingTest({ path }: SourceUnit): Promise<string | undefined> {
+async function findFailingTest({ path }: SourceUnit, timeoutSeconds: number): Promise<string | undefined> {
   // The contract's own tests are the likeliest to fail.
   const order = [`/${basename(path, '.sol')}.`, ...LIKELY_KILLERS, '']
   const getRank = (file: string): number => order.findIndex((part) => file.includes(part))
   const files = tests.toSorted((a, b) => getRank(a) - getRank(b))
   const command = ['hardhat', 'test', 'mocha', '--no-compile', '--bail', '--grep-exclude', GAS_TESTS, ...files]
-  const { status, output } = await workspace.run(command, TIMEOUT_SECONDS)
+  const { status, output } = await workspace.run(command, timeoutSeconds)
   if (status === 0) return undefined
-  if (status === 'timeout') return `no end within ${TIMEOUT_SECONDS} s`
+  if (status === 'timeout') return `no end within ${timeoutSeconds} s`
   const [, title] = /\d+ failing\s+1\) (.*?):\n/s.exec(output) ?? []
   if (title === undefined)
     throw new Error(`the tests ended with status ${status}, but none failed:\n${output.slice(-4_000)}`)
