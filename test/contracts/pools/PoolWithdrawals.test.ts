@@ -114,6 +114,20 @@ describe('Withdrawals from pools', () => {
     assert.equal(await poolWithdrawals.pendingEther(), 540n * ETH)
   })
 
+  it('lets no late confirmation grow the list of pending pools beyond 1,024', async () => {
+    const net = await running()
+    const { poolWithdrawals, networkHelpers, ethers } = net
+    net.beacon.change({ exitQueueDays: 5 })
+    await lack(net, 60n * ETH)
+    await net.withdrawFromPools()
+    await net.wait({ epochs: net.parameters.confirmationWindow + 1n })
+    // Makes `_pendingPools` (slot 1) a full list without this pool, as pruning and 1,024 other requests would.
+    await networkHelpers.setStorageAt(String(poolWithdrawals.target), 1, 1_024)
+    await networkHelpers.setStorageAt(String(poolWithdrawals.target), ethers.keccak256(ethers.toBeHex(1, 32)), 0)
+    await net.confirmWithdrawal(1)
+    assert.equal(BigInt(await ethers.provider.getStorage(poolWithdrawals, 1)), 1_024n)
+  })
+
   it('takes a requested exit that nobody has reported for confirmed, and asks the next pool only for the rest', async () => {
     const net = await running()
     const { poolWithdrawals, parameters } = net
@@ -383,6 +397,14 @@ describe('A pool whose term has not ended in time', () => {
       assert.equal((await getEvents(sent, net.producers, 'BondPenalized')).length, Number(net.parameters.clusterSize))
     })
   }
+
+  it('cannot be made to exit while it owes a partial withdrawal, because the beacon chain would drop the request', async () => {
+    const net = await inLastEpoch()
+    await lack(net, 60n * ETH)
+    await net.withdrawFromPools()
+    await net.wait({ epochs: 2 })
+    await assertReverts(net.exitPool(1), 'CannotExit', 1)
+  })
 
   it('A23 is asked again when the beacon chain has dropped the request, and then gives no part', async () => {
     const net = await inLastEpoch()

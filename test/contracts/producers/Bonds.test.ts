@@ -142,6 +142,13 @@ describe('Bonds', () => {
       expect(await readBondValue(id)).to.be.closeTo(eth(worth), eth(0.0001))
   })
 
+  it('lets a penalty pass when a loss has wiped out all bonds', async () => {
+    await lose(eth(32))
+    await expect(charge([1], eth(1)))
+      .to.emit(net.producers, 'BondPenalized')
+      .withArgs(1n, FAULT.slashed, 0n, 0n)
+  })
+
   it('takes a penalty of one wei, and a top-up of one wei', async () => {
     await charge([1], 1n)
     assert.deepEqual([await readBondValue(1), await net.stakingPool.reserve()], [eth(4) - 1n, 1n])

@@ -293,6 +293,16 @@ describe('Producers', () => {
       assert.equal((await net.producers.producer(8)).eligibleFrom, eligibleFrom + 1n)
     })
 
+    it('is accepted after a gap that began in the second of the oldest open draw', async () => {
+      const { eligibleUntil } = await net.producers.producer(1)
+      net.absent.add(first.id)
+      await net.advance({ days: 27 })
+      await net.stake(parseEther('40'))
+      await nextAt(eligibleUntil)
+      await net.requestPool()
+      await expect(checkIn([first])).to.emit(net.producers, 'CheckedIn')
+    })
+
     it('A87 lets anybody expel a producer that has not checked in for 77 days', async () => {
       const from = (await net.producers.producer(1)).checkedIn + 77n * 86_400n
       await nextAt(from - 12n)
@@ -318,6 +328,15 @@ describe('Producers', () => {
         .withArgs(1n, first.owner, BOND.value)
       assert.equal(await net.stakingPool.sharesOf(first.owner), BOND.value)
       await refuses(net.producers.withdrawBond(1), 'HasLeft')
+    })
+
+    it('does not prolong a check-in that expires in the same second', async () => {
+      const { eligibleUntil } = await net.producers.producer(1)
+      const owned = await ownedBy(first)
+      await nextAt(eligibleUntil)
+      await owned.leaveNetwork(1)
+      const after = await net.producers.producer(1)
+      assert.deepEqual([after.leftAt, after.eligibleUntil], [eligibleUntil, eligibleUntil])
     })
 
     it('A47 releases the bond at once after the wind-down', async () => {

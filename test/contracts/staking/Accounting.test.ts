@@ -262,6 +262,16 @@ describe('Accounting', () => {
     assert.equal(await net.accounting.lastProvenSnapshotId(), snapshotId)
   })
 
+  it('ignores the queue entries of pools that earlier pieces have proven', async () => {
+    const net = await withQueued()
+    const snapshotId = await net.snapshot()
+    const [, , , { queued, deposits }] = await net.buildProofArgs(snapshotId)
+    await net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId, 1, 4)))
+    const [, first, length, proof] = await net.buildProofArgs(snapshotId, 5)
+    await net.accounting.proveBalances(snapshotId, first, length, { ...proof, queued, deposits })
+    assert.equal(await net.accounting.lastProvenSnapshotId(), snapshotId)
+  })
+
   it('checks the payload also for a proof that begins at pool 0', async () => {
     const net = await running()
     await net.ethereum.missPayload()
@@ -297,6 +307,7 @@ describe('Accounting', () => {
       assert.deepEqual([...event], [snapshotId, stranger.address, from, to])
     }
     const completed = accounting.proveBalances(...(await net.buildProofArgs(snapshotId)))
+    assert.deepEqual((await getEvents(completed, accounting, 'PoolsProven')).flat().slice(2), [5n, 5n])
     const [{ price, parts } = assert.fail()] = await getEvents(completed, payroll, 'BalanceProofPaid')
     assert.deepEqual([parts, (await payroll.claimableUpkeep(stranger, 1)).shares], [28n + 5n, 4n * price])
   })

@@ -239,6 +239,16 @@ describe('The payroll', () => {
     assert.equal((await gain(0n)).fee, 0n)
   })
 
+  it('finds no new fee after a claim of pay', async () => {
+    ;(await net.getValidator(1)).balance += 10e9
+    await net.advance({ days: 2 })
+    const [member = 0n] = await net.clusters.getMembers(1)
+    await net.rotate(1)
+    await gain(0n)
+    assert.ok((await getEvent(net.payroll.claimPay(member), 'PayClaimed'))?.shares > 0n)
+    assert.equal((await gain(0n)).fee, 0n)
+  })
+
   it('credits a new term only with the CDT that was emitted since its start', async () => {
     await net.advance({ days: 2 })
     await net.rotate(1)

@@ -217,6 +217,15 @@ describe('StakingPool', () => {
     assert.deepEqual(await read(), [ETH + 1n, 9n * ETH, 24n * ETH - 1n])
   })
 
+  it('bookProfit takes from the bonds only the part of a loss that the reserve lacks', async () => {
+    const { pool, book, producers } = await load()
+    await book(10n * ETH)
+    await expect(book(-ETH))
+      .to.emit(producers, 'LossCovered')
+      .withArgs(2n * ETH, false)
+    assert.equal(await pool.reserve(), 0n)
+  })
+
   it('bookProfit burns nothing for a loss when no bonds are left', async () => {
     const { pool, book, producers } = await load()
     await book(-24n * ETH)

@@ -49,6 +49,7 @@ describe('The end of the network', () => {
     assert.equal(await net.ethers.provider.getBalance(queue), 0n)
 
     await poolWithdrawals.exitAll([1], { value: REQUEST_FEE })
+    assert.equal(await net.ethers.provider.getBalance(poolWithdrawals), 0n, 'the unused fee is refunded')
     await net.wait({ days: 11 })
     const due = await windDown.redeemable(staker)
     // ETH that strangers send there is nobody's.

@@ -226,6 +226,15 @@ describe('WithdrawalQueue', () => {
     assertNear(await net.stakingPool.freeEther(), -eth('89.955'), 10n ** 9n)
   })
 
+  it('lets the owner close a request that a total loss has left worthless', async () => {
+    const { net, pool, queue, owner } = await load()
+    await net.request(ETH)
+    await net.addRewards(1n - (await net.ethers.provider.getBalance(pool)))
+    await finalizeRequests(net)
+    const claimed = await getEvents(queue.claimWithdrawal(1), queue, 'WithdrawalClaimed')
+    assert.deepEqual(claimed.flat(), [1n, owner.address, 0n])
+  })
+
   it('takes ETH from the staking pool alone', async () => {
     const { queue, owner } = await load()
     await assertReverts(queue.receivePayments({ value: 1n }), 'Unauthorized', owner.address)
