@@ -40,6 +40,16 @@ describe('Producers', () => {
     await net.stake(parseEther('40'))
     await net.requestPool()
   }
+  /** Requests a pool in the second in which the first producer's check-in expires. Returns that time. */
+  const requestPoolAtExpiry = async () => {
+    const { eligibleUntil } = await net.producers.producer(1)
+    net.absent.add(first.id)
+    await net.advance({ days: 27 })
+    await net.stake(parseEther('40'))
+    await nextAt(eligibleUntil)
+    await net.requestPool()
+    return eligibleUntil
+  }
 
   describe('register', () => {
     it('takes a bond in ETH from any sender, for the owner that it names', async () => {
@@ -294,12 +304,7 @@ describe('Producers', () => {
     })
 
     it('is accepted after a gap that began in the second of the oldest open draw', async () => {
-      const { eligibleUntil } = await net.producers.producer(1)
-      net.absent.add(first.id)
-      await net.advance({ days: 27 })
-      await net.stake(parseEther('40'))
-      await nextAt(eligibleUntil)
-      await net.requestPool()
+      await requestPoolAtExpiry()
       await expect(checkIn([first])).to.emit(net.producers, 'CheckedIn')
     })
 
@@ -369,12 +374,7 @@ describe('Producers', () => {
     })
 
     it('gives a newcomer the list entry of a producer whose check-in expired at the request of the open draw', async () => {
-      const { eligibleUntil } = await net.producers.producer(1)
-      net.absent.add(first.id)
-      await net.advance({ days: 27 })
-      await net.stake(parseEther('40'))
-      await nextAt(eligibleUntil)
-      await net.requestPool()
+      const eligibleUntil = await requestPoolAtExpiry()
       assert.equal(await net.clusters.oldestRequest(), eligibleUntil)
       await leave(first)
       await net.wait({ days: 78 })
