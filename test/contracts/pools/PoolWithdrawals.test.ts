@@ -289,7 +289,8 @@ describe('Withdrawals from pools', () => {
     await net.withdrawFromPools()
     await net.confirmWithdrawal(1)
     const { until } = await net.poolWithdrawals.lastRequest(1)
-    await net.toEpoch(until - 1n)
+    // The state of this very epoch may still have the ETH.
+    await net.toEpoch(until)
     const old = await net.buildWithdrawArgs(0)
     const { state } = await net.ethereum.stateAt()
     await net.toEpoch(until + 1n)
@@ -377,6 +378,7 @@ describe('A pool whose term has not ended in time', () => {
     await net.exitPool(1)
     await assertReverts(net.exitPool(1), 'CannotExit', 1)
     assert.notEqual((await net.getValidator(1)).exit, NEVER)
+    assert.equal(await net.ethers.provider.getBalance(poolWithdrawals), 0n, 'the excess fee is refunded')
     assert.equal(await poolWithdrawals.pendingEther(), 480n * ETH)
     await net.wait({ epochs: parameters.confirmationWindow + 1n })
     await assertReverts(net.exitPool(1), 'CannotExit', 1)
@@ -419,7 +421,10 @@ describe('A pool whose term has not ended in time', () => {
       await net.wait({ epochs: parameters.confirmationWindow + 1n })
     }
     await drop(() => net.exitPool(1))
-    await drop(() => net.exitPool(1))
+    await drop(async () => {
+      await net.exitPool(1)
+      assert.equal(await net.poolWithdrawals.pendingEther(), 480n * ETH)
+    })
     await lack(net, ETH)
     assert.deepEqual(await asked(net), [[1n, 480n * ETH, true]])
     assert.equal(await net.poolWithdrawals.pendingEther(), 480n * ETH)

@@ -19,6 +19,7 @@ import { createDepositSigner } from '../../../operator/signer/bound-shares.ts'
 import { createReader } from '../../../upkeep/contracts/contracts.ts'
 import type { TransactionSender } from '../../../upkeep/transactions/sender.ts'
 import { SimulatedChain } from '../../support/adapters/simulated-chain.ts'
+import { assertReverts } from '../../support/network/checks.ts'
 import { NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
 
 const poolId = 1 as PoolId
@@ -109,6 +110,6 @@ describe('An operator’s deposit, on the real contracts', () => {
     await net.wait({ seconds: lastCurrent - net.ethereum.now - 60 })
     while ((await read()) !== 'price not current') await net.ethereum.mine()
     assert.equal(net.ethereum.now, lastCurrent)
-    await assert.rejects(net.deposit(poolId), /StalePrice/)
+    await assertReverts(net.deposit(poolId), 'StalePrice')
   })
 })

@@ -105,6 +105,7 @@ describe('Accounting', () => {
     await prove(1, 2)
     await assertReverts(prove(1, 2), 'NothingToProve', 3)
     await prove(2, 3)
+    await assertReverts(prove(2, 3), 'NothingToProve', 5)
     assert.equal(await net.stakingPool.reserve(), 0n)
     assert.equal((await net.accounting.getProofTargets(snapshotId, 100, 1, 0)).validators.length, 0)
     assert.equal(await proveAssets(net, snapshotId), 2_401n * ETH)
@@ -136,6 +137,7 @@ describe('Accounting', () => {
       const prepared = await net.buildProofArgs(early)
       await net.wait({ epochs: 40 })
       await net.report(1)
+      assert.equal(await queued(early), 0)
       assert.equal(
         (await getEvents(net.accounting.proveBalances(...prepared), net.accounting, 'BalanceProofCompleted'))[0]?.[1],
         all,
@@ -181,7 +183,7 @@ describe('Accounting', () => {
       ...proof.deposits.deposits.map(({ position }) => Number(position)),
       ...others.map((other) => state.findDeposit(other) ?? 0),
     ]
-    await count({ queued: [4n, 5n, 1n, 99n], deposits: state.pendingDeposits(positions) })
+    await count({ queued: [4n, 5n, 1n, 6n], deposits: state.pendingDeposits(positions) })
     assert.equal(await net.accounting.lastProvenSnapshotId(), snapshotId)
   })
 

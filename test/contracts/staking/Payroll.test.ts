@@ -93,8 +93,11 @@ describe('The payroll', () => {
     await net.cdt.connect(net.stranger).approve(net.cdtStaking, ETH)
     await net.cdtStaking.connect(net.stranger).lock(ETH)
     await net.wait({ days: 1 })
-    const { fee, lockers } = await gain(10n * ETH)
+    const { fee, lockers, pools } = await gain(10n * ETH)
     assert.deepEqual([lockers, await net.stakingPool.sharesOf(net.cdtStaking)], [fee / 5n, fee / 5n])
+    // A tenth is set aside for upkeep.
+    expect(pools).to.be.closeTo((fee * 7n) / 10n, 10n ** 7n)
+    assert.equal((await gain(0n)).fee, 0n)
   })
 
   it('A66 a pool gets no more CDT than if there were `nominalPools` full ones', async () => {
@@ -223,6 +226,21 @@ describe('The payroll', () => {
     const late = (await net.payroll.auctionFrom()) + BigInt(DAY)
     assert.deepEqual(await distribute(101n, late, 400n), [0n, undefined])
     assert.deepEqual(await distribute(102n, late + BigInt(2 * DAY), 0n), [0n, 1n])
+  })
+
+  it('pays for upkeep even the last share of the fund', async () => {
+    const late = (await net.payroll.auctionFrom()) + BigInt(DAY)
+    await distribute(101n, late, 410n)
+    await distribute(102n, late + BigInt(2 * DAY), 0n)
+    await net.payroll.connect(await net.as(net.pools)).rewardUpkeep(0, net.thief)
+    assert.equal(await getUpkeep(net.thief), 1n)
+  })
+
+  it('claimableUpkeep finds the pay for the very first snapshot', async () => {
+    await net.payroll.connect(await net.as(net.accounting)).recordProver(1, net.thief, 10)
+    await distribute(101n, await net.payroll.auctionFrom(), 400n)
+    await distribute(1n, (await net.payroll.auctionFrom()) + BigInt(DAY), 0n)
+    assert.equal(await getUpkeep(net.thief), 10n)
   })
 
   it('begins the first auction one balanceProofInterval after its deployment', async () => {

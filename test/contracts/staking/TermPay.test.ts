@@ -181,7 +181,9 @@ describe('The pay of a term', () => {
     const sent = await net.endTerm(1)
     const { shares, cdt } = await getEvent(sent, 'TermMeasured')
     const whole = await net.payroll.earned(1, { blockTag: (sent.blockNumber ?? 0) - 1 })
-    assert.ok(whole.shares > 4n * shares && cdt >= whole.cdt)
+    assert.ok(whole.shares > 4n * shares)
+    // It has earned one more slot of CDT since, and growth beyond the requirement adds none.
+    expect(cdt).to.be.within(whole.cdt, (whole.cdt * 1_001n) / 1_000n)
   })
 
   for (const [fall, charge] of [
@@ -281,6 +283,16 @@ describe('The pay of a term', () => {
       assert.equal((await net.payroll.claimablePay(at(members, 0))).shares, shares / 4n - 1n)
       await refuses(net.payroll.endLastTerm(1, signed), 'NoLastPay')
       await refuses(net.payroll.returnPay(1), 'NoLastPay')
+    })
+
+    it('is paid if it is CDT alone', async () => {
+      await overdue()
+      await net.exitPool(1)
+      await net.wait({ epochs: 100 })
+      const { shares, cdt } = await getEvent(net.report(1), 'TermMeasured')
+      assert.deepEqual([shares, cdt > 0n], [0n, true])
+      await net.payroll.endLastTerm(1, await net.buildParticipationArgs(1))
+      assert.equal((await net.payroll.claimablePay(at(members, 0))).cdt, cdt / 4n)
     })
 
     it('is burned if nobody has signed by the deadline', async () => {

@@ -217,6 +217,22 @@ describe('WithdrawalQueue', () => {
     )
   })
 
+  it('owes open requests no more after a gain, also when earlier ones were paid', async () => {
+    const { net, pool } = await load()
+    await net.request(eth('10'))
+    await finalizeRequests(net)
+    const { value } = await net.withdrawalQueue.request(await net.request(eth('10')))
+    await gain(net, ETH)
+    assert.equal(await pool.freeEther(), (await net.ethers.provider.getBalance(pool)) - value)
+  })
+
+  it('finalize does nothing after the end of the network, if no request is payable', async () => {
+    const net = await running()
+    await net.wait({ days: 29 })
+    await net.windDown.declare()
+    assert.equal(await net.withdrawalQueue.finalize.staticCall(), 0n)
+  })
+
   it('owes open requests less after a loss', async () => {
     const net = await running()
     await net.request(eth('100'))
