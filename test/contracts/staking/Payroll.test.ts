@@ -318,7 +318,7 @@ describe('The payroll', () => {
     await expect(net.payroll.burnUnpaid([1])).to.be.revertedWithCustomError(net.payroll, 'NotWoundDown')
     await net.wait({ days: 29 })
     await net.windDown.declare()
-    await net.payroll.burnUnpaid([1, 2, 3, 3])
+    await net.payroll.burnUnpaid([2, 1, 3, 3])
     assert.equal(await net.payroll.burnUnpaid.staticCall([1, 2, 3]), 0n)
     for (const { id } of net.members) await net.payroll.claimPay(id)
     await net.payroll.claimUpkeep([])

@@ -285,6 +285,13 @@ describe('The pay of a term', () => {
       await refuses(net.payroll.returnPay(1), 'NoLastPay')
     })
 
+    it('does not exist while the pool runs, so nobody can pay out or burn a later term early', async () => {
+      await net.endTerm(1)
+      await nextDrawId()
+      await refuses(net.payroll.returnPay(1), 'NoLastPay')
+      await refuses(net.payroll.endLastTerm(1, await net.buildParticipationArgs(1)), 'NoLastPay')
+    })
+
     it('is paid if it is CDT alone', async () => {
       await overdue()
       await net.exitPool(1)

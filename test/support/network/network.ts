@@ -76,7 +76,11 @@ export async function startNetwork(connection: NetworkConnection, choices: Netwo
     await advance({ days: entryQueueDays }, { proofs: entryQueueDays > 20 })
     for (const poolId of poolIds) {
       const key = await pools.publicKey(poolId)
-      while ((beacon.validators.get(key)?.active ?? Infinity) === Infinity) await wait({ epochs: 12 })
+      const deadline = ethereum.now + 30 * DAY
+      while ((beacon.validators.get(key)?.active ?? Infinity) === Infinity) {
+        if (ethereum.now > deadline) throw new Error(`expected pool ${poolId} to activate within 30 days of the queue`)
+        await wait({ epochs: 12 })
+      }
       await poolActions.toEpoch((await poolActions.getValidator(poolId)).active)
     }
     await wait({ epochs: shardCommitteePeriod })

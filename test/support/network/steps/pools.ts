@@ -208,7 +208,8 @@ export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Mem
     toEpoch(Number(await clusters.getSeedEpoch(await clusters.nextDrawId())) + 1 + beacon.rules.finalityLag)
   /** Carries out all open draws. Waits for their seeds. */
   async function draw(): Promise<void> {
-    while ((await clusters.oldestRequest()) !== ethers.MaxUint256) {
+    for (let calls = 0; (await clusters.oldestRequest()) !== ethers.MaxUint256; calls++) {
+      if (calls === 1_000) throw new Error(`expected all draws to end within ${calls} calls`)
       await toSeed()
       await clusters.draw(await seedProof(), 1_000)
     }
