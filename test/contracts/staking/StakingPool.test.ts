@@ -226,6 +226,13 @@ describe('StakingPool', () => {
     assert.equal(await pool.reserve(), 0n)
   })
 
+  it('bookProfit books a loss up to the total assets plus the reserve, and no more', async () => {
+    const { pool, book } = await load()
+    await book(10n * ETH)
+    const [booked] = await getEvents(book(-100n * ETH), pool, 'ProfitBooked')
+    assert.deepEqual([booked?.[0], await pool.totalSupply(), await pool.reserve()], [-44n * ETH - GWEI, 0n, 0n])
+  })
+
   it('bookProfit burns nothing for a loss when no bonds are left', async () => {
     const { pool, book, producers } = await load()
     await book(-24n * ETH)
