@@ -1,13 +1,8 @@
-import { BLOCK_SPACE, KNOWN_BLOCK_ATTACKS } from '../test/operator/simulation/adversary/blocks.ts'
-import { describeStrategy, search } from '../test/operator/simulation/adversary/strategy.ts'
-import { SIZE } from '../test/operator/simulation/lines/cluster.ts'
-import { HOME_LINKS } from '../test/operator/simulation/lines/internet.ts'
-import {
-  type Clusters,
-  computeRewardRatio,
-  countLost,
-  proposeInClusters,
-} from '../test/operator/simulation/lines/proposing.ts'
+import { BLOCK_SPACE, KNOWN_BLOCK_ATTACKS } from '../test/simulation/adversary/blocks.ts'
+import { describeStrategy, search } from '../test/simulation/adversary/strategy.ts'
+import { SIZE } from '../test/simulation/lines/cluster.ts'
+import { HOME_LINKS } from '../test/simulation/lines/internet.ts'
+import { type Clusters, computeRewardRatio, countLost, proposeInClusters } from '../test/simulation/lines/proposing.ts'
 import type { BenchResult } from './support/figures.ts'
 
 /** The search measures many strategies roughly. Its worst one is measured again, with another seed. */

@@ -26,7 +26,6 @@ import type { Finding } from '../../operator/app/doctor.ts'
 import { mapProducerDirs } from '../../operator/app/producer-dirs.ts'
 import { getVersion } from '../../operator/app/version.ts'
 import { backUp } from '../../operator/signer/backup.ts'
-import { CHROMIUM, newPage, openBrowser } from '../dapp/support/browser.ts'
 import { TIMEOUT_MS } from '../support/adapters/wait.ts'
 import { OperatorProcess, openpools, openpoolsShared } from '../support/processes/operator-process.ts'
 import { TcpProxy } from '../support/processes/tcp-proxy.ts'
@@ -179,20 +178,6 @@ it('operator on a real chain', async (t) => {
     const ifReady = (text: string) => (/^openpools_ready 1$/m.test(text) ? text : undefined)
     const metrics = await until(() => first.metrics().then(ifReady), AbortSignal.timeout(TIMEOUT_MS), 1_000)
     assert.match(metrics, /^openpools_endpoint_up\{endpoint="execution",server="http:\/\/127\.0\.0\.1:\d+"\} 1$/m)
-  })
-
-  const skip = CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"'
-  await t.test('shows its state at its page', { skip }, async () => {
-    const browser = await openBrowser()
-    try {
-      const page = await newPage(browser)
-      await page.goto(`${first.url}/#operator`)
-      await page.getByText('All is well').waitFor()
-      await page.getByText('1 of 1 connected').waitFor()
-      await page.getByText('No duty was missed since this operator started.').waitFor()
-    } finally {
-      await browser.close()
-    }
   })
 
   await t.test('has a network whose balance proofs the page for stakers proves', async (test) => {
@@ -374,7 +359,8 @@ it('operator on a real chain', async (t) => {
     await second.until('the own leave known', ({ producers }) => producers[0]?.bondUnlocksAt !== null)
   })
 
-  await t.test('needs little memory', () => {
+  const skip = process.platform !== 'linux' && 'only Linux reports the peak memory of a process'
+  await t.test('needs little memory', { skip }, () => {
     for (const [each, scrypt] of [
       [first, SCRYPT_MEMORY],
       [second, 0],

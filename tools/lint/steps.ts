@@ -2,7 +2,7 @@ import type { Step } from '../support/steps.ts'
 
 export const SOLIDITY_FILES = '{contracts,examples,kit,test}/**/*.sol'
 
-/** The checks of `npm run lint`. `npm test` runs them too. */
+/** The checks of `npm run lint`. `npm run test:all` runs them too. */
 export const LINT_STEPS: readonly Step[] = [
   { name: 'types', command: ['tsc', '--noEmit'] },
   { name: 'types of the page', command: ['tsc', '--noEmit', '--project', 'dapp'] },

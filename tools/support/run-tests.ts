@@ -1,10 +1,9 @@
-// Runs files of node:test in the given order. `node --test` sorts them by name, which leaves a core idle while the
-// slowest ones finish.
+// Runs files of node:test with our reporter, and stops their processes when it is interrupted.
 import { run } from 'node:test'
 import { parseArgs } from 'node:util'
 import report from './reporter.ts'
 
-/** A file that hangs is stopped and named. A bundle can need five minutes on a busy machine. */
+/** A file that hangs is stopped and named. */
 const FILE_TIMEOUT_MS = 1_500_000
 
 /** The code that ships in a release, without the generated bindings. */

@@ -1,10 +1,7 @@
 /** What `npm run tool` starts: the file of each tool, and what it does. */
 export const TOOLS: Readonly<Record<string, readonly [file: string, about: string]>> = {
-  fuzz: ['test/operator/fuzz/main.ts', 'odd messages of producers, odd answers of clients'],
-  chaos: [
-    'test/operator/chaos/main.ts',
-    'a real cluster while everything around it fails; --soak: for hours, without failures',
-  ],
+  fuzz: ['test/fuzz/main.ts', 'odd messages of producers, odd answers of clients'],
+  chaos: ['test/chaos/main.ts', 'a real cluster while everything around it fails; --soak: for hours, without failures'],
   coverage: ['tools/contracts/coverage.ts', 'lines and branches of the contracts that tests reach'],
   mutate: ['tools/contracts/mutate.ts', 'small changes of the contracts that tests must notice'],
   slither: ['tools/contracts/slither.ts', 'static analysis of the contracts'],

@@ -1,5 +1,5 @@
 // The signer's process. It loads nothing of the command line or of the operator: each package here
-// could read the keys. test/operator/unit/app/signer/process.test.ts lists them.
+// could read the keys. test/integration/operator/app/signer/process.test.ts lists them.
 import '../unix-process.ts'
 import { getErrorMessage } from '../../../client/errors.ts'
 import { describeFileError } from '../../../ethereum/keys/file-errors.ts'

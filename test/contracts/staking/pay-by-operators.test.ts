@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
 import { hexToBytes, toAddress, toEpoch, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
-import { findRevertReason, type ParticipationArgs, type PayCase } from '../../operator/simulation/pay/payroll.ts'
-import { runPay } from '../../operator/simulation/pay/run.ts'
+import { findRevertReason, type ParticipationArgs, type PayCase } from '../../simulation/pay/payroll.ts'
+import { runPay } from '../../simulation/pay/run.ts'
 import { decodeRevert } from '../../support/network/checks.ts'
 import { NO_QUEUE, startNetwork } from '../../support/network/network.ts'
 

@@ -19,13 +19,8 @@ import type { OperatorKey } from '../../../operator/core/ports/signer.ts'
 import { DutyService, type DutyServicePorts } from '../../../operator/duties/service.ts'
 import type { DutyPool } from '../../../operator/duties/types.ts'
 import { NEWEST_PROTOCOL } from '../../../operator/protocol/state/protocols.ts'
-import { createRealCrypto, sha } from '../../operator/simulation/crypto.ts'
-import {
-  createDisk,
-  createGatedKey,
-  createProtectedSigner,
-  createUngatedKey,
-} from '../../operator/simulation/signer.ts'
+import { createRealCrypto, sha } from '../../simulation/crypto.ts'
+import { createDisk, createGatedKey, createProtectedSigner, createUngatedKey } from '../../simulation/signer.ts'
 import { getPeerSeed, oneCluster } from '../adapters/peers.ts'
 import { until } from '../adapters/wait.ts'
 

@@ -1,0 +1,282 @@
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, describe, it } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import type { OperatorKeys } from '../../../operator/app/account/keys.ts'
+import { listProducerDirs, mapProducerDirs } from '../../../operator/app/producer-dirs.ts'
+import { backUp } from '../../../operator/signer/backup.ts'
+import { readPublicKeys } from '../../../operator/signer/open.ts'
+import { rpcServer } from '../../support/adapters/json-rpc.ts'
+import { folderWithPassword } from '../../support/passwords.ts'
+import { openpools, openpoolsShared } from '../../support/processes/operator-process.ts'
+
+const NOWHERE = 'http://127.0.0.1:9'
+const SECRET = `0x${'5c'.repeat(32)}`
+const REGISTRY = `0x${'11'.repeat(20)}`
+
+const getFiles = (folder: string): string[] =>
+  readdirSync(folder, { recursive: true, withFileTypes: true }).flatMap((entry) =>
+    entry.isFile() ? [join(entry.parentPath, entry.name)] : [],
+  )
+
+const ADDRESS = ['--address', '/ip4/127.0.0.1/tcp/9000']
+
+describe('openpools', { concurrency: 2 }, () => {
+  const { folder, passwordFile } = folderWithPassword()
+  after(() => rmSync(folder, { recursive: true, force: true }))
+  const getKeys = (name: string): string[] => ['--data-dir', join(folder, name), '--password-file', passwordFile]
+  const getInit = (name: string): string[] => [
+    'init',
+    ...getKeys(name),
+    '--phrase-file',
+    join(folder, `${name}-phrase`),
+  ]
+  const network = ['--rpc-url', NOWHERE, '--registry', REGISTRY]
+
+  it('shows examples in its help', async () => {
+    const help = await openpools(['--help'])
+    assert.equal(help.status, 0)
+    for (const command of [
+      'init',
+      'register',
+      'run',
+      'status',
+      'ceremony',
+      'doctor',
+      'restore',
+      'add-bond',
+      'leave',
+      'signer',
+    ]) {
+      assert.match(help.stdout, new RegExp(`^ {2}${command}`, 'm'))
+      const own = await openpoolsShared([command, '--help'])
+      assert.equal(own.status, 0)
+      assert.match(own.stdout, new RegExp(`^  openpools ${command}`, 'm'), `no example for ${command}`)
+      assert.match(own.stdout, /env: OPENPOOLS_/)
+      if (command === 'init') assert.match(own.stdout, /at least 8\s+characters/)
+    }
+  })
+
+  it('prints its version and its commit', async () => {
+    const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly version: string }
+    const commit = await promisify(execFile)('git', ['rev-parse', '--short=8', 'HEAD']).catch(() => undefined)
+    const expected = commit === undefined ? `${version}\n` : `${version} (${commit.stdout.trim()})\n`
+    assert.deepEqual(await openpools(['--version']), { status: 0, stdout: expected, stderr: '' })
+  })
+
+  it('reports invalid flags in one sentence, and exits with status 1', async () => {
+    const cases: readonly (readonly [args: readonly string[], expected: RegExp])[] = [
+      [['restore'], /^openpools: required option '--data-dir <dir>' not specified\n.*run "openpools init"/],
+      [
+        ['restore', '--datadir', 'x'],
+        /^openpools: required option '--data-dir <dir>' not specified\n\('--datadir' is not understood here\)\n/,
+      ],
+      [
+        ['leave', '--owner-key-file', SECRET],
+        /^openpools: expected the path of a file, got a secret itself: (?!.*5c5c)/,
+      ],
+      [['dance'], /^openpools: unknown command 'dance'/],
+      [['unstake', '1'], /^openpools: required option '--rpc-url <url>' not specified\n.*openpools init/],
+      [['init', ...getKeys('a'), '--colour'], /^openpools: unknown option '--colour'/],
+      [
+        ['register', ...getKeys('a'), ...network, '--fund-operator', 'lots'],
+        /'--fund-operator <eth>' argument 'lots' is invalid\. Expected an/,
+      ],
+      [
+        ['register', ...getKeys('a'), ...network, ...ADDRESS],
+        /^openpools: who pays the bond\? Give --owner-key-file, or --print and --owner/,
+      ],
+      [
+        ['register', ...getKeys('a'), ...network, ...ADDRESS, '--print'],
+        /^openpools: whose is the bond\? Give --owner with --print/,
+      ],
+      [['leave', ...network], /^openpools: which producer\? Give --data-dir or --producer/],
+      [['leave', ...network, '--producer', '3'], /^openpools: the owner's key is needed: give --owner-key-file and/],
+      [
+        ['run', ...getKeys('a'), '--rpc-url', 'localhost'],
+        /'--rpc-url <url>' argument 'localhost' is invalid\. Expected a URL such as/,
+      ],
+      [['run', '--registry', '0x12'], /Expected an address \(0x and 40 hex digits\)/],
+      [['run', '--listen', ':9000'], /Expected a multiaddr without a peer id, such as/],
+      [['run', '--http-host', ''], /Expected an IP address or a host name without a port/],
+      [['run', '--http-port', '70000'], /Expected a TCP port from 1 to 65535/],
+      [['run', '--log-level', 'loud'], /Allowed choices are debug, info, warn, error/],
+      [
+        ['run', '--listen', '/ip4/0.0.0.0/tcp/0'],
+        /Expected a TCP port from 1 to 65535, got 0: others dial the port that was registered/,
+      ],
+      [
+        ['run', '--max-exit-fee', '0'],
+        /'--max-exit-fee <eth>' argument '0' is invalid\. Expected an amount of ETH above 0/,
+      ],
+      [['init', '--data-dir', ''], /'--data-dir <dir>' argument '' is invalid\. Expected a path/],
+      [
+        ['init', '--data-dir', passwordFile, '--password-file', passwordFile, '--phrase-file', join(folder, 'unused')],
+        /^openpools: expected a directory on the way to .*, there is a file/,
+      ],
+      [
+        ['init', '--data-dir', '/proc/x/y', '--password-file', passwordFile, '--phrase-file', join(folder, 'unused')],
+        // macOS has no /proc, and refuses to create it.
+        process.platform === 'linux'
+          ? /^openpools: cannot create a directory at \/proc\/x: its file system/
+          : /^openpools: .*\/proc/,
+      ],
+      [
+        ['init', '--data-dir', join(folder, 'z'), '--password-file', folder],
+        /^openpools: expected a password file at \/.*, there is a directory/,
+      ],
+      [[], /^Usage: openpools/],
+    ]
+    for (const [args, expected] of cases) {
+      const { status, stdout, stderr } = await openpoolsShared(args)
+      assert.equal(status, 1, `${args.join(' ')} ended with ${status}`)
+      assert.match(stderr, expected)
+      assert.equal(stdout, '')
+      assert.doesNotMatch(stderr, /\n\s+at /)
+    }
+  })
+
+  it('reads flags from the environment, and validates them the same way', async () => {
+    const { status, stderr } = await openpoolsShared(['run'], { OPENPOOLS_BEACON_URL: 'nowhere' })
+    assert.equal(status, 1)
+    assert.match(stderr, /'--beacon-url <url>' value 'nowhere' from env 'OPENPOOLS_BEACON_URL' is invalid/)
+    // An empty host would mean all interfaces.
+    const empty = await openpoolsShared(['run'], { OPENPOOLS_HTTP_HOST: '' })
+    assert.match(empty.stderr, /'--http-host <address>' value '' from env 'OPENPOOLS_HTTP_HOST' is invalid/)
+  })
+
+  it('generates keys only once, encrypted and readable only by their owner', async () => {
+    const made = await openpools([...getInit('b'), '--json'])
+    assert.equal(made.status, 0, made.stderr)
+    const [keys] = (JSON.parse(made.stdout) as { readonly producers: readonly OperatorKeys[] }).producers
+    assert.match(String(keys?.operator), /^0x[0-9a-f]{40}$/)
+    assert.match(String(keys?.signingKey), /^0x[0-9a-f]{96}$/)
+    for (const file of getFiles(join(folder, 'b')).filter((name) => name.endsWith('.json'))) {
+      assert.equal(statSync(file).mode & 0o777, 0o600, file)
+      assert.doesNotMatch(readFileSync(file, 'utf8'), /private|secret/i)
+    }
+    const before = getFiles(join(folder, 'b')).map((file) => readFileSync(file).toString('hex'))
+    const again = await openpools(['init', ...getKeys('b')])
+    assert.equal(again.status, 0)
+    assert.doesNotMatch(again.stdout, /recovery phrase/)
+    assert.deepEqual(
+      getFiles(join(folder, 'b')).map((file) => readFileSync(file).toString('hex')),
+      before,
+    )
+  })
+
+  it('generates the keys of several producers in one directory, adds more, and backs them up together', async () => {
+    const make = async (count: number) => {
+      const { status, stdout, stderr } = await openpools([
+        'init',
+        ...getKeys('many'),
+        '--count',
+        String(count),
+        '--phrase-file',
+        join(folder, 'phrase'),
+        '--light-kdf',
+        '--json',
+      ])
+      assert.equal(status, 0, stderr)
+      return (JSON.parse(stdout) as { readonly producers: readonly OperatorKeys[] }).producers.map(
+        ({ operator }) => operator,
+      )
+    }
+    const dataDir = join(folder, 'many')
+    const operatorsIn = (of: string) =>
+      listProducerDirs(of).map((producerDir) => readPublicKeys(producerDir).operatorAddress)
+    const two = await make(2)
+    assert.deepEqual([two.length, operatorsIn(dataDir)], [2, two])
+    const more = await make(3)
+    assert.deepEqual([more.slice(0, 2), more.length, operatorsIn(dataDir)], [two, 3, more])
+    assert.deepEqual(await make(1), more)
+    const other = folderWithPassword('another password')
+    const refused = await openpools([
+      'init',
+      '--data-dir',
+      dataDir,
+      '--password-file',
+      other.passwordFile,
+      '--count',
+      '4',
+    ])
+    rmSync(other.folder, { recursive: true })
+    assert.match(
+      refused.stderr,
+      /^openpools: .*many has keys with another password: give the --password-file that they were made with\n$/,
+    )
+    assert.deepEqual(operatorsIn(dataDir), more)
+    // Making more was interrupted.
+    mkdirSync(join(dataDir, 'producers', '4'))
+    for (const route of mapProducerDirs({ from: dataDir, to: join(folder, 'copy') })) await backUp(route)
+    assert.deepEqual(operatorsIn(join(folder, 'copy')), more)
+  })
+
+  it('resolves paths from the directory in which npm was run, and quotes them in the next command', async () => {
+    const project = fileURLToPath(new URL('../../../', import.meta.url))
+    mkdirSync(join(folder, 'my home'))
+    const flags = ['--data-dir', 'my pools', '--password-file=~/../password', '--phrase-file=my phrase', '--light-kdf']
+    const { stdout } = await promisify(execFile)(
+      'npm',
+      ['--prefix', project, 'run', '--silent', 'openpools', '--', 'init', ...flags],
+      {
+        cwd: folder,
+        env: { ...process.env, HOME: join(folder, 'my home') },
+      },
+    )
+    const made = join(folder, 'my pools')
+    assert.ok(readdirSync(made).includes('signer'))
+    assert.ok(stdout.includes(`\n  npm run openpools -- init --data-dir '${made}'\n`), stdout)
+  })
+
+  it('refuses passwords that are short or wrong', async () => {
+    const short = folderWithPassword('short')
+    const refused = await openpools(['init', '--data-dir', join(folder, 'c'), '--password-file', short.passwordFile])
+    assert.match(refused.stderr, /expected a password of at least 8 characters in the first line of .*, got 5/)
+    rmSync(short.folder, { recursive: true })
+    await openpools([...getInit('d'), '--light-kdf'])
+    const other = folderWithPassword('another password')
+    const flags = ['--data-dir', join(folder, 'd'), '--password-file', other.passwordFile, ...network]
+    const wrong = await openpools(['run', ...flags, '--beacon-url', NOWHERE])
+    rmSync(other.folder, { recursive: true })
+    assert.equal(wrong.status, 1)
+    assert.match(wrong.stderr, /^openpools: the password does not open /)
+  })
+
+  it('does not run without keys, and does not register if the node is unreachable', async () => {
+    const none = await openpools(['run', ...getKeys('e'), ...network, '--beacon-url', NOWHERE])
+    assert.equal(none.status, 1)
+    assert.match(none.stderr, /^openpools: expected keys in .*, found none: make them with "openpools init"/)
+    await openpools([...getInit('f'), '--light-kdf'])
+    const owner = ['--owner-key-file', join(folder, 'none'), '--owner-password-file', passwordFile]
+    const nobody = await openpools(['register', ...getKeys('f'), ...network, ...owner, ...ADDRESS])
+    assert.equal(nobody.status, 1)
+    assert.match(nobody.stderr, /^openpools: no execution client answers at http:\/\/127\.0\.0\.1:9/)
+    // On mainnet the others are elsewhere.
+    const mainnet = rpcServer({ eth_chainId: () => '0x1' })
+    await mainnet.start()
+    const chain = ['--rpc-url', mainnet.url, '--registry', REGISTRY]
+    const unreachable = await openpools(['register', ...getKeys('f'), ...chain, ...owner, ...ADDRESS])
+    await mainnet.stop()
+    assert.match(
+      unreachable.stderr,
+      /^openpools: \/ip4\/127\.0\.0\.1\/tcp\/9000 can be dialed only from its own network/,
+    )
+  })
+
+  it('reports that the operator is unreachable', async () => {
+    const { status, stderr } = await openpoolsShared(['status', '--url', NOWHERE])
+    assert.equal(status, 1)
+    assert.match(stderr, /^openpools: expected a running operator at http:\/\/127\.0\.0\.1:9, nobody answers: /)
+    assert.match(
+      stderr,
+      /wait for its signer: see its log\. Otherwise start it with "openpools run", or give its --url\n$/,
+    )
+    // `fetch` itself refuses this port.
+    const blocked = await openpoolsShared(['status', '--url', 'http://127.0.0.1:1'])
+    assert.match(blocked.stderr, /nobody answers: HTTP is not spoken at this port/)
+  })
+})

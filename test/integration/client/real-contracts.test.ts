@@ -1,0 +1,211 @@
+import assert from 'node:assert/strict'
+import { after, before, beforeEach, describe, it } from 'node:test'
+import { parseEther } from 'ethers'
+import { getEpochStartTime } from '../../../client/epochs.ts'
+import { computeGains, getMovements, getPriceHistory } from '../../../client/history.ts'
+import { getLatestView, type Network, openNetwork } from '../../../client/network.ts'
+import { getPoolStates, getPoolsAndProducers } from '../../../client/pool-lifecycle.ts'
+import { getClaimablePay, getPaidTerms, getPoolTerms } from '../../../client/producers.ts'
+import { computeReserves, getLastBalanceProof } from '../../../client/proof-of-reserves.ts'
+import { computeExitFee, computeLossCover, getOverview, getWithdrawalRequests } from '../../../client/queries.ts'
+import { checkDeposit, explainError } from '../../../client/refusals.ts'
+import { type ServedNetwork, serveNetwork } from '../../browser/support/network.ts'
+import { deploySafes } from '../../browser/support/safe.ts'
+import { at } from '../../support/at.ts'
+import { SMALL } from '../../support/network/network.ts'
+
+const ETH = parseEther('1')
+const DAY = 86_400
+
+describe('the client against the real contracts', () => {
+  let chain: ServedNetwork
+  let network: Network
+  let restore: () => Promise<void>
+
+  before(async () => {
+    chain = await serveNetwork({ parameters: { ...SMALL, maxPoolSize: 96n * ETH }, pools: 3 })
+    network = await openNetwork(chain.provider, chain.addresses.registry)
+    restore = await chain.save()
+  })
+  beforeEach(() => restore())
+  after(() => chain?.close())
+
+  async function readState() {
+    const view = await getLatestView(network)
+    return { view, seen: await getOverview(network, view) }
+  }
+  /** Returns the client's prediction for a deposit, and its explanation of the contract's real revert. */
+  async function getRefusals(amount: bigint) {
+    const { seen: overview } = await readState()
+    const sent = chain.provider.call({
+      to: chain.addresses.stakingPool,
+      data: '0xd0e30db0',
+      value: amount,
+      from: chain.staker.address,
+    })
+    return [checkDeposit(network, overview, amount), await sent.then(() => undefined, explainError)] as const
+  }
+
+  it('getPoolStates and getPoolsAndProducers return the same stages and amounts', async () => {
+    await chain.stake(192n * ETH)
+    await chain.makePools()
+    await chain.requestPool()
+    const { view, seen: overview } = await readState()
+    const states = await getPoolStates(view)
+    const stages = ['indexed', 'indexed', 'indexed', 'deposited', 'requested']
+    assert.deepEqual(
+      states,
+      stages.map((stage, index) => ({ id: index + 1, stage, sent: 96n * ETH })),
+    )
+    assert.deepEqual(
+      (await getPoolsAndProducers(network, view, overview)).pools.map(({ id, stage, sent }) => ({ id, stage, sent })),
+      states,
+    )
+    assert.equal(overview.allocatedEther, 96n * ETH)
+  })
+
+  it('computeExitFee is exact, and a request is ready only after a proof that is minRequestAge later', async () => {
+    await chain.stake(10n * ETH)
+    await chain.request(ETH)
+    const stageNow = async () => {
+      const { view, seen: overview } = await readState()
+      return at(await getWithdrawalRequests(view, overview, chain.staker.address), 0)
+    }
+    await chain.proveBalances()
+    assert.equal((await stageNow()).stage, 'awaitingProof')
+    await chain.wait({ seconds: network.minRequestAge })
+    await chain.proveBalances()
+    const { stage, claimable } = await stageNow()
+    assert.deepEqual([stage, claimable], ['ready', ETH - computeExitFee(network, ETH)])
+    const { view, seen: overview } = await readState()
+    const moved = await getMovements(network, view, chain.staker.address)
+    const rows = computeGains(await getPriceHistory(view), moved, overview)
+    const netDeposits = moved.reduce((sum, { amount = 0n }) => sum + (amount > 0n ? amount : 0n), 0n)
+    const earned = rows.reduce((sum, { gain, exitFee }) => sum + gain - exitFee, 0n)
+    assert.equal(netDeposits + earned, claimable + (await chain.stakingPool.balanceOf(chain.staker)))
+  })
+
+  it('checkDeposit and the contract give the same reason above maxDeposit and for a stale price', async () => {
+    const { maxDeposit } = (await readState()).seen
+    assert.deepEqual(await getRefusals(maxDeposit), [undefined, undefined])
+    const [before, after] = await getRefusals(maxDeposit + ETH)
+    assert.match(before ?? '', /can be staked now/)
+    assert.equal(after, before)
+    await chain.wait({ seconds: network.staleAfter + DAY })
+    for (const message of await getRefusals(ETH)) assert.match(message ?? '', /^The price is stale/)
+  })
+
+  it('checkDeposit and the contract give the same reason during a slashing pause', async () => {
+    for (const poolId of [1, 2, 3]) chain.beacon.slash(await chain.pools.publicKey(poolId))
+    await chain.wait({ epochs: 1 })
+    await chain.reportAll()
+    await chain.proveBalances()
+    assert.equal((await readState()).seen.isSlashingPaused, true)
+    for (const message of await getRefusals(ETH)) assert.match(message ?? '', /^A slashing pause is active/)
+  })
+
+  it('computeLossCover is the loss from which stakers lose', async () => {
+    const lose = async (amount: bigint) => {
+      await chain.stake(amount)
+      const before = await chain.stakingPool.balanceOf(chain.staker)
+      await chain.earn(-amount)
+      return before - (await chain.stakingPool.balanceOf(chain.staker))
+    }
+    await chain.proveBalances()
+    const cover = computeLossCover((await readState()).seen)
+    assert.ok((await lose(cover - ETH / 100n)) <= 0n)
+    await restore()
+    assert.ok((await lose(cover + ETH / 100n)) > 0n)
+  })
+
+  it('termEnd is when a draw becomes possible, and getPaidTerms returns each member’s pay', async () => {
+    const first = await readState()
+    const { termEnd = 0, members } = at((await getPoolsAndProducers(network, first.view, first.seen)).pools, 0)
+    await chain.advance({ seconds: termEnd - chain.ethereum.now - 600 })
+    await assert.rejects(chain.clusters.requestDraw(1), /TooEarly/)
+    await chain.wait({ seconds: termEnd - chain.ethereum.now })
+    await chain.rotate(1, { participation: [10_000, 9_750, 10_000, 10_000] })
+    const { view, seen: overview } = await readState()
+    const [term, ...others] = await getPaidTerms(network, view, overview, at(members, 1))
+    assert.deepEqual([term?.poolId, term?.participation, others], [1, 0.975, []])
+    const missing = (term?.ether ?? 0n) - (await getClaimablePay(view, overview, at(members, 1))).ether
+    assert.ok((term?.ether ?? 0n) > 0n && missing >= 0n && missing <= 2n, `${missing} wei differ`)
+    const [paid] = await getPoolTerms(network, view, overview, 1)
+    assert.deepEqual(paid?.members[1], { producerId: members[1], participation: 0.975, ether: term?.ether })
+    const nonMember = [1, 2, 3, 4, 5, 6].find((id) => !members.includes(id)) ?? 0
+    assert.deepEqual(await getPaidTerms(network, view, overview, nonMember), [])
+    // Cached events of a reorganized chain are dropped.
+    await restore()
+    await chain.networkHelpers.mine(view.block.number - first.view.block.number + 1)
+    const later = await readState()
+    assert.deepEqual(await getPaidTerms(network, later.view, later.seen, at(members, 1)), [])
+  })
+
+  async function readReserves() {
+    const { view, seen: overview } = await readState()
+    const proof = (await getLastBalanceProof(network, view, overview)) ?? assert.fail('expected a balance proof')
+    const { netDeposits } = await chain.stakingPool.cashPosition()
+    return { count: proof, seen: overview, netDeposits, sums: computeReserves(proof, overview, netDeposits) }
+  }
+
+  it('getLastBalanceProof reads each balance from overlapping calls, and computeReserves finds no difference', async () => {
+    await chain.advance({ epochs: 3 })
+    await chain.stake(100n * ETH)
+    await chain.makePools()
+    await chain.addRewards(ETH)
+    await chain.wait({ epochs: 1 })
+    const id = await chain.snapshot()
+    const { state } = await chain.ethereum.stateAt((await chain.accounting.getSnapshot(id)).timestamp)
+    await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 1, 2)))
+    await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 2)))
+    await chain.stake(5n * ETH)
+    const { count: proof, seen: overview, netDeposits, sums } = await readReserves()
+    const balanceOf = async (poolId: number) => {
+      const index = Number((await chain.pools.pool(poolId)).validator)
+      return (
+        Buffer.from(at(state.balances([index]).leaves, 0).slice(2), 'hex').readBigUInt64LE(8 * (index % 4)) * 10n ** 9n
+      )
+    }
+    assert.deepEqual(
+      proof.pools.map(({ kind, amount }) => [kind, amount]),
+      [...(await Promise.all([1, 2, 3].map(balanceOf))).map((amount) => ['validator', amount]), ['deposit', 96n * ETH]],
+    )
+    assert.deepEqual(
+      [proof.transactions.length, sums.proven, sums.since, sums.difference],
+      [2, proof.assets, 5n * ETH, 0n],
+    )
+    assert.ok(overview.reserve > 0n)
+    assert.equal(
+      computeReserves({ ...proof, pools: proof.pools.slice(0, 3) }, overview, netDeposits).difference,
+      -96n * ETH,
+    )
+  })
+
+  it('getLastBalanceProof ignores calldata that went to another contract', async () => {
+    const owner = await chain.createUser(ETH)
+    const safe = await (await deploySafes(owner))(owner)
+    await chain.ethereum.mine()
+    const id = await chain.snapshot()
+    await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 1, 1)))
+    const { to, data } = await chain.accounting.proveBalances.populateTransaction(
+      ...(await chain.buildProofArgs(id, 2)),
+    )
+    await safe.propose([{ to, data }])
+    await safe.execute()
+    const { count: proof, sums } = await readReserves()
+    assert.deepEqual(
+      proof.pools.map(({ kind }) => kind),
+      ['validator', 'unread', 'unread'],
+    )
+    assert.deepEqual([sums.unread / ETH, sums.difference], [192n, 0n])
+  })
+
+  it('getEpochStartTime agrees with the Clock contract', async () => {
+    const { anchor } = (await readState()).seen
+    assert.equal(anchor.epoch, Number(await chain.clock.epoch()))
+    assert.equal(
+      getEpochStartTime(anchor, anchor.epoch + 10),
+      chain.ethereum.getSlotTime((anchor.epoch + 10) * network.slotsPerEpoch),
+    )
+  })
+})

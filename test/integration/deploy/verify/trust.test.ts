@@ -1,0 +1,146 @@
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, it, type TestContext } from 'node:test'
+import { genesisData, networksChainConfig } from '@lodestar/config/networks'
+import { mainnetPreset } from '@lodestar/params/presets/mainnet'
+import { hexlify, JsonRpcProvider, toQuantity, Wallet } from 'ethers'
+import { network } from 'hardhat'
+import { deployNetwork, prepareNetwork } from '../../../../deploy/deploy.ts'
+import { KNOWN_CHAINS } from '../../../../deploy/known-chains.ts'
+import { readParameters } from '../../../../deploy/parameters.ts'
+import { CONTRACT_NAMES } from '../../../../deploy/plan.ts'
+import { countDeployed } from '../../../../deploy/unfinished.ts'
+import { assertTrusted } from '../../../../deploy/verify/trust.ts'
+import { createKeys } from '../../../../operator/app/account/keys.ts'
+import { serveRpc } from '../../../support/chain/rpc-server.ts'
+import { openpools, openpoolsShared } from '../../../support/processes/operator-process.ts'
+import { createTempDir } from '../../../unit/operator/signer/support.ts'
+
+const chain = KNOWN_CHAINS.get(1n) ?? assert.fail()
+const parameters = readParameters('mainnet')
+const THIEF = `0x${'11'.repeat(20)}`
+
+async function startChain(test: TestContext, chainId: number) {
+  const connection = await network.create({ override: { chainId, initialDate: '2026-11-20T12:00:00Z' } })
+  const { url, close } = await serveRpc(connection)
+  const provider = new JsonRpcProvider(url, undefined, { staticNetwork: true, cacheTimeout: -1, pollingInterval: 20 })
+  test.after(() => {
+    provider.destroy()
+    close()
+  })
+  const signer = new Wallet(Wallet.createRandom().privateKey, provider)
+  await provider.send('hardhat_setBalance', [signer.address, toQuantity(10n ** 21n)])
+  const deploy = async (changes: Partial<Parameters<typeof deployNetwork>[0]> = {}) =>
+    (await deployNetwork({ signer, chain, parameters, ...changes })).addresses
+  return { url, provider, signer, deploy }
+}
+
+describe('assertTrusted', () => {
+  it('uses the same chain constants as Lodestar', () => {
+    const facts = (['mainnet', 'hoodi'] as const).map((name) => {
+      const config = networksChainConfig[name]
+      const known = {
+        genesisTime: BigInt(genesisData[name].genesisTime),
+        secondsPerSlot: BigInt(config.SLOT_DURATION_MS / 1_000),
+        slotsPerEpoch: BigInt(mainnetPreset.SLOTS_PER_EPOCH),
+        epochsPerHistoricalVector: BigInt(mainnetPreset.EPOCHS_PER_HISTORICAL_VECTOR),
+        epochsPerSlashingsVector: BigInt(mainnetPreset.EPOCHS_PER_SLASHINGS_VECTOR),
+        shardCommitteePeriod: BigInt(config.SHARD_COMMITTEE_PERIOD),
+        pendingPartialWithdrawalsLimit: BigInt(mainnetPreset.PENDING_PARTIAL_WITHDRAWALS_LIMIT),
+        genesisForkVersion: hexlify(config.GENESIS_FORK_VERSION),
+        genesisValidatorsRoot: genesisData[name].genesisValidatorsRoot,
+        depositContract: hexlify(config.DEPOSIT_CONTRACT_ADDRESS),
+      }
+      return [BigInt(config.DEPOSIT_CHAIN_ID), known] as const
+    })
+    assert.deepEqual(KNOWN_CHAINS, new Map(facts))
+  })
+
+  it('accepts a resumed deployment on mainnet, and rejects one with other constants or parameters', async (test) => {
+    const { provider, signer, deploy } = await startChain(test, 1)
+    const request = { provider, deployer: signer.address, chain, parameters }
+    const whole = await prepareNetwork(request)
+    const { registry } = await deploy({ prepared: { ...whole, creations: whole.creations.slice(0, 5) } })
+    await assert.rejects(assertTrusted(provider, { registry }), { code: 'NOT_VERIFIED' })
+    const other = { ...parameters, minProducers: parameters.minProducers + 1n }
+    assert.equal(await countDeployed({ ...request, parameters: other }), 0)
+    const prepared = await prepareNetwork({ ...request, deployed: await countDeployed(request) })
+    assert.equal(prepared.creations.length, CONTRACT_NAMES.length - 5)
+    await deploy({ prepared })
+    assert.match(await assertTrusted(provider, { registry }), /parameters of mainnet/)
+    assert.equal(await countDeployed(request), 0)
+
+    const forged = await deploy({ chain: { ...chain, depositContract: THIEF }, parameters: other })
+    await assert.rejects(
+      assertTrusted(provider, { registry: forged.registry, testChain: 1n }),
+      /: depositContract, minProducers$/,
+    )
+  })
+
+  it('accepts the code alone from a client with pruned history, but only if the caller allows it', async (test) => {
+    const { provider, deploy } = await startChain(test, 1)
+    const { registry, producers } = await deploy()
+    const send = provider.send.bind(provider)
+    test.mock.method(provider, 'send', async (method: string, params: unknown[]) =>
+      method === 'eth_getBlockByNumber' && params[1] === true ? null : send(method, params),
+    )
+    await assert.rejects(assertTrusted(provider, { registry }), { code: 'HISTORY_PRUNED' })
+    assert.match(await assertTrusted(provider, { registry, allowPrunedHistory: true }), /parameters are unchecked/)
+
+    await provider.send('hardhat_setCode', [producers, `${await provider.getCode(producers)}00`])
+    await assert.rejects(assertTrusted(provider, { registry, allowPrunedHistory: true }), { code: 'NOT_VERIFIED' })
+  })
+
+  it('rejects a deployment on an unknown chain, unless that is declared a test chain', async (test) => {
+    const { provider, deploy } = await startChain(test, 8_453)
+    const { registry } = await deploy()
+    await assert.rejects(
+      assertTrusted(provider, { registry, testChain: 7n }),
+      /does not know chain 8453.*--test-chain 8453/,
+    )
+    assert.match(await assertTrusted(provider, { registry, testChain: 8_453n }), /chain for tests/)
+  })
+
+  it('stops every command if one contract has foreign code, even on a local chain', async (test) => {
+    const { url, provider, signer, deploy } = await startChain(test, 31_337)
+    const addresses = await deploy()
+    // It answers all calls like the real one, and so passes every simulation.
+    await provider.send('hardhat_setCode', [addresses.producers, `${await provider.getCode(addresses.producers)}00`])
+    const folder = createTempDir(test)
+    const dataDir = join(folder, 'data')
+    const passwordFile = join(folder, 'password')
+    const keyFile = join(folder, 'key')
+    writeFileSync(passwordFile, 'correct horse 1')
+    writeFileSync(keyFile, signer.privateKey)
+    await createKeys({ dataDir, passwordFile, count: 1, lightKdf: true })
+    const env = {
+      OPENPOOLS_RPC_URL: url,
+      OPENPOOLS_REGISTRY: addresses.registry,
+      OPENPOOLS_DATA_DIR: dataDir,
+      OPENPOOLS_PASSWORD_FILE: passwordFile,
+      OPENPOOLS_KEY_FILE: keyFile,
+    }
+    const nonce = await signer.getNonce()
+    const refusal = /send no ETH to the deployment .*: producers$/m
+    for (const line of [
+      'init',
+      `register --yes --owner-key-file ${keyFile}`,
+      `register --print --owner ${signer.address}`,
+      'add-bond --yes --producer 1',
+      'add-bond --print --producer 1',
+      'stake --yes 1',
+      'stake --print 1',
+      'wrap --yes 1',
+      'cdt lock --yes 1',
+      'rescue --yes --beacon-url http://127.0.0.1:9',
+      `page --write ${join(folder, 'page')}`,
+    ]) {
+      const { status, stdout, stderr } = await openpoolsShared(line.split(' '), env)
+      assert.deepEqual([status, stdout], [1, ''], line)
+      assert.match(stderr, refusal, line)
+    }
+    assert.match((await openpools(['doctor', '--beacon-url', 'http://127.0.0.1:9'], env)).stdout, refusal)
+    assert.equal(await signer.getNonce(), nonce)
+  })
+})

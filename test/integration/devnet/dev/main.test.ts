@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict'
+import { type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process'
+import { createInterface } from 'node:readline'
+import { after, before, describe, it } from 'node:test'
+import { parseEnv, promisify } from 'node:util'
+import { parseEther } from 'ethers'
+import { createCleanEnv } from '../../../../devnet/scenario/processes.ts'
+
+describe('npm run dev', () => {
+  let dev: ChildProcessWithoutNullStreams
+  let lines: AsyncIterator<string>
+  let pageUrl = ''
+  let variables: NodeJS.Dict<string> = {}
+
+  /** Reads the output up to the next line that matches, and returns the pattern's first group. */
+  async function readUntil(pattern: RegExp): Promise<string> {
+    for (;;) {
+      const { done, value } = await lines.next()
+      assert.ok(!done, `the output ended before a line matched ${pattern}`)
+      const match = pattern.exec(value)
+      if (match !== null) return match[1] ?? ''
+    }
+  }
+
+  async function runCli(...args: readonly string[]) {
+    const env = { ...createCleanEnv(), ...variables }
+    const { stdout } = await promisify(execFile)(process.execPath, ['cli/main.ts', ...args, '--json'], { env })
+    return JSON.parse(stdout) as { readonly address: string; readonly balance: string; readonly amount: string }
+  }
+
+  async function readPriceAfter(command: string): Promise<number> {
+    dev.stdin.write(`${command}\n`)
+    return Number(await readUntil(/1 wbETH = (\S+) ETH/))
+  }
+
+  before(async () => {
+    dev = spawn(process.execPath, ['devnet/dev/main.ts', '--port', '0', '--page-port', '0'])
+    dev.stderr.pipe(process.stderr)
+    lines = createInterface({ input: dev.stdout })[Symbol.asyncIterator]()
+    pageUrl = await readUntil(/web page +(\S+)/)
+    variables = parseEnv((await readUntil(/export (.*)/)).replaceAll(' OPENPOOLS_', '\nOPENPOOLS_'))
+    await readUntil(/^Ready/)
+  })
+  after(() => dev.kill())
+
+  it('serves the web page for the network of its export line', async () => {
+    const network = (await (await fetch(`${pageUrl}network.json`)).json()) as { readonly registry: string }
+    assert.equal(network.registry, variables.OPENPOOLS_REGISTRY)
+  })
+
+  it('lets the CLI stake, withdraw and claim with only the exported variables, and pays the request by itself', async () => {
+    const { address } = await runCli('stake', '1', '--yes')
+    assert.ok(BigInt((await runCli('balance', address)).balance) > parseEther('0.999'))
+
+    await runCli('withdraw', '0.5', '--yes')
+    await readUntil(/^paid the withdrawal requests/)
+    assert.ok(BigInt((await runCli('claim', '--yes')).amount) > parseEther('0.499'))
+  })
+
+  it('raises the price after "skip", and lowers it after a "lose" that exceeds the bonds', async () => {
+    const initial = await readPriceAfter('gain 0')
+    assert.ok(initial > 1, 'the history has earned rewards')
+    const afterSkip = await readPriceAfter('skip 2')
+    assert.ok(afterSkip > initial)
+    assert.ok((await readPriceAfter('lose 200')) < afterSkip)
+  })
+
+  it('brings the bonds back to 32 times 4 ETH after "lose" and "rebond"', async () => {
+    await readPriceAfter('lose 50')
+    dev.stdin.write('rebond\n')
+    assert.ok(Number(await readUntil(/bonds (\S+) ETH/)) > 127.9)
+  })
+
+  it('lists its commands if it does not know the typed one', async () => {
+    dev.stdin.write('gain much\n')
+    await readUntil(/^expected one of/)
+  })
+})

@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict'
+import { after, afterEach, before, describe, it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { computeAddress, HDNodeWallet, type JsonRpcProvider, type Provider, parseEther } from 'ethers'
+import { TEST_KEY } from '../../../../client/local-chain.ts'
+import { waitForReceipt } from '../../../../client/rpc/receipt.ts'
+import { MNEMONIC } from '../../../../devnet/chain/execution/constants.ts'
+import { connectProvider } from '../../../../ethereum/execution/provider.ts'
+import { broadcast, sign } from '../../../../ethereum/transactions/broadcast.ts'
+import { assertBalance, transact } from '../../../../ethereum/transactions/transact.ts'
+import { explain } from '../../../../upkeep/contracts/revert.ts'
+import { startTestExecution, type TestExecution } from '../../../support/adapters/execution.ts'
+import { createFaultyProxy, type RpcFault } from '../../../support/adapters/faulty-proxy.ts'
+import type { TestServer } from '../../../support/adapters/http.ts'
+
+const INDEXING = { code: -32_000, message: 'transaction indexing is in progress' }
+const value = parseEther('1')
+
+it('assertBalance refuses the public test account unless the chain is local', async () => {
+  const check = (chainId: bigint) => {
+    const provider = { getNetwork: async () => ({ chainId }), getBalance: async () => value } as unknown as Provider
+    return assertBalance({ provider, address: computeAddress(TEST_KEY), value })
+  }
+  await check(31_337n)
+  await assert.rejects(check(1n), { code: 'TEST_KEY' })
+})
+
+describe('transact on a real execution client, over an unreliable connection', () => {
+  let execution: TestExecution
+  let proxy: TestServer
+  let provider: JsonRpcProvider
+  let wallet: HDNodeWallet
+  let tip: string
+  let faults: Readonly<Record<string, RpcFault[]>> = {}
+
+  const mine = async (): Promise<void> => {
+    tip = await execution.build(tip)
+  }
+  /** Blocks come until it is over, the first after some looks for a receipt. */
+  const whileMining = async <T>(sending: Promise<T>): Promise<T> => {
+    const isOver = sending.then(
+      () => true,
+      () => true,
+    )
+    while (!(await Promise.race([isOver, sleep(1_500, false)]))) await mine()
+    return sending
+  }
+
+  before(async () => {
+    execution = await startTestExecution()
+    tip = execution.genesis
+    proxy = createFaultyProxy(execution.url, (method) => faults[method]?.shift())
+    await proxy.start()
+    provider = await connectProvider(proxy.url)
+    wallet = HDNodeWallet.fromPhrase(MNEMONIC).connect(provider)
+  })
+  afterEach(() => {
+    faults = {}
+  })
+  after(async () => {
+    provider?.destroy()
+    await proxy?.stop()
+    await execution?.stop()
+  })
+
+  const cases: Readonly<Record<string, Readonly<Record<string, RpcFault[]>>>> = {
+    'the response to the broadcast is lost': { eth_sendRawTransaction: ['unanswered'] },
+    'the broadcast is lost': { eth_sendRawTransaction: ['unheard'] },
+    'another request fails meanwhile': { eth_blockNumber: ['unheard', 'unheard', 'unheard'] },
+    'the receipt is not available yet': { eth_getTransactionReceipt: [INDEXING, 'unheard', INDEXING] },
+  }
+  for (const [condition, expected] of Object.entries(cases)) {
+    it(`transfers exactly once if ${condition}`, async () => {
+      const to = HDNodeWallet.createRandom().address
+      faults = expected
+      const { status } = await whileMining(transact(wallet, { to, value }))
+      assert.equal(status, 1)
+      assert.equal(await provider.getBalance(to), value)
+      await mine()
+      assert.equal(await provider.getBalance(to), value)
+    })
+  }
+
+  it('throws the client’s message if it rejects the transaction', async () => {
+    const rejection = { code: -32_000, message: 'txpool is full' }
+    faults = { eth_sendRawTransaction: [rejection, rejection, rejection] }
+    const nonce = await wallet.getNonce('pending')
+    await assert.rejects(transact(wallet, { to: wallet.address, value }), (error) => {
+      assert.equal(explain(error), 'the execution client refused: txpool is full')
+      return true
+    })
+    assert.equal(await wallet.getNonce('pending'), nonce)
+  })
+
+  it('names the hash in any error after the broadcast', async () => {
+    const hash = await broadcast(provider, await sign(wallet, { to: wallet.address, value, gasLimit: 21_000n }))
+    faults = { eth_getTransactionReceipt: Array.from({ length: 100 }, () => INDEXING) }
+    await assert.rejects(waitForReceipt(provider, hash, { timeoutMs: 500 }), {
+      code: 'NOT_INCLUDED',
+      message: new RegExp(
+        `^transaction ${hash} was sent, .*indexing is in progress\\).* look for it before you try again$`,
+      ),
+    })
+    await mine()
+  })
+
+  it('prints the hash to a user at a terminal before the inclusion', async () => {
+    const notification = Promise.withResolvers<string>()
+    const sending = transact(
+      wallet,
+      { to: wallet.address, value },
+      { isInteractive: true, notify: notification.resolve },
+    )
+    const sentence = await notification.promise
+    await mine()
+    assert.equal(sentence, `transaction ${(await sending).hash} is sent: waiting for a block`)
+  })
+})

@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { it } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { CAN_MOUNT, onSmallDisk } from '../../../../support/processes/small-disk.ts'
+import { createTempDir } from '../../../../unit/operator/signer/support.ts'
+
+it('a signer process survives a full disk, and signs again when there is space', {
+  skip: !CAN_MOUNT && 'mounting needs Linux with user namespaces',
+}, async (test) => {
+  const script = fileURLToPath(new URL('../../../../support/processes/full-disk.ts', import.meta.url))
+  const folder = createTempDir(test)
+  const command = [process.execPath, '--disable-warning=ExperimentalWarning', script, folder]
+  const { stdout } = await promisify(execFile)(...onSmallDisk(folder, command))
+  assert.deepEqual(stdout.trim().split('\n'), ['signed', 'CANNOT_WRITE', 'signed'])
+})

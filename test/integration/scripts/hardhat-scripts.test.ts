@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { promisify } from 'node:util'
+import { computeAddress } from 'ethers'
+import { TEST_KEY } from '../../../client/local-chain.ts'
+import { type ServedTestNetwork, serveTestNetwork } from '../../support/network/served-test-network.ts'
+
+const HARDHAT_CHAIN_ID = 31_337
+
+describe('scripts for Hardhat', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'open-pools-scripts-'))
+  const keyFile = join(directory, 'key')
+  let network: ServedTestNetwork
+
+  before(async () => {
+    writeFileSync(keyFile, TEST_KEY, { mode: 0o600 })
+    network = await serveTestNetwork(HARDHAT_CHAIN_ID)
+  })
+  after(async () => {
+    await network?.close()
+    rmSync(directory, { recursive: true })
+  })
+
+  /** Runs Node with the variables that `npm run dev` prints. Rejects if it fails. */
+  async function runNode(args: readonly string[], variables: Readonly<Record<string, string>> = {}): Promise<string> {
+    const env = {
+      PATH: process.env.PATH,
+      HOME: process.env.HOME,
+      OPENPOOLS_RPC_URL: network.url,
+      OPENPOOLS_REGISTRY: network.addresses.registry,
+      OPENPOOLS_KEY_FILE: keyFile,
+      ...variables,
+    }
+    return (await promisify(execFile)(process.execPath, args, { env })).stdout
+  }
+
+  const runScript = (name: string, networkName: string, variables?: Readonly<Record<string, string>>) =>
+    runNode(
+      ['node_modules/.bin/hardhat', 'run', '--no-compile', `scripts/${name}.ts`, '--network', networkName],
+      variables,
+    )
+
+  it('stake.ts, withdraw.ts and claim.ts take a stake in and out on localhost', async () => {
+    const staked = await runScript('stake', 'localhost', { AMOUNT: '2' })
+    assert.ok(staked.includes(`Staked 2.0 ETH. ${computeAddress(TEST_KEY)} now holds 2.0 bETH.`), staked)
+    assert.match(await runScript('withdraw', 'localhost'), /Request 1 for 1\.999 ETH is queued/)
+    await network.payRequests()
+    assert.match(await runScript('claim', 'localhost'), /Claimed 1\.999 ETH of request 1/)
+  })
+
+  it('stake.ts on the network "fork" sends nothing to the forked chain', async () => {
+    const blockNumber = await network.provider.getBlockNumber()
+    assert.match(await runScript('stake', 'fork'), /Staked 1\.0 ETH/)
+    assert.equal(await network.provider.getBlockNumber(), blockNumber)
+  })
+
+  it('test:fork passes on a fork of the chain in OPENPOOLS_RPC_URL, and sends nothing to it', async () => {
+    const blockNumber = await network.provider.getBlockNumber()
+    const output = await runNode(['test/fork/staking.ts'])
+    assert.ok(output.includes(`a fork of block ${blockNumber}`), output)
+    assert.equal(await network.provider.getBlockNumber(), blockNumber)
+  })
+})

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { describe, it } from 'node:test'
+import { TOOLS } from '../../../tools/support/tools.ts'
+
+type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
+
+const typed = (name: string): string => (name in TOOLS ? `npm run tool -- ${name}` : `npm run ${name} --`)
+
+function run(script: string, args: readonly string[]): Promise<Ended> {
+  return new Promise((resolve) => {
+    execFile(process.execPath, [...script.split(' '), ...args], (error, stdout, stderr) =>
+      resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
+    )
+  })
+}
+
+const SCRIPTS: Readonly<Record<string, string>> = {
+  build: 'tools/build.ts',
+  lint: 'tools/lint.ts',
+  prove: 'tools/prove/main.ts',
+  test: 'tools/test.ts',
+  format: 'tools/format.ts',
+  gas: 'tools/tool.ts gas',
+  mutate: 'tools/tool.ts mutate',
+  coverage: 'tools/tool.ts coverage',
+  slither: 'tools/tool.ts slither',
+  tool: 'tools/tool.ts',
+  docs: 'tools/docs/main.ts',
+  simulate: 'test/simulation/main.ts',
+}
+
+describe('tools', { concurrency: 2 }, () => {
+  for (const [name, script] of Object.entries(SCRIPTS)) {
+    it(`${name} only prints its help for --help, and an error for an unknown flag`, async () => {
+      const help = await run(script, ['--help'])
+      assert.deepEqual([help.code, help.stderr], [0, ''])
+      assert.ok(help.stdout.length > 0 && help.stdout.length < 3_000)
+      assert.doesNotMatch(help.stdout, /^(ok|FAIL) /m)
+      const bogus = await run(script, ['--bogus'])
+      assert.deepEqual([bogus.code, bogus.stdout], [1, ''])
+      assert.equal(bogus.stderr, `${name}: Unknown option '--bogus'\nSee ${typed(name)} --help.\n`)
+    })
+  }
+
+  for (const [name, args, reason] of [
+    ['mutate', ['--size', 'many'], '--size: expected a whole number from 1, got many'],
+    ['mutate', ['--size', '0'], '--size: expected a whole number from 1, got 0'],
+    ['mutate', ['--bar', '101'], '--bar: expected a number from 0 to 100, got 101'],
+    ['coverage', ['--bar', 'high'], '--bar: expected a number from 0 to 100, got high'],
+    ['simulate', ['--from', '0'], '--from: expected a whole number from 1, got 0'],
+  ] as const) {
+    it(`${name} refuses ${args.join(' ')} with the reason`, async () => {
+      const ended = await run(SCRIPTS[name] ?? '', args)
+      assert.deepEqual(ended, { code: 1, stdout: '', stderr: `${name}: ${reason}\nSee ${typed(name)} --help.\n` })
+    })
+  }
+
+  it('build refuses a positional argument', async () => {
+    const { code, stderr } = await run('tools/build.ts', ['everything'])
+    assert.equal(code, 1)
+    assert.match(stderr, /^build: Unexpected argument 'everything'\nSee npm run build/)
+  })
+})

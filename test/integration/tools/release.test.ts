@@ -1,0 +1,129 @@
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join, relative } from 'node:path'
+import { it } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { parseEnv } from 'node:util'
+import { findTar, pack } from '../../../tools/release/archive.ts'
+import { createSbom } from '../../../tools/release/sbom.ts'
+import { BUILD_ONLY, PARTS } from '../../../tools/support/release-parts.ts'
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
+const UNITS = ['openpools.service', 'openpools-signer.service']
+const packaged = (name: string): string => readFileSync(join(ROOT, 'packaging', name), 'utf8')
+const IMPORT =
+  /^(?:import|export)(?! type)[^;'"]*? from ['"]([^'"]+)['"]|(?:import\(['"]|new URL\('(?=\.[^']*ts'))([^'"]+)['"]/gm
+
+it('a release has every file and every package that its files load', () => {
+  const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  const files = PARTS.flatMap((part) => globSync(`${part}/**/*.ts`, { cwd: ROOT })).filter(
+    (file) => !BUILD_ONLY.includes(file),
+  )
+  const isReleased = (file: string): boolean =>
+    PARTS.some((part) => file.startsWith(`${part}/`)) && !BUILD_ONLY.includes(file) && existsSync(join(ROOT, file))
+  const missing = files.flatMap((file) =>
+    [...readFileSync(join(ROOT, file), 'utf8').matchAll(IMPORT)].flatMap(([, loaded, later]) => {
+      const name = loaded ?? later ?? ''
+      if (name.startsWith('node:')) return []
+      const path = relative(ROOT, join(ROOT, dirname(file), name))
+      const isThere = name.startsWith('.')
+        ? [path, `${path}.ts`, `${path}/index.ts`].some(isReleased)
+        : Object.keys(dependencies).some((known) => name === known || name.startsWith(`${known}/`))
+      return isThere ? [] : [`${file}: ${name}`]
+    }),
+  )
+  assert.ok(files.length > 300)
+  // A release has the page built, and never runs this.
+  assert.deepEqual(missing, ['cli/page/loader.ts: ./build-process.ts'])
+})
+
+it('a release says which Node it needs', (test) => {
+  const folder = mkdtempSync(join(tmpdir(), 'open-pools-release-'))
+  test.after(() => rmSync(folder, { recursive: true }))
+  copyFileSync(join(ROOT, 'packaging/openpools'), join(folder, 'openpools'))
+  symlinkSync(join(ROOT, 'cli'), join(folder, 'cli'))
+  const version = (options: string) => {
+    const env = { ...process.env, PATH: `${dirname(process.execPath)}:${process.env.PATH}`, NODE_OPTIONS: options }
+    return spawnSync(join(folder, 'openpools'), ['--version'], { env, encoding: 'utf8' })
+  }
+  const { version: expected } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  assert.ok(version('').stdout.startsWith(expected))
+  // As in an older Node.
+  const { status, stderr } = version('--no-experimental-strip-types')
+  assert.equal(stderr, `openpools: Node 22.18 or newer is needed, found ${process.version}\n`)
+  assert.equal(status, 1)
+})
+
+it('systemd takes the units of the release', (test) => {
+  if (spawnSync('systemd-analyze', ['--version']).status !== 0) return test.skip('there is no systemd here')
+  const folder = mkdtempSync(join(tmpdir(), 'open-pools-unit-'))
+  test.after(() => rmSync(folder, { recursive: true }))
+  const files = UNITS.map((name) => join(folder, name))
+  for (const name of UNITS)
+    writeFileSync(join(folder, name), packaged(name).replace('/opt/openpools/current/openpools', '/bin/true'))
+  // It only warns of a line that it does not know.
+  const { status, stdout, stderr } = spawnSync('systemd-analyze', ['verify', ...files], { encoding: 'utf8' })
+  assert.deepEqual([status, stdout, stderr], [0, '', ''])
+})
+
+it('the units and the compose file give the operator another user than the signer, and not the folder of the keys', () => {
+  const [operator, signer] = UNITS.map((name) => parseEnv(packaged(name).replace(/^\[.*$/gm, '')))
+  for (const name of ['User', 'StateDirectory']) assert.notEqual(operator?.[name], signer?.[name], name)
+  assert.deepEqual(
+    [signer?.StateDirectoryMode, operator?.InaccessiblePaths],
+    ['0700', `/var/lib/${signer?.StateDirectory}`],
+  )
+  const readService = (name: string): string =>
+    new RegExp(`^ {2}${name}:\n( {4}.*\n)+`, 'm').exec(packaged('compose.yaml'))?.[0] ?? ''
+  const keeper = readService('openpools-signer')
+  const worker = readService('openpools')
+  assert.deepEqual([/user: (.*)/.exec(keeper)?.[1], /user: (.*)/.exec(worker)?.[1]], ['node', 'operator-user'])
+  assert.deepEqual([keeper.includes('keys:/data'), worker.includes('/data')], [true, false])
+})
+
+it('two builds have the same archive and list of packages, whatever their folder, time, umask and order', (test) => {
+  const top = mkdtempSync(join(tmpdir(), 'open-pools-builds-'))
+  test.after(() => rmSync(top, { recursive: true }))
+  const digest = Buffer.alloc(64, 7)
+  const root = { name: 'app', version: '1.0.0', dependencies: { '@some/part': '2.0.0' } }
+  const locked = { version: '2.0.0', integrity: `sha512-${digest.toString('base64')}` }
+  const files = Object.entries({
+    'package.json': root,
+    'package-lock.json': { lockfileVersion: 3, packages: { '': root, 'node_modules/@some/part': locked } },
+    'node_modules/@some/part/package.json': { name: '@some/part', version: '2.0.0', license: 'MIT' },
+  })
+  const build = (name: string, { order, mode, time }: { order: typeof files; mode: number; time: number }) => {
+    const folder = join(top, name, 'app')
+    const archive = join(top, `${name}.tar.gz`)
+    for (const [file, content] of order) {
+      const path = join(folder, file)
+      mkdirSync(dirname(path), { recursive: true })
+      writeFileSync(path, JSON.stringify(content))
+      chmodSync(path, mode)
+      utimesSync(path, time, time)
+    }
+    const sbom = createSbom(folder)
+    writeFileSync(join(folder, 'sbom.cdx.json'), sbom)
+    pack(findTar() ?? assert.fail('install GNU tar'), { folder, archive })
+    return { sbom: JSON.parse(sbom), archive: readFileSync(archive) }
+  }
+  const first = build('first', { order: files, mode: 0o664, time: 1e9 })
+  assert.deepEqual(build('second', { order: files.toReversed(), mode: 0o600, time: 2e9 }), first)
+  const [{ purl, licenses, hashes }] = first.sbom.components
+  assert.deepEqual([purl, licenses], ['pkg:npm/%40some/part@2.0.0', [{ license: { id: 'MIT' } }]])
+  assert.deepEqual(hashes, [{ alg: 'SHA-512', content: digest.toString('hex') }])
+})

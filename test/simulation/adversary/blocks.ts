@@ -1,0 +1,82 @@
+import { DUTY_CODES } from '../../../operator/duties/types.ts'
+import { decodeOffer } from '../../../operator/protocol/messages/block.ts'
+import {
+  decodeDutyFrame,
+  decodePartialBody,
+  encodeOfferFrame,
+  encodePartialFrame,
+} from '../../../operator/protocol/messages/duty.ts'
+import { encodeRoot, SLOT_MS } from '../lines/cluster.ts'
+import { type Intercepted, NOTHING, REAL, type Space, type Strategy, toAll } from './strategy.ts'
+
+/** Milliseconds into a slot of Gloas at which the timers of a proposal fire. */
+const TIMERS: Readonly<Record<string, number>> = {
+  'the end of round 1': 2_000,
+  'the timeout of round 1': 2_400,
+  'the deadline of attestations': 3_000,
+  'the timeout of round 2': 4_400,
+}
+
+export const BLOCK_SPACE: Space = {
+  forgeries: {
+    'proposal offer': ['a pass', 'another block', 'a later round'],
+    'proposal partial': ['another root', 'a bad signature'],
+    'randao partial': ['a bad signature'],
+  },
+  timers: Object.keys(TIMERS),
+  nearMs: 400,
+  traits: {
+    block: ['valid', 'invalid', 'on an old parent'],
+    bid: ['usual', 'the highest', 'none, and the block pays nothing'],
+    publication: ['at once', 'late', 'never'],
+  },
+}
+
+const NO_PARTIALS = { 'proposal partial': toAll(NOTHING), 'randao partial': toAll(NOTHING) }
+
+/** The attacks that people have thought of. The search begins with them. */
+export const KNOWN_BLOCK_ATTACKS = {
+  'stay silent': { rules: { ...NO_PARTIALS, 'proposal offer': toAll(NOTHING) }, traits: {} },
+  'outbid the others, and publish late': { rules: {}, traits: { bid: 'the highest', publication: 'late' } },
+  'offer an invalid block': { rules: {}, traits: { bid: 'the highest', block: 'invalid' } },
+  'offer a block to five honest members alone': {
+    rules: { ...NO_PARTIALS, 'proposal offer': { split: 5, first: REAL, others: NOTHING } },
+    traits: {},
+  },
+  'offer a block just before the timeout': {
+    rules: {
+      ...NO_PARTIALS,
+      'proposal offer': toAll({ content: 'real', timer: 'the timeout of round 1', offsetMs: -100 }),
+    },
+    traits: {},
+  },
+  'keep what their blocks earn': { rules: {}, traits: { bid: 'none, and the block pays nothing' } },
+} as const satisfies Readonly<Record<string, Strategy>>
+
+const DUTY_TYPES = new Map<number, string>(Object.entries(DUTY_CODES).map(([type, code]) => [code, type]))
+
+/** Reads a frame of the duty channel for the adversary. */
+export function interceptDutyFrame(bytes: Uint8Array): Intercepted {
+  const { kind, instance, body } = decodeDutyFrame(bytes)
+  function forge(name: string): Uint8Array {
+    if (kind === 'partial') {
+      const partial = decodePartialBody(body)
+      if (name === 'another root') return encodePartialFrame(instance, { ...partial, root: encodeRoot(9, 9) })
+      return encodePartialFrame(instance, {
+        ...partial,
+        signature: partial.signature.replace(/[0-9a-f]{8}/, 'bad0bad0') as never,
+      })
+    }
+    const offer = decodeOffer(body)
+    if (name === 'a later round') return encodeOfferFrame(instance, { ...offer, round: offer.round + 1 })
+    if (name === 'a pass' || offer.kind === 'pass')
+      return encodeOfferFrame(instance, { kind: 'pass', round: offer.round })
+    // The last byte of a simulated summary tells the blocks of one member apart.
+    return encodeOfferFrame(instance, { ...offer, ssz: Uint8Array.from(offer.ssz).fill(1, -1) })
+  }
+  return {
+    kind: `${DUTY_TYPES.get(instance.duty)} ${kind}`,
+    getTimerTime: (timer) => instance.height * SLOT_MS + (TIMERS[timer] ?? 0),
+    forge,
+  }
+}

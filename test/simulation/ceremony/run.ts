@@ -1,0 +1,247 @@
+import { computeMaxFaulty, computeThreshold } from '../../../client/cluster.ts'
+import type { Epoch, ProducerId, Root } from '../../../client/ids.ts'
+import mainnet from '../../../deploy/parameters/mainnet.json' with { type: 'json' }
+import { bytesToHex, toPublicKey } from '../../../ethereum/core/parse.ts'
+import { getQbftInstance } from '../../../operator/ceremonies/agreement.ts'
+import { getWaits } from '../../../operator/ceremonies/attempts.ts'
+import { scalarFromBytes } from '../../../operator/protocol/bls/scalars.ts'
+import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
+import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
+import { privateKeyToAddress } from '../../../operator/protocol/messages/ecdsa.ts'
+import { hashPublicShares } from '../../../operator/protocol/messages/public-shares.ts'
+import { createLeaderSchedule } from '../../../operator/protocol/qbft/identity.ts'
+import { getCeremonyContext } from '../../../operator/protocol/state/attempts.ts'
+import { signRootWith } from '../../../operator/signer/keys/signing-key.ts'
+import {
+  CeremonyChain,
+  createProducer,
+  EPOCH_MS,
+  FIRST_ATTEMPT,
+  GENESIS_MS,
+  POOL,
+  SLOT_MS,
+  SLOTS_PER_EPOCH,
+} from '../../stress/keygen/support/chain.ts'
+import { sha } from '../crypto.ts'
+import { type NetworkFactory, SimNetwork } from '../network.ts'
+import { Random } from '../random.ts'
+import { createInitialShares } from '../rotation/crypto.ts'
+import { storeShare } from '../rotation/disk.ts'
+import { deriveOperatorKey, deriveSigningSecret, Node, type Tamper } from '../rotation/node.ts'
+import { Scheduler } from '../scheduler.ts'
+import { Adversary } from './adversary.ts'
+import { ATTACKS, type Attack, mutate, type Strategy } from './strategy.ts'
+
+const SIZE = mainnet.numbers.clusterSize
+const MAINNET_SLOTS_PER_EPOCH = 32
+/** An attempt has as many slots as on mainnet. The simulated chain has shorter epochs. */
+const CEREMONY_DEADLINE = (mainnet.epochs.ceremonyDeadline * MAINNET_SLOTS_PER_EPOCH) / SLOTS_PER_EPOCH
+const ATTEMPT_EPOCHS = 2 * CEREMONY_DEADLINE
+/** Members wait for one fewer after each attempt. */
+const PERIODS = { ceremonyDeadline: CEREMONY_DEADLINE, deadline: 10 * ATTEMPT_EPOCHS }
+const WAITS = getWaits(PERIODS, SLOTS_PER_EPOCH)
+/** Epochs after the start of an attempt in which it is final that it has begun. */
+const FINALITY_EPOCHS = 2
+const MAX_DOWNTIME_SLOTS = 4
+
+/** `overlap`: both clusters have the same producers. `disjoint`: only the Byzantine ones sit in both. */
+export const CEREMONIES = ['key generation', 'overlap', 'disjoint'] as const
+
+export type Scenario = {
+  readonly ceremony: (typeof CEREMONIES)[number]
+  readonly byzantine: number
+  readonly attack: Attack
+  /** If true, the Byzantine members lead the first rounds. Otherwise their member indices are random. */
+  readonly leadFirst: boolean
+  readonly mutations: number
+  /** The last honest member starts so many early waits after the first. */
+  readonly spread: number
+  readonly maxDelayMs: number
+  /** How many honest members restart once, at a random time before the agreement would end. */
+  readonly restarts: number
+}
+
+export type SearchOutcome = {
+  readonly scenario: Scenario
+  readonly strategy: Strategy
+  readonly violations: readonly string[]
+  /** Slots from the first start until the result is on the chain. */
+  readonly slots: number
+  readonly warnings: readonly string[]
+}
+
+type SearchRun = {
+  readonly seed: number
+  /** Overrides parts of the scenario that the seed draws. */
+  readonly change?: Partial<Scenario>
+  /** Changes what honest members do, to show that the adversary finds a missing rule. */
+  readonly tamper?: Tamper
+  readonly createNetwork?: NetworkFactory
+}
+
+function drawScenario(random: Random, seed: number): Scenario {
+  const attacks = Object.keys(ATTACKS) as Attack[]
+  return {
+    ceremony: CEREMONIES[seed % CEREMONIES.length] as Scenario['ceremony'],
+    attack: attacks[seed % attacks.length] as Attack,
+    byzantine: random.pick([1, 2, ...Array(6).fill(computeMaxFaulty(SIZE))]),
+    leadFirst: random.chance(0.5),
+    mutations: random.pick([0, 1, 2, 4, 8, 16, 32]),
+    spread: random.pick([0, 0.5, 0.98, 0.98]),
+    maxDelayMs: random.pick([20, 100, SLOT_MS / 4]),
+    restarts: random.pick([0, 1, 2, 6]),
+  }
+}
+
+const range = (from: number, count: number): ProducerId[] =>
+  Array.from({ length: count }, (_, at) => (from + at) as ProducerId)
+
+/** Returns the producers of both clusters. The Byzantine ones have the first ids. */
+function drawClusters(random: Random, { ceremony, byzantine, leadFirst }: Scenario, attempt: number) {
+  const drawId = ceremony === 'key generation' ? 0 : 1
+  const firstLeader = createLeaderSchedule(getQbftInstance({ poolId: POOL, drawId, attempt }), SIZE)(1)
+  const leading = range(1, SIZE).map((index) => (((index - firstLeader + SIZE) % SIZE) + 1) as ProducerId)
+  const drawn = leadFirst ? leading : random.shuffle(leading)
+  if (ceremony === 'key generation') return { drawn, current: [] }
+  const others = range(ceremony === 'overlap' ? byzantine + 1 : SIZE + 1, SIZE - byzantine)
+  return { drawn, current: random.shuffle([...range(1, byzantine), ...others]) }
+}
+
+/**
+ * Runs the first attempt in which the honest members of mainnet's clusters may go on alone, against
+ * a strategy that the seed has mutated from a known attack. The attempt has to succeed, with a share
+ * for every honest member.
+ */
+export async function runSearch({ seed, change, tamper, createNetwork }: SearchRun): Promise<SearchOutcome> {
+  const random = new Random(seed)
+  const scenario = { ...drawScenario(random.fork(), seed), ...change }
+  const waitedFor = Math.min(scenario.byzantine, computeMaxFaulty(SIZE))
+  const attempt = waitedFor + 1
+  const { drawn, current } = drawClusters(random.fork(), scenario, attempt)
+  const ids = [...new Set([...drawn, ...current])]
+  const byzantine = range(1, scenario.byzantine)
+  const isHonest = (id: ProducerId): boolean => !byzantine.includes(id)
+  const begin = GENESIS_MS + waitedFor * ATTEMPT_EPOCHS * EPOCH_MS
+  const scheduler = new Scheduler(begin)
+  const networkConditions = { drop: 0, duplicate: 0, maxDelayMs: scenario.maxDelayMs, partitions: 0 }
+  const network =
+    createNetwork?.(scheduler, random.fork()) ??
+    new SimNetwork({
+      scheduler,
+      random: random.fork(),
+      networkConditions,
+      start: begin,
+      healAt: Infinity,
+      size: ids.length,
+    })
+  const producers = ids.map((id) =>
+    createProducer(
+      id,
+      privateKeyToAddress(deriveOperatorKey(seed, id)),
+      toPublicKey(bytesToHex(deriveSigningSecret(seed, id).toPublicKey().toBytes())),
+    ),
+  )
+  const chain = new CeremonyChain({ scheduler, random: random.fork(), producers, periods: PERIODS })
+  const shares = createInitialShares(seed, { members: current, threshold: computeThreshold(SIZE) })
+  const getShare = (id: ProducerId) => shares[current.indexOf(id)]
+  if (shares[0] === undefined) {
+    chain.draw(0)
+  } else {
+    chain.found(current, shares[0].info)
+    chain.drawNext(drawn, 1, 0 as Epoch)
+  }
+
+  const dealers = (current.length === 0 ? drawn : current).filter(isHonest)
+  const setting = { random: random.fork(), waits: WAITS, byzantine, dealers, receivers: drawn.filter(isHonest) }
+  let strategy: Strategy =
+    byzantine.length === 0 ? { moves: [], proposal: 'none', votesTo: [] } : ATTACKS[scenario.attack](setting)
+  for (let count = 0; count < scenario.mutations; count++) strategy = mutate(setting, strategy)
+  const context = getCeremonyContext(chain.head.pool, { ...FIRST_ATTEMPT, attempt }, drawn[0] as ProducerId)
+  if (context === undefined) throw new Error('expected a ceremony')
+  const accomplices = byzantine.map((id) => {
+    const secret = getShare(id)?.secret.toBytes()
+    return {
+      id,
+      operatorKey: deriveOperatorKey(seed, id),
+      network: network.port(id, () => true),
+      ...(secret && { share: scalarFromBytes(secret) }),
+    }
+  })
+  const currentPublicShares = shares[0]?.info.publicShares ?? []
+  new Adversary({
+    scheduler,
+    context,
+    members: [...drawn, ...current],
+    currentPublicShares,
+    needed: SIZE - waitedFor,
+    accomplices,
+    strategy,
+  })
+
+  const start = begin + FINALITY_EPOCHS * EPOCH_MS + SLOT_MS
+  const nodes = ids.filter(isHonest).map((id) => {
+    const node = new Node({ scheduler, network, chain, random }, { id, seed, forgets: false, tamper })
+    const share = getShare(id)
+    if (share !== undefined) storeShare(node.disk, share)
+    // Most members start first or last, which is the best case for the adversary.
+    const lateness = random.pick([0, 0, 1, random.next()])
+    scheduler.at(start + lateness * scenario.spread * WAITS.early * SLOT_MS, () => node.start())
+    return node
+  })
+  const lastStart = start + scenario.spread * WAITS.early * SLOT_MS
+  for (const node of random.shuffle(nodes).slice(0, scenario.restarts)) {
+    // Dealers deal at once if all members have joined, and otherwise after the join wait.
+    const slots = random.pick([0, WAITS.join]) + random.next() * WAITS.complaint
+    const killedAt = random.pick([start, lastStart]) + slots * SLOT_MS
+    scheduler.at(killedAt, () => {
+      if (node.shares === undefined) return
+      node.kill()
+      scheduler.at(killedAt + MAX_DOWNTIME_SLOTS * random.next() * SLOT_MS, () => node.start())
+    })
+  }
+  const receivers = nodes.filter(({ id }) => drawn.includes(id))
+  const hasShare = ({ disk }: Node): boolean => disk.shares.has(`${POOL}/${context.drawId}`)
+  await scheduler.run(begin + ATTEMPT_EPOCHS * EPOCH_MS, () => chain.completed.length > 0 && receivers.every(hasShare))
+
+  const violations = findViolations({ chain, nodes, receivers, drawId: context.drawId, isHonest })
+  for (const node of nodes) {
+    node.kill()
+    node.disk.close()
+  }
+  const slots = ((chain.completed[0]?.at ?? Infinity) - start) / SLOT_MS
+  return { scenario, strategy, violations, slots, warnings: nodes.flatMap(({ warnings }) => warnings) }
+}
+
+type Ended = {
+  readonly chain: CeremonyChain
+  readonly nodes: readonly Node[]
+  readonly receivers: readonly Node[]
+  readonly drawId: number
+  readonly isHonest: (id: ProducerId) => boolean
+}
+
+function findViolations({ chain, nodes, receivers, drawId, isHonest }: Ended): readonly string[] {
+  const violations: string[] = []
+  for (const { id, accused, disputes, warnings } of nodes) {
+    const blamed = [...accused, ...disputes.map(({ guilty }) => guilty)].filter(isHonest)
+    if (blamed.length > 0) violations.push(`blame: ${id} blames honest producer ${blamed.join()}`)
+    violations.push(...warnings.filter((warning) => warning.includes('ceremony failed')))
+  }
+  const { groupKey, publicSharesHash: onChain } = chain.head.pool
+  if (chain.completed.length === 0 || groupKey === undefined) return [...violations, 'liveness: the attempt has failed']
+
+  const message = sha('message') as Root
+  const partials = receivers.flatMap(({ id, disk }) => {
+    const share = disk.shares.get(`${POOL}/${drawId}`)
+    if (share !== undefined && hashPublicShares(share.info.publicShares) === onChain) {
+      return [{ index: share.info.memberIndex, signature: signRootWith(share.secret, message) }]
+    }
+    violations.push(`share: honest producer ${id} has none`)
+    return []
+  })
+  const threshold = computeThreshold(SIZE)
+  const isSigned =
+    partials.length >= threshold &&
+    verifySignature(groupKey, message, combinePartials(partials.slice(0, threshold), threshold))
+  return isSigned ? violations : [...violations, 'key: the honest shares do not sign with it']
+}

@@ -1,0 +1,123 @@
+import { hash } from 'node:crypto'
+import type {
+  Address,
+  BlsSignature,
+  EcdsaSignature,
+  Hex,
+  MemberIndex,
+  PartialSignature,
+  ProducerId,
+  PublicKey,
+  Root,
+  ValidatorIndex,
+} from '../../client/ids.ts'
+import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import type { Log } from '../../ethereum/core/ports/log.ts'
+import type { Network } from '../../operator/core/ports/network.ts'
+import type { DutyMetrics } from '../../operator/duties/metrics.ts'
+import { DutyService } from '../../operator/duties/service.ts'
+import type { DutyPool } from '../../operator/duties/types.ts'
+import { computeMessageDigest } from '../../operator/protocol/messages/operator-messages.ts'
+import { rootToSign } from '../support/duty-messages.ts'
+import { POOLS } from './spec.ts'
+
+export const sha = (...parts: readonly (string | number)[]): Hex => `0x${hash('sha256', parts.join('|'))}`
+export const hashToLength = (bytes: number, ...parts: readonly (string | number)[]): Hex =>
+  `0x${sha(...parts)
+    .slice(2)
+    .repeat(6)
+    .slice(0, bytes * 2)}`
+const silent: Log = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent }
+const nothing = (): void => {}
+
+export const FEE_RECIPIENT = hashToLength(20, 'fees') as DutyPool['feeRecipient']
+
+// Signatures that anyone could make, of the right size: no key, no record, nothing kept.
+const getOperatorAddress = (member: number): Address => hashToLength(20, 'operator', member) as Address
+const mockEcdsaSignature = (address: string, digest: string): EcdsaSignature =>
+  `${address}${digest.slice(2)}`.padEnd(2 + 2 * 65, '0') as EcdsaSignature
+const mockPartial = (group: string, root: string): PartialSignature =>
+  `${group}${root.slice(2)}`.padEnd(2 + 2 * 192, '0') as PartialSignature
+const toGroupSignature = (signature: string): BlsSignature => signature.slice(0, 2 + 2 * 96) as BlsSignature
+const mockGroupSignature = (group: string, root: string): BlsSignature => toGroupSignature(mockPartial(group, root))
+
+export type KeylessMember = {
+  /** Its member index, which is also its producer id. */
+  readonly self: number
+  readonly size: number
+  readonly quorum: number
+  readonly clock: Clock
+  readonly beacon: BeaconNode
+  readonly network: Network
+  readonly firstRoundMs: number
+  readonly onDone?: () => void
+  readonly metrics?: Partial<DutyMetrics>
+}
+
+/** Starts the shipped duty service of a member in every pool. Its signatures need no key. */
+export function startKeyless(
+  { self, size, quorum, clock, beacon, network, firstRoundMs, onDone, metrics }: KeylessMember,
+  signal: AbortSignal,
+): void {
+  const members = Array.from({ length: size }, (_, i) => (i + 1) as ProducerId)
+  const pools: readonly DutyPool[] = Array.from({ length: POOLS }, (_, i) => {
+    const publicKey = hashToLength(48, 'group', i) as PublicKey
+    return {
+      poolId: (i + 1) as DutyPool['poolId'],
+      drawId: 0,
+      members,
+      operators: members.map(getOperatorAddress),
+      self: self as MemberIndex,
+      quorum,
+      protocol: 1,
+      publicKey,
+      publicShares: members.map(() => publicKey),
+      validatorIndex: i as ValidatorIndex,
+      feeRecipient: FEE_RECIPIENT,
+    }
+  })
+  new DutyService({
+    clock,
+    stopwatch: () => clock.now(),
+    beacon,
+    network,
+    signer: {
+      pools: () => [],
+      sign: async (request) => mockPartial(hashToLength(48, 'group', request.poolId - 1), rootToSign(request)),
+    },
+    operatorKey: {
+      address: getOperatorAddress(self),
+      sign: async (message) => mockEcdsaSignature(getOperatorAddress(self), computeMessageDigest(message)),
+      announce: async () => {},
+      listSigned: async () => [],
+    },
+    verifyEcdsa: ({ address, digest, signature }) => mockEcdsaSignature(address, digest) === signature,
+    scheme: {
+      // One bad partial signature spoils the result, as with real ones.
+      combine: ([first, ...others]) =>
+        toGroupSignature(
+          others.every(({ signature }) => signature === first?.signature) ? (first?.signature ?? '') : '',
+        ),
+      verify: (key, root, signature) => mockGroupSignature(key, root) === toGroupSignature(signature),
+    },
+    witness: { onSigned: nothing, onIncluded: nothing },
+    pools: { at: () => pools },
+    log: silent,
+    metrics: {
+      due: nothing,
+      stage: nothing,
+      latency: nothing,
+      decided: nothing,
+      missed: nothing,
+      proposed: nothing,
+      included: nothing,
+      notIncluded: nothing,
+      messageDropped: nothing,
+      chainSplit: nothing,
+      completed: () => onDone?.(),
+      ...metrics,
+    },
+    settings: { domainSeparator: sha('domain') as Root, firstRoundMs },
+  }).start(signal)
+}

@@ -1,0 +1,189 @@
+import type { ProducerId } from '../../../client/ids.ts'
+import type { MessageHandler, Network } from '../../../operator/core/ports/network.ts'
+import type { Random } from '../random.ts'
+import { type Events, TcpStream, Uplink } from './tcp.ts'
+
+export type LinkProfile = {
+  /** Each pair of members has a round-trip time between `min` and `max`. */
+  readonly roundTripMs: { readonly min: number; readonly max: number }
+  /** The part of all packets that is lost. */
+  readonly loss: number
+  readonly uplinkMbit: number
+  /** The part of the members that have no open port. */
+  readonly closed: number
+  /** The part of its time for which each member is down. */
+  readonly down: number
+  /** Members that hold each message back for so long when they relay it. */
+  readonly slowRelays?: { readonly members: readonly number[]; readonly ms: number }
+}
+
+export const HOME_LINKS: LinkProfile = {
+  roundTripMs: { min: 40, max: 300 },
+  loss: 0.01,
+  uplinkMbit: 25,
+  closed: 1 / 2,
+  down: 0.05,
+}
+export const GOOD_LINKS: LinkProfile = { ...HOME_LINKS, roundTripMs: { min: 40, max: 160 }, loss: 0, uplinkMbit: 100 }
+
+const JITTER_MS = 20
+/** The mean length of an outage. With 5 % of the time, a member goes down every 3.2 hours. */
+const OUTAGE_MS = 10 * 60_000
+/** A relay that loses its power closes no connection. Pings find that out (`p2p/link.ts`). */
+const FAIL_OVER_MS = 5_000
+/** What envelope, multiplexer and encryption add to a message. A relayed one has it twice. */
+const FRAME_BYTES = 45
+/**
+ * Milliseconds of a member's one core. Each new message needs a signature, the way to the signer,
+ * and a synced record. One that arrives is decrypted, decoded and verified.
+ */
+const WORK_MS = { sign: 8, send: 0.1, receive: 0.5 }
+
+type Host = {
+  readonly id: number
+  readonly uplink: Uplink
+  readonly streams: (TcpStream | undefined)[]
+  readonly roundTripMs: number[]
+  /** The members that relay for it, in the order in which it asks them. None if its port is open. */
+  relays: readonly Host[]
+  downFrom: number
+  busyUntil: number
+  handler: MessageHandler | undefined
+}
+
+/**
+ * The members' lines, routers and processors. Each pair has one TCP connection. Two members without
+ * an open port talk through a third, on the connections that both have with it anyway.
+ */
+export class Internet {
+  readonly #scheduler: Events
+  readonly #random: Random
+  readonly #lines: LinkProfile
+  readonly #hosts: readonly Host[]
+  /** Messages that were sent before. Sending them again costs no signature. */
+  readonly #sentBefore = new WeakSet<Uint8Array>()
+
+  constructor({
+    scheduler,
+    random,
+    links,
+    size,
+  }: { scheduler: Events; random: Random; links: LinkProfile; size: number }) {
+    this.#scheduler = scheduler
+    this.#random = random
+    this.#lines = links
+    this.#hosts = Array.from({ length: size }, (_, at) => ({
+      id: at + 1,
+      uplink: new Uplink(links.uplinkMbit),
+      streams: [],
+      roundTripMs: [],
+      relays: [],
+      downFrom: Number.POSITIVE_INFINITY,
+      busyUntil: 0,
+      handler: undefined,
+    }))
+    this.drawLinks()
+  }
+
+  /** Bytes that each member has sent, with headers, repetitions and what it relayed. */
+  get bytes(): readonly number[] {
+    return this.#hosts.map(({ uplink }) => uplink.bytes)
+  }
+
+  /** Draws the round trips again, and who has no open port. */
+  drawLinks(): void {
+    const { roundTripMs, closed } = this.#lines
+    for (const host of this.#hosts) {
+      for (const other of this.#hosts.slice(host.id)) {
+        host.roundTripMs[other.id] = other.roundTripMs[host.id] = this.#random.int(roundTripMs.min, roundTripMs.max)
+      }
+    }
+    const shuffled = this.#random.shuffle(this.#hosts)
+    const open = shuffled.slice(Math.round(closed * shuffled.length))
+    for (const host of shuffled) host.relays = open.includes(host) ? [] : this.#random.shuffle(open)
+  }
+
+  /**
+   * Draws who is down in the next `ms`, from the steady state of the outage model. The members in `away` are down in
+   * any case.
+   */
+  drawOutages(ms: number, away: readonly number[] = []): void {
+    const { down } = this.#lines
+    const { now } = this.#scheduler
+    const random = this.#random
+    for (const host of this.#hosts) {
+      if (away.includes(host.id) || random.chance(down)) host.downFrom = now + OUTAGE_MS * Math.log(1 - random.next())
+      else if (random.chance((ms * down) / (OUTAGE_MS * (1 - down)))) host.downFrom = now + random.next() * ms
+      else host.downFrom = Number.POSITIVE_INFINITY
+    }
+  }
+
+  isDown(member: number): boolean {
+    return this.#getHost(member).downFrom <= this.#scheduler.now
+  }
+
+  /** Returns a member's network. `isAlive` ends it with the process. */
+  port(self: ProducerId, isAlive: () => boolean = () => true): Network {
+    const host = this.#getHost(self)
+    return {
+      self,
+      send: (to, _, bytes) => {
+        if (!isAlive() || this.isDown(self)) return
+        const readyAt = this.#work(host, WORK_MS.send + (this.#sentBefore.has(bytes) ? 0 : WORK_MS.sign))
+        this.#sentBefore.add(bytes)
+        this.#scheduler.quietlyAt(readyAt, () => this.#route(host, this.#getHost(to), bytes))
+      },
+      onMessage(_, handler) {
+        const guarded: MessageHandler = (from, bytes) => void (isAlive() && handler(from, bytes))
+        host.handler = guarded
+        return () => {
+          if (host.handler === guarded) host.handler = undefined
+        }
+      },
+    }
+  }
+
+  #route(from: Host, to: Host, bytes: Uint8Array): void {
+    const scheduler = this.#scheduler
+    const deliverToHandler = (): void =>
+      void scheduler.at(this.#work(to, WORK_MS.receive), () => to.handler?.(from.id as ProducerId, bytes))
+    if (from.relays.length === 0 || to.relays.length === 0) {
+      this.#write(from, to, bytes.length + FRAME_BYTES, deliverToHandler)
+      return
+    }
+    // One of the two has dialed the other, at the relay of the other.
+    const { relays } = (from.id + to.id) % 2 === Number(from.id < to.id) ? from : to
+    const relay = relays.find(({ downFrom }) => scheduler.now < downFrom + FAIL_OVER_MS)
+    if (relay === undefined) return
+    const size = bytes.length + 2 * FRAME_BYTES
+    const { slowRelays } = this.#lines
+    const heldMs = slowRelays?.members.includes(relay.id) ? slowRelays.ms : 0
+    const passOn = (): void => this.#write(relay, to, size, deliverToHandler)
+    this.#write(from, relay, size, () => scheduler.quietlyAt(this.#work(relay, WORK_MS.receive) + heldMs, passOn))
+  }
+
+  #write(from: Host, to: Host, bytes: number, deliver: () => void): void {
+    if (this.isDown(from.id) || this.isDown(to.id)) return
+    from.streams[to.id] ??= new TcpStream({
+      scheduler: this.#scheduler,
+      random: this.#random,
+      uplink: from.uplink,
+      loss: this.#lines.loss,
+      jitterMs: JITTER_MS,
+      roundTripMs: () => from.roundTripMs[to.id] ?? 0,
+    })
+    from.streams[to.id]?.write(bytes, () => this.isDown(to.id) || deliver())
+  }
+
+  /** Returns when a member's core has done this work, after all earlier work. */
+  #work(host: Host, ms: number): number {
+    host.busyUntil = Math.max(host.busyUntil, this.#scheduler.now) + ms
+    return host.busyUntil
+  }
+
+  #getHost(member: number): Host {
+    const host = this.#hosts[member - 1]
+    if (host === undefined) throw new Error(`expected one of ${this.#hosts.length} members, got ${member}`)
+    return host
+  }
+}

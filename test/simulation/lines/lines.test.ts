@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { upperBound } from '../../../bench/support/figures.ts'
+import { Random } from '../random.ts'
+import { Scheduler } from '../scheduler.ts'
+import { attest } from './attesting.ts'
+import { DUE_MS } from './cluster.ts'
+import { HOME_LINKS } from './internet.ts'
+import { type ProposalScenario, propose } from './proposing.ts'
+import { TcpStream, Uplink } from './tcp.ts'
+
+// All clocks and lines are simulated, so the machine does not matter. `npm run bench -- lines` has
+// enough duties to show how rare a failure is. These are the cases that failed most often.
+
+/** Returns the milliseconds that some bytes take, on a line with a round trip of 100 ms. */
+async function transfer(
+  bytes: number,
+  { loss, mbit }: { readonly loss: number; readonly mbit: number },
+): Promise<number> {
+  const scheduler = new Scheduler(0)
+  const path = { scheduler, random: new Random(1), uplink: new Uplink(mbit), loss, jitterMs: 0, roundTripMs: () => 100 }
+  let ms = Number.NaN
+  new TcpStream(path).write(bytes, () => {
+    ms = scheduler.now
+  })
+  await scheduler.run(Number.POSITIVE_INFINITY, () => false)
+  return ms
+}
+
+describe('the model of TCP', () => {
+  it('has a slow start, and is limited by the uplink and, with losses, by the Mathis formula', async () => {
+    // Windows of 10, 20 and 40 packets.
+    assert.equal(Math.round((await transfer(70 * 1_448, { loss: 0, mbit: 1_000 })) / 10), 25)
+    assert.ok((await transfer(5e6, { loss: 0, mbit: 25 })) > 5e6 / (25 * 125))
+    const packetsInRoundTrip = 5e6 / 1_448 / ((await transfer(5e6, { loss: 0.01, mbit: 25 })) / 100)
+    // If a loss leaves 0.7 of the window, the mean is √(1.7 / 0.6 / loss) = 16.8.
+    assert.ok(packetsInRoundTrip > 12 && packetsInRoundTrip < 19, `${packetsInRoundTrip}`)
+  })
+})
+
+describe('a cluster of 16 on home connections', () => {
+  const measureLatest = async (setting: Omit<ProposalScenario, 'slots' | 'links'>): Promise<number> =>
+    Math.max(...(await propose({ slots: 6, links: HOME_LINKS, ...setting })).map(({ ms }) => ms))
+
+  it('attests before aggregates are due, though each block comes at the last moment and members are down', async () => {
+    const times = await attest({ slots: 32, links: HOME_LINKS, fork: 'gloas', late: 1 })
+    assert.ok(Math.max(...times) < DUE_MS.gloas.aggregate, `${times}`)
+  })
+
+  it('publishes a block within 3 s, with or without bids, though the first two leaders are away', async () => {
+    for (const hasBids of [true, false]) {
+      assert.ok(
+        (await measureLatest({ fork: 'gloas', hasBids, absent: 2 })) < DUE_MS.gloas.attestation,
+        `bids: ${hasBids}`,
+      )
+    }
+  })
+
+  it('publishes a block within 4 s before Gloas', async () => {
+    assert.ok((await measureLatest({ fork: 'fulu' })) < DUE_MS.fulu.attestation)
+  })
+})
+
+it('upperBound returns the Clopper–Pearson bound of a rate', () => {
+  assert.deepEqual(
+    [upperBound(0, 1_000).toFixed(5), upperBound(1, 10).toFixed(3), upperBound(5, 100).toFixed(3)],
+    ['0.00299', '0.394', '0.102'],
+  )
+})

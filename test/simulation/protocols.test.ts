@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { Epoch, ProducerId } from '../../client/ids.ts'
+import { getClusterProtocol } from '../../operator/protocol/state/protocols.ts'
+import { runSeed } from './run.ts'
+
+/** What a member has registered, and the newest protocol of the release that it runs. */
+type Member = { readonly registered: string; readonly newest: number }
+
+const OLD: Member = { registered: '/ip4/203.0.113.7/tcp/9000#proof', newest: 1 }
+const NEW: Member = { registered: `${OLD.registered}#1,2@9`, newest: 2 }
+/** Speaks protocol 2 from the second epoch of the simulation on. */
+const LATE: Member = { registered: `${OLD.registered}#1,2@11`, newest: 2 }
+
+/** Runs a cluster of four. Returns the rules that the first bad schedule broke, and all protocols that were spoken. */
+async function run(members: readonly Member[], speak: (member: Member, epoch: Epoch) => number) {
+  const spoken = new Set<string>()
+  const getProtocol = (id: ProducerId, epoch: Epoch): number => {
+    const protocol = speak(members[id - 1] ?? OLD, epoch)
+    spoken.add(`epoch ${epoch}: ${protocol}`)
+    return protocol
+  }
+  const violations: string[] = []
+  for (let seed = 1; seed <= 5 && violations.length === 0; seed++)
+    violations.push(...(await runSeed({ seed, size: 4, getProtocol })))
+  const inEpochs = [...spoken].filter((text) => /^epoch 1[01]:/.test(text)).toSorted()
+  return { violations, spoken: inEpochs }
+}
+
+const ruled =
+  (members: readonly Member[]) =>
+  ({ newest }: Member, epoch: Epoch): number =>
+    getClusterProtocol(
+      members.map(({ registered }) => registered),
+      epoch,
+      newest,
+    )
+
+describe('a cluster whose members run two releases', () => {
+  it('does all duties in the older protocol while one member has not announced the newer one', async () => {
+    const members = [OLD, NEW, OLD, NEW]
+    const { violations, spoken } = await run(members, ruled(members))
+    assert.deepEqual(violations, [])
+    assert.deepEqual(spoken, ['epoch 10: 1', 'epoch 11: 1'])
+  })
+
+  it('switches to the newer protocol in the first epoch that all have announced, and misses no duty', async () => {
+    const members = [LATE, NEW, NEW, NEW]
+    const { violations, spoken } = await run(members, ruled(members))
+    assert.deepEqual(violations, [])
+    assert.deepEqual(spoken, ['epoch 10: 1', 'epoch 11: 2'])
+  })
+
+  it('would miss its duties if each member used its own newest protocol', async () => {
+    const { violations } = await run([OLD, NEW, OLD, NEW], ({ newest }) => newest)
+    assert.match(violations[0] ?? 'nothing was missed', /^termination/)
+  })
+})

@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import '../simulation/memoized-bls.ts'
+import { decodeCeremony } from '../../operator/protocol/messages/ceremony-codec.ts'
+import { runSearch } from '../simulation/ceremony/run.ts'
+import type { Tamper } from '../simulation/rotation/node.ts'
+
+const SHAPE = { size: 16, threshold: 11 }
+
+/** Honest members that send no complaint. */
+const withoutComplaints: Tamper = ({ network }) => ({
+  network: {
+    ...network,
+    send: (to, channel, bytes) => {
+      if (decodeCeremony(bytes, SHAPE).kind !== 'complaint') network.send(to, channel, bytes)
+    },
+  },
+})
+
+// test/long/ceremony-search.test.ts runs 200 seeds.
+describe('a ceremony of 16 against five members that choose what to send, to whom and when', () => {
+  // Each attack once, and each kind of ceremony.
+  for (const seed of [15, 1, 12, 8, 9]) {
+    it(`succeeds in its first attempt, with a share for every honest member (seed ${seed})`, async () => {
+      const { violations } = await runSearch({ seed, change: { byzantine: 5, leadFirst: true, mutations: 1 } })
+      assert.deepEqual(violations, [])
+    })
+  }
+
+  it('fails if honest members send no complaints, which shows that the adversary’s attack works', async () => {
+    const change = {
+      ceremony: 'key generation',
+      attack: 'hidden bad share',
+      byzantine: 5,
+      mutations: 0,
+      restarts: 0,
+    } as const
+    const { violations } = await runSearch({
+      seed: 3,
+      change: { ...change, leadFirst: true },
+      tamper: withoutComplaints,
+    })
+    assert.deepEqual(violations, ['liveness: the attempt has failed'])
+  })
+})

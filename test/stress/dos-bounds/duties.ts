@@ -1,0 +1,215 @@
+import { computeThreshold } from '../../../client/cluster.ts'
+import type { Address, Epoch, MemberIndex, PartialSignature, PoolId, ProducerId, Root } from '../../../client/ids.ts'
+import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
+import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
+import type { OperatorKey, ShareSigner } from '../../../operator/core/ports/signer.ts'
+import { BeaconView } from '../../../operator/duties/beacon-view.ts'
+import { BlockOffers } from '../../../operator/duties/block-offers.ts'
+import { Consensus } from '../../../operator/duties/consensus.ts'
+import { DroppedMessages } from '../../../operator/duties/dropped-messages.ts'
+import { HeadChoice } from '../../../operator/duties/head-choice.ts'
+import { Partials } from '../../../operator/duties/partials.ts'
+import { createDutyRouter } from '../../../operator/duties/router.ts'
+import { SlotClock } from '../../../operator/duties/time.ts'
+import type { AttestationDuty, DutyPool, SyncMessageDuty } from '../../../operator/duties/types.ts'
+import { DUTY_CODES } from '../../../operator/duties/types.ts'
+import { blst } from '../../../operator/protocol/bls/backend.ts'
+import { verifyDutySignature } from '../../../operator/protocol/bls/duty-signatures.ts'
+import { G, g1ToCompressed, multiply } from '../../../operator/protocol/bls/points.ts'
+import { evaluatePolynomial, scalarToBytes } from '../../../operator/protocol/bls/scalars.ts'
+import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
+import { MAX_OFFER_BYTES } from '../../../operator/protocol/messages/block.ts'
+import { encodeOfferFrame, encodePartialFrame, encodeQbftFrame } from '../../../operator/protocol/messages/duty.ts'
+import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
+import { computeMessageDigest } from '../../../operator/protocol/messages/operator-messages.ts'
+import { forkAt, getMessageRoot, rootToSign } from '../../support/duty-messages.ts'
+import {
+  attestationDuty,
+  recordingLog,
+  recordingMetrics,
+  recordingNetwork,
+  root,
+  TestClock,
+} from '../../unit/operator/duties/support.ts'
+import { createScalarSource } from '../../unit/operator/protocol/dkg/support.ts'
+import { deriveFaultyKey } from '../keygen/support/world.ts'
+import { type Flood, PEER, type QbftKind, qbftFloods, SELF, SIZE } from './qbft.ts'
+
+/**
+ * Pools of both producers with a duty in the same slot. Two producers with a hundred common clusters have so many. A member that
+ * is shut out of one duty may flood the next.
+ */
+const POOLS = 4
+/** The flooding member leads one of its attestations. */
+const SLOT = 118
+const DOMAIN = root('domain')
+/** Blocks that this node knows: a flood may name each of them as the head. */
+const HEADS = ['agreed', 'second', 'third', 'fourth'].map(root)
+
+export const operatorKey = (member: number): OperatorKey => ({
+  address: privateKeyToAddress(deriveFaultyKey(member)),
+  sign: async (message) => signEcdsa(computeMessageDigest(message), deriveFaultyKey(member)),
+  announce: async () => {},
+  listSigned: async () => [],
+})
+
+const scalar = createScalarSource(5n)
+const polynomial = Array.from({ length: computeThreshold(SIZE) }, (_, k) => scalar(k))
+const shares = Array.from({ length: SIZE }, (_, at) => evaluatePolynomial(polynomial, at + 1))
+const partialBy = (member: number, message: Root): PartialSignature => {
+  const share = shares[member - 1] ?? scalar(0)
+  return bytesToHex(
+    blst.SecretKey.fromBytes(scalarToBytes(share)).sign(hexToBytes(message)).toBytes(false),
+  ) as PartialSignature
+}
+
+const members = Array.from({ length: SIZE }, (_, at) => at + 1)
+const poolAt = (at: number): DutyPool => ({
+  poolId: (at + 1) as PoolId,
+  drawId: 0,
+  members: members as readonly number[] as readonly ProducerId[],
+  operators: members.map((member) => privateKeyToAddress(deriveFaultyKey(member))),
+  self: SELF as MemberIndex,
+  quorum: computeThreshold(SIZE),
+  protocol: 1,
+  publicKey: g1ToCompressed(multiply(G, polynomial[0] ?? scalar(0))),
+  publicShares: shares.map((share) => g1ToCompressed(multiply(G, share))),
+  validatorIndex: 7 as DutyPool['validatorIndex'],
+  feeRecipient: `0x${'fe'.repeat(20)}` as Address,
+})
+
+/** A node in the middle of the duties of some pools, all of whose other members are honest. */
+export async function openDuties() {
+  const pools = Array.from({ length: POOLS }, (_, at) => poolAt(at))
+  const clock = new TestClock()
+  const { network } = recordingNetwork(SELF)
+  const { log } = recordingLog()
+  const { metrics } = recordingMetrics()
+  const { signal } = new AbortController()
+  const settings = { domainSeparator: DOMAIN, firstRoundMs: 1_000 }
+  const consensus = new Consensus({
+    clock,
+    network,
+    operatorKey: operatorKey(SELF),
+    verifyEcdsa,
+    log,
+    settings,
+    awayAfterMs: 60_000,
+  })
+  const scheme = { combine: combinePartials, verify: verifyDutySignature }
+  const witness = { onSigned: () => {} }
+  const partials = new Partials({
+    clock,
+    network,
+    scheme,
+    witness,
+    log,
+    resendMs: 1_000,
+    maxResendMs: 1_000,
+    graceMs: 1_000,
+  })
+  const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} }
+  const beacon = { spec, getForkAt: forkAt, hasSeparatePayloads: () => false } as unknown as BeaconNode
+  const signer = { sign: async (request) => partialBy(SELF, rootToSign(request)) } as Pick<
+    ShareSigner,
+    'sign'
+  > as ShareSigner
+  const time = new SlotClock(clock, spec)
+  const view = new BeaconView({ beacon, time })
+  for (const head of HEADS) view.onHead({ slot: SLOT as SyncMessageDuty['slot'], block: head })
+  const heads = new HeadChoice({ beacon, signer, partials, view, time })
+  const receive = createDutyRouter({
+    pools: { at: () => pools },
+    consensus,
+    partials,
+    offers: new BlockOffers({ beacon, log, network, time, view }),
+    heads,
+    droppedMessages: new DroppedMessages({ metrics, log }),
+    getEpoch: () => 3 as Epoch,
+    isCurrent: () => true,
+  })
+
+  const agreeOn = (duty: AttestationDuty): void => {
+    const question = {
+      duty,
+      isValid: () => true,
+      input: () => new Promise<Uint8Array>(() => {}),
+      fetchEveryRound: false,
+      onChange: () => () => {},
+    }
+    void consensus.agree(question, signal)
+  }
+  const message = root('agreed')
+  const [, ...honest] = members
+    .slice(0, computeThreshold(SIZE))
+    .map((member) => ({ member, partial: partialBy(member, message) }))
+  for (const pool of pools) {
+    agreeOn(attestationDuty(pool, SLOT))
+    const duty = attestationDuty(pool, SLOT)
+    const sync = {
+      type: 'sync-message',
+      pool,
+      slot: duty.slot,
+      member: { validatorIndex: pool.validatorIndex, positions: [1] },
+    } as const
+    heads.share(sync, await heads.sign(sync, message), signal)
+    partials.share(duty, { root: message, partial: partialBy(SELF, message) }, signal)
+    for (const { member, partial } of honest) {
+      if (member === PEER) continue
+      partials.receive(duty, member as MemberIndex, { root: message, signature: partial, wanted: false })
+      heads.receive(sync, member as MemberIndex, { root: message, signature: partial, wanted: false })
+    }
+  }
+  // The agreements start when the signer has answered.
+  await clock.advanceTo(clock.now())
+  return { clock, receive: (bytes: Uint8Array) => receive(PEER as ProducerId, bytes) }
+}
+
+const instanceAt = (at: number, duty: number) => ({ poolId: 1 + (at % POOLS), height: SLOT, duty, protocol: 1 })
+
+type DutyKind = `attestation: ${QbftKind}` | 'offer' | 'partial' | 'heads'
+
+/** What a member can send on the duty channel. */
+export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
+  const createFloods = (duty: number, valueBytes: number) =>
+    Array.from({ length: POOLS }, (_, at) => qbftFloods(DOMAIN, instanceAt(at, duty), valueBytes))
+  const attestations = createFloods(DUTY_CODES.attestation, 128)
+  const of =
+    (floods: typeof attestations, duty: number, kind: QbftKind): Flood<Uint8Array> =>
+    (at) => {
+      const message = floods[at % POOLS]?.[kind](Math.floor(at / POOLS))
+      if (message === undefined) throw new Error('no such pool')
+      return encodeQbftFrame(instanceAt(at, duty), message)
+    }
+  const message = root('agreed')
+  return {
+    'attestation: prepare': of(attestations, DUTY_CODES.attestation, 'prepare'),
+    'attestation: proposal': of(attestations, DUTY_CODES.attestation, 'proposal'),
+    'attestation: commit': of(attestations, DUTY_CODES.attestation, 'commit'),
+    'attestation: round-change': of(attestations, DUTY_CODES.attestation, 'round-change'),
+    'attestation: decided': of(attestations, DUTY_CODES.attestation, 'decided'),
+    offer: (at) => {
+      const block = { fork: 'gloas', blinded: false, ssz: new Uint8Array(MAX_OFFER_BYTES - 64).fill(at) }
+      return encodeOfferFrame(instanceAt(at, DUTY_CODES.proposal), {
+        kind: 'block',
+        round: 1,
+        value: BigInt(at),
+        ...block,
+      })
+    },
+    // A good point, but no signature over this root.
+    partial: (at) => {
+      const signature = partialBy(PEER, root(`${at}`))
+      return encodePartialFrame(instanceAt(at, DUTY_CODES.attestation), { root: message, signature, wanted: true })
+    },
+    // All heads in turn, each with a signature that is bad.
+    heads: (at) => {
+      const head = HEADS[Math.floor(at / POOLS) % HEADS.length] ?? message
+      return encodePartialFrame(instanceAt(at, DUTY_CODES['sync-message']), {
+        root: getMessageRoot({ type: 'sync-message', slot: SLOT as SyncMessageDuty['slot'], head }),
+        signature: partialBy(PEER, root(`${at}`)),
+        wanted: true,
+      })
+    },
+  }
+}

@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { test } from 'node:test'
+import { AbiCoder, type AbstractProvider, JsonRpcProvider, type ParamType } from 'ethers'
+import { getInterface } from '../../../client/contracts.ts'
+import type { ClientError } from '../../../client/errors.ts'
+import { openNetwork, toBoundedCount } from '../../../client/network.ts'
+import { PUBLISHED_REGISTRIES } from '../../../client/registries.ts'
+
+const REGISTRY = '0x5FbDB2315678afecb367f032d93F642f64180aa3'
+
+/** Calls `openNetwork` on a node that gives these responses, and returns its error. */
+async function getOpenError(
+  answers: Readonly<Record<string, object>>,
+  registry?: string,
+): Promise<Partial<ClientError>> {
+  const down = { error: { code: -32_603, message: 'the execution client does not answer' } }
+  const server = createServer((request, response) => {
+    const chunks: Buffer[] = []
+    request.on('data', (chunk: Buffer) => chunks.push(chunk))
+    request.on('end', () => {
+      const calls = [JSON.parse(Buffer.concat(chunks).toString())].flat() as {
+        readonly id: number
+        readonly method: string
+      }[]
+      response.end(
+        JSON.stringify(calls.map(({ id, method }) => ({ jsonrpc: '2.0', id, ...(answers[method] ?? down) }))),
+      )
+    })
+  }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const provider = new JsonRpcProvider(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+  try {
+    await openNetwork(provider, registry)
+    return {}
+  } catch (error) {
+    return error as ClientError
+  } finally {
+    provider.destroy()
+    server.close()
+    server.closeAllConnections()
+  }
+}
+
+const eth_chainId = { result: '0x1' }
+const nothing = { eth_chainId, eth_call: { result: '0x' }, eth_getCode: { result: '0x' } }
+
+test('openNetwork throws NO_NETWORK for an empty address, but NO_ANSWER if the node fails', async () => {
+  assert.equal((await getOpenError(nothing, REGISTRY)).code, 'NO_NETWORK')
+  assert.equal((await getOpenError({ eth_chainId }, REGISTRY)).code, 'NO_ANSWER')
+})
+
+test('openNetwork throws FRESH_FORK on a Hardhat fork that has mined no block', async () => {
+  const message =
+    'No known hardfork for execution on historical block 107 (relative to fork block number 107) in chain with id 32382.'
+  assert.equal(
+    (await getOpenError({ eth_chainId, eth_call: { error: { code: -32_000, message } } }, REGISTRY)).code,
+    'FRESH_FORK',
+  )
+})
+
+test('openNetwork without an address uses the published registry of the chain', async () => {
+  const { code, data } = await getOpenError({ ...nothing, eth_chainId: { result: '0x7a69' } })
+  assert.deepEqual([code, data], ['NOT_PUBLISHED', { chainId: 31_337n }])
+  const known = { ...PUBLISHED_REGISTRIES }
+  Object.assign(PUBLISHED_REGISTRIES, { 1: REGISTRY })
+  const { code: missing, data: where } = await getOpenError(nothing)
+  assert.deepEqual([missing, where], ['NO_NETWORK', { registry: REGISTRY, chainId: 1n }])
+  Object.assign(PUBLISHED_REGISTRIES, { 1: undefined, ...known })
+})
+
+/** Returns the result of `deployment()` in which every address is `address`. */
+function encodeDeployment(address: string): string {
+  const types = getInterface('registry').getFunction('deployment')?.outputs ?? []
+  const createValue = ({ type }: ParamType): string =>
+    type === 'address' ? address : type === 'bytes32' ? `0x${'0'.repeat(64)}` : '0x00000000'
+  return AbiCoder.defaultAbiCoder().encode(
+    types,
+    types.map(({ components }) => components?.map(createValue)),
+  )
+}
+
+test('openNetwork throws NO_NETWORK if the registry lists another address as its own', async () => {
+  const openWithListed = (address: string) => {
+    const data = getInterface('registry').getFunction('deployment')?.selector
+    const call = async (transaction: { readonly data: string }) =>
+      transaction.data === data ? encodeDeployment(address) : `0x${'1'.padStart(64, '0')}`
+    return openNetwork({ getNetwork: async () => ({ chainId: 1n }), call } as unknown as AbstractProvider, REGISTRY)
+  }
+  assert.equal((await openWithListed(REGISTRY)).deploymentBlock, 1)
+  await assert.rejects(openWithListed(`0x${'ab'.repeat(20)}`), { code: 'NO_NETWORK' })
+})
+
+test('toBoundedCount throws NO_ANSWER above the maximum', () => {
+  assert.equal(toBoundedCount(7n, 7), 7)
+  assert.throws(() => toBoundedCount(2n ** 48n, 7), { code: 'NO_ANSWER' })
+})

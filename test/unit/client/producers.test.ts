@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { Network } from '../../../client/network.ts'
+import type { Producer } from '../../../client/pool-lifecycle.ts'
+import { computeMissingBond, findDrawObstacle, MAX_PASTED_GAS, parsePrintedCalls } from '../../../client/producers.ts'
+import { IProducers__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
+
+const here = `0x${'ab'.repeat(20)}`
+const elsewhere = `0x${'cd'.repeat(20)}`
+const network = { chainId: 1n, addresses: { producers: here } } as unknown as Network
+const contract = IProducers__factory.createInterface()
+const leaving = contract.encodeFunctionData('leaveNetwork', [3])
+const moving = contract.encodeFunctionData('setPeerAddress', [3, '/ip4/203.0.113.9/tcp/9000/p2p/12D3#proof'])
+const offering = contract.encodeFunctionData('proposeOwner', [3, elsewhere])
+const printed = (data: string, to = here, chainId = '1') => JSON.stringify({ chainId, to, data, value: '0' })
+
+it('parsePrintedCalls parses one transaction per line', () => {
+  const read = parsePrintedCalls(network, `${printed(moving)}\n${printed(leaving)}\n`) ?? []
+  assert.deepEqual(
+    read.map(({ title, move, call }) => [title, move, call.data]),
+    [
+      ['Change the address', { producerId: 3, address: '/ip4/203.0.113.9/tcp/9000' }, moving],
+      ['Leave the network', undefined, leaving],
+    ],
+  )
+})
+
+it('parsePrintedCalls returns undefined for another network, and for calls that the command line never prints', () => {
+  const refused = [
+    printed(moving, elsewhere),
+    `${printed(moving)}\n${printed(moving, elsewhere)}`,
+    printed(leaving, here, '17000'),
+    printed(offering),
+    'openpools: no',
+    '',
+  ]
+  for (const text of refused) assert.equal(parsePrintedCalls(network, text), undefined, text)
+})
+
+it('findDrawObstacle tells why a producer cannot be drawn', () => {
+  const obstacle = (time: number, changes: Partial<Producer> = {}) =>
+    findDrawObstacle(
+      { bond: 400n },
+      { standing: 'active', eligible: { from: 10, until: 20 }, penalties: 0n, ...changes } as Producer,
+      time,
+    )
+  assert.deepEqual(
+    [9, 10, 19, 20].map((time) => obstacle(time)),
+    ['young', undefined, undefined, 'noCheckIn'],
+  )
+  assert.equal(obstacle(15, { standing: 'leaving' }), 'left')
+  // Penalties block the next check-in, but do not cancel the last one.
+  assert.deepEqual(
+    [obstacle(15, { penalties: 201n }), obstacle(20, { penalties: 201n }), obstacle(20, { penalties: 200n })],
+    [undefined, 'penalties', 'noCheckIn'],
+  )
+})
+
+it('computeMissingBond returns the gap to the full bond, or the penalties if rewards have closed that gap', () => {
+  assert.equal(computeMissingBond({ bond: 400n }, { bond: 300n, penalties: 10n }), 100n)
+  assert.equal(computeMissingBond({ bond: 400n }, { bond: 410n, penalties: 10n }), 10n)
+})
+
+it('parsePrintedCalls accepts a transfer only to one of the user’s operators', () => {
+  assert.equal(
+    parsePrintedCalls(network, printed('0x', elsewhere), [elsewhere])?.[0]?.title,
+    'Send ETH for the operator’s gas',
+  )
+  assert.equal(parsePrintedCalls(network, printed('0x', elsewhere), [here]), undefined)
+  assert.equal(parsePrintedCalls(network, printed('0x', elsewhere, '17000'), [elsewhere]), undefined)
+})
+
+it('parsePrintedCalls refuses transfers that add up to more than MAX_PASTED_GAS', () => {
+  const transfer = (value: bigint) => JSON.stringify({ ...JSON.parse(printed('0x', elsewhere)), value: String(value) })
+  const read = (...values: readonly bigint[]) =>
+    parsePrintedCalls(network, values.map(transfer).join('\n'), [elsewhere])?.length
+  assert.equal(read(MAX_PASTED_GAS), 1)
+  assert.equal(read(MAX_PASTED_GAS + 1n), undefined)
+  assert.equal(read(MAX_PASTED_GAS, 1n), undefined)
+  assert.equal(read(-MAX_PASTED_GAS, 2n * MAX_PASTED_GAS), undefined)
+})

@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { makeError, parseEther } from 'ethers'
+import { getInterface } from '../../../client/contracts.ts'
+import type { Network } from '../../../client/network.ts'
+import { getStalePriceWarning } from '../../../client/notices.ts'
+import type { Overview } from '../../../client/queries.ts'
+import { checkDeposit, checkWithdrawal, explainError } from '../../../client/refusals.ts'
+
+/** A revert as ethers reports it. */
+const createRevert = (data: string): Error =>
+  makeError('reverted', 'CALL_EXCEPTION', {
+    action: 'call',
+    data,
+    reason: null,
+    transaction: { to: null, data: '' },
+    invocation: null,
+    revert: null,
+  })
+
+/** The custom errors that a staker or a producer's owner can meet. */
+const USER_ERRORS = {
+  stakingPool: [
+    'DepositTooSmall',
+    'MaxDepositExceeded',
+    'SlashingPauseActive',
+    'StalePrice',
+    'SharesWorthless',
+    'NotEnoughShares',
+    'RequestTooSmall',
+    'WoundDown',
+  ],
+  withdrawalQueue: ['NotRequestOwner', 'NothingToClaim', 'PaymentRefused'],
+  cdtStaking: ['LockTooSmall', 'NotPositionOwner', 'StillLocked', 'AmountTooLarge'],
+  producers: [
+    'NotOwner',
+    'WrongBond',
+    'BondTooLarge',
+    'OperatorTaken',
+    'SigningKeyTaken',
+    'InvalidProofOfPossession',
+    'InvalidOperatorSignature',
+    'HasLeft',
+    'HasNotLeft',
+    'BondLocked',
+  ],
+} as const
+
+it('explainError has a sentence with the error’s arguments for each custom error that a user can meet', () => {
+  const fallback = explainError(createRevert('0x12345678'))
+  for (const contract of Object.keys(USER_ERRORS) as (keyof typeof USER_ERRORS)[]) {
+    const abi = getInterface(contract)
+    for (const name of USER_ERRORS[contract]) {
+      const error = abi.getError(name) ?? assert.fail(`${contract} has no error ${name}`)
+      const values = error.inputs.map(({ type }) =>
+        type === 'address' ? `0x${'ab'.repeat(20)}` : type === 'bytes32' ? `0x${'cd'.repeat(32)}` : 7n,
+      )
+      const sentence = explainError(createRevert(abi.encodeErrorResult(error, values)))
+      assert.notEqual(sentence, fallback, name)
+      assert.match(sentence, /^[A-Z].*\.$/, name)
+      // An argument that is read under a wrong name shows as zero.
+      assert.doesNotMatch(sentence, / 0 (ETH|CDT)|00:00:00/, name)
+    }
+  }
+})
+
+it('checkDeposit tells why a deposit would revert', () => {
+  const network = { minDeposit: parseEther('0.01') } as Network
+  const reason = (amount: string, overview: Partial<Overview> = {}) =>
+    checkDeposit(
+      network,
+      { maxDeposit: parseEther('5'), isWoundDown: false, isStale: false, ...overview } as Overview,
+      parseEther(amount),
+    )
+  assert.equal(reason('5'), undefined)
+  assert.match(reason('0.001') ?? '', /^The smallest deposit is 0\.01 ETH/)
+  assert.match(reason('5.1') ?? '', /^Only 5 ETH can be staked now\. Stakes are limited by the producers’ bonds/)
+  assert.match(reason('1', { maxDeposit: 0n }) ?? '', /^The network is full for now/)
+  assert.match(reason('1', { isStale: true }) ?? '', /^The price is stale/)
+  // `maxDeposit` is 0 during a slashing pause, but the pause is the reason to show.
+  assert.match(reason('1', { isSlashingPaused: true, maxDeposit: 0n }) ?? '', /^A slashing pause is active.*for months/)
+  assert.match(reason('1', { isWoundDown: true }) ?? '', /^This network has ended/)
+})
+
+it('checkWithdrawal compares the minimum with the amount after the exit fee, as the contract does', () => {
+  const reason = (amount: bigint) =>
+    checkWithdrawal({ minRequest: 9_995n, exitFee: 5 } as Network, { isWoundDown: false } as Overview, {
+      amount,
+      balance: 10_000n,
+    })
+  assert.equal(reason(10_000n), undefined)
+  assert.match(reason(9_999n) ?? '', /^The smallest withdrawal/)
+})
+
+it('checkWithdrawal accepts the deposited amount although rounding has taken a wei', () => {
+  const reason = (amount: bigint) =>
+    checkWithdrawal({ minRequest: 1n, exitFee: 5 } as Network, { isWoundDown: false } as Overview, {
+      amount,
+      balance: 9_999n,
+    })
+  assert.equal(reason(10_000n), undefined)
+  assert.match(reason(10_010n) ?? '', /^You have 9999 wei staked/)
+})
+
+it('explainError returns a wallet’s own message, without the wrapping of ethers', () => {
+  const error = { code: -32_603, message: 'The device is locked.' }
+  assert.equal(
+    explainError(makeError('could not coalesce error', 'UNKNOWN_ERROR', { error } as never)),
+    'The device is locked.',
+  )
+  assert.equal(explainError(error), 'The device is locked.')
+  assert.match(
+    explainError(makeError('bad address', 'INVALID_ARGUMENT', { argument: 'to', value: 1 })),
+    /^bad address$/,
+  )
+  for (const nothing of [undefined, null, {}, { message: { a: 1 } }, 7])
+    assert.match(explainError(nothing), /^That did not work/)
+  assert.equal(explainError(new Error('x'.repeat(10_000))).length, 200)
+})
+
+it('getStalePriceWarning warns while the price is stale, unless the network is wound down', () => {
+  assert.match(
+    getStalePriceWarning({ isStale: true, isWoundDown: false }) ?? '',
+    /bonds no longer bear.*"openpools prove-balances"/,
+  )
+  assert.equal(getStalePriceWarning({ isStale: false, isWoundDown: false }), undefined)
+  assert.equal(getStalePriceWarning({ isStale: true, isWoundDown: true }), undefined)
+})

@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { parseEther } from 'ethers'
+import { formatEth } from '../../../client/amounts.ts'
+import type { BlockView, Network } from '../../../client/network.ts'
+import { getWithdrawalNotices } from '../../../client/notices.ts'
+import type { Overview } from '../../../client/queries.ts'
+import { POOL_STAGES, type PoolStage } from '../../../client/stages.ts'
+import { estimateClaimPeriod, estimateProofPeriod, estimateWaits } from '../../../client/wait-times.ts'
+
+const HOUR = 3_600
+const DAY = 86_400
+const EPOCH = 384
+const NOW = 1_000 * EPOCH
+const network = { balanceProofInterval: DAY, minRequestAge: HOUR, exitDelay: 256, exitFee: 5 } as unknown as Network
+const anchor = { epoch: 1_000, time: NOW, secondsPerEpoch: EPOCH }
+const BASE = {
+  time: NOW,
+  anchor,
+  lastProofAt: NOW - 6 * HOUR,
+  totalAssets: parseEther('200'),
+  reserve: 0n,
+  allocatedEther: 0n,
+  isSlashingPaused: false,
+}
+const createOverview = (free: string, more: Partial<Overview> = {}) =>
+  ({ ...BASE, freeEther: parseEther(free), ...more }) as Overview
+
+/** A pool of 100 ETH, and its last withdrawal request. */
+type Entry = { readonly stage?: PoolStage; readonly until?: number; readonly eth?: number; readonly isExit?: true }
+
+/** @param balance ETH in the staking pool */
+function createView(pools: readonly Entry[], balance = '0'): BlockView {
+  const read = async (_: string, method: string, id: number) => {
+    if (method === 'lastPoolId') return BigInt(pools.length)
+    if (method === 'cashPosition') return { balance: parseEther(balance) }
+    const { until = 0, eth = 0, isExit = false } = pools[id - 1] as Entry
+    return { until: BigInt(until), amount: BigInt(eth) * 10n ** 9n, isExit }
+  }
+  const readWords = async () =>
+    pools.map(({ stage = 'indexed' }) => (BigInt(POOL_STAGES.indexOf(stage)) << 240n) | ((100n * 10n ** 9n) << 32n))
+  return { read, readWords } as unknown as BlockView
+}
+
+describe('the estimated wait of a withdrawal', () => {
+  it('ends with the next balance proof if the ETH is there', async () => {
+    const overview = createOverview('1')
+    const waits = await estimateWaits(network, createView([]), overview)
+    assert.deepEqual(waits, { ether: undefined, reachable: undefined })
+    // Operators prove the balances when the last proof is one to two days old.
+    const ready = estimateClaimPeriod(network, overview, waits, { stage: 'awaitingProof', requestedAt: NOW - 2 * HOUR })
+    assert.deepEqual(ready, { from: NOW - 6 * HOUR + DAY, to: NOW - 6 * HOUR + 2 * DAY })
+  })
+
+  it('is at least minRequestAge, even if a balance proof is due earlier', () => {
+    assert.deepEqual(estimateProofPeriod(network, createOverview('1'), NOW), {
+      from: NOW - 6 * HOUR + DAY,
+      to: NOW + HOUR + 2 * DAY,
+    })
+    assert.equal(estimateProofPeriod(network, { ...createOverview('1'), lastProofAt: NOW - DAY }, NOW).from, NOW + HOUR)
+  })
+
+  it('follows the confirmed validator withdrawals', async () => {
+    const overview = createOverview('-50')
+    const pools = [
+      { until: 1_300, eth: 20 },
+      { until: 1_200, eth: 40 },
+      { until: 900, eth: 99 },
+    ]
+    const waits = await estimateWaits(network, createView(pools), overview)
+    assert.deepEqual(waits.ether, { from: 1_200 * EPOCH, to: 1_300 * EPOCH + 3 * HOUR })
+    assert.deepEqual(
+      estimateClaimPeriod(network, overview, waits, { stage: 'awaitingEther', requestedAt: 0 }),
+      waits.ether,
+    )
+    const paused = estimateClaimPeriod(network, { ...overview, isSlashingPaused: true }, waits, {
+      stage: 'awaitingProof',
+      requestedAt: 0,
+    })
+    assert.equal(paused.to, undefined)
+  })
+
+  it('has no upper bound until enough withdrawals are confirmed, or if a validator exits', async () => {
+    const overview = createOverview('-50')
+    assert.deepEqual((await estimateWaits(network, createView([{ eth: 50 }]), overview)).ether, {
+      from: NOW + 256 * EPOCH,
+      to: undefined,
+    })
+    for (const withdrawal of [{ until: 1_200, eth: 40 }, { until: 1_200, eth: 60, isExit: true } as const]) {
+      const waits = await estimateWaits(network, createView([withdrawal]), overview)
+      assert.deepEqual(estimateClaimPeriod(network, overview, waits, { stage: 'awaitingProof', requestedAt: 0 }), {
+        from: 1_200 * EPOCH,
+        to: undefined,
+      })
+    }
+  })
+})
+
+describe('getWithdrawalNotices', () => {
+  async function getNotices(
+    amount: string,
+    overview: Overview,
+    chain: BlockView,
+  ): Promise<Readonly<Record<string, string>>> {
+    const style = { ether: formatEth, period: () => 'then' }
+    return Object.fromEntries(
+      getWithdrawalNotices(network, overview, await estimateWaits(network, chain, overview), parseEther(amount), style),
+    )
+  }
+
+  it('names the fee, the payout and the minimum wait', async () => {
+    const notices = await getNotices('10', createOverview('100'), createView([{}], '100'))
+    assert.match(notices['You receive'] ?? '', /^9\.995 ETH, or less/)
+    assert.match(notices['Exit fee'] ?? '', /^0\.005 ETH \(0\.05 %\)/)
+    assert.match(notices.Wait ?? '', /^The ETH is there\..* at least 1 hour after the request/)
+  })
+
+  it('names the queues of Ethereum that the ETH has to pass', async () => {
+    const chain = createView([{}, { stage: 'deposited' }])
+    assert.match(
+      (await getNotices('100', createOverview('0'), chain)).Wait ?? '',
+      /^No ETH is free\. Validators give ETH back through Ethereum’s exit queue/,
+    )
+    assert.match((await getNotices('101', createOverview('0'), chain)).Wait ?? '', /entry queue first/)
+  })
+
+  it('says that ETH allocated to new pools cannot be withdrawn', async () => {
+    const notices = await getNotices(
+      '150',
+      createOverview('0', { allocatedEther: parseEther('100') }),
+      createView([{}, { stage: 'requested' }], '100'),
+    )
+    assert.match(notices.Wait ?? '', /No withdrawal takes the 100 ETH that are allocated.*entry queue first/)
+  })
+
+  it('gives no date during a slashing pause, even if the ETH is there', async () => {
+    const notices = await getNotices('1', createOverview('100', { isSlashingPaused: true }), createView([{}], '100'))
+    assert.match(notices.Wait ?? '', /^A slashing pause is active.*months\. No request is paid until then\.$/)
+  })
+})

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { OperatorStatus } from '../../../../../devnet/scenario/operators.ts'
+import { explainMissed, formatMissed } from '../../../../../devnet/scenario/watch/missed.ts'
+
+const POOLS = [{ poolId: 3, validatorIndex: 18 }]
+const createStatus = (slot: number, detail: string): OperatorStatus =>
+  ({ duties: { lastMissed: [{ type: 'proposal', poolId: 3, slot, detail }] } }) as unknown as OperatorStatus
+
+it('explainMissed adds the members’ distinct reasons to a missed duty', () => {
+  const statuses = [
+    createStatus(7, 'known too late'),
+    undefined,
+    createStatus(7, 'known too late'),
+    createStatus(7, 'no decision in time'),
+    createStatus(8, 'other'),
+  ]
+  const missed = explainMissed([{ type: 'proposal', slot: 7, validator: 18 }], POOLS, statuses)
+  assert.deepEqual(missed, [
+    { type: 'proposal', slot: 7, poolId: 3, reasons: ['known too late', 'no decision in time'] },
+  ])
+  assert.equal(formatMissed(missed), 'proposal of pool 3 in slot 7 (known too late; no decision in time)')
+})
+
+it('formatMissed lists four duties, and counts the rest', () => {
+  const missed = explainMissed(
+    Array.from({ length: 6 }, (_, slot) => ({ type: 'attestation' as const, slot, validator: 18 })),
+    POOLS,
+    [],
+  )
+  assert.match(formatMissed(missed), /^attestation of pool 3 in slot 0, .* slot 3, 2 more$/)
+})

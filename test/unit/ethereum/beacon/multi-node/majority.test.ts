@@ -1,0 +1,148 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { BlsSignature, Root } from '../../../../../client/ids.ts'
+import { joinBeaconNodes } from '../../../../../ethereum/beacon/multi-node/multi-node.ts'
+import { toSlot } from '../../../../../ethereum/core/parse.ts'
+import { type AttestationDataValue, BeaconError, type ChainSpec } from '../../../../../ethereum/core/ports/beacon.ts'
+import { buildLateAttestation } from '../../../../../operator/duties/late-attestation.ts'
+import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '../../../../support/adapters/fake-node.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import '../../../../support/steady-time.ts'
+
+describe('joinBeaconNodes in a chain split', () => {
+  const FORK = 70
+  type Chain = { readonly branch: number; readonly head: number; readonly source: number }
+  const VALID = { branch: 0, head: NOW - 2, source: 8 }
+  const INVALID = { branch: 1, head: NOW, source: 11 }
+  /** Its head is on both chains. */
+  const STUCK = { branch: 0, head: FORK - 1, source: 7 }
+
+  /** Has a node answer as one on this chain does. */
+  function follow(node: FakeNode, { branch, head, source }: Chain): void {
+    const at = (slot: number): Root => blockAt(Math.min(slot, head), Math.min(slot, head) < FORK ? 0 : branch)
+    const checkpoint = (epoch: number) => ({ epoch, root: at(epoch * SLOTS_PER_EPOCH) })
+    const headers = Array.from({ length: head + 1 }, (_, slot) => ({ slot, root: at(slot) }))
+    node.answers = {
+      getAttestationData: {
+        slot: NOW,
+        index: 0,
+        beaconBlockRoot: at(head),
+        source: checkpoint(source),
+        target: checkpoint(12),
+      },
+      getHeader: (id: string) =>
+        headers.find(({ slot, root }) => id === root || id === String(slot) || (id === 'head' && slot === head)),
+      getFinality: { justified: checkpoint(source), previousJustified: checkpoint(source - 1), isOptimistic: false },
+    }
+    node.head(head, head < FORK ? 0 : branch)
+    node.finalize(source - 1)
+  }
+
+  function nodesOn(...chains: readonly Chain[]) {
+    const spec = {
+      genesisTimeMs: Date.now() - NOW * SLOT_MS - 500,
+      slotDurationMs: SLOT_MS,
+      slotsPerEpoch: SLOTS_PER_EPOCH,
+    } as ChainSpec
+    const nodes = chains.map((_, at) => new FakeNode(`http://node-${at}`))
+    const all = joinBeaconNodes({ nodes: nodes.map(({ client }) => client), spec, log: recordingLog() })
+    all.follow({ onHead: () => {}, onFinalized: () => {} }, new AbortController().signal)
+    for (const [at, chain] of chains.entries()) follow(nodes[at] as FakeNode, chain)
+    const getSource = (attestation: Promise<AttestationDataValue>) =>
+      attestation.then(
+        ({ source }) => source.epoch,
+        (error: BeaconError) => error.code,
+      )
+    return {
+      all,
+      node: (at: number) => nodes[at] as FakeNode,
+      source: () => getSource(all.getAttestationData(NOW)),
+      lateSource: () => getSource(buildLateAttestation(all, toSlot(NOW - 1))),
+      disputed: () => all.health().map(({ reason }) => reason.startsWith('chain split')),
+    }
+  }
+
+  it('follows the majority, also for a late attestation, whatever the rank of the node with the newer source', async () => {
+    for (const lone of [0, 1, 2]) {
+      const chains = [0, 1, 2].map((at) => (at === lone ? INVALID : VALID))
+      assert.equal(await nodesOn(...chains).lateSource(), VALID.source)
+      const { source, disputed, all, node } = nodesOn(...chains)
+      assert.equal(await source(), VALID.source)
+      await source()
+      assert.deepEqual(
+        disputed(),
+        chains.map((chain) => chain === INVALID),
+      )
+      assert.equal(all.health().filter(({ state }) => state === 'up').length, 2)
+      // Blocks of the other chain are unknown now, and nothing is built on it.
+      assert.equal(await all.getHeader(blockAt(NOW, 1)), undefined)
+      await all.produceBlock(NOW, '0x' as BlsSignature)
+      assert.ok(!node(lone).asked.includes('produceBlock'))
+    }
+  })
+
+  it('throws CHAIN_SPLIT if no chain has a majority', async () => {
+    const third = { ...VALID, branch: 2 }
+    const sameHead = { ...VALID, source: 9 }
+    for (const chains of [
+      [VALID, INVALID],
+      [INVALID, VALID, INVALID, VALID],
+      [VALID, INVALID, third],
+      [VALID, INVALID, STUCK],
+      [VALID, sameHead],
+    ]) {
+      const { source, lateSource, disputed } = nodesOn(...chains)
+      assert.deepEqual([await source(), await lateSource()], ['CHAIN_SPLIT', 'CHAIN_SPLIT'])
+      assert.ok(disputed().every(Boolean))
+    }
+    assert.equal(await nodesOn(sameHead, VALID, VALID).source(), VALID.source)
+  })
+
+  it('does not follow the fastest node against the majority', async () => {
+    const { source, node } = nodesOn(INVALID, VALID, VALID)
+    for (const { answers } of [node(1), node(2)]) {
+      const attestation = answers.getAttestationData
+      answers.getAttestationData = () => new Promise((resolve) => setImmediate(resolve, attestation))
+    }
+    assert.equal(await source(), VALID.source)
+  })
+
+  it('does not follow an outvoted node if the others fail, but ends a tie if a node is down', async () => {
+    const three = nodesOn(INVALID, VALID, VALID)
+    await three.source()
+    for (const at of [1, 2]) three.node(at).become('down')
+    assert.equal(await three.source(), 'CHAIN_SPLIT')
+
+    const two = nodesOn(INVALID, VALID)
+    await two.source()
+    two.node(1).answers.getAttestationData = () =>
+      Promise.reject(new BeaconError('NOT_FOUND', 'no block of the epoch yet'))
+    assert.equal(await two.source(), 'CHAIN_SPLIT')
+    follow(two.node(1), VALID)
+    two.node(0).become('down')
+    await two.source()
+    assert.equal(await two.source(), VALID.source)
+  })
+
+  it('clears the split once all nodes have the same head', async () => {
+    const { source, disputed, node } = nodesOn(INVALID, VALID)
+    await source()
+    for (const at of [0, 1]) follow(node(at), { ...VALID, head: NOW })
+    assert.deepEqual([disputed(), await source()], [[false, false], VALID.source])
+  })
+
+  it('sees no split if nodes only lag, by epochs or by the first block of this epoch', async () => {
+    const ahead = { ...VALID, head: NOW }
+    const lacksFirst = { ...VALID, head: 12 * SLOTS_PER_EPOCH - 1 }
+    for (const chains of [
+      [STUCK, ahead],
+      [lacksFirst, ahead],
+      [STUCK, lacksFirst, ahead],
+      [lacksFirst, lacksFirst, ahead],
+    ]) {
+      const { all, disputed } = nodesOn(...chains)
+      assert.equal((await all.getAttestationData(NOW)).beaconBlockRoot, blockAt(NOW))
+      assert.ok(!disputed().some(Boolean))
+    }
+  })
+})

@@ -1,0 +1,123 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import { ExecutionClients } from '../../../../ethereum/execution/clients.ts'
+import type { TestServer } from '../../../support/adapters/http.ts'
+import { RpcRefusal, rpcServer } from '../../../support/adapters/json-rpc.ts'
+import { recordingLog } from '../../../support/adapters/log.ts'
+import { until } from '../../../support/adapters/wait.ts'
+
+const hash = (byte: string): string => `0x${byte.repeat(32)}`
+const TRANSACTION = '0x02'
+
+/** An execution client of a chain whose genesis has this hash. */
+async function startClient(t: TestContext, { genesis = 'aa' } = {}) {
+  const asked: string[] = []
+  const state = { head: 100, refusal: undefined as RpcRefusal | undefined }
+  const answer = (method: string, value: () => unknown) => (): unknown => {
+    asked.push(method)
+    return state.refusal ?? value()
+  }
+  const server: TestServer = rpcServer({
+    eth_chainId: () => '0x1',
+    eth_getBlockByNumber: (id: string) => {
+      const number = id === '0x0' ? id : `0x${state.head.toString(16)}`
+      return { number, hash: hash(genesis), parentHash: hash('00'), timestamp: '0x1', gasLimit: '0x1' }
+    },
+    eth_call: answer('eth_call', () => '0x01'),
+    eth_sendRawTransaction: answer('eth_sendRawTransaction', () => hash('bb')),
+  } as Parameters<typeof rpcServer>[0])
+  await server.start()
+  t.after(() => server.stop())
+  return { server, asked, state }
+}
+
+async function connect(
+  t: TestContext,
+  servers: readonly TestServer[],
+  known?: { readonly chainId: bigint; readonly genesis: string },
+) {
+  const stop = new AbortController()
+  t.after(() => stop.abort())
+  const log = recordingLog()
+  const clients = await ExecutionClients.connect({ urls: servers.map(({ url }) => url), known, log }, stop.signal)
+  return { clients, log, signal: stop.signal, states: () => clients.health().map(({ state }) => state) }
+}
+
+describe('ExecutionClients', () => {
+  it('reads from the first client, and from the next while the first is down', async (t) => {
+    const one = await startClient(t)
+    const two = await startClient(t)
+    const { clients, states } = await connect(t, [one.server, two.server])
+    assert.equal(await clients.request('eth_call', []), '0x01')
+    assert.deepEqual([one.asked, two.asked], [['eth_call'], []])
+    await one.server.stop()
+    assert.equal(await clients.request('eth_call', []), '0x01')
+    assert.deepEqual(two.asked, ['eth_call'])
+    assert.deepEqual(states(), ['down', 'up'])
+    assert.deepEqual(
+      clients.health().map(({ name }) => name),
+      [one.server.url, two.server.url],
+    )
+  })
+
+  it('fails over for pruned state, but not for a revert', async (t) => {
+    const one = await startClient(t)
+    const two = await startClient(t)
+    const { clients } = await connect(t, [one.server, two.server])
+    one.state.refusal = new RpcRefusal(-32_000, 'missing trie node')
+    assert.equal(await clients.request('eth_call', []), '0x01')
+    one.state.refusal = new RpcRefusal(3, 'execution reverted', '0x')
+    await assert.rejects(clients.request('eth_call', []), { code: 'REFUSED' })
+    assert.equal(two.asked.length, 1)
+  })
+
+  it('sends a transaction to all clients, and succeeds if one accepts it', async (t) => {
+    const one = await startClient(t)
+    const two = await startClient(t)
+    const { clients } = await connect(t, [one.server, two.server])
+    one.state.refusal = new RpcRefusal(-32_000, 'the pool is full')
+    assert.equal(await clients.request('eth_sendRawTransaction', [TRANSACTION]), hash('bb'))
+    assert.deepEqual([one.asked, two.asked], [['eth_sendRawTransaction'], ['eth_sendRawTransaction']])
+    // The second may have taken it, so the sender must not give the nonce to another transaction.
+    await two.server.stop()
+    await assert.rejects(clients.request('eth_sendRawTransaction', [TRANSACTION]), { code: 'UNREACHABLE' })
+    // A client that was down before cannot have taken it.
+    await assert.rejects(clients.request('eth_sendRawTransaction', [TRANSACTION]), { code: 'REFUSED' })
+  })
+
+  it('does not read from a client that lags', async (t) => {
+    const one = await startClient(t)
+    const two = await startClient(t)
+    const { clients, signal, states } = await connect(t, [one.server, two.server])
+    one.state.head = 60
+    clients.watch(5, signal)
+    await until('the first behind', () => states()[0] === 'behind')
+    await clients.request('eth_call', [])
+    assert.deepEqual(one.asked, [])
+    one.state.head = 100
+    await until('the first well again', () => states()[0] === 'up')
+  })
+
+  it('fails to connect if one client serves another chain', async (t) => {
+    const one = await startClient(t)
+    const two = await startClient(t, { genesis: 'cc' })
+    await assert.rejects(connect(t, [one.server, two.server]), {
+      code: 'OTHER_CHAIN',
+      message: /^the execution client http:\/\/127\.0\.0\.1:\d+ is of another chain than the others/,
+    })
+  })
+
+  it('starts with all clients down if the chain is known, and checks the chain of each that returns', async (t) => {
+    const one = await startClient(t)
+    const two = await startClient(t, { genesis: 'cc' })
+    await Promise.all([one.server.stop(), two.server.stop()])
+    await assert.rejects(connect(t, [one.server, two.server]), { code: 'UNREACHABLE' })
+    const { clients, states } = await connect(t, [one.server, two.server], { chainId: 1n, genesis: hash('aa') })
+    await assert.rejects(clients.request('eth_call', []), { code: 'UNREACHABLE' })
+    await two.server.start()
+    await assert.rejects(clients.request('eth_call', []), { code: 'OTHER_CHAIN' })
+    assert.deepEqual([states(), two.asked], [['down', 'otherChain'], []])
+    await one.server.start()
+    assert.equal(await clients.request('eth_call', []), '0x01')
+  })
+})

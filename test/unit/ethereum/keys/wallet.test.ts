@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, it } from 'node:test'
+import { inspect } from 'node:util'
+import { encryptKeystoreJson, Wallet } from 'ethers'
+import { readOperatorPassword } from '../../../../ethereum/keys/password.ts'
+import { type KeyFiles, openWallet } from '../../../../ethereum/keys/wallet.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'open-pools-wallet-'))
+after(() => rmSync(directory, { recursive: true }))
+
+const { address, privateKey } = Wallet.createRandom()
+const fileWith = (name: string, content: string | Uint8Array): string => {
+  writeFileSync(join(directory, name), content)
+  return join(directory, name)
+}
+/** A key file of an account. Geth takes a password's bytes as they are; ethers normalizes a string first. */
+const readKeyFile = async (name: string, password: string | Uint8Array): Promise<string> =>
+  fileWith(name, await encryptKeystoreJson({ address, privateKey }, password, { scrypt: { N: 1_024 } }))
+
+it('openWallet reports a key or password file that is missing or a directory', () => {
+  const file = fileWith('braces', '{}')
+  const absent = join(directory, 'absent')
+  const cases: readonly (readonly [files: KeyFiles, code: string, message: string])[] = [
+    [
+      { keyFile: directory, passwordFile: file },
+      'BAD_FILE',
+      `expected a key file at ${directory}, there is a directory`,
+    ],
+    [{ keyFile: absent, passwordFile: file }, 'BAD_FILE', `expected a key file at ${absent}, there is none`],
+    [
+      { keyFile: file, passwordFile: directory },
+      'BAD_PASSWORD',
+      `expected a password file at ${directory}, there is a directory`,
+    ],
+  ]
+  for (const [files, code, message] of cases) assert.throws(() => openWallet(files), { code, message })
+  assert.throws(() => readOperatorPassword(absent), {
+    code: 'BAD_PASSWORD',
+    message: `expected a password file at ${absent}, there is none`,
+  })
+})
+
+it('openWallet opens an encrypted file or a plain key, and never echoes a malformed key', async () => {
+  const passwordFile = fileWith('password', 'a password\n')
+  const encrypted = await readKeyFile('key.json', 'a password')
+  const files: readonly KeyFiles[] = [
+    { keyFile: encrypted, passwordFile },
+    { keyFile: fileWith('bare', `${privateKey}\n`) },
+    { keyFile: fileWith('bare-without-0x', privateKey.slice(2)), passwordFile },
+  ]
+  for (const keyFiles of files) assert.equal(openWallet(keyFiles).address, address)
+  assert.throws(() => openWallet({ keyFile: encrypted }), {
+    code: 'BAD_PASSWORD',
+    message: /is encrypted: give the file with its password/,
+  })
+  const mistyped = fileWith('mistyped', privateKey.slice(0, -1))
+  assert.throws(
+    () => openWallet({ keyFile: mistyped }),
+    (error: Error) => {
+      assert.match(
+        error.message,
+        /^expected an encrypted key file .* or a private key of 32 bytes in hex at \S+mistyped, found neither$/,
+      )
+      assert.ok(!inspect(error).includes(privateKey.slice(2, 20)))
+      return true
+    },
+  )
+})
+
+it('openWallet uses only the first line of a password file', async () => {
+  const keyFile = await readKeyFile('lines.json', 'a password')
+  const contents = [
+    'a password',
+    'a password\n',
+    'a password\r\n',
+    'a password\n\n',
+    'a password\nanother\n',
+    '\uFEFFa password\n',
+  ]
+  for (const content of contents) {
+    const passwordFile = fileWith('lines', content)
+    assert.equal(openWallet({ keyFile, passwordFile }).address, address, JSON.stringify(content))
+    assert.equal(readOperatorPassword(passwordFile), 'a password')
+  }
+  const empty = fileWith('empty', '\na password')
+  assert.throws(() => openWallet({ keyFile, passwordFile: empty }), {
+    code: 'WRONG_PASSWORD',
+    message: /^the first line of \S+empty is empty/,
+  })
+  const latin = fileWith('latin', Buffer.from('größer als alles', 'latin1'))
+  assert.throws(() => openWallet({ keyFile, passwordFile: latin }), {
+    code: 'BAD_PASSWORD',
+    message: /^expected UTF-8 text in the password file/,
+  })
+})
+
+it('openWallet opens files that geth and ethers wrote with a non-ASCII password', async () => {
+  const password = 'Preis² ½'
+  const passwordFile = fileWith('price', password)
+  for (const written of [Buffer.from(password, 'utf8'), password]) {
+    assert.equal(openWallet({ keyFile: await readKeyFile('price.json', written), passwordFile }).address, address)
+  }
+})

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict'
+import { describe, it, type TestContext } from 'node:test'
+import { BrowserProvider, type Eip1193Provider, parseEther, parseUnits, toQuantity, Wallet } from 'ethers'
+import { network } from 'hardhat'
+import { transact } from '../../../../ethereum/transactions/transact.ts'
+import { until } from '../../../support/adapters/wait.ts'
+
+const value = parseEther('1')
+
+/** Sends ETH on a chain that makes blocks only when it is told to. Returns when the transaction has waited once in vain. */
+async function waitingTransfer(t: TestContext) {
+  const chain = await network.create()
+  const provider = new BrowserProvider(chain.provider as Eip1193Provider, undefined, { cacheTimeout: -1 })
+  const wallet = new Wallet(Wallet.createRandom().privateKey, provider)
+  const to = Wallet.createRandom().address
+  t.after(() => chain.close())
+  await provider.send('hardhat_setBalance', [wallet.address, toQuantity(10n * value)])
+  await provider.send('evm_setAutomine', [false])
+  const messages: string[] = []
+  const sending = transact(wallet, { to, value }, { bumpAfterMs: 1, notify: (message) => messages.push(message) })
+  sending.catch(() => undefined)
+  await until('a wait in vain', () => messages.length > 0)
+  const mine = () => provider.send('evm_mine', [])
+  return { provider, wallet, to, told: messages, sending, mine }
+}
+
+describe('transact, while the transaction is not included', () => {
+  it('keeps the fee while gas prices stay the same', async (t) => {
+    const { told: messages, sending, mine } = await waitingTransfer(t)
+    await until('more waits', () => messages.length > 2)
+    await mine()
+    const { hash } = await sending
+    assert.ok(messages.every((message) => message.startsWith(`transaction ${hash} is in no block yet`)))
+  })
+
+  it('raises the fee with the gas price, and transfers only once', async (t) => {
+    const { provider, to, told: messages, sending, mine } = await waitingTransfer(t)
+    await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(parseUnits('500', 'gwei'))])
+    await mine()
+    assert.equal(await provider.getBalance(to), 0n)
+    await until('another version', () => new Set(messages).size > 1)
+    await mine()
+    assert.equal((await sending).status, 1)
+    await mine()
+    assert.equal(await provider.getBalance(to), value)
+  })
+
+  it('throws NOT_INCLUDED if another transaction uses the nonce', async (t) => {
+    const { provider, wallet, to, sending, mine } = await waitingTransfer(t)
+    const fee = parseUnits('100', 'gwei')
+    await wallet.sendTransaction({
+      to: wallet.address,
+      nonce: 0,
+      gasLimit: 21_000,
+      maxFeePerGas: fee,
+      maxPriorityFeePerGas: fee,
+    })
+    await mine()
+    await assert.rejects(sending, { code: 'NOT_INCLUDED' })
+    assert.equal(await provider.getBalance(to), 0n)
+  })
+})

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { openThread } from '../../../ethereum/worker-thread.ts'
+
+/** Doubles numbers, and takes for ever over the number 0. */
+const DOUBLING = `
+  import { parentPort } from 'node:worker_threads'
+  parentPort.on('message', (number) => {
+    while (number === 0);
+    parentPort.postMessage(2 * number)
+  })
+  parentPort.postMessage('ready')`
+
+describe('openThread', () => {
+  const thread = openThread<number, number>({
+    task: 'double a number',
+    module: new URL(`data:text/javascript,${encodeURIComponent(DOUBLING)}`),
+    data: undefined,
+    heapMb: 64,
+    idleMs: 60_000,
+    timeoutMs: 300,
+  })
+
+  it('handles requests in order, and continues in a new thread after a timeout', async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout'] })
+    thread.prepare()
+    const answers = [thread.request(1), thread.request(0), thread.request(2)] as const
+    const all = Promise.allSettled(answers)
+    // Time passes only while the thread has the endless request.
+    await answers[0]
+    await nextTurn()
+    t.mock.timers.tick(300)
+    const [first, endless, last] = await all
+    assert.deepEqual(
+      [first, last],
+      [
+        { status: 'fulfilled', value: 2 },
+        { status: 'fulfilled', value: 4 },
+      ],
+    )
+    assert.ok(endless?.status === 'rejected')
+    assert.equal(endless.reason.code, 'THREAD_TOO_SLOW')
+    assert.equal(endless.reason.message, 'cannot double a number within 300 ms')
+  })
+
+  it('rejects requests once it is closed', async () => {
+    thread.close()
+    await assert.rejects(thread.request(1), { code: 'THREAD_ENDED' })
+  })
+})

@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { loadBeaconSpec } from '../../../../../ethereum/beacon/api/spec.ts'
+import { watchForks } from '../../../../../operator/app/node/forks.ts'
+import { SlotClock } from '../../../../../operator/duties/time.ts'
+import { ProcessClock, Scheduler } from '../../../../simulation/scheduler.ts'
+import { recordingLog } from '../../../../support/adapters/log.ts'
+import { until } from '../../../../support/adapters/wait.ts'
+import { MAINNET_SPEC, specServer } from '../../../../support/chain/spec-server.ts'
+
+it('watchForks warns of an unknown fork that only the last beacon node reports, while the first is down', async (t) => {
+  const old = specServer(MAINNET_SPEC)
+  const updated = specServer({ ...MAINNET_SPEC, HEZE_FORK_EPOCH: '500000' })
+  const stop = new AbortController()
+  await Promise.all([old.start(), updated.start()])
+  t.after(() => Promise.all([stop.abort(), old.stop(), updated.stop()]))
+  const spec = await loadBeaconSpec(old.url)
+  const log = recordingLog()
+  const fork = watchForks({ urls: ['http://127.0.0.1:9', old.url, updated.url], spec, log }, stop.signal)
+  await until('the fork', () => fork()?.name === 'heze')
+  assert.match(log.lines.join('\n'), /^install a newer release before this fork \{"fork":"heze"/)
+})
+
+it('watchForks applies a new slot schedule, which a running clock then follows', async (t) => {
+  const served: Record<string, unknown> = { ...MAINNET_SPEC }
+  const server = specServer(served)
+  const stop = new AbortController()
+  await server.start()
+  t.after(() => Promise.all([stop.abort(), server.stop()]))
+  const spec = await loadBeaconSpec(server.url)
+  const log = recordingLog()
+  const time = new SlotClock(new ProcessClock(new Scheduler(0)), spec)
+  const getSlotLength = (slot: number): number => time.getStartTime(slot + 1) - time.getStartTime(slot)
+  assert.equal(getSlotLength(600_000 * 32), 12_000)
+  served.SLOT_DURATION_SCHEDULE = [{ EPOCH: '600000', SLOT_DURATION_MS: '10000' }]
+  watchForks({ urls: [server.url], spec, log }, stop.signal)
+  await until('shorter slots', () => getSlotLength(600_000 * 32) === 10_000)
+  assert.equal(getSlotLength(600_000 * 32 - 1), 12_000)
+  assert.match(log.lines.join('\n'), /another slot schedule.*10000 ms from epoch 600000, 2028-03-/)
+})

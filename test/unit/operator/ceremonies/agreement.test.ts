@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { MemberIndex } from '../../../../client/ids.ts'
+import { Agreement, type AgreementOptions } from '../../../../operator/ceremonies/agreement.ts'
+import { hashToLength } from '../../../simulation/keyless.ts'
+import { Random } from '../../../simulation/random.ts'
+import { ProcessClock, Scheduler } from '../../../simulation/scheduler.ts'
+import { FIRST_ATTEMPT, GENESIS_MS, SLOT_MS, SPEC } from '../../../stress/keygen/support/chain.ts'
+import { recordingLog } from '../duties/support.ts'
+
+const SIZE = 16
+const THRESHOLD = 11
+const LOSS = 0.2
+/** Half of an attempt on mainnet has 768 slots. */
+const SLOTS = 200
+
+/** Returns how many of t members decide, while the other members are silent. */
+async function decided(seed: number): Promise<number> {
+  const scheduler = new Scheduler(GENESIS_MS)
+  const random = new Random(seed)
+  const members = Array.from({ length: SIZE }, (_, at) => ({ id: at + 1, operator: hashToLength(20, at) }))
+  const active = random.shuffle(members).slice(0, THRESHOLD)
+  const agreements = new Map<number, Agreement>()
+  for (const { id: self } of active) {
+    const operatorKey = { sign: async () => hashToLength(65, self), listSigned: async () => [] }
+    const ports = {
+      clock: new ProcessClock(scheduler),
+      beacon: { spec: SPEC },
+      operatorKey,
+      verifyEcdsa: () => true,
+      ...recordingLog(),
+    }
+    const ceremony = { members, context: { ...FIRST_ATTEMPT, size: SIZE, threshold: THRESHOLD, self } }
+    const send: AgreementOptions['send'] = (message, to) => {
+      for (const [id, other] of agreements) {
+        if (id === self || (to !== undefined && to !== id) || random.chance(LOSS)) continue
+        scheduler.at(scheduler.now + random.int(1, SLOT_MS / 4), () => other.receive(self as MemberIndex, message))
+      }
+    }
+    const run = { ports, ceremony } as unknown as AgreementOptions['run']
+    const rules = { input: () => Uint8Array.of(self), isValid: () => true }
+    agreements.set(self, new Agreement({ run, maxValueBytes: 1, send, ...rules }))
+  }
+  for (const agreement of agreements.values()) agreement.start()
+  await scheduler.run(GENESIS_MS + SLOTS * SLOT_MS, () => false)
+  return [...agreements.values()].filter(({ decision }) => decision !== undefined).length
+}
+
+it('Agreement decides with 11 of 16 members, even if a fifth of their messages is lost', async () => {
+  for (const seed of [1, 2, 3]) assert.equal(await decided(seed), THRESHOLD, `seed ${seed}`)
+})

@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { Epoch, ProducerId } from '../../../../client/ids.ts'
+import { trackEarlyJoins } from '../../../../operator/ceremonies/early-joins.ts'
+import { Progress } from '../../../../operator/ceremonies/progress.ts'
+import { Session } from '../../../../operator/ceremonies/session.ts'
+import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
+import { encodeCeremony, type JoinMessage } from '../../../../operator/protocol/messages/ceremony-codec.ts'
+import { verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { ProcessClock, Scheduler } from '../../../simulation/scheduler.ts'
+import { createProducer } from '../../../stress/keygen/support/chain.ts'
+import { memoryStore } from '../pay/support.ts'
+import { createCeremony } from '../protocol/dkg/support.ts'
+
+const SLOT_MS = 1_000
+const WAIT_SLOTS = 10
+const ATTEMPT_SLOTS = 100
+const { context, signers, join, joinKeys, getJoinSecret } = createCeremony(22n, 4)
+const members = signers.operators.map((operator, at) => createProducer(at + 1, operator, '0x' as never))
+
+/** Creates member 1's machine. Each `start` is a new process with the same store. */
+function createMachine() {
+  const scheduler = new Scheduler(0)
+  const store = memoryStore()
+  const warnings: string[] = []
+  const ports = {
+    self: 1,
+    clock: new ProcessClock(scheduler),
+    beacon: { spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 1 } },
+    network: { self: 1, send() {} },
+    observer: { onProgress() {} },
+    log: { debug() {}, warn: (message: string) => warnings.push(message) },
+    store,
+    verifyEcdsa,
+  } as unknown as CeremonyPorts
+
+  async function start(joins: readonly JoinMessage[], attempt = 1) {
+    const from = 0 as Epoch
+    const until = (attempt * ATTEMPT_SLOTS) as Epoch
+    const ceremony = { context: { ...context, attempt }, members, since: from, deadline: until, from, until }
+    const session = new Session(ports, ceremony)
+    const progress = new Progress(ports, ceremony, session.faults)
+    const run = { ports, ceremony, session, progress, signal: new AbortController().signal }
+    const receive = (message: JoinMessage): void => session.receive(2 as ProducerId, encodeCeremony(context, message))
+    joins.forEach(receive)
+    const gathered = Promise.resolve()
+    const listEarly = trackEarlyJoins(run, gathered, WAIT_SLOTS)
+    await gathered
+    return { session, receive, listEarly }
+  }
+  const passSlots = (slots: number): Promise<void> => scheduler.run(scheduler.now + slots * SLOT_MS, () => false)
+  return { start, passSlots, store, warnings }
+}
+
+describe('trackEarlyJoins', () => {
+  it('lists the members that joined within the wait, with their join keys, also after a restart', async () => {
+    const { start, passSlots } = createMachine()
+    const first = await start([join(1), join(2)])
+    await passSlots(WAIT_SLOTS - 1)
+    first.receive(join(3))
+    await passSlots(3)
+    const { listEarly, session } = await start([])
+    assert.deepEqual(listEarly(), [1, 2, 3])
+    assert.equal(session.listJoins()[2]?.joinKey, joinKeys[2])
+  })
+
+  it('does not begin the wait again after a restart', async () => {
+    const { start, passSlots } = createMachine()
+    await start([join(1), join(2)])
+    await passSlots(WAIT_SLOTS - 2)
+    const { listEarly, receive } = await start([join(3)])
+    await passSlots(4)
+    receive(join(4))
+    assert.deepEqual(listEarly().toSorted(), [1, 2, 3])
+  })
+
+  it('remembers a second join of an early member, to which no dealer owes a share', async () => {
+    const { start, passSlots } = createMachine()
+    const first = await start([join(1), join(2)])
+    await passSlots(2 * WAIT_SLOTS)
+    first.receive(join(2, getJoinSecret(4)))
+    const { session } = await start([])
+    assert.equal(session.board.getStatements('join', join(2).member).length, 2)
+  })
+
+  it('deletes the record of an attempt that is over', async () => {
+    const { start, passSlots, store } = createMachine()
+    await start([join(1)])
+    assert.equal(store.size(), 1)
+    await passSlots(2 * ATTEMPT_SLOTS)
+    await start([], 3)
+    assert.equal(store.size(), 0)
+  })
+
+  it('goes on with a warning if the store cannot be written', async () => {
+    const { start, store, warnings } = createMachine()
+    store.put = () => assert.fail('the disk is full')
+    const { listEarly } = await start([join(1), join(2)])
+    assert.deepEqual([listEarly(), warnings], [[1, 2], ['cannot store the early joins of a ceremony']])
+  })
+})

@@ -1,0 +1,282 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { CLAIM_GAS, MIN_CLAIM_RATIO } from '../../../../client/gas.ts'
+import type { Epoch, MemberIndex, Milliseconds, ProducerId, ValidatorIndex } from '../../../../client/ids.ts'
+import type { MessageHandler } from '../../../../operator/core/ports/network.ts'
+import { ParticipationTracker } from '../../../../operator/pay/participation-tracker.ts'
+import { startPay } from '../../../../operator/pay/service.ts'
+import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
+import { getDomainSeparator } from '../../../../operator/protocol/messages/eip712.ts'
+import { computeMessageDigest } from '../../../../operator/protocol/messages/operator-messages.ts'
+import { computeParticipationDigest } from '../../../../operator/protocol/messages/participation.ts'
+import { decodePayMessage, encodePayMessage, type PayMessage } from '../../../../operator/protocol/messages/pay.ts'
+import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
+import type { Pool } from '../../../../upkeep/core/network.ts'
+import type { Call, ChainView, Contracts } from '../../../../upkeep/core/ports/chain.ts'
+import { createPayCase, findRevertReason, type ParticipationArgs } from '../../../simulation/pay/payroll.ts'
+import { recordingLog } from '../../../support/adapters/log.ts'
+import { poolWith, producerWith } from '../../../support/network-state.ts'
+import { settle } from '../duties/support.ts'
+import { memoryStore } from './support.ts'
+
+const SLOTS = 8
+const TERM = 32
+const PROOF_AGE = 6
+const ids = (...some: readonly number[]) => some as readonly ProducerId[]
+const KNOWN = createPayCase(ids(4, 2, 3, 1))
+const { term, members, getOperatorKey } = KNOWN
+const ROTATION = { ceremony: { drawId: 2, isRotation: true, members: ids(5, 6, 7, 1), since: 100 as Epoch } }
+
+/** Returns a message with a participation that these members have signed. */
+function signedBy(places: readonly number[], of = term): PayMessage {
+  const participation = [1, 2, 3, 4]
+  const digest = computeParticipationDigest(
+    'Participation',
+    getDomainSeparator({ ...KNOWN, contract: KNOWN.payroll }),
+    {
+      ...of,
+      participation,
+    },
+  )
+  const votes = places.map((at) => ({
+    memberIndex: at as MemberIndex,
+    signature: signEcdsa(digest, getOperatorKey(members[at - 1] as ProducerId)),
+  }))
+  return { term, kind: 'signed', participation, votes }
+}
+
+/** Returns a producer's pay service on a mock chain. */
+function setUp(own: number, change: Partial<Pool> = {}) {
+  const self = own as ProducerId
+  const pool = poolWith({
+    stage: 'indexed',
+    members,
+    termStart: term.termStart,
+    validatorIndex: 7 as ValidatorIndex,
+    ...change,
+  })
+  const world = { block: 100 * SLOTS, pool, final: pool, payable: 0n, earned: 0n, maxProofAge: 0, hasShare: true }
+  const reads = [] as string[]
+  const sent = [] as Call[]
+  const told = [] as (PayMessage & { to: ProducerId })[]
+  const store = memoryStore()
+  const handlers = { view: (_: ChainView): void => {}, message: (() => {}) as MessageHandler }
+  const producers = new Map(
+    ids(1, 2, 3, 4, 5, 6, 7, 8).map((id) => [
+      id,
+      producerWith({ id, operator: privateKeyToAddress(getOperatorKey(id)) }),
+    ]),
+  )
+  const view = (): ChainView => ({
+    head: { producers, pools: new Map([[pool.id, world.pool]]) },
+    finalized: { producers, pools: new Map([[pool.id, world.final]]) },
+    headBlock: world.block,
+    finalizedBlock: world.block - 2 * SLOTS,
+    finalizedTimestamp: 0,
+  })
+  const contracts = {
+    chainId: KNOWN.chainId,
+    addresses: { payroll: KNOWN.payroll },
+    parameters: { term: TERM, maxProofAge: PROOF_AGE },
+    async read({ method, args }: Call) {
+      reads.push(method)
+      if (method === 'getPooledEthByShares') return args[0]
+      return { shares: method === 'claimablePay' ? world.payable : world.earned, cdt: 0n }
+    },
+    async send(call: Call) {
+      sent.push(call)
+      if (call.method === 'endLastTerm') world.earned = 0n
+      return { status: 'included', hash: '0x', blockNumber: 1, gasUsed: 1n }
+    },
+  } as unknown as Contracts
+  const listen =
+    <Name extends keyof typeof handlers>(name: Name) =>
+    (handler: (typeof handlers)[Name]) => {
+      handlers[name] = handler
+      return () => Object.assign(handlers, { [name]: () => {} })
+    }
+  const controller = new AbortController()
+  const start = () =>
+    startPay(
+      {
+        self,
+        contracts,
+        verifyEcdsa,
+        log: recordingLog(),
+        gasPrice: async () => 1n,
+        beacon: { spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: SLOTS } },
+        clock: { now: () => (world.block * 12_000) as Milliseconds, at: () => () => {} },
+        chain: { view, onChange: listen('view') },
+        network: {
+          self,
+          send: (to, _, bytes) => void told.push({ ...decodePayMessage(bytes), to }),
+          onMessage: (_, handler) => listen('message')(handler),
+        },
+        operatorKey: { sign: async (message) => signEcdsa(computeMessageDigest(message), getOperatorKey(self)) },
+        shares: { pools: () => (world.hasShare ? [term] : []) },
+        proofs: {
+          proveValidatorBalance: async () =>
+            ({ state: { header: { slot: world.block - world.maxProofAge * SLOTS } } }) as never,
+        },
+        participation: new ParticipationTracker({ store, slotsPerEpoch: SLOTS, getPool: () => world.pool }),
+      },
+      controller.signal,
+    )
+  /** Advances the chain by some epochs, block by block. */
+  const pass = async (epochs: number): Promise<void> => {
+    for (let i = 0; i < epochs * SLOTS; i++) {
+      world.block++
+      handlers.view(view())
+      await settle()
+    }
+  }
+  const receive = (from: number, message: PayMessage | Uint8Array): void =>
+    handlers.message(from as ProducerId, message instanceof Uint8Array ? message : encodePayMessage(message))
+  return { world, store, reads, sent, told, start, pass, controller, receive }
+}
+
+describe('startPay', () => {
+  it('sends nothing during a term, and broadcasts its report once the next cluster is drawn', async () => {
+    const { world, told, start, pass } = setUp(2)
+    start()
+    await pass(2)
+    assert.equal(told.length, 0)
+    world.pool = { ...world.pool, ...ROTATION }
+    await pass(1 / SLOTS)
+    assert.deepEqual(
+      told.map(({ to, kind }) => `${kind} ${to}`),
+      ['reports 4', 'reports 3', 'reports 1'],
+    )
+  })
+
+  it('reports the others as fully participating if it has no records, and itself as absent without a share', async () => {
+    const reports = [true, false].map(async (hasShare) => {
+      const { world, told, start } = setUp(2, ROTATION)
+      world.hasShare = hasShare
+      start()
+      await setImmediate()
+      return told[0]?.kind === 'reports' && told[0].reports[0]?.participation.join()
+    })
+    assert.deepEqual(await Promise.all(reports), ['10000,10000,10000,10000', '10000,0,10000,10000'])
+  })
+
+  it('returns empty arguments for a pool without a validator index, and is ready when the index appears', async () => {
+    const { world, start, receive } = setUp(2, { ...ROTATION, stage: 'deposited', validatorIndex: undefined })
+    const evidence = start()
+    const [, , ...types] = INTERFACES.ceremonies.getFunction('endTerm')?.inputs ?? []
+    INTERFACES.ceremonies.getAbiCoder().encode(types, (await evidence.getEndTermArgs(term.poolId)) ?? [])
+    world.pool = { ...world.pool, stage: 'indexed', validatorIndex: 7 as ValidatorIndex }
+    assert.equal(await evidence.getEndTermArgs(term.poolId), undefined)
+    receive(3, signedBy([1, 2, 3]))
+    assert.equal(
+      findRevertReason(KNOWN, (await evidence.getEndTermArgs(term.poolId))?.[0] as ParticipationArgs),
+      undefined,
+    )
+  })
+
+  it('throws if the balance proof would be too old in the next epoch', async () => {
+    const { world, start, receive } = setUp(2, ROTATION)
+    const evidence = start()
+    receive(3, signedBy([1, 2, 3]))
+    world.maxProofAge = PROOF_AGE - 1
+    assert.notEqual(await evidence.getEndTermArgs(term.poolId), undefined)
+    world.maxProofAge = PROOF_AGE
+    await assert.rejects(evidence.getEndTermArgs(term.poolId), /is too old/)
+  })
+
+  it('as a next member, requests the result from each peer in turn, and accepts only what the contract would', async () => {
+    const { told, start, pass, receive } = setUp(6, ROTATION)
+    const evidence = start()
+    await pass(1)
+    assert.deepEqual(
+      [...new Set(told.map(({ to, kind }) => `${kind} ${to}`))].sort().join(),
+      [1, 2, 3, 4, 5, 7].map((to) => `request ${to}`).join(),
+    )
+    receive(1, signedBy([1, 2]))
+    receive(2, signedBy([1, 1, 2]))
+    receive(3, signedBy([1, 2, 3], { ...term, termStart: 67 as Epoch }))
+    receive(8, signedBy([1, 2, 3]))
+    for (let i = 0; i < 200; i++) receive(1 + (i % 8), new Uint8Array(i).fill(i % 5))
+    assert.equal(await evidence.getEndTermArgs(term.poolId), undefined)
+    receive(5, signedBy([1, 3, 4]))
+    assert.notEqual(await evidence.getEndTermArgs(term.poolId), undefined)
+  })
+
+  it('stores the signed participation until the next term is finalized, and limits its replies per block', async () => {
+    const { world, store, told, start, pass, receive } = setUp(2, ROTATION)
+    start()
+    receive(3, signedBy([1, 2, 3]))
+    told.length = 0
+    const restarted = start()
+    for (let i = 0; i < 50; i++) for (const from of [6, 8]) receive(from, { term, kind: 'request' })
+    assert.deepEqual(told, Array(4).fill({ ...signedBy([1, 2, 3]), to: 6 }))
+
+    // A reorganization removes the end of the term.
+    world.pool = { ...world.pool, ceremony: undefined, termStart: 101 as Epoch }
+    await pass(2)
+    world.pool = world.final
+    await pass(1)
+    assert.notEqual(await restarted.getEndTermArgs(term.poolId), undefined)
+    world.pool = { ...world.pool, ceremony: undefined, termStart: 103 as Epoch }
+    world.final = world.pool
+    await pass(1)
+    assert.equal(store.size(), 0)
+  })
+
+  it('as a next member, deletes the participation if the pool ends before its rotation', async () => {
+    const { world, store, start, pass, receive } = setUp(6, ROTATION)
+    start()
+    receive(3, signedBy([1, 2, 3]))
+    assert.equal(store.size(), 1)
+    world.pool = { ...world.pool, ceremony: undefined, clusterStage: 'retired' }
+    world.final = world.pool
+    await pass(1)
+    assert.equal(store.size(), 0)
+  })
+
+  it('uses no participation of an overdue term for the last term that follows it', async () => {
+    const { world, sent, told, start, pass, receive } = setUp(2, ROTATION)
+    start()
+    receive(3, signedBy([1, 2, 3]))
+    world.pool = { ...world.pool, ceremony: undefined, stage: 'stopped', termStart: 101 as Epoch }
+    world.earned = 9n
+    await pass(2)
+    assert.deepEqual([sent, told.at(-1)?.term.termStart], [[], 101])
+  })
+
+  for (const stage of ['stopped', 'closed'] as const) {
+    it(`ends the last term of a ${stage} pool in its turn, and then forgets the pool`, async () => {
+      const { world, store, reads, sent, start, pass, receive } = setUp(2, { stage })
+      world.earned = 9n
+      start()
+      await pass(1)
+      receive(3, signedBy([1, 2, 3]))
+      await pass(1)
+      assert.deepEqual(
+        [sent[0]?.method, findRevertReason(KNOWN, sent[0]?.args[1] as ParticipationArgs)],
+        ['endLastTerm', undefined],
+      )
+      await pass(4)
+      const counts = () => [sent.length, reads.filter((method) => method === 'earned').length]
+      const before = counts()
+      await pass(4)
+      assert.deepEqual([counts(), sent.length, store.size()], [before, 1, 0])
+    })
+  }
+
+  it('claims its own pay twice a term, if it is worth the gas, until it is stopped', async () => {
+    const { world, sent, start, pass, controller } = setUp(2)
+    start()
+    world.payable = MIN_CLAIM_RATIO * CLAIM_GAS - 1n
+    await pass(TERM)
+    world.payable += 1n
+    await pass(TERM)
+    controller.abort()
+    await pass(TERM)
+    assert.deepEqual(
+      sent.map(({ method, args }) => `${method} ${args}`),
+      ['claimPay 2', 'claimPay 2'],
+    )
+  })
+})

@@ -1,0 +1,111 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { TestContext } from 'node:test'
+import type { Address, Epoch, Hex, MemberIndex, PoolId, ProducerId, PublicKey } from '../../../../client/ids.ts'
+import { bytesToHex, toPublicKey, toRoot } from '../../../../ethereum/core/parse.ts'
+import type { KnownTerms } from '../../../../operator/core/ports/signer.ts'
+import { blst } from '../../../../operator/protocol/bls/backend.ts'
+import { computeBoundPublicShares } from '../../../../operator/protocol/bls/bound-key.ts'
+import { openShareStore } from '../../../../operator/signer/keys/share-store.ts'
+import { createSigner, openSigner, type Signer } from '../../../../operator/signer/open.ts'
+import {
+  createDatabase,
+  openDatabase,
+  type ProtectionDatabase,
+} from '../../../../operator/signer/protection/database.ts'
+import type { Pool } from '../../../../upkeep/core/network.ts'
+import { DOMAIN } from '../../../simulation/deposit/chain.ts'
+import { poolWith } from '../../../support/network-state.ts'
+
+export const password = 'correct horse battery staple'
+/** Enough for a test: a real key folder takes a third of a second. */
+export const scryptCost = 2 ** 10
+
+export const filledRoot = (byte: number) => toRoot(`0x${byte.toString(16).padStart(2, '0').repeat(32)}`)
+
+/** A folder of the test's own, removed after it. */
+export function createTempDir(test: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), 'open-pools-signer-'))
+  test.after(() => rmSync(folder, { recursive: true, force: true }))
+  return folder
+}
+
+/** An open database of slashing protection records, closed and removed after the test. */
+export function openTestDatabase(test: TestContext): ProtectionDatabase {
+  const path = join(createTempDir(test), 'protection.sqlite')
+  createDatabase(path, 'test')
+  const database = openDatabase(path, 'test')
+  test.after(() => database.close())
+  return database
+}
+
+/** A new key folder, opened. */
+export async function newSigner(test: TestContext): Promise<{ readonly dataDir: string; readonly signer: Signer }> {
+  const dataDir = createTempDir(test)
+  await createSigner({ dataDir, password, scryptCost })
+  return { dataDir, signer: await openSigner({ dataDir, password }) }
+}
+
+/** Puts the one share of a cluster of one, pool 1, into a closed key folder. Returns the group key. */
+export async function withShare(dataDir: string): Promise<PublicKey> {
+  const folder = join(dataDir, 'signer')
+  const { databaseId } = JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8'))
+  const secret = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(5))
+  const groupKey = toPublicKey(bytesToHex(secret.toPublicKey().toBytes()))
+  const store = await openShareStore({ directory: join(folder, 'shares'), password, databaseId })
+  const place = {
+    poolId: 1 as PoolId,
+    drawId: 0,
+    attempt: 0,
+    members: [1 as ProducerId],
+    memberIndex: 1 as MemberIndex,
+  }
+  const info = { ...place, groupKey, publicShares: [groupKey] }
+  await store.add({ info, origin: 'generated', secret })
+  return groupKey
+}
+
+export const TWEAK: Hex = `0x${'17'.repeat(32)}`
+
+/** Returns the validator's key of a group key, or the bound form of a public share. */
+export const bound = (key: PublicKey, tweak = TWEAK): PublicKey =>
+  computeBoundPublicShares([key], BigInt(tweak))[0] as PublicKey
+
+/** Returns the pool of `withShare` after its deposit. */
+export const depositedPool = (changes: Partial<Pool> = {}): Pool =>
+  poolWith({
+    stage: 'indexed',
+    clusterStage: 'serving',
+    terms: [{ drawId: 0, from: 0 as Epoch }],
+    tweak: TWEAK,
+    ...changes,
+  })
+
+/** A deployment on which no epoch is too early. test/simulation/hostile has a signer with its own time. */
+export const ANY_TIME = {
+  domain: DOMAIN,
+  feeRecipient: `0x${'fe'.repeat(20)}` as Address,
+  nextEpoch: () => Number.POSITIVE_INFINITY,
+}
+
+/** Returns what the chain says, for good, of the pool of `withShare` after its deposit. */
+export function deposited(changes: Partial<Pool> = {}, terms: Partial<KnownTerms> = {}): KnownTerms {
+  const pool = depositedPool(changes)
+  const pools = new Map([[pool.id, pool]])
+  return { head: pools, finalized: pools, finalizedEpoch: 0 as Epoch, slotsPerEpoch: 32, ...ANY_TIME, ...terms }
+}
+
+/** Opens the key folder of `withShare`, and tells it of the pool's deposit. */
+export async function openDeposited(options: Parameters<typeof openSigner>[0]): Promise<Signer> {
+  const signer = await openSigner(options)
+  signer.shares.updateTerms(deposited())
+  return signer
+}
+
+/** What a node has that announces no attestations. */
+export const unannounced = { coversAttestation: () => false }
+
+/** For assert.throws and assert.rejects: an error with this code. */
+export const withCode = (code: string) => (error: unknown) =>
+  error instanceof Error && 'code' in error && error.code === code

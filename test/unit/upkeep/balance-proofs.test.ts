@@ -1,0 +1,169 @@
+import assert from 'node:assert/strict'
+import { afterEach, describe, it } from 'node:test'
+import { estimateBalanceProofGas, GAS_PER_UPKEEP_UNIT } from '../../../client/gas.ts'
+import type { Epoch } from '../../../client/ids.ts'
+import { type Call, DEADLINE_URGENCY } from '../../../upkeep/core/ports/chain.ts'
+import {
+  type Answers,
+  createNetworkState,
+  createPool,
+  createProducer,
+  ETHER,
+  getProofCall,
+  SECONDS_PER_EPOCH,
+  UpkeepWorld,
+} from './support.ts'
+
+const GWEI = 10n ** 9n
+const REQUESTED = BigInt(1_001 * SECONDS_PER_EPOCH)
+
+let world: UpkeepWorld
+afterEach(() => world?.stop())
+
+describe('balanceProofTask', () => {
+  /** Starts a network with two pools, whose last balance proof is of epoch 1,000 and snapshot 5. */
+  function begin(answers: Answers = {}): Map<bigint, Record<string, bigint>> {
+    const snapshots = new Map<bigint, Record<string, bigint>>()
+    const none = { timestamp: 0n, lastPoolId: 0n, nextPoolId: 0n }
+    let serial = 7n
+    world = new UpkeepWorld(createNetworkState([createProducer(1)], [createPool(1), createPool(2)]), {
+      'accounting.takeSnapshot': () => serial + 1n,
+      'accounting.getSnapshot': (id: bigint) => snapshots.get(id) ?? none,
+      'accounting.getProofTargets': { poolIds: [1n], validators: [8n], queued: [2n] },
+      'pools.publicKey': createPool(2).publicKey,
+      'pools.pool': { sent: 96n },
+      ...answers,
+    }).start(1)
+    world.due.set('accounting.takeSnapshot', () => {
+      serial += 1n
+      const timestamp = BigInt(world.epoch * SECONDS_PER_EPOCH + 12)
+      snapshots.set(serial, { timestamp, lastPoolId: 2n, nextPoolId: 1n })
+    })
+    world.due.set('accounting.proveBalances', (call: Call) => {
+      const { snapshotId } = getProofCall('proveBalances', call)
+      snapshots.set(BigInt(snapshotId), { ...(snapshots.get(BigInt(snapshotId)) ?? none), nextPoolId: 3n })
+      world.answers['accounting.lastProvenSnapshotId'] = BigInt(snapshotId)
+      world.answers['stakingPool.lastProofAt'] = snapshots.get(BigInt(snapshotId))?.timestamp
+      world.answers['payroll.auctionFrom'] =
+        (snapshots.get(BigInt(snapshotId))?.timestamp ?? 0n) + BigInt(225 * SECONDS_PER_EPOCH)
+    })
+    return snapshots
+  }
+  const at = (epoch: number): void => {
+    world.epoch = epoch as Epoch
+  }
+
+  it('proves when the pay covers the gas, or the last proof is very old', async () => {
+    begin()
+    at(1_449)
+    await world.turns(2)
+    assert.deepEqual(world.labels(), [])
+    at(1_450)
+    await world.turns(2)
+    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
+    world.answers['payroll.priceAt'] = GAS_PER_UPKEEP_UNIT * GWEI
+    at(1_675)
+    await world.turns(2)
+    assert.equal(world.labels().length, 2)
+    at(1_676)
+    await world.turns(2)
+    assert.equal(world.labels().length, 4)
+  })
+
+  it('proves for the pay even right after somebody else’s unpaid proof', async () => {
+    begin({
+      'stakingPool.lastProofAt': BigInt(1_224 * SECONDS_PER_EPOCH),
+      'payroll.priceAt': GAS_PER_UPKEEP_UNIT * GWEI,
+    })
+    at(1_230)
+    await world.turns(2)
+    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
+  })
+
+  it('passes the contract’s proof targets to the prover, and budgets for the follow-up', async () => {
+    begin()
+    at(1_450)
+    await world.turns(2)
+    const { validators, queued, first, size } = getProofCall('proveBalances', world.sent.at(-1)?.call)
+    assert.deepEqual([first, size, validators], [1, 2, [8]])
+    assert.deepEqual(queued, [{ id: 2, publicKey: createPool(2).publicKey, amount: 96n }])
+    assert.deepEqual(world.sent[0]?.call.followUp, { gas: estimateBalanceProofGas(2), urgency: DEADLINE_URGENCY })
+  })
+
+  it('A73 does not prove early for withdrawal requests, because nobody would be paid', async () => {
+    begin({ 'withdrawalQueue.request': { shares: 1n, value: 500n * ETHER, requestedAt: REQUESTED } })
+    world.poolEther = 500n * ETHER
+    at(1_449)
+    await world.turns(2)
+    assert.deepEqual(world.labels(), [])
+  })
+
+  for (const { epoch, labels } of [
+    { epoch: 1_226, labels: ['accounting.takeSnapshot', 'accounting.proveBalances'] },
+    { epoch: 1_320, labels: ['accounting.proveBalances'] },
+  ]) {
+    it(`continues somebody else’s snapshot only if it pays for the gas: one of epoch ${epoch}, when the pay suffices in 1,325`, async () => {
+      const snapshots = begin({ 'payroll.priceAt': GAS_PER_UPKEEP_UNIT * GWEI })
+      at(1_325)
+      snapshots.set(6n, { timestamp: BigInt(epoch * SECONDS_PER_EPOCH), lastPoolId: 2n, nextPoolId: 1n })
+      await world.turns(2)
+      assert.deepEqual(world.labels(), labels)
+    })
+  }
+
+  it('splits a proof of many pools into several calls', async () => {
+    const snapshots = begin()
+    at(1_450)
+    const snapshot = { timestamp: BigInt(1_450 * SECONDS_PER_EPOCH), lastPoolId: 500n, nextPoolId: 1n }
+    snapshots.set(6n, snapshot)
+    world.getCalldataSize = (call) => 400 * getProofCall('proveBalances', call).size
+    world.due.set('accounting.proveBalances', (call) => {
+      const { first, size } = getProofCall('proveBalances', call)
+      snapshots.set(6n, { ...snapshot, nextPoolId: BigInt(first + size) })
+      if (first + size > 500) world.answers['accounting.lastProvenSnapshotId'] = 6n
+    })
+    await world.turns(2)
+    const pieces = world.sent.map(({ call }) => getProofCall('proveBalances', call))
+    assert.deepEqual(
+      pieces.map(({ first, size }) => [first, size]),
+      [
+        [1, 325],
+        [326, 175],
+      ],
+    )
+  })
+
+  it('finishes a proof that another operator began', async () => {
+    const snapshots = begin()
+    at(1_451)
+    const timestamp = BigInt(1_450 * SECONDS_PER_EPOCH)
+    snapshots.set(6n, { timestamp, lastPoolId: 2n, nextPoolId: 2n })
+    await world.turns(2)
+    assert.deepEqual(world.labels(), ['accounting.proveBalances'])
+    assert.equal(getProofCall('proveBalances', world.sent[0]?.call).first, 2)
+  })
+
+  it('ignores a snapshot from before the proof was due', async () => {
+    const snapshots = begin()
+    at(1_450)
+    const timestamp = BigInt(1_226 * SECONDS_PER_EPOCH)
+    snapshots.set(6n, { timestamp, lastPoolId: 2n, nextPoolId: 1n })
+    await world.turns(2)
+    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
+  })
+
+  it('starts over in the next epoch if the beacon node has pruned the state', async () => {
+    begin()
+    at(1_450)
+    world.isStateGone = true
+    await world.turns(2)
+    assert.deepEqual(world.labels(), ['accounting.takeSnapshot'])
+    // Each try costs the gas of a snapshot.
+    await world.turns(2)
+    assert.deepEqual(world.labels(), ['accounting.takeSnapshot'])
+    world.isStateGone = false
+    at(1_451)
+    await world.turns(2)
+    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.takeSnapshot', 'accounting.proveBalances'])
+  })
+})

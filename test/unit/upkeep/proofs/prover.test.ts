@@ -1,0 +1,263 @@
+import assert from 'node:assert/strict'
+import { after, before, beforeEach, describe, it } from 'node:test'
+import { applyPreset } from '../../../../ethereum/beacon/api/preset.ts'
+import { bytesToHex, toEpoch, toRoot, toSlot, toValidatorIndex } from '../../../../ethereum/core/parse.ts'
+import type { BeaconHeaderInfo, BeaconNode, ChainSpec } from '../../../../ethereum/core/ports/beacon.ts'
+import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
+import type { ProofCall } from '../../../../upkeep/core/ports/proofs.ts'
+import {
+  createProofs,
+  createProverThread,
+  type ProverRequest,
+  type RequestProof,
+} from '../../../../upkeep/proofs/prover.ts'
+import { sendJson, TestServer } from '../../../support/adapters/http.ts'
+
+const SLOTS_PER_EPOCH = 8
+const SLOT_SECONDS = 12
+const root = (value: number) => toRoot(`0x${value.toString(16).padStart(64, '0')}`)
+const spec = {
+  presetBase: 'minimal',
+  genesisValidatorsRoot: root(0xab),
+  genesisTimeMs: 1_000_000,
+  slotDurationMs: SLOT_SECONDS * 1_000,
+  slotsPerEpoch: SLOTS_PER_EPOCH,
+  values: { PRESET_BASE: 'minimal', ELECTRA_FORK_EPOCH: '0' },
+} as unknown as ChainSpec
+const VALIDATOR = toValidatorIndex(4)
+const call: ProofCall = { kind: 'draw', maxCandidates: 128, seedEpoch: toEpoch(1) }
+
+describe('createProverThread', () => {
+  const stop = new AbortController()
+  const states = new Map<string, Uint8Array>()
+  const served: string[] = []
+  const refusals = new Map<string, number>()
+  const server = new TestServer((request, response) => {
+    const id = request.url?.split('/').at(-1) ?? ''
+    served.push(id)
+    if (refusals.has(id)) return sendJson(response, { message: 'cannot load it' }, refusals.get(id))
+    const bytes = states.get(id)
+    if (bytes === undefined) return sendJson(response, { code: 404, message: 'no such state' }, 404)
+    response
+      .writeHead(200, { 'content-type': 'application/octet-stream', 'eth-consensus-version': 'electra' })
+      .end(bytes)
+  })
+  let requestProof: RequestProof
+  /** Root of the state that there is. */
+  let knownRoot = root(0)
+  const slot = 5 * SLOTS_PER_EPOCH
+  const createRequest = (stateRoot = knownRoot, about: ProverRequest['subject'] = VALIDATOR): ProverRequest => ({
+    stateRoot,
+    slot,
+    anchor: {
+      header: {
+        slot: toSlot(slot),
+        proposerIndex: toValidatorIndex(0),
+        parentRoot: root(1),
+        stateRoot,
+        bodyRoot: root(2),
+      },
+      timestamp: 1_492,
+    },
+    subject: about,
+  })
+
+  before(async () => {
+    applyPreset(spec)
+    const { ssz } = await import('@lodestar/types')
+    const state = ssz.electra.BeaconState.defaultValue()
+    state.slot = slot
+    state.finalizedCheckpoint.epoch = 3
+    state.validators = Array.from({ length: 5 }, () => ssz.phase0.Validator.defaultValue())
+    state.balances = [1, 2, 3, 4, 5]
+    knownRoot = toRoot(bytesToHex(ssz.electra.BeaconState.hashTreeRoot(state)))
+    states.set(knownRoot, ssz.electra.BeaconState.serialize(state))
+    states.set(root(2), new Uint8Array(10))
+    await server.start()
+    requestProof = createProverThread({ urls: [server.url], spec }, stop.signal)
+  })
+  after(async () => {
+    stop.abort()
+    await server.stop()
+  })
+
+  it('proves a balance and a call from one download of the state', async () => {
+    const { openState } = await import('../../../../ethereum/proofs/provable-state.ts')
+    const state = openState({
+      fork: 'electra',
+      bytes: states.get(knownRoot) ?? assert.fail(),
+      slotsPerEpoch: SLOTS_PER_EPOCH,
+    })
+    const { anchor } = createRequest()
+    const proven = { header: anchor.header, genesisBranch: state.genesisBranch }
+    const [balance, drawn] = await Promise.all([
+      requestProof(createRequest()),
+      requestProof(createRequest(knownRoot, call)),
+    ])
+    assert.deepEqual(balance, { answer: { timestamp: 1_492, state: proven, proof: state.proveBalances([VALIDATOR]) } })
+    const args = [
+      {
+        timestamp: 1_492,
+        state: proven,
+        randao: state.proveRandaoMix(toEpoch(1)),
+        finality: state.proveFinalizedEpoch(),
+      },
+      128,
+    ]
+    const data = INTERFACES.clusters.encodeFunctionData('draw', args)
+    assert.deepEqual(drawn, { answer: { contract: 'clusters', method: 'draw', args, data } })
+    assert.deepEqual(served, [knownRoot])
+  })
+
+  it('reports a state that the beacon node does not have', async () => {
+    assert.deepEqual(await requestProof(createRequest(root(3))), { isMissing: true })
+  })
+
+  it('falls back to a request by slot, and checks the root', async () => {
+    const bytes = states.get(knownRoot) ?? assert.fail()
+    states.set(String(slot), bytes)
+    states.delete(knownRoot)
+    assert.deepEqual(await requestProof(createRequest(root(3))), { isMissing: true })
+    assert.ok('answer' in (await requestProof(createRequest())))
+    for (const status of [400, 500, 501, 503]) {
+      refusals.set(knownRoot, status)
+      // The thread keeps its last state until it is asked for another.
+      await requestProof(createRequest(root(3)))
+      assert.ok('answer' in (await requestProof(createRequest())), `by its root it gets ${status}`)
+    }
+    refusals.clear()
+    states.delete(String(slot))
+    states.set(knownRoot, bytes)
+  })
+
+  it('reports why a request failed, and handles the next', async () => {
+    const answer = await requestProof(createRequest(root(2)))
+    assert.ok('reason' in answer)
+    assert.match(answer.reason, /10 bytes/)
+    assert.ok('reason' in (await requestProof(createRequest(knownRoot, toValidatorIndex(5)))))
+    assert.ok('answer' in (await requestProof(createRequest())))
+  })
+
+  it('rejects requests once its signal aborts', async () => {
+    const asked = requestProof(createRequest())
+    stop.abort()
+    await assert.rejects(asked)
+    await assert.rejects(requestProof(createRequest()), { name: 'AbortError' })
+  })
+})
+
+describe('createProofs', () => {
+  /** Blocks by slot. A block's root is its slot, or 100 more on another branch. */
+  let blocks: Map<number, BeaconHeaderInfo>
+  /** Slots of blocks that stand without a payload. */
+  let empty: Set<number>
+  /** Slots of the states that were asked, in order. */
+  let asked: number[]
+  /** What the thread says of the state of a slot. */
+  let answerOf: (slot: number) => Awaited<ReturnType<RequestProof>>
+
+  const createBlock = (slot: number, parent: number, own = slot) =>
+    ({ root: root(own), slot, parentRoot: root(parent), stateRoot: root(1_000 + own) }) as BeaconHeaderInfo
+  const beacon = {
+    spec,
+    async getHeader(id: string) {
+      const all = [...blocks.values()]
+      return id === 'head' ? all.at(-1) : all.find((block) => block.root === id || String(block.slot) === id)
+    },
+    async getExecutionPayload(id: string) {
+      const at = [...blocks.values()]
+      const block = at.findLast(
+        ({ slot }, place) => !empty.has(slot) && place <= at.findIndex((candidate) => candidate.root === id),
+      )
+      return block && { timestamp: 1_000 + SLOT_SECONDS * block.slot }
+    },
+  } as unknown as BeaconNode
+  const createTested = () =>
+    createProofs({
+      beacon,
+      async requestProof({ slot }) {
+        asked.push(slot)
+        return answerOf(slot)
+      },
+    })
+  const found = { answer: { contract: 'pools', method: 'requestPool', args: [] } } as const
+
+  beforeEach(() => {
+    blocks = new Map([16, 17, 18, 20, 21].map((slot, at, all) => [slot, createBlock(slot, all[at - 1] ?? 15)]))
+    empty = new Set()
+    asked = []
+    answerOf = () => found
+  })
+
+  it('uses the state of the head’s grandparent, and reuses it until its epoch ends', async () => {
+    const proofs = createTested()
+    assert.deepEqual(await proofs.prove(call), found.answer)
+    blocks.set(22, createBlock(22, 21))
+    await proofs.prove(call)
+    await proofs.proveValidatorBalance(VALIDATOR)
+    blocks.set(24, createBlock(24, 22))
+    blocks.set(25, createBlock(25, 24))
+    await proofs.prove(call)
+    assert.deepEqual(asked, [18, 18, 18, 22])
+  })
+
+  it('opens the newest state if the cached one does not show what the call needs', async () => {
+    const proofs = createTested()
+    await proofs.prove(call)
+    blocks.set(22, createBlock(22, 21))
+    answerOf = (slot) => (slot === 20 ? found : { answer: undefined })
+    assert.deepEqual(await proofs.prove(call), found.answer)
+    answerOf = () => ({ answer: undefined })
+    assert.equal(await proofs.prove(call), undefined)
+    assert.deepEqual(asked, [18, 18, 20, 20])
+  })
+
+  it('does not reuse a state that was reorganized away', async () => {
+    const proofs = createTested()
+    await proofs.prove(call)
+    blocks.delete(18)
+    blocks.set(20, createBlock(20, 17, 120))
+    blocks.set(21, createBlock(21, 120, 121))
+    await proofs.prove(call)
+    assert.deepEqual(asked, [18, 17])
+  })
+
+  it('skips blocks without a payload', async () => {
+    empty.add(20)
+    await createTested().prove(call)
+    assert.deepEqual(asked, [17])
+  })
+
+  it('proves balances from the state before the snapshot, across missed slots', async () => {
+    const count = {
+      kind: 'proveBalances',
+      snapshotId: 3,
+      first: 1,
+      size: 0,
+      validators: [],
+      queued: [],
+      credentials: '0x' as never,
+    } as const
+    const proofs = createTested()
+    await proofs.prove({ ...count, timestamp: 1_000 + 20 * SLOT_SECONDS })
+    assert.deepEqual(asked, [18])
+    // A reorganization took the snapshot's block back.
+    assert.equal(await proofs.prove({ ...count, timestamp: 1_000 + 19 * SLOT_SECONDS }), undefined)
+  })
+
+  it('throws ProofsError with the reason of a failure', async () => {
+    const proofs = createTested()
+    answerOf = () => ({ isMissing: true })
+    await assert.rejects(proofs.prove(call), { name: 'ProofsError', code: 'NO_STATE' })
+    answerOf = () => ({ reason: 'no memory' })
+    await assert.rejects(proofs.proveValidatorBalance(VALIDATOR), {
+      name: 'ProofsError',
+      code: 'FAILED',
+      message: /no memory/,
+    })
+    answerOf = () => {
+      throw new Error('the thread ended')
+    }
+    await assert.rejects(proofs.prove(call), { name: 'ProofsError', code: 'FAILED', message: /the thread ended/ })
+  })
+})

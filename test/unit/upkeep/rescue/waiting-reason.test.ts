@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { ValidatorInfo } from '../../../../ethereum/core/ports/beacon.ts'
+import { describeWait } from '../../../../upkeep/rescue/waiting-reason.ts'
+import type { PoolTaskContext } from '../../../../upkeep/task.ts'
+import { createPool, createValidator, ETHER, RULES } from '../support.ts'
+
+const EPOCH = 1_000
+
+/** `until` is the epoch in which the ETH comes that the pool was asked for. */
+type Situation = { readonly until?: number; readonly validator?: Partial<ValidatorInfo> }
+
+/** A network on mainnet with one pool, in epoch 1,000. Its genesis was in 1970. */
+function createContext({ until, validator }: Situation): PoolTaskContext {
+  const answers: Readonly<Record<string, unknown>> = {
+    pendingEther: until === undefined ? 0n : 40n * ETHER,
+    lastRequest: { amount: 40n * 10n ** 9n, epoch: BigInt(EPOCH), until: BigInt(until ?? 0), isExit: false },
+    waitingSince: 86_400n,
+    lastPausedAt: 0n,
+  }
+  return {
+    epoch: EPOCH,
+    slot: 32 * EPOCH,
+    pools: [createPool(1)],
+    networkReader: { getPackedPools: async () => [] },
+    contracts: {
+      parameters: RULES,
+      chain: { shardCommitteePeriod: 256, slotsPerEpoch: 32, secondsPerSlot: 12 },
+      read: async ({ method }: { readonly method: string }) => answers[method],
+    },
+    beacon: {
+      spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 },
+      getValidators: async () => [createValidator(1, validator)],
+    },
+  } as unknown as PoolTaskContext
+}
+
+// test/contracts/rescue.test.ts has the other reasons.
+describe('describeWait, for a request that lacks 40 ETH, names', () => {
+  const cases: readonly (readonly [name: string, Situation, RegExp])[] = [
+    [
+      'ETH that is promised',
+      { until: EPOCH + 256 },
+      /^waiting for 40 ETH from the beacon chain: in about 1 day, on 1970-01-06 13:58 UTC$/,
+    ],
+    [
+      'the confirmation of a pool’s withdrawal',
+      { until: 0 },
+      /^waiting for the next epoch: it shows whether the beacon chain gives 40 ETH$/,
+    ],
+    ['the withdrawal sweep', { until: EPOCH }, /any block now; .* can take days$/],
+    [
+      'a young pool',
+      { validator: { activationEpoch: EPOCH - 246 } },
+      /^waiting until a pool is old enough to give ETH: in about 1 hour/,
+    ],
+    ['a validator that is not active', { validator: { activationEpoch: Number.POSITIVE_INFINITY } }, /entry queue/],
+    ['the next epoch, if a pool is old enough', {}, /^waiting for the next epoch: then a pool can be asked/],
+    [
+      'a validator that exits without a request',
+      { validator: { exitEpoch: 990, withdrawableEpoch: 1_246 } },
+      /exits: in about 1 day/,
+    ],
+    [
+      'new deposits or the wind-down, if all pools are empty',
+      { validator: { exitEpoch: 9, withdrawableEpoch: 265, balance: 0n as never } },
+      /^no pool has ETH left.* by 1970-07-21 00:00 UTC, this command ends the network/,
+    ],
+  ]
+  for (const [name, situation, expected] of cases) {
+    it(name, async () =>
+      assert.match(
+        (await describeWait(createContext(situation), { free: -40n * ETHER, payableFrom: 0 })) ?? '',
+        expected,
+      ),
+    )
+  }
+})

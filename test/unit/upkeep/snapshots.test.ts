@@ -1,0 +1,174 @@
+import assert from 'node:assert/strict'
+import { afterEach, describe, it } from 'node:test'
+import type { Epoch } from '../../../client/ids.ts'
+import { SNAPSHOT_BLOCKS } from '../../../upkeep/core/snapshots.ts'
+import { completeBalanceProof } from '../../../upkeep/rescue/balance-proof.ts'
+import {
+  createNetworkState,
+  createPool,
+  createProducer,
+  getProofCall,
+  SECONDS_PER_EPOCH,
+  UpkeepWorld,
+} from './support.ts'
+
+/** Three calls of 325 pools. */
+const POOLS = 900
+/** A balance proof has been due since epoch 1,450, so any snapshot since then qualifies. */
+const START = 1_490
+const OPERATORS = [1, 2, 3, 4, 5, 6]
+
+type Taken = { readonly timestamp: number; nextPoolId: number }
+
+let world: UpkeepWorld
+afterEach(() => world.stop())
+
+/** `Accounting` with many pools, and an attacker that acts after each call of the others. */
+class MockAccounting {
+  attacker = (): void => {}
+  /** The time of the last block with a snapshot. A balance proof is due. */
+  now = START * SECONDS_PER_EPOCH
+  reads = 0
+  isComplete = false
+  /** By serial number. Deposits and closings leave holes. */
+  readonly taken: (Taken | undefined)[] = Array.from({ length: 6 })
+
+  constructor() {
+    world = new UpkeepWorld(createNetworkState(OPERATORS.map(createProducer), [createPool(1)]), {
+      'accounting.takeSnapshot': () => BigInt(this.taken.length),
+      'accounting.getProofTargets': { poolIds: [], validators: [], queued: [] },
+      'accounting.getSnapshot': (id: bigint) => {
+        this.reads += 1
+        const { timestamp = 0, nextPoolId = 0 } = this.taken[Number(id)] ?? {}
+        return { timestamp: BigInt(timestamp), lastPoolId: BigInt(POOLS), nextPoolId: BigInt(nextPoolId) }
+      },
+    })
+    world.epoch = START as Epoch
+    world.getCalldataSize = (call) => 400 * getProofCall('proveBalances', call).size
+    world.due.set('accounting.takeSnapshot', () => {
+      this.block(1)
+      this.attacker()
+    })
+    world.due.set('accounting.proveBalances', (call) => {
+      const { snapshotId, timestamp, first, size } = getProofCall('proveBalances', call)
+      this.taken[snapshotId] = { timestamp, nextPoolId: first + size }
+      assert.ok(world.sent.length < 20, 'the balance proof never completes')
+      if (first + size <= POOLS) return this.attacker()
+      this.isComplete = true
+      Object.assign(world.answers, {
+        'accounting.lastProvenSnapshotId': BigInt(snapshotId),
+        'stakingPool.lastProofAt': BigInt(timestamp),
+      })
+    })
+  }
+
+  /** Makes a block with snapshots, of which so many pools are proven. */
+  block(snapshots: number, proven = 0): void {
+    this.now += 12
+    for (let i = 0; i < snapshots; i++) this.taken.push({ timestamp: this.now, nextPoolId: 1 + proven })
+  }
+
+  /** Fills some blocks with a snapshot each. The last of them was so many blocks ago. */
+  past(blocks: number, proven: number, ago = 0): void {
+    this.now -= 12 * (blocks + ago)
+    for (let i = 0; i < blocks; i++) this.block(1, proven)
+    this.now += 12 * ago
+  }
+}
+
+/** Each attack, with the number of transactions that a balance proof then takes. */
+const ATTACKS: Readonly<Record<string, readonly [number, (accounting: MockAccounting) => void]>> = {
+  'a snapshot after each call': [4, (accounting) => Object.assign(accounting, { attacker: () => accounting.block(1) })],
+  'floods of snapshots between deposits': [
+    4,
+    (accounting) => {
+      accounting.attacker = () => {
+        accounting.block(5_000)
+        accounting.taken.length += 70
+      }
+    },
+  ],
+  'a little progress on many snapshots': [
+    3,
+    (accounting) => {
+      accounting.past(100, 1)
+      accounting.attacker = () => {
+        for (let proven = 2; proven < 10; proven++) accounting.block(3, proven)
+      }
+    },
+  ],
+  'far progress on many snapshots whose states are gone': [
+    4,
+    (accounting) => {
+      accounting.past(100, 800, 64)
+      world.statesFrom = accounting.now - 12 * 63
+      accounting.attacker = () => accounting.block(1)
+    },
+  ],
+  'many snapshots whose proofs the chain refuses': [
+    4,
+    (accounting) => {
+      accounting.past(100, 0)
+      const { now } = accounting
+      world.isRefused = (call) =>
+        call.method === 'proveBalances' && getProofCall('proveBalances', call).timestamp <= now
+    },
+  ],
+  'progress on the oldest snapshot that provers still see': [
+    3,
+    (accounting) => {
+      accounting.past(1_000, 0)
+      accounting.attacker = () => {
+        accounting.block(1)
+        const oldest = accounting.taken.at(-SNAPSHOT_BLOCKS) ?? assert.fail()
+        oldest.nextPoolId = Math.max(2, oldest.nextPoolId)
+      }
+      accounting.attacker()
+    },
+  ],
+}
+
+describe('a balance proof of three calls', () => {
+  for (const [name, [maxTransactions, attack]] of Object.entries(ATTACKS)) {
+    const assertCompleted = (accounting: MockAccounting): void => {
+      assert.ok(accounting.isComplete)
+      assert.equal(world.sent.length, maxTransactions, world.labels().join())
+      assert.ok(accounting.reads < 2 * SNAPSHOT_BLOCKS + 300, `${accounting.reads} reads`)
+    }
+
+    it(`is completed by operators in turn, in spite of ${name}`, async () => {
+      const accounting = new MockAccounting()
+      attack(accounting)
+      await world.start(...OPERATORS).turns(5)
+      assertCompleted(accounting)
+    })
+
+    it(`is completed by a lone rescuer, in spite of ${name}`, async () => {
+      const accounting = new MockAccounting()
+      attack(accounting)
+      await completeBalanceProof(world.createRescueContext(), { since: 1_000 * SECONDS_PER_EPOCH + 1 })
+      assertCompleted(accounting)
+    })
+  }
+
+  it('is finished by one operator when a state is dropped in the middle', async () => {
+    const accounting = new MockAccounting()
+    accounting.past(40, 1, 64)
+    accounting.attacker = () => {
+      if (world.sent.length === 1) world.statesFrom = accounting.now + 1
+    }
+    await world.start(...OPERATORS).turns(2)
+    assert.ok(accounting.isComplete)
+    assert.equal(new Set(world.sent.slice(1).map(({ by }) => by)).size, 1)
+  })
+
+  it('costs a rescuer three snapshots at most if the chain refuses all proofs, and one without states', async () => {
+    const { now } = new MockAccounting()
+    world.isRefused = ({ method }) => method === 'proveBalances'
+    await assert.rejects(completeBalanceProof(world.createRescueContext(), { since: now }), { code: 'REFUSED' })
+    assert.equal(world.sent.length, 3)
+    world.isStateGone = true
+    await assert.rejects(completeBalanceProof(world.createRescueContext(), { since: now + 48 }), { code: 'NO_STATE' })
+    assert.equal(world.sent.length, 4)
+  })
+})
