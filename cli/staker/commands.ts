@@ -75,6 +75,7 @@ export const createStakerCommands = (): readonly Command[] => [
     flags: createSendFlags(),
     example: formatSendExample('claim'),
   })
+    .option('--wait', 'if nothing can be claimed yet, wait until a request is paid; on Ethereum that can take days')
     .argument('[request]', 'the id of one request; without it, all that can be claimed', parseId)
     .action(lazyAction(async () => (await import('./withdrawals.ts')).claim)),
   command('rescue', {

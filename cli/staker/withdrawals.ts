@@ -1,11 +1,13 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { claimInBatches } from '../../client/actions.ts'
 import { formatEth } from '../../client/amounts.ts'
 import type { Address } from '../../client/ids.ts'
 import { getLatestView } from '../../client/network.ts'
 import { getWithdrawalNotices, SLASHING_PAUSE_NOTICE } from '../../client/notices.ts'
-import { computeStakeValue, getOverview, getWithdrawalRequests } from '../../client/queries.ts'
+import { computeStakeValue, getOverview, getWithdrawalRequests, type WithdrawalRequest } from '../../client/queries.ts'
+import { explainError } from '../../client/refusals.ts'
 import { estimateClaimPeriod, estimateWaits } from '../../client/wait-times.ts'
-import { StakerError } from '../../upkeep/rescue/account.ts'
+import { type Account, StakerError } from '../../upkeep/rescue/account.ts'
 import {
   type Amount,
   buildRequestCalls,
@@ -13,6 +15,7 @@ import {
   parseWithdrawalRequest,
   readHoldings,
 } from '../../upkeep/rescue/requests.ts'
+import { askYesOrNo } from '../support/confirm.ts'
 import {
   confirmAndSend,
   connect,
@@ -79,10 +82,58 @@ export async function withdraw(requested: Amount, flags: WalletFlags): Promise<v
   )
 }
 
-export async function claim(requestId: bigint | undefined, flags: WalletFlags): Promise<void> {
+type ClaimFlags = WalletFlags & { readonly wait?: true }
+
+/** The interval grows, because a local network pays within seconds, and Ethereum within days. */
+const FIRST_POLL_MS = 1_000
+const MAX_POLL_MS = 60_000
+const POLL_GROWTH = 1.2
+
+/**
+ * Returns the account's open requests. If those that the user wants to claim are all unpaid, it first waits for a
+ * payment: with --wait, or if the user agrees in a terminal. --yes alone does not wait, so that no script hangs for days.
+ * @throws StakerError NOTHING_TO_CLAIM if the user does not want to wait
+ */
+async function waitForPayment(
+  account: Account,
+  requestId: bigint | undefined,
+  flags: ClaimFlags,
+): Promise<readonly WithdrawalRequest[]> {
+  let { open } = await readHoldings(account)
+  const describeUnpaid = (): string | undefined => {
+    const wanted = open.filter(({ id }) => requestId === undefined || id === requestId)
+    const isWaiting = wanted.length > 0 && wanted.every(({ stage, claimable }) => stage !== 'ready' && claimable === 0n)
+    return isWaiting ? wanted.map(formatRequest).join('; ') : undefined
+  }
+  const unpaid = describeUnpaid()
+  if (unpaid === undefined) return open
+  const canAsk = process.stdin.isTTY && !flags.yes
+  const agrees = flags.wait || (canAsk && (await askYesOrNo(`Your ${unpaid}. Wait for it?`)))
+  if (!agrees) {
+    const advice = '"openpools claim --wait" waits for it, and "openpools requests" estimates how long'
+    throw new StakerError('NOTHING_TO_CLAIM', `${account.address} has nothing to claim now: ${unpaid}. ${advice}`)
+  }
+
+  let shown: string | undefined
+  for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(MAX_POLL_MS, pollMs * POLL_GROWTH)) {
+    const status = describeUnpaid()
+    if (status === undefined) return open
+    if (status !== shown) console.error(`Your ${status}. You can stop with Ctrl-C, and claim later.`)
+    shown = status
+    await sleep(pollMs)
+    try {
+      open = (await readHoldings(account)).open
+    } catch (error) {
+      // A wait of days has to outlast a restart of the node.
+      console.error(`Cannot read your requests, and will try again: ${explainError(error)}`)
+    }
+  }
+}
+
+export async function claim(requestId: bigint | undefined, flags: ClaimFlags): Promise<void> {
   const account = await connectAccount(flags, { skipVerification: true })
   const { network, address } = account
-  const { open } = await readHoldings(account)
+  const open = await waitForPayment(account, requestId, flags)
   const requestIds =
     requestId === undefined ? open.filter(({ claimable }) => claimable > 0n).map(({ id }) => id) : [requestId]
   if (requestIds.length === 0) {

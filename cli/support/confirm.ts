@@ -21,11 +21,15 @@ export async function confirm(summary: readonly string[], flags: { readonly yes?
   if (process.stdin.isTTY !== true) {
     throw new ConfirmError('NO_TERMINAL', 'nothing was done, as there is no terminal to ask in: add --yes to go on')
   }
+  if (!(await askYesOrNo('Go on?'))) throw new ConfirmError('DECLINED', 'nothing was done, as the answer was not yes')
+}
+
+/** Asks a question in the terminal. Any answer but yes means no. */
+export async function askYesOrNo(question: string): Promise<boolean> {
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
   // Ctrl-C and Ctrl-D close the terminal, and mean no.
   const closed = new Promise<string>((resolve) => terminal.once('close', () => resolve('')))
-  const answer = await Promise.race([terminal.question('Go on? [y/N] ').catch(() => ''), closed])
+  const answer = await Promise.race([terminal.question(`${question} [y/N] `).catch(() => ''), closed])
   terminal.close()
-  if (!/^y(es)?$/i.test(answer.trim()))
-    throw new ConfirmError('DECLINED', 'nothing was done, as the answer was not yes')
+  return /^y(es)?$/i.test(answer.trim())
 }

@@ -241,7 +241,7 @@ describe('the staker’s commands on a real chain', () => {
       assert.match((await runCommand(['requests'], env)).stdout, expected)
       await assertFails(
         ['claim'],
-        /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.49975 ETH waits for a balance proof\n/,
+        /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.49975 ETH waits for a balance proof\. "openpools claim --wait" waits/,
         env,
       )
       await assertFails(['claim', '1'], /^openpools: The ETH of this request is not here yet\.\n/, env)
