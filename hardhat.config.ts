@@ -1,7 +1,8 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import hardhatToolboxMochaEthers from '@nomicfoundation/hardhat-toolbox-mocha-ethers'
-import { configVariable, defineConfig } from 'hardhat/config'
+import { configVariable, defineConfig, overrideTask } from 'hardhat/config'
 import type { HardhatPlugin } from 'hardhat/types/plugins'
 import { SOLC_SETTINGS, SOLC_VERSION } from './deploy/compiler.ts'
 import { fixBlockTimes } from './test/support/contracts/block-times.ts'
@@ -64,8 +65,22 @@ const runnableBindings: HardhatPlugin = {
  */
 const GAS_OF_EACH = process.env.COVERAGE_RUN === undefined ? 16_777_216 : 'auto'
 
+/** These scripts use the committed bindings, so `hardhat run` need not compile the contracts first. */
+const STAKER_SCRIPTS = ['stake', 'withdraw', 'claim'].map((name) =>
+  fileURLToPath(new URL(`scripts/${name}.ts`, import.meta.url)),
+)
+const runTask = overrideTask('run')
+  .setInlineAction((args, _hre, runSuper) =>
+    runSuper({ ...args, noCompile: args.noCompile || STAKER_SCRIPTS.includes(resolve(args.script)) }),
+  )
+  .build()
+
+/** `npm test` sets this to the number of processes that Mocha may use. */
+const MOCHA_JOBS = Number(process.env.MOCHA_JOBS ?? 1)
+
 export default defineConfig({
   plugins: [chosenArtifacts, fixBlockTimes, hardhatToolboxMochaEthers, runnableBindings],
+  tasks: [runTask],
   solidity: {
     version: SOLC_VERSION,
     path: solc,
@@ -100,7 +115,7 @@ export default defineConfig({
   },
   test: {
     // The machine may be busy.
-    mocha: { timeout: 600_000 },
+    mocha: { timeout: 600_000, parallel: MOCHA_JOBS > 1, jobs: MOCHA_JOBS },
   },
   // `npm test` builds them elsewhere, to compare.
   typechain: { outDir: process.env.BINDINGS_FOLDER ?? 'typechain-types' },

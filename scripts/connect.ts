@@ -1,6 +1,9 @@
 // Shared by the scripts in this directory. They read the variables that `npm run dev` and `npm start` print.
-import { network } from 'hardhat'
+
+import { parseEther } from 'ethers'
+import { globalOptions, network } from 'hardhat'
 import { isLocalChain } from '../client/local-chain.ts'
+import { explainError } from '../client/refusals.ts'
 import { openWallet } from '../ethereum/keys/wallet.ts'
 import { IRegistry__factory, StakingPool__factory, WithdrawalQueue__factory } from '../typechain-types/index.ts'
 
@@ -10,22 +13,45 @@ const {
   OPENPOOLS_KEY_PASSWORD_FILE: passwordFile,
 } = process.env
 
-/** Connects to the network that `--network` names, as the account of the key file or else the node's first one. */
-export async function connect() {
+/** Runs a script with the connected contracts. If it fails, prints the reason in one line and sets the exit status. */
+export async function runScript(script: (connection: Awaited<ReturnType<typeof connect>>) => Promise<void>) {
+  try {
+    await script(await connect())
+  } catch (error) {
+    console.error(`Failed: ${explainError(error)}`)
+    process.exitCode = 1
+  }
+}
+
+/** Returns the variable AMOUNT in wei, or undefined if it is not set. */
+export function readAmount(): bigint | undefined {
+  const text = process.env.AMOUNT
+  if (text === undefined) return undefined
+  if (!/^\d*\.?\d{1,18}$/.test(text)) throw new Error(`expected AMOUNT in ETH, such as 1 or 0.5, got "${text}"`)
+  return parseEther(text)
+}
+
+/**
+ * Connects to the network that `--network` names, or else to `localhost`. The staker is the account of the key file, or
+ * else the node's first one.
+ */
+async function connect() {
   if (registry === undefined) {
     throw new Error('OPENPOOLS_REGISTRY is not set: start `npm run dev`, and run the export line that it prints')
   }
-  const { ethers, networkConfig } = await network.create()
+  const { ethers, networkConfig } = await network.create(globalOptions.network ?? 'localhost')
   // Hardhat runs no call on a fork of a local chain until the fork has a block of its own.
   if (networkConfig.type === 'edr-simulated') await ethers.provider.send('evm_mine')
-  const { chainId } = await ethers.provider.getNetwork()
+  const { chainId } = await ethers.provider.getNetwork().catch(() => {
+    throw new Error('the node does not answer: start `npm run dev`, and run the export line that it prints')
+  })
   if (!isLocalChain(chainId)) {
     throw new Error(
       `chain ${chainId} is not local: use ./openpools, which verifies the contracts and asks before it sends`,
     )
   }
   if ((await ethers.provider.getCode(registry)) === '0x') {
-    throw new Error(`there is no contract at ${registry}: add --network localhost, and keep \`npm run dev\` running`)
+    throw new Error(`there is no contract at ${registry}: run the export line of the network that is running now`)
   }
   const staker =
     keyFile === undefined

@@ -1,16 +1,17 @@
 // Requests a withdrawal of bETH: of AMOUNT, or else of the whole balance. claim.ts gets the ETH once it is paid.
-//   AMOUNT=0.5 npx hardhat run scripts/withdraw.ts --network localhost
-import { formatEther, MaxUint256, parseEther } from 'ethers'
-import { connect } from './connect.ts'
+//   AMOUNT=0.5 npx hardhat run scripts/withdraw.ts
+import { formatEther, MaxUint256 } from 'ethers'
+import { readAmount, runScript } from './connect.ts'
 
-const { staker, withdrawalQueue } = await connect()
-// The contract caps a request at the sender's balance.
-const amount = process.env.AMOUNT === undefined ? MaxUint256 : parseEther(process.env.AMOUNT)
+await runScript(async ({ staker, withdrawalQueue }) => {
+  // The contract caps a request at the sender's balance.
+  const amount = readAmount() ?? MaxUint256
 
-const transaction = await withdrawalQueue.requestWithdrawal(amount)
-const receipt = await transaction.wait()
+  const transaction = await withdrawalQueue.requestWithdrawal(amount)
+  const receipt = await transaction.wait()
 
-const filter = withdrawalQueue.filters.WithdrawalRequested(undefined, staker.address)
-for (const { args } of await withdrawalQueue.queryFilter(filter, receipt?.blockNumber, receipt?.blockNumber)) {
-  console.log(`Request ${args.requestId} for ${formatEther(args.value)} ETH is queued.`)
-}
+  const filter = withdrawalQueue.filters.WithdrawalRequested(undefined, staker.address)
+  for (const { args } of await withdrawalQueue.queryFilter(filter, receipt?.blockNumber, receipt?.blockNumber)) {
+    console.log(`Request ${args.requestId} for ${formatEther(args.value)} ETH is queued.`)
+  }
+})
