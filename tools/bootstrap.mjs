@@ -33,6 +33,7 @@ const STAMP = '.installed-from'
 const NODE_LINK = join(MODULES, '.bin', 'node')
 const MIN_NODE = [22, 18]
 const FALLBACK = 'node@24'
+const NPM_FLAGS = ['--include=dev', '--no-audit', '--no-fund', '--loglevel=error']
 
 function isNewEnough(version) {
   const [major, minor] = version.replace('v', '').split('.').map(Number)
@@ -164,7 +165,7 @@ async function install(env) {
   // That script would start this program again.
   delete manifest.scripts?.postinstall
   writeFileSync(join(staging, 'package.json'), JSON.stringify(manifest))
-  const args = ['ci', `--prefix=${staging}`, '--include=dev', '--no-audit', '--no-fund', '--loglevel=error']
+  const args = ['ci', `--prefix=${staging}`, ...NPM_FLAGS]
   try {
     await run('installing dependencies (only this once)', 'npm', args, { cwd: staging, env })
     const installed = join(staging, 'node_modules')
@@ -175,6 +176,18 @@ async function install(env) {
     fail('npm ci', error)
   }
   rmSync(staging, { recursive: true, force: true })
+}
+
+/** Marks what the user's own `npm ci` or `npm install` has installed as complete, so that no script installs it again. */
+async function adoptInstallation(env) {
+  // npm's Node may be older than this process's, which npm has found through the link.
+  const npmNode = /node\/(v\S+)/.exec(process.env.npm_config_user_agent ?? '')?.[1] ?? process.version
+  if (!isNewEnough(npmNode)) {
+    // Under an old Node, npm leaves out optional packages that ask for a newer one, such as Hardhat's native code.
+    const args = ['install', '--no-save', '--ignore-scripts', ...NPM_FLAGS]
+    await run('adding native packages', 'npm', args, { cwd: ROOT, env }).catch((error) => fail('npm install', error))
+  }
+  writeFileSync(join(MODULES, STAMP), hashFile(LOCK_FILE))
 }
 
 /** Replaces node_modules with the folder `installed`. The old one moves to `backup`. */
@@ -191,14 +204,15 @@ function swap(installed, backup) {
 }
 
 /** Downloads Node and installs the packages, unless another command has done so meanwhile. Returns Node's path. */
-async function setUp({ reinstall = false } = {}) {
+async function setUp({ afterNpm = false } = {}) {
   const unlock = await lock(SETUP_LOCK, (pid) =>
     showProgress(`another command (process ${pid}) is setting up, waiting for it`),
   )
   const node = findNode() ?? (await downloadNode())
   // npm may have started this process through the link, which a new installation removes.
   const needsLink = node !== process.execPath || existsSync(NODE_LINK)
-  if (reinstall || !isInstalled()) await install(createEnv(node))
+  if (afterNpm) await adoptInstallation(createEnv(node))
+  else if (!isInstalled()) await install(createEnv(node))
   if (needsLink) {
     rmSync(NODE_LINK, { force: true })
     mkdirSync(dirname(NODE_LINK), { recursive: true })
@@ -208,14 +222,19 @@ async function setUp({ reinstall = false } = {}) {
   return node
 }
 
+if (process.platform === 'win32')
+  fail('starting', 'Open Pools needs Linux or macOS. On Windows, clone and run it in WSL 2')
+
 // Without a listener, SIGUSR1 opens Node's debugger to every user of the machine.
 process.on('SIGUSR1', () => {})
 
 const [target, ...args] = process.argv.slice(2)
 if (target === undefined) fail('starting', new Error('expected the path of a script to run, got nothing'))
 if (target === '--after-install') {
-  // Under an old Node, `npm install` leaves out Hardhat's native code. Install again under a newer one.
-  if (!isNewEnough(process.version)) await setUp({ reinstall: true })
+  // The scripts need all packages. After a partial installation, the next script installs them itself.
+  const isPartial = process.env.NODE_ENV === 'production' || Boolean(process.env.npm_config_omit)
+  if (isPartial || !existsSync(MODULES)) rmSync(join(MODULES, STAMP), { force: true })
+  else await setUp({ afterNpm: true })
   process.exit()
 }
 const node = (isInstalled() ? findNode() : undefined) ?? (await setUp())
