@@ -1,4 +1,4 @@
-import { mkdirSync, renameSync } from 'node:fs'
+import { mkdirSync, readFileSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { reserveFreePorts } from '../../ethereum/endpoints/free-ports.ts'
 import { getDataDirFlags, getNetworkFlags, getOwnerFlags } from './cli-flags.ts'
@@ -144,6 +144,14 @@ export async function leaveNetwork(
   ])
 }
 
+const getLogFile = ({ dataDir }: Operator): string => join(dataDir, 'operator.log')
+
+/** Returns whether an operator has logged an attestation as done, which it does only after signing with its share. */
+export function hasSignedAttestation(operator: Operator, poolId: number, slot: number): boolean {
+  const lines = readFileSync(getLogFile(operator), 'utf8').split('\n')
+  return lines.some((line) => line.includes('"duty done"') && line.includes(`"${poolId}/${slot}/attestation"`))
+}
+
 export type Watchers = { readonly processes: Processes; readonly memory: MemoryWatch; readonly exits: ProcessExits }
 
 /** Lets tests change an operator's environment, and append flags. */
@@ -173,7 +181,7 @@ export function startOperator(
       String(operator.httpPort),
       ...flags,
     ],
-    join(operator.dataDir, 'operator.log'),
+    getLogFile(operator),
     { launcher: operator.home.launcher, ...environment },
   )
   operator.process = process

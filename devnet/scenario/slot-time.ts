@@ -1,8 +1,14 @@
+import { availableParallelism, cpus } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { SecretKey, verify } from '@chainsafe/blst'
 
 /** A machine that verifies a BLS signature within this time keeps up with slots of one second. */
 const VERIFICATION_MS_FOR_ONE_SECOND_SLOTS = 1.4
-const CORES_FOR_ONE_SECOND_SLOTS = 4
+/** Idle cores that each operator needs with slots of one second, including its signer and its part of the chain. */
+const CORES_PER_OPERATOR = 0.37
+/** The scheduler gives the scenario about this much even when other programs keep all cores busy. */
+const MIN_CORES = 0.5
+const IDLE_SAMPLE_MS = 1_000
 const MAX_SLOT_SECONDS = 4
 const SAMPLES = 25
 /** No process of the scenario needs more than half a core, so running at half speed is harmless. */
@@ -29,14 +35,30 @@ export function computeSlotSeconds(verificationMs: number, slowdown = 1): number
   return Math.min(MAX_SLOT_SECONDS, Math.max(1, Math.ceil(seconds)))
 }
 
-/**
- * Returns the shortest slot time in seconds for a number of cores. With slots of one second, the chain, the operators
- * and their signers saturate two cores, and miss duties whenever a term ends.
- */
-export const getMinSlotSeconds = (cores: number): number => (cores < CORES_FOR_ONE_SECOND_SLOTS ? 2 : 1)
+/** Returns the shortest slot time in seconds at which a number of operators does not saturate the idle cores. */
+export function getMinSlotSeconds(operators: number, idleCores: number): number {
+  return Math.min(MAX_SLOT_SECONDS, Math.ceil((operators * CORES_PER_OPERATOR) / Math.max(MIN_CORES, idleCores)))
+}
+
+/** Measures this machine's speed and load, and returns the slot time in seconds for a number of operators. */
+export async function chooseSlotSeconds(operators: number): Promise<number> {
+  const bySpeed = computeSlotSeconds(measureVerification(), measureSlowdown())
+  return Math.max(bySpeed, getMinSlotSeconds(operators, await measureIdleCores()))
+}
+
+async function measureIdleCores(): Promise<number> {
+  const readIdleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0)
+  const before = readIdleMs()
+  // Some sandboxes report no CPU times.
+  if (before === 0) return availableParallelism()
+  const start = performance.now()
+  await sleep(IDLE_SAMPLE_MS)
+  // A container sees the idle time of cores that it may not use.
+  return Math.min(availableParallelism(), (readIdleMs() - before) / (performance.now() - start))
+}
 
 /** Returns how many times longer work takes now than with a core of its own. */
-export function measureSlowdown(): number {
+function measureSlowdown(): number {
   const start = performance.now()
   const before = process.cpuUsage()
   while (performance.now() - start < SLOWDOWN_SAMPLE_MS);

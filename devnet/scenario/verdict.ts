@@ -47,8 +47,10 @@ export function judgeDuties({ all, keptUp }: { readonly all: Duties; readonly ke
     const meetsTarget = ({ due, included }: Tally): boolean => included * 100 >= due * percent
     const { due, included } = keptUp[duty]
     if (meetsTarget(all[duty]) || (meetsTarget(keptUp[duty]) && due >= enough)) continue
-    // A few duties are too small a sample to fail on, unless the machine was never busy and so no more are to come.
-    if (due >= 2 * enough || due === all[duty].due)
+    // One miss among a few duties is too small a sample to fail on. The verdict waits for up to twice `enough` duties,
+    // unless those could not make up for the misses.
+    const sample = Math.max(due, 2 * enough)
+    if (!meetsTarget({ due: sample, included: sample - (due - included) }))
       broken.push(`at least ${percent} % of the ${name} included, got ${included} of ${due}`)
     else open.push(`${name} ${included} of ${due}`)
   }

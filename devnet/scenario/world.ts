@@ -40,6 +40,8 @@ export type Setup = {
   readonly memory: MemoryWatch
   readonly machine: MachineWatch
   readonly exits: ProcessExits
+  /** Called as soon as users can try the network. From then on it stays up even if a stage fails. */
+  readonly onRunning: (world: Funded) => void
   /** Registers a cleanup that runs when the scenario ends, however it ends. Cleanups run in reverse order. */
   readonly atEnd: (close: () => unknown) => void
 }
@@ -78,6 +80,9 @@ export type Activation = Pools & { readonly activeEpoch: number }
 /** Wei. */
 export type Deposits = { readonly deposited: bigint }
 
+/** The epoch by which all pools had sent their ETH to the deposit contract. */
+export type ValidatorDeposits = { readonly depositEpoch: number }
+
 export type Departure = { readonly leaver: Operator }
 
 /** What happened while a cluster member was dead. */
@@ -86,6 +91,9 @@ export type DutyResults = { readonly operatorKilled: string; readonly roundChang
 /** The pools whose key was reshared, the first epoch of a new cluster, and all pools with their current clusters. */
 export type Rotations = Pools & { readonly rotated: readonly number[]; readonly takeoverEpoch: number }
 
+/** A staker's withdrawal request, and its amount in wei. */
+export type WithdrawalRequest = { readonly staker: Account; readonly requestId: string; readonly amount: bigint }
+
 /** Wei that stakers have claimed, and the numbers of partial withdrawals and exits that paid them. */
 export type Withdrawals = {
   readonly claimed: bigint
@@ -93,8 +101,8 @@ export type Withdrawals = {
   readonly exitedPools: number
 }
 
-/** The value of the leaver's bond when it was withdrawn, in wei. Undefined if that stage was skipped. */
-export type BondReturn = { readonly bondReturned: bigint | undefined }
+/** The value of the leaver's bond when it was withdrawn, in wei. */
+export type BondReturn = { readonly bondReturned: bigint }
 
 /** Wei that a staker has withdrawn with no operator running. */
 export type Rescue = { readonly rescued: bigint }
@@ -103,19 +111,20 @@ export type Rescue = { readonly rescued: bigint }
 export type OnEthereum = Setup & Ethereum
 export type Deployed = OnEthereum & Deployment
 export type Funded = Deployed & Deposits
-export type WithLeaver = Funded & Departure
-export type WithPools = WithLeaver & Activation
-export type AfterDuties = WithPools & DutyResults
-export type AfterRotation = AfterDuties & Rotations
-export type AfterWithdrawals = AfterRotation & Withdrawals
-export type AfterBond = AfterWithdrawals & BondReturn
+export type WithPools = Funded & Activation
+/** The world at the end of any story. The optional results are those of stages that a story may leave out. */
+export type Finished = WithPools & DutyResults & Partial<Departure & Rotations & Withdrawals & BondReturn>
 
-/** What a stage adds to the world, and a summary to print. */
-export type StageResult<Added> = { readonly added: Added; readonly summary: string }
+/** What a stage adds to the world, a summary to print, and further lines to print below that. */
+export type StageResult<Added> = {
+  readonly added: Added
+  readonly summary: string
+  readonly details?: readonly string[]
+}
 
 export type Stage<Found extends Setup, Added> = {
   readonly name: string
   /** The stage's timeout with epochs of 4 s. Longer epochs and a busy machine extend it. */
   readonly timeoutSeconds: number
-  run(world: Found, signal: AbortSignal): Promise<StageResult<Added>>
+  readonly run: (world: Found, signal: AbortSignal) => Promise<StageResult<Added>>
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { startChain } from '../../devnet/chain/start-chain.ts'
-import { createDefaultProfile } from '../../devnet/scenario/profile.ts'
+import { createFullProfile } from '../../devnet/scenario/profile.ts'
 import { runScenario } from '../support/processes/scenario.ts'
 
 /** The pools are active some epochs before it, and their first terms end some epochs after it. */
@@ -13,7 +13,7 @@ const GLOAS_EPOCH = 36
 it('the scenario of npm start passes when Gloas comes in the middle of the first term', {
   timeout: 2_400_000,
 }, async (test) => {
-  const chain = await startChain({ ...createDefaultProfile().chain, slotSeconds: 2, gloasEpoch: GLOAS_EPOCH })
+  const chain = await startChain({ ...createFullProfile().chain, slotSeconds: 2, gloasEpoch: GLOAS_EPOCH })
   test.after(() => chain.stop())
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-fork-'))
   const outcome = await runScenario({ ...chain, folder, signal: test.signal })
@@ -24,7 +24,7 @@ it('the scenario of npm start passes when Gloas comes in the middle of the first
     `expected the pools to be active before the fork, they were in epoch ${activeEpoch}`,
   )
   assert.ok(
-    takeoverEpoch > GLOAS_EPOCH,
+    takeoverEpoch !== undefined && takeoverEpoch > GLOAS_EPOCH,
     `expected the first term to end after the fork, it did in epoch ${takeoverEpoch}`,
   )
   rmSync(folder, { recursive: true })

@@ -1,5 +1,6 @@
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
 import { shellQuote } from '../../../cli/support/arguments.ts'
+import { OPERATOR_GAS } from '../operators.ts'
 import type { Deployed } from '../world.ts'
 import { formatAddressLines, formatNetworkExportLine, formatWatchCommands, getWatchedOperator } from './addresses.ts'
 
@@ -11,20 +12,32 @@ export function formatHints({ network, stakers, operators, testKeyFile }: Runnin
   const [staker] = stakers
   if (staker === undefined) throw new Error('expected a staker, found none')
   const operator = getWatchedOperator(operators)
-  const { dataDir, owner } = operator
+  const root = dirname(operator.dataDir)
   // On an external chain the test key has no ETH, so one of the scenario's stakers pays.
   const passwordFlag = testKeyFile === undefined ? ` --key-password-file ${shellQuote(staker.passwordFile)}` : ''
-  const ownerFlags = `--owner-key-file ${shellQuote(owner.keyFile)} --owner-password-file ${shellQuote(owner.passwordFile)}`
   return [
     'The network stays up until Ctrl-C:',
     ...formatAddressLines(network).map((line) => `  ${line}`),
     'Watch an operator:',
     ...formatWatchCommands(operator).map((line) => `  ${line}`),
-    'In another terminal:',
+    'Stake and withdraw, in another terminal:',
     `  ${formatNetworkExportLine(network, testKeyFile ?? staker.keyFile)}`,
-    `  ./openpools stake 1${passwordFlag}`,
-    `  ./openpools balance ${staker.address}`,
-    `  ./openpools leave --data-dir ${shellQuote(dataDir)} ${ownerFlags}`,
-    `Producer N has its data directory in ${dirname(dataDir)}/operator-N, and its owner's key beside it in owner-N.json.`,
+    `  ./openpools stake 1 --yes${passwordFlag}`,
+    `  ./openpools withdraw 0.5 --yes${passwordFlag}`,
+    `  ./openpools claim --wait --yes${passwordFlag}`,
+    ...(testKeyFile === undefined ? [] : formatJoinHints(root)),
+    `Producer N has its data directory in ${root}/operator-N, and its owner's key beside it in owner-N.json.`,
+  ]
+}
+
+/** The new producer's files lie in the scenario's directory, so that they are deleted with the chain. */
+function formatJoinHints(root: string): readonly string[] {
+  const dataDirFlag = `--data-dir ${shellQuote(join(root, 'mine'))}`
+  const phraseFlag = `--phrase-file ${shellQuote(join(root, 'my-phrase'))}`
+  return [
+    'Join as a block producer, in that terminal. The next rotation can draw you:',
+    `  ./openpools init --yes ${dataDirFlag} ${phraseFlag} --owner-key-file "$OPENPOOLS_KEY_FILE"`,
+    `  ./openpools register --yes ${dataDirFlag} --fund-operator ${OPERATOR_GAS}`,
+    `  ./openpools run ${dataDirFlag}`,
   ]
 }

@@ -5,7 +5,7 @@ import { until } from '../wait.ts'
 import { checkAccounting } from '../watch/accounting.ts'
 import type { Tally } from '../watch/duty-watch.ts'
 import { type ExplainedMiss, explainMissed, formatMissed } from '../watch/missed.ts'
-import type { AfterBond } from '../world.ts'
+import type { Finished } from '../world.ts'
 
 const MIN_BALANCE_PROOFS = 3
 
@@ -26,7 +26,7 @@ function mergeSorted(
  * Reads the outcome from the contracts, the Beacon API and the operators. Waits until there are enough duties and
  * balance proofs to judge. Throws if the outcome violates one of the scenario's expectations.
  */
-export async function readOutcome(world: AfterBond, signal: AbortSignal) {
+export async function readOutcome(world: Finished, signal: AbortSignal) {
   const { contracts, pools, provider, memory } = world
   const { head, all, keptUp, broken } = await until(() => judgeDutiesSoFar(world), signal, world.slotSeconds * 1000)
   const { attestations, proposals, syncMessages } = all
@@ -73,8 +73,8 @@ export async function readOutcome(world: AfterBond, signal: AbortSignal) {
     },
     roundChangesWhileKilled: world.roundChangesWhileKilled,
     operatorKilled: world.operatorKilled,
-    operatorLeaving: world.leaver.name,
-    rotations: world.rotated,
+    operatorLeaving: world.leaver?.name,
+    rotations: world.rotated ?? [],
     activeEpoch: world.activeEpoch,
     takeoverEpoch: world.takeoverEpoch,
     termsPaid: termPayments.filter(({ args }) => args.shares > 0n).length,
@@ -84,8 +84,8 @@ export async function readOutcome(world: AfterBond, signal: AbortSignal) {
     profit: accounting.profit.toString(),
     growthPpm: accounting.growth,
     deposited: world.deposited.toString(),
-    claimed: world.claimed.toString(),
-    withdrawals: { partial: world.partialWithdrawals, exits: world.exitedPools },
+    claimed: (world.claimed ?? 0n).toString(),
+    withdrawals: { partial: world.partialWithdrawals ?? 0, exits: world.exitedPools ?? 0 },
     stakersStillHold: stakerBalances.reduce((sum, balance) => sum + balance, 0n).toString(),
     slots: head,
     seconds: Math.round((Date.now() - world.startedAt) / 1000),
@@ -102,7 +102,7 @@ export async function readOutcome(world: AfterBond, signal: AbortSignal) {
 }
 
 /** Returns the duties so far with their verdict, or undefined while there are too few to judge. */
-async function judgeDutiesSoFar({ beacon, duties, balanceProofs, machine, chain, slotSeconds, screen }: AfterBond) {
+async function judgeDutiesSoFar({ beacon, duties, balanceProofs, machine, chain, slotSeconds, screen }: Finished) {
   const head = (await beacon.header('head'))?.slot ?? 0
   await duties.catchUp(head)
   const getSlotStartMs = (slot: number): number => (Number(chain.genesisTime) + slot * slotSeconds) * 1000
@@ -115,13 +115,14 @@ async function judgeDutiesSoFar({ beacon, duties, balanceProofs, machine, chain,
     ...(checked < MIN_BALANCE_PROOFS ? [`balance proofs ${checked} of ${MIN_BALANCE_PROOFS}`] : []),
   ]
   if (broken.length > 0 || tooFew.length === 0) return { head, all, keptUp, broken }
-  screen.status(`waiting for more slots in which the machine was not busy: ${tooFew.join(', ')}`)
+  screen.status(`waiting for a larger sample: ${tooFew.join(', ')}`)
   return undefined
 }
 
 type Checked = {
   readonly requiresRoundChange: boolean
   readonly roundChangesWhileKilled: number
+  readonly rotations: readonly number[]
   readonly growthPpm: number
   readonly termsPaid: number
   readonly balanceProofsWithQueue: number
@@ -130,14 +131,16 @@ type Checked = {
 
 function assertOutcome(outcome: Checked, dutyViolations: readonly string[]): void {
   const { requiresRoundChange, roundChangesWhileKilled, growthPpm, termsPaid, balanceProofsWithQueue, missed } = outcome
+  // Only the full story has a rotation, and a balance proof that is timed for the entry queue.
+  const isShort = outcome.rotations.length === 0
   const rules: readonly (readonly [holds: boolean, rule: string])[] = [
     [
       !requiresRoundChange || roundChangesWhileKilled >= 1,
       'at least 1 duty decided by round change while a member was dead, got none',
     ],
     [growthPpm > 0, `bETH to grow, got ${growthPpm} ppm`],
-    [termsPaid >= 1, 'at least 1 term that paid its members, got none'],
-    [balanceProofsWithQueue >= 1, 'at least 1 balance proof with a pool in the entry queue, got none'],
+    [isShort || termsPaid >= 1, 'at least 1 term that paid its members, got none'],
+    [isShort || balanceProofsWithQueue >= 1, 'at least 1 balance proof with a pool in the entry queue, got none'],
   ]
   const broken = [...dutyViolations, ...rules.filter(([holds]) => !holds).map(([, rule]) => rule)]
   const notIncluded = missed.length === 0 ? '' : `; not included: ${formatMissed(missed)}`

@@ -1,6 +1,7 @@
 import { formatEther } from 'ethers'
 import type { Traffic } from '../network/homes.ts'
 import { LINK } from '../network/links.ts'
+import type { Tally } from '../watch/duty-watch.ts'
 import { formatMissed } from '../watch/missed.ts'
 import type { Outcome } from './outcome.ts'
 
@@ -30,36 +31,37 @@ export function formatOutcomeTable(outcome: Outcome): string {
   const peaks = Object.entries(peakRssMb).flatMap(([name, mb]) => (mb > 0 ? [`${name} ${mb} MB`] : []))
   const rotated = [...new Set(outcome.rotations)].map((id) => `pool ${id}`)
   const bond = outcome.bondReturned === undefined ? '' : `; its bond came back as ${formatEth(outcome.bondReturned)}`
-  const rows: readonly (readonly [string, string])[] = [
+  const withdrawn = `${formatEth(outcome.claimed)} withdrawn, ${formatEth(outcome.stakersStillHold)} held as bETH`
+  const formatTally = ({ included, due }: Tally): string => `${included} of ${due}`
+  const rows: (readonly [string, string])[] = [
+    ['stakers', `${formatEth(outcome.deposited)} staked, ${withdrawn}`],
+    ['rewards', `bETH grew by ${outcome.growthPpm.toFixed(2)} ppm, in ${outcome.balanceProofs} balance proofs`],
     [
-      'clusters',
-      `${profile.clusterSize} of ${profile.producers} producers; ${profile.withoutOpenPort} of ${profile.operators} operators are behind NAT`,
+      'duties',
+      `${formatTally(attestations)} attestations, ${formatTally(proposals)} blocks, ${formatTally(syncMessages)} sync messages`,
     ],
-    ...(traffic === undefined ? [] : [['network', formatTraffic(traffic)] as const]),
-    ['deposited by stakers', formatEth(outcome.deposited)],
-    ['withdrawn', formatEth(outcome.claimed)],
-    ['still held as bETH', formatEth(outcome.stakersStillHold)],
-    [
-      'rewards',
-      `bETH grew by ${outcome.growthPpm.toFixed(2)} ppm; ${outcome.balanceProofs} balance proofs, each checked against the Beacon API`,
-    ],
-    ['entry queue', `balance proofs with a pool in it: ${outcome.balanceProofsWithQueue}`],
-    ['terms', `${outcome.termsPaid} paid; keys reshared for ${rotated.join(', ')}`],
-    ['attestations', `${attestations.included} of ${attestations.due}`],
-    ['proposals', `${proposals.included} of ${proposals.due}`],
-    ['sync messages', `${syncMessages.included} of ${syncMessages.due}`],
-    ...(missed.length > 0 ? [['missed', formatMissed(missed)] as const] : []),
-    ...(excused.attestations + excused.proposals + excused.syncMessages > 0 ? [notJudged] : []),
-    [
-      'killed',
-      `${outcome.operatorKilled}; duties decided by round change meanwhile: ${outcome.roundChangesWhileKilled}`,
-    ],
-    ['left', `${outcome.operatorLeaving}${bond}`],
-    ['DKG', `${outcome.dkgMs} ms (median)`],
-    ['QBFT', `p50 ${consensusMs.p50.toFixed(1)} ms, p95 ${consensusMs.p95.toFixed(1)} ms`],
-    ['slots', String(outcome.slots)],
-    ['peak memory', peaks.join(', ')],
   ]
+  if (missed.length > 0) rows.push(['missed', formatMissed(missed)])
+  if (excused.attestations + excused.proposals + excused.syncMessages > 0) rows.push(notJudged)
+  rows.push(['median times', `DKG ${outcome.dkgMs} ms, QBFT ${consensusMs.p50.toFixed(1)} ms`])
+  if (traffic !== undefined) rows.push(['network', formatTraffic(traffic)])
+  // The rest is about the full story.
+  if (rotated.length > 0) {
+    rows.push(
+      [
+        'clusters',
+        `${profile.clusterSize} of ${profile.producers} producers; ${profile.withoutOpenPort} of ${profile.operators} operators are behind NAT`,
+      ],
+      ['entry queue', `balance proofs with a pool in it: ${outcome.balanceProofsWithQueue}`],
+      ['terms', `${outcome.termsPaid} paid; keys reshared for ${rotated.join(', ')}`],
+      [
+        'killed',
+        `${outcome.operatorKilled}; duties decided by round change meanwhile: ${outcome.roundChangesWhileKilled}`,
+      ],
+      ['left', `${outcome.operatorLeaving}${bond}`],
+      ['peak memory', peaks.join(', ')],
+    )
+  }
   const width = Math.max(...rows.map(([label]) => label.length))
   return rows.map(([label, value]) => `  ${label.padEnd(width)}  ${value}`).join('\n')
 }

@@ -1,12 +1,12 @@
 import { type Outcome, readOutcome } from '../report/outcome.ts'
-import type { AfterBond, Stage } from '../world.ts'
+import type { Finished, Stage } from '../world.ts'
 
 /**
  * The stage of the devnet scenario that audits the run while the network keeps going. It compares the contracts'
  * balance proofs (Merkle proofs of the validators' balances) with the Beacon API, and checks how many of the
  * validators' duties were included.
  */
-export const accountingStage: Stage<AfterBond, { readonly outcome: Outcome }> = {
+export const accountingStage: Stage<Finished, { readonly outcome: Outcome }> = {
   name: 'the accounting is checked',
   // Long, because on a machine that was overloaded earlier this stage waits until it has enough duties to evaluate.
   timeoutSeconds: 600,

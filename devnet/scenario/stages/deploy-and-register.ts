@@ -39,8 +39,8 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
       page.close()
     })
     const network = { executionUrl: clients.rpcUrl, beaconUrl: clients.beaconUrl, registry, pageUrl: page.url }
-    for (const line of formatAddressLines(network)) screen.note(line)
-    if (world.testKeyFile !== undefined) screen.note(formatNetworkExportLine(network, world.testKeyFile))
+    const details = [...formatAddressLines(network)]
+    if (world.testKeyFile !== undefined) details.push(formatNetworkExportLine(network, world.testKeyFile))
     const balanceProofs = new BalanceProofWatch({
       beacon: world.beacon,
       provider,
@@ -58,6 +58,6 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
     world.operators.sort((a, b) => a.producerId - b.producerId)
     const gas = deployed.reduce((sum, { gasUsed }) => sum + gasUsed, 0n)
     const summary = `${deployed.length} contracts (${gas} gas), ${world.operators.flatMap(({ producerIds }) => producerIds).length} producers have bonded`
-    return { added: { network, contracts, balanceProofs }, summary }
+    return { added: { network, contracts, balanceProofs }, summary, details }
   },
 }

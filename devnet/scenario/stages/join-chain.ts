@@ -43,7 +43,7 @@ export const joinChainStage = (external: Connected & { readonly account: Wallet 
     const { chainId } = await provider.getNetwork()
     world.processes.settings.OPENPOOLS_TEST_CHAIN = String(chainId)
     return {
-      added: { ...(await startWatchers(external)), deployer: payer, operators, stakers },
+      added: { ...(await startWatchers(world, external, operators)), deployer: payer, operators, stakers },
       summary: `chain ${chainId}, ${chain.secondsPerSlot} s slots, ${chain.slotsPerEpoch} slots an epoch`,
     }
   },

@@ -1,16 +1,16 @@
 import { fetchStatus, type Operator, startOperator } from '../operators.ts'
 import { until } from '../wait.ts'
 import { listBlockLeaders } from '../watch/leaders.ts'
-import type { DutyResults, OnEthereum, Stage, WithPools } from '../world.ts'
+import type { Departure, DutyResults, OnEthereum, Stage, WithPools } from '../world.ts'
+import { describeAttestation } from './attestation.ts'
 
-/** Attestations that must have been due for every pool before a member is killed, and before the stage ends. */
-const ATTESTATIONS_BEFORE_KILL = 3
-const MIN_ATTESTATIONS = 10
+type World = WithPools & Partial<Departure>
+
 /**
  * How long to wait for a block proposal of one of the pools. The preferred victim is the leader of that proposal: the
  * cluster member that is first in line to build the block.
  */
-const WAIT_FOR_BLOCK_EPOCHS = 4
+const WAIT_FOR_BLOCK_EPOCHS = 7
 /**
  * The killed operator stays down for `DEAD_EPOCHS`. If the profile requires a QBFT round change (a change of leader)
  * and none has happened by then, it stays down for up to `WAIT_FOR_ROUND_CHANGE_EPOCHS`.
@@ -51,7 +51,7 @@ async function findNextBlockLeader({
   operators,
   slotsPerEpoch,
   leaver,
-}: WithPools): Promise<Operator | undefined> {
+}: World): Promise<Operator | undefined> {
   const head = (await beacon.header('head'))?.slot ?? 0
   // The duties of later epochs are not known yet.
   const epoch = Math.floor(head / slotsPerEpoch)
@@ -60,73 +60,62 @@ async function findNextBlockLeader({
     pools,
     proposers.filter(({ slot }) => slot >= head + SLOTS_TO_KILL),
   )
-  const leader = leaders.find((leader) => !leaver.producerIds.includes(leader))
+  const leader = leaders.find((leader) => !leaver?.producerIds.includes(leader))
   return operators.find(({ producerIds }) => producerIds.some((id) => id === leader))
 }
 
-/** Returns an operator that is a member of some cluster. It is the victim if no pool proposes a block in time. */
-function findSeatedOperator({ pools, operators, leaver }: WithPools): Operator | undefined {
+/** Returns an operator that is a member of some cluster. */
+function findSeatedOperator({ pools, operators, leaver }: World): Operator | undefined {
   const seated = new Set(pools.flatMap(({ members }) => members))
   return operators.find((operator) => operator !== leaver && operator.producerIds.some((id) => seated.has(id)))
 }
 
-async function readProgress(
-  world: WithPools,
-): Promise<{ readonly head: number; readonly minDue: number; readonly line: string }> {
-  const head = (await world.beacon.header('head'))?.slot ?? 0
-  const { attestations, proposals, attestationsByValidator } = world.duties.counts(head)
-  const minDue = Math.min(
-    ...world.pools.map(({ validatorIndex }) => attestationsByValidator.get(validatorIndex)?.due ?? 0),
-  )
-  const line = `attestations ${attestations.included}/${attestations.due}  proposals ${proposals.included}/${proposals.due}`
-  return { head, minDue, line }
+const getHeadSlot = ({ heads }: World): number => heads.latest?.slot ?? 0
+
+function chooseVictim(world: World, signal: AbortSignal): Promise<Operator> {
+  const lastSlotToWait = getHeadSlot(world) + WAIT_FOR_BLOCK_EPOCHS * world.slotsPerEpoch
+  return until(async () => {
+    if (!world.profile.killsBlockLeader || getHeadSlot(world) > lastSlotToWait) return findSeatedOperator(world)
+    world.screen.status('waiting for a block of one of the pools, whose leader will be killed')
+    // Duties count only from some epochs after the activation, and this block must count.
+    const isCounting = world.duties.counts(getHeadSlot(world)).attestations.due > 0
+    return isCounting ? findNextBlockLeader(world) : undefined
+  }, signal)
 }
 
 /**
  * The stage of the devnet scenario that tests fault tolerance: the validators have to go on with their duties while one
  * member of a cluster is killed and restarted.
  */
-export const dutiesStage: Stage<WithPools, DutyResults> = {
-  name: 'duties go on, one operator is killed',
+export const outageStage: Stage<World, DutyResults> = {
+  name: 'one operator is killed, the rest go on',
   timeoutSeconds: 220,
   async run(world, signal) {
-    const { slotsPerEpoch } = world
-    const waitForAttestations = (attestations: number) =>
-      until(async () => {
-        const { minDue, line } = await readProgress(world)
-        world.screen.status(line)
-        return minDue >= attestations ? true : undefined
-      }, signal)
-    await waitForAttestations(ATTESTATIONS_BEFORE_KILL)
-
-    const lastSlotToWait = (await readProgress(world)).head + WAIT_FOR_BLOCK_EPOCHS * slotsPerEpoch
-    const victim = await until(async () => {
-      const { head, line } = await readProgress(world)
-      world.screen.status(`${line}  the leader of the next block will be killed`)
-      return (await findNextBlockLeader(world)) ?? (head >= lastSlotToWait ? findSeatedOperator(world) : undefined)
-    }, signal)
+    const { slotsPerEpoch, screen, profile } = world
+    const victim = await chooseVictim(world, signal)
+    const pool = world.pools.find(({ members }) => victim.producerIds.some((id) => members.includes(id)))
+    if (pool === undefined) throw new Error(`expected ${victim.name} to have a seat`)
     const before = await fetchRoundChanges(world)
-    const killedAt = (await readProgress(world)).head
+    const killedAt = getHeadSlot(world)
     victim.process?.signal('SIGKILL')
     victim.state = 'killed'
+
     let changes = 0
-    await until(async () => {
-      const { head, line } = await readProgress(world)
+    const attestation = await until(async () => {
       changes = Math.max(changes, countRoundChangesSince(before, await fetchRoundChanges(world)))
-      world.screen.status(`${line}  ${victim.name} is dead, ${changes} decided by round change`)
-      const epochs = (head - killedAt) / slotsPerEpoch
-      const awaitsRoundChange =
-        world.profile.requiresRoundChange && changes === 0 && epochs < WAIT_FOR_ROUND_CHANGE_EPOCHS
-      return epochs >= DEAD_EPOCHS && !awaitsRoundChange ? true : undefined
+      const included = describeAttestation(world, pool, killedAt + SLOTS_TO_KILL)
+      screen.status(`${victim.name} is down; attestation: ${included ?? 'waiting for the next one'}`)
+      const epochs = (getHeadSlot(world) - killedAt) / slotsPerEpoch
+      const awaitsRoundChange = profile.requiresRoundChange && changes === 0 && epochs < WAIT_FOR_ROUND_CHANGE_EPOCHS
+      return epochs >= DEAD_EPOCHS && !awaitsRoundChange ? included : undefined
     }, signal)
+
+    screen.status(`${victim.name} restarts`)
     startOperator(victim, world.network, world)
-    await until(async () => {
-      world.screen.status(`${(await readProgress(world)).line}  ${victim.name} restarts`)
-      return (await fetchStatus(victim))?.ready ? true : undefined
-    }, signal)
-    await waitForAttestations(MIN_ATTESTATIONS)
-    const { line } = await readProgress(world)
-    const summary = `${line.replace('  ', ', ')}, ${changes} by round change`
-    return { added: { operatorKilled: victim.name, roundChangesWhileKilled: changes }, summary }
+    await until(async () => ((await fetchStatus(victim))?.ready ? true : undefined), signal)
+    return {
+      added: { operatorKilled: victim.name, roundChangesWhileKilled: changes },
+      summary: `${attestation}; ${victim.name} is back`,
+    }
   },
 }

@@ -1,12 +1,12 @@
 import { formatEther, parseEther } from 'ethers'
 import { getNetworkFlags, getStakerFlags } from '../cli-flags.ts'
-import type { AfterWithdrawals, Rescue, Stage } from '../world.ts'
+import type { Rescue, Stage, WithPools } from '../world.ts'
 
 /** The staker withdraws this much more than the contract has at hand, so that a validator has to release ETH. */
 const BEYOND_FREE = parseEther('5')
 
 /** All operators stop for good. A staker withdraws without them, with `openpools rescue`. */
-export const rescueStage: Stage<AfterWithdrawals, Rescue> = {
+export const rescueStage: Stage<WithPools, Rescue> = {
   name: 'operators stop, a staker withdraws alone',
   timeoutSeconds: 300,
   async run(world) {

@@ -45,7 +45,7 @@ export const startChainStage: Stage<Setup, Ethereum> = {
     memory.watch('execution', running.executionPid)
     const connected = await connectChain({ rpcUrl: running.executionUrl, beaconUrl: running.beaconUrl })
     atEnd(() => connected.provider.destroy())
-    const watchers = await startWatchers(connected)
+    const watchers = await startWatchers(world, connected, accounts.operators)
     return {
       added: {
         ...watchers,

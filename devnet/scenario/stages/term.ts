@@ -1,16 +1,26 @@
+import { describeFinality, formatTimeUntil } from '../report/waits.ts'
 import { until } from '../wait.ts'
 import { createEventReader } from '../watch/events.ts'
-import type { AfterDuties, Rotations, Stage } from '../world.ts'
+import type { Departure, Rotations, Stage, WithPools } from '../world.ts'
 
 /** How many attestations of the new cluster must be included to show that it has taken over. */
 const ATTESTATIONS_AFTER = 2
+
+/** Says what the first pool's rotation waits for. */
+async function describeRotation(world: WithPools): Promise<string> {
+  const { next, termStart, latestDrawEpoch } = await world.contracts.clusters.cluster(world.pools[0]?.poolId ?? 0)
+  if (next.length > 0)
+    return describeFinality(world, 'the draw', Number(latestDrawEpoch)) ?? 'the members reshare the key'
+  const time = formatTimeUntil(world, Number(termStart + world.profile.parameters.term))
+  return time === undefined ? 'the next cluster is drawn as soon as its seed is final' : `the term ends ${time}`
+}
 
 /**
  * The stage of the devnet scenario that tests a rotation. When a cluster's term ends, it reshares the validator key to
  * a newly drawn cluster, and one transaction records the result and pays the old members. The new shares sign from the
  * `takeover` epoch on, and the validator has to keep attesting under the same public key.
  */
-export const termStage: Stage<AfterDuties, Rotations> = {
+export const termStage: Stage<WithPools & Departure, Rotations> = {
   name: 'a term ends, the key is reshared',
   timeoutSeconds: 260,
   async run(world, signal) {
@@ -29,10 +39,7 @@ export const termStage: Stage<AfterDuties, Rotations> = {
       const [first] = await listRotated()
       const paid = (await payments()).length
       if (first === undefined) {
-        const next = await Promise.all(world.pools.map(async ({ poolId }) => (await clusters.cluster(poolId)).next))
-        screen.status(
-          `pools whose next cluster is drawn: ${next.filter((members) => members.length > 0).length} of ${next.length}`,
-        )
+        screen.status(await describeRotation(world))
         return undefined
       }
       const head = (await world.beacon.header('head'))?.slot ?? 0

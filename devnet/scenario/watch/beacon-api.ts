@@ -4,6 +4,9 @@ export type ValidatorRecord = {
   readonly pubkey: string
   readonly balance: bigint
   readonly status: string
+  /** These epochs are `Infinity` until the chain has set them. */
+  readonly eligibilityEpoch: number
+  readonly activationEpoch: number
   readonly exitEpoch: number
 }
 export type Header = {
@@ -41,6 +44,7 @@ export type Block = {
 
 type Json = Readonly<Record<string, unknown>>
 const FAR_FUTURE = '18446744073709551615'
+const parseEpoch = (text: string | undefined): number => (text === FAR_FUTURE ? Infinity : Number(text))
 
 /** A minimal Beacon API client on plain `fetch`. It shares no code with the operators, so it can check them. */
 export class BeaconApi {
@@ -92,7 +96,9 @@ export class BeaconApi {
         pubkey: String(validator.pubkey),
         balance: BigInt(String(entry.balance)),
         status: String(entry.status),
-        exitEpoch: validator.exit_epoch === FAR_FUTURE ? Infinity : Number(validator.exit_epoch),
+        eligibilityEpoch: parseEpoch(validator.activation_eligibility_epoch),
+        activationEpoch: parseEpoch(validator.activation_epoch),
+        exitEpoch: parseEpoch(validator.exit_epoch),
       }
     })
   }

@@ -116,6 +116,12 @@ export class DutyWatch {
     }
   }
 
+  /** Returns the first slot from `fromSlot` on in which a validator made an attestation that a block includes. */
+  findAttestation(validator: number, fromSlot: number): number | undefined {
+    for (let slot = fromSlot; slot < this.#nextSlot; slot++) if (this.#attested.has(`${slot}/${validator}`)) return slot
+    return undefined
+  }
+
   /**
    * Returns a validator's attestations since an epoch: how many were due, and how many were
    * included.

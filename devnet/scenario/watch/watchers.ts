@@ -1,15 +1,29 @@
 import type { Connected } from '../../../deploy/chain.ts'
-import type { Watched } from '../world.ts'
+import type { Operator } from '../operators.ts'
+import { formatStatusLine } from '../report/status-line.ts'
+import type { Setup, Watched } from '../world.ts'
 import { BeaconApi } from './beacon-api.ts'
 import { DutyWatch } from './duty-watch.ts'
 import { HeadWatch } from './heads.ts'
 
-/** Creates the watchers of a chain's heads and duties, beginning at its current head. */
-export async function startWatchers({ clients, chain, provider }: Connected): Promise<Watched> {
+/** Watches a chain's heads and duties from its current head until the scenario ends, and shows them on the screen. */
+export async function startWatchers(
+  { screen, slotSeconds, atEnd }: Setup,
+  { clients, chain, provider }: Connected,
+  operators: readonly Operator[],
+): Promise<Watched> {
   const beacon = new BeaconApi(clients.beaconUrl)
   const slotsPerEpoch = Number(chain.slotsPerEpoch)
   const duties = new DutyWatch(beacon, { slotsPerEpoch, firstSlot: (await beacon.header('head'))?.slot })
   const heads = new HeadWatch(beacon)
   heads.onHead(({ slot }) => duties.catchUp(slot))
+  const ended = new AbortController()
+  void heads.follow(ended.signal)
+  atEnd(() => ended.abort())
+  screen.showStatusLine(() => {
+    const position = heads.latest
+    if (position === undefined) return ''
+    return formatStatusLine({ operators, position, slotsPerEpoch, slotSeconds, now: performance.now() })
+  })
   return { clients, chain, provider, beacon, slotsPerEpoch, heads, duties }
 }

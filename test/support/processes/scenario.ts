@@ -19,7 +19,7 @@ type Options = {
 }
 
 /**
- * Runs the scenario of `npm start -- --once` on a chain that has funded the development mnemonic, and
+ * Runs the scenario of `npm start -- --full --once` on a chain that has funded the development mnemonic, and
  * shows its output. Returns its outcome. Throws if it fails, or with the signal's reason.
  */
 export async function runScenario({ executionUrl, beaconUrl, folder, signal }: Options): Promise<Outcome> {
@@ -35,7 +35,7 @@ export async function runScenario({ executionUrl, beaconUrl, folder, signal }: O
     '--keep',
     join(folder, 'scenario'),
   ]
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', MAIN, '--once', ...flags], {
+  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', MAIN, '--full', '--once', ...flags], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   signal.addEventListener('abort', () => child.kill('SIGTERM'), { once: true })

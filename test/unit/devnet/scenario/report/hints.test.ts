@@ -24,7 +24,7 @@ const operator = (id: number): Operator => ({
   state: 'running',
 })
 
-it('formatHints names an operator that chooseLeaver never picks, in its status, ceremony and leave commands', () => {
+it('formatHints names an operator that chooseLeaver never picks, in its status and ceremony commands', () => {
   const operators = [operator(1), operator(2)]
   // operator-2 has fewer seats, but users are told to watch it.
   const { leaver, seats } = chooseLeaver({ operators, pools: [{ members: [1, 2] }, { members: [1] }] })
@@ -36,11 +36,10 @@ it('formatHints names an operator that chooseLeaver never picks, in its status, 
     pageUrl: 'http://page',
   }
   const hints = formatHints({ network, stakers: [account('staker-1')], operators })
-  const commands = hints.flatMap((line) => line.match(/\.\/openpools (?!balance|stake).*/) ?? [])
+  const commands = hints.flatMap((line) => line.match(/\.\/openpools (?:status|ceremony).*/) ?? [])
   assert.deepEqual(commands, [
     './openpools status --url http://127.0.0.1:8002',
     './openpools ceremony --url http://127.0.0.1:8002',
-    './openpools leave --data-dir /data/operator-2 --owner-key-file /data/owner-2.json --owner-password-file /data/password.txt',
   ])
   assert.match(hints.at(-1) ?? '', /\/data\/operator-N, .* owner-N\.json/)
 })
