@@ -1,3 +1,4 @@
+import { globSync } from 'node:fs'
 import { SOLIDITY_FILES } from './lint/steps.ts'
 import { parseFlags } from './support/flags.ts'
 import { runAll } from './support/steps.ts'
@@ -9,9 +10,8 @@ const { words } = parseFlags({
   words: true,
 })
 const biome = ['check', '--write', '--linter-enabled=false', '--no-errors-on-unmatched', ...words]
-const solidity = words.map((path) => (path.endsWith('.sol') ? path : `${path}/**/*.sol`))
+const solidity = words.flatMap((path) => (path.endsWith('.sol') ? path : globSync(`${path}/**/*.sol`)))
 const prettier = ['--write', '--log-level=warn', '--no-error-on-unmatched-pattern']
-await runAll([
-  { name: 'TypeScript', command: ['biome', ...biome] },
-  { name: 'Solidity', command: ['prettier', ...prettier, ...(words.length > 0 ? solidity : [SOLIDITY_FILES])] },
-])
+await runAll([{ name: 'TypeScript', command: ['biome', ...biome] }])
+const files = words.length > 0 ? solidity : [SOLIDITY_FILES]
+if (files.length > 0) await runAll([{ name: 'Solidity', command: ['prettier', ...prettier, ...files] }])

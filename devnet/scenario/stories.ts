@@ -25,8 +25,8 @@ function createOpening(chainStage: Stage<Setup, Ethereum>) {
     .add(depositsStage, { epochs: 1 })
     .add(operatorsStage, { epochs: 2 })
     .add(drawStage, { epochs: 7 })
-    .add(dkgStage, { epochs: 3 })
-    .add(validatorDepositStage, { epochs: 3 })
+    .add(dkgStage, { epochs: 4 })
+    .add(validatorDepositStage, { epochs: 4 })
 }
 
 /** The story of `npm start`: from a stake to its withdrawal. One operator is down while the staker waits. */
@@ -36,8 +36,8 @@ export function createShortStory(chainStage: Stage<Setup, Ethereum>): CompleteSt
     .add(attestationStage, { epochs: 1 })
     .add(requestStage, { epochs: 1 })
     .add(outageStage, { epochs: 5 })
-    .add(rewardStage, { epochs: 1 })
-    .add(claimStage, { epochs: 3 })
+    .add(rewardStage, { epochs: 4 })
+    .add(claimStage, { epochs: 1 })
     .add(accountingStage, { epochs: 0 })
 }
 

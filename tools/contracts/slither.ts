@@ -16,7 +16,7 @@ const HELP = `Static analysis of contracts/ with Slither.
   npm run tool -- slither [--list]
 
 Uses slither ${VERSION} if it is on the PATH. Otherwise it installs it into .data/slither with Python's own tools. Without Python, or without a
-package index within reach, it says so and ends with status 0. test/contracts/slither.json has a reason for each finding, by detector or by
+package index within reach, it says so and ends with status 0, unless FAIL_ON_SKIP is set. test/contracts/slither.json has a reason for each finding, by detector or by
 finding. A finding without a reason makes it fail, and so does a reason without a finding. --list prints all findings
 by their keys.
 `
@@ -42,7 +42,7 @@ type Explained = {
 const slither = (await findSlither()) ?? (await installSlither())
 if (typeof slither !== 'string') {
   console.log(`static analysis: skipped, ${slither.why}`)
-  process.exit(0)
+  process.exit(process.env.FAIL_ON_SKIP ? 1 : 0)
 }
 const explained = JSON.parse(readFileSync(join(ROOT, 'test/contracts/slither.json'), 'utf8')) as Explained
 const findings = await analyse(slither)

@@ -38,23 +38,32 @@ describe('scripts for Hardhat', () => {
     return (await promisify(execFile)(process.execPath, args, { env })).stdout
   }
 
-  const runScript = (name: string, networkName: string, variables?: Readonly<Record<string, string>>) =>
-    runNode(
-      ['node_modules/.bin/hardhat', 'run', '--no-compile', `scripts/${name}.ts`, '--network', networkName],
-      variables,
-    )
+  /** Runs `hardhat run` as the guides do. */
+  const runScript = (name: string, variables?: Readonly<Record<string, string>>, flags: readonly string[] = []) =>
+    runNode(['node_modules/.bin/hardhat', 'run', `scripts/${name}.ts`, ...flags], variables)
+
+  it('stake.ts says in one line what is wrong', async () => {
+    for (const [variables, stderr] of [
+      [{ AMOUNT: '1,5' }, /^Failed: expected AMOUNT in ETH.*\n$/],
+      [{ AMOUNT: '0.0001' }, /^Failed: .*0\.01 ETH.*\n$/],
+      [{ OPENPOOLS_RPC_URL: 'http://127.0.0.1:9' }, /^Failed: the node does not answer.*\n$/],
+    ] as const) {
+      // Hardhat prints a line after each build, so the empty output also shows that it compiled nothing.
+      await assert.rejects(runScript('stake', variables), { code: 1, stdout: '', stderr })
+    }
+  })
 
   it('stake.ts, withdraw.ts and claim.ts take a stake in and out on localhost', async () => {
-    const staked = await runScript('stake', 'localhost', { AMOUNT: '2' })
+    const staked = await runScript('stake', { AMOUNT: '2' })
     assert.ok(staked.includes(`Staked 2.0 ETH. ${computeAddress(TEST_KEY)} now holds 2.0 bETH.`), staked)
-    assert.match(await runScript('withdraw', 'localhost'), /Request 1 for 1\.999 ETH is queued/)
+    assert.match(await runScript('withdraw'), /Request 1 for 1\.999 ETH is queued/)
     await network.payRequests()
-    assert.match(await runScript('claim', 'localhost'), /Claimed 1\.999 ETH of request 1/)
+    assert.match(await runScript('claim'), /Claimed 1\.999 ETH of request 1/)
   })
 
   it('stake.ts on the network "fork" sends nothing to the forked chain', async () => {
     const blockNumber = await network.provider.getBlockNumber()
-    assert.match(await runScript('stake', 'fork'), /Staked 1\.0 ETH/)
+    assert.match(await runScript('stake', {}, ['--network', 'fork']), /Staked 1\.0 ETH/)
     assert.equal(await network.provider.getBlockNumber(), blockNumber)
   })
 

@@ -17,6 +17,7 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
+import { promisify } from 'node:util'
 
 type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
 
@@ -104,6 +105,24 @@ describe('bootstrap', () => {
         )
       },
     )
+  })
+
+  it('keeps what the user’s own npm ci has installed, unless that left out the development packages', async () => {
+    const project = join(root, 'beside')
+    for (const path of ['tools', 'say.mjs', 'package-lock.json'])
+      cpSync(join(root, path), join(project, path), { recursive: true })
+    const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+    const { postinstall } = JSON.parse(readFileSync('package.json', 'utf8')).scripts
+    write('beside/package.json', JSON.stringify({ ...manifest, scripts: { postinstall } }))
+    const runInProject = (program: string, ...args: string[]) => promisify(execFile)(program, args, { cwd: project })
+
+    await runInProject('npm', 'ci', '--offline')
+    write('beside/node_modules/marker', '')
+    await runInProject(process.execPath, 'tools/bootstrap.mjs', 'say.mjs')
+    assert.ok(existsSync(join(project, 'node_modules/marker')), 'node_modules was replaced')
+
+    await runInProject('npm', 'ci', '--offline', '--omit=dev')
+    assert.ok(!existsSync(join(project, 'node_modules/.installed-from')))
   })
 
   it('forwards signals to the program, and exits with its status', async (t) => {

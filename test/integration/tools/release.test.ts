@@ -96,6 +96,8 @@ it('the units and the compose file give the operator another user than the signe
 })
 
 it('two builds have the same archive and list of packages, whatever their folder, time, umask and order', (test) => {
+  const tar = findTar()
+  if (tar === undefined) return test.skip('there is no GNU tar here: on macOS, install "gnu-tar"')
   const top = mkdtempSync(join(tmpdir(), 'open-pools-builds-'))
   test.after(() => rmSync(top, { recursive: true }))
   const digest = Buffer.alloc(64, 7)
@@ -118,7 +120,7 @@ it('two builds have the same archive and list of packages, whatever their folder
     }
     const sbom = createSbom(folder)
     writeFileSync(join(folder, 'sbom.cdx.json'), sbom)
-    pack(findTar() ?? assert.fail('install GNU tar'), { folder, archive })
+    pack(tar, { folder, archive })
     return { sbom: JSON.parse(sbom), archive: readFileSync(archive) }
   }
   const first = build('first', { order: files, mode: 0o664, time: 1e9 })

@@ -1,6 +1,17 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { computeSlotSeconds, measureVerification } from '../../../../devnet/scenario/slot-time.ts'
+import { computeSlotSeconds, getMinSlotSeconds, measureVerification } from '../../../../devnet/scenario/slot-time.ts'
+
+it('getMinSlotSeconds gives longer slots to more operators on fewer idle cores', () => {
+  assert.deepEqual(
+    [8, 1.9, 1, 0].map((cores) => getMinSlotSeconds(4, cores)),
+    [1, 1, 2, 3],
+  )
+  assert.deepEqual(
+    [8, 1.9, 1, 0].map((cores) => getMinSlotSeconds(7, cores)),
+    [1, 2, 3, 4],
+  )
+})
 
 it('computeSlotSeconds gives slower and busier machines longer slots, in whole seconds', () => {
   for (const [verificationMs, seconds] of [

@@ -34,6 +34,14 @@ it('judgeDuties fails on misses in slots in which the machine kept up, however m
   assert.equal(verdict('syncMessages', [0, 150], [0, 40]), 'fails')
 })
 
+it('judgeDuties neither passes nor fails a small sample that more duties could bring to the target', () => {
+  assert.equal(verdict('attestations', [9, 10], [9, 10]), 'waits')
+  assert.equal(verdict('attestations', [19, 20], [19, 20]), 'passes')
+  assert.equal(verdict('attestations', [5, 10], [5, 10]), 'fails')
+  assert.equal(verdict('proposals', [0, 1], [0, 1]), 'waits')
+  assert.equal(verdict('proposals', [0, 3], [0, 3]), 'fails')
+})
+
 it('wasMachineBusy excuses the slots around a busy one', () => {
   const machine = { lostFractionBetween: (from: number) => (from === 10_000 ? 0.9 : 0.2) }
   const slots = Array.from({ length: 20 }, (_, slot) => slot)

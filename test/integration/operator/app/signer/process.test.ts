@@ -155,11 +155,17 @@ describe('the signer’s process', () => {
     const node = join(top, 'node')
     copyFileSync(process.execPath, node)
     const as = (user: number) => ({ node, uid: user, gid: user, cwd: top, env: { HOME: '/dev/null' } })
-    if (spawnSync('cat', [HOLDER], { uid: OPERATOR_USER, gid: OPERATOR_USER }).status !== 0)
-      return test.skip('others cannot read this clone')
+    // So may the clone. Then the other users get a copy.
+    const isReadable = spawnSync('cat', [HOLDER], { uid: OPERATOR_USER, gid: OPERATOR_USER }).status === 0
+    const clone = isReadable ? ROOT : join(top, 'clone/')
+    if (!isReadable) {
+      spawnSync('cp', ['-RP', ROOT, clone])
+      spawnSync('chmod', ['-R', 'a+rX', clone])
+    }
+    const inClone = (path: string): string => path.replace(ROOT, clone)
     spawnSync('chown', ['-R', `${SIGNER_USER}:${SIGNER_USER}`, dataDir])
     const { port, args } = await listening()
-    const signer = start(test, args, as(SIGNER_USER))
+    const signer = start(test, args.map(inClone), as(SIGNER_USER))
     await signer.waitForLog('signer runs')
 
     const state = join(top, 'state')
@@ -172,7 +178,7 @@ describe('the signer’s process', () => {
     const tries = [...files, ...['mem', 'environ'].map((name) => `/proc/${signer.child.pid}/${name}`)]
     const operator = start(
       test,
-      [HOLDER, JSON.stringify({ config: { ...NETWORK, dataDir: state, keys }, tries })],
+      [inClone(HOLDER), JSON.stringify({ config: { ...NETWORK, dataDir: state, keys }, tries })],
       as(OPERATOR_USER),
     )
     const { pools, sharesWithoutBackup, tried } = await operator.waitForLog('ready')

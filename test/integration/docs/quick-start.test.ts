@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { globSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { createInterface } from 'node:readline'
+import { text } from 'node:stream/consumers'
+import { it, type TestContext } from 'node:test'
+import { createCleanEnv } from '../../../devnet/scenario/processes.ts'
+
+/** With -e a shell stops at the first command that fails. Only an interactive zsh takes `#` for an argument. */
+const SHELLS = { bash: ['-e'], zsh: ['-e', '-f', '-i', '+m'] } as const
+type Shell = keyof typeof SHELLS
+
+const RUN_BY_CI = ['npm start', 'npm test']
+const EXAMPLE_FILE = 'stake.ts'
+
+const listCodeBlocks = (markdown: string) =>
+  [...markdown.matchAll(/^ *```(\w*)\n(.*?)\n *```$/gms)].map(([, language, code = '']) => ({ language, code }))
+
+/** Returns a folder with links to all of the project, so that the test does not touch a user's own copy of the example. */
+function linkProject(t: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), 'open-pools-readme-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  for (const name of readdirSync('.')) if (name !== EXAMPLE_FILE) symlinkSync(resolve(name), join(folder, name))
+  return folder
+}
+
+function paste(shell: Shell, folder: string, lines: string) {
+  const env = { ...createCleanEnv(), HOME: folder, npm_config_update_notifier: 'false' }
+  // Detached, so that zsh does not take over the terminal in which the tests run.
+  const child = spawn(shell, SHELLS[shell], { cwd: folder, env, detached: true })
+  child.stdin.end(`${lines}\n`)
+  return child
+}
+
+/** Pastes the command that starts a network into a shell that stays open. Returns the export line that it prints. */
+async function startNetwork(t: TestContext, shell: Shell, folder: string, command: string): Promise<string> {
+  const { pid = assert.fail(`cannot start ${shell}`), stdout, stderr } = paste(shell, folder, command)
+  const errors = text(stderr)
+  for await (const line of createInterface({ input: stdout })) {
+    if (!line.trim().startsWith('export ')) continue
+    t.after(() => process.kill(-pid, 'SIGKILL'))
+    return line
+  }
+  return assert.fail(`${command} printed no export line: ${await errors}`)
+}
+
+for (const shell of ['bash', 'zsh'] as const) {
+  const skip = spawnSync(shell, ['--version']).error !== undefined && `install the package "${shell}"`
+  it(`the README’s quick start works as pasted into ${shell}`, { skip }, async (t) => {
+    const [, quickStart = ''] = /^## Try it\n(.*?)^## /ms.exec(readFileSync('README.md', 'utf8')) ?? []
+    const blocks = listCodeBlocks(quickStart)
+    assert.deepEqual(
+      blocks.slice(0, RUN_BY_CI.length).map(({ code }) => code),
+      RUN_BY_CI,
+    )
+    const [network = assert.fail('no command starts a network'), ...steps] = blocks.slice(RUN_BY_CI.length)
+    const folder = linkProject(t)
+    const exportLine = await startNetwork(t, shell, folder, network.code)
+
+    let output = ''
+    for (const { language, code } of steps) {
+      if (language === 'ts') {
+        writeFileSync(join(folder, EXAMPLE_FILE), code)
+        continue
+      }
+      const child = paste(shell, folder, `${exportLine}\n${code}`)
+      const [stdout, stderr, [status]] = await Promise.all([
+        text(child.stdout),
+        text(child.stderr),
+        once(child, 'exit'),
+      ])
+      assert.equal(status, 0, `${code}\n${stdout}\n${stderr}`)
+      output += stdout
+    }
+    assert.match(output, /0\.49\d* ETH paid to 0x/)
+    assert.match(output, /^1\.[45]\d* bETH$/m)
+  })
+}
+
+it('no shell command in a document has a comment, which zsh would pass as arguments', () => {
+  const documents = globSync('**/*.md', { exclude: ['**/node_modules', 'cache'] })
+  const commented = documents.flatMap((file) =>
+    listCodeBlocks(readFileSync(file, 'utf8'))
+      .filter(({ language = '', code }) => /^(sh|bash|shell)$/.test(language) && /(^|\s)#/.test(code))
+      .map(({ code }) => `${file}: ${code}`),
+  )
+  assert.deepEqual(commented, [])
+})
