@@ -1,11 +1,13 @@
 // Shared by the scripts in this directory. They read the variables that `npm run dev` and `npm start` print.
 
-import { parseEther } from 'ethers'
+import { BrowserProvider, parseEther } from 'ethers'
 import { globalOptions, network } from 'hardhat'
 import { isLocalChain } from '../client/local-chain.ts'
 import { explainError } from '../client/refusals.ts'
 import { openWallet } from '../ethereum/keys/wallet.ts'
 import { IRegistry__factory, StakingPool__factory, WithdrawalQueue__factory } from '../typechain-types/index.ts'
+
+const POLL_MS = 500
 
 const {
   OPENPOOLS_REGISTRY: registry,
@@ -39,7 +41,8 @@ async function connect() {
   if (registry === undefined) {
     throw new Error('OPENPOOLS_REGISTRY is not set: start `npm run dev`, and run the export line that it prints')
   }
-  const { ethers, networkConfig } = await network.create(globalOptions.network ?? 'localhost')
+  const connection = await network.create(globalOptions.network ?? 'localhost')
+  const { ethers, networkConfig } = connection
   // Hardhat runs no call on a fork of a local chain until the fork has a block of its own.
   if (networkConfig.type === 'edr-simulated') await ethers.provider.send('evm_mine')
   const { chainId } = await ethers.provider.getNetwork().catch(() => {
@@ -50,13 +53,13 @@ async function connect() {
       `chain ${chainId} is not local: use ./openpools, which verifies the contracts and asks before it sends`,
     )
   }
-  if ((await ethers.provider.getCode(registry)) === '0x') {
+  // Unlike Hardhat's provider, that of ethers throws typed errors, which `explainError` can put into words.
+  const provider = new BrowserProvider(connection.provider, chainId, { cacheTimeout: -1, pollingInterval: POLL_MS })
+  if ((await provider.getCode(registry)) === '0x') {
     throw new Error(`there is no contract at ${registry}: run the export line of the network that is running now`)
   }
   const staker =
-    keyFile === undefined
-      ? await ethers.provider.getSigner()
-      : openWallet({ keyFile, passwordFile }).connect(ethers.provider)
+    keyFile === undefined ? await provider.getSigner() : openWallet({ keyFile, passwordFile }).connect(provider)
   const { addresses } = await IRegistry__factory.connect(registry, staker).deployment()
   return {
     staker,
