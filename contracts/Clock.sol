@@ -5,12 +5,14 @@ import {IClock} from "./interfaces/IClock.sol";
 import {nonZero} from "./types/NonZero.sol";
 import {Chain} from "./types/Parameters.sol";
 
-/// @title The one clock of all contracts
-/// @dev These contracts also run on chains without `SLOTNUM`. So only a probe contains the opcode.
+/// @title The beacon chain's current slot and epoch, for all other contracts
+/// @notice The clock never runs backwards, and its switch from timestamps to `SLOTNUM` is permanent.
+/// @dev `SLOTNUM` (EIP-7843) is an invalid opcode before its fork, so it is isolated in a probe contract whose failure
+///      can be caught.
 contract Clock is IClock {
-    /// @dev Creates the code `SLOTNUM PUSH0 MSTORE PUSH1 32 PUSH0 RETURN`.
+    /// @dev The probe's creation code. Its runtime code is `SLOTNUM PUSH0 MSTORE PUSH1 32 PUSH0 RETURN`.
     bytes private constant PROBE_CREATION = hex"664b5f5260205ff35f5260076019f3";
-    /// @dev An unknown opcode uses up all gas that it is given.
+    /// @dev The gas limit of the trial call, because an invalid opcode consumes all gas that it is given.
     uint256 private constant TRIAL_GAS = 50_000;
 
     /// @inheritdoc IClock
@@ -39,7 +41,8 @@ contract Clock is IClock {
         if (usesSlotNumber) revert AlreadyAdopted();
         uint256 number = _slotNumber(TRIAL_GAS);
         uint256 elapsed = block.timestamp - GENESIS_TIME;
-        // Slots get shorter, but not shorter than a second. So the clock never runs backwards.
+        // Slots may become shorter, but not shorter than a second. The lower bound keeps the clock monotonic, and both
+        // guard against a chain on which the opcode means something else.
         if (number < elapsed / SECONDS_PER_SLOT || number > elapsed) revert NoSlotNumber();
         usesSlotNumber = true;
         emit SlotNumberAdopted(number);
@@ -55,6 +58,7 @@ contract Clock is IClock {
         return slot() / SLOTS_PER_EPOCH;
     }
 
+    /// @dev Calls the probe with at most `allowance` gas. Reverts if the chain has no `SLOTNUM`.
     function _slotNumber(uint256 allowance) private view returns (uint256) {
         (bool success, bytes memory answer) = probe.staticcall{gas: allowance}("");
         if (!success) revert NoSlotNumber();

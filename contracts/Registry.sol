@@ -4,10 +4,10 @@ pragma solidity 0.8.37;
 import {IRegistry} from "./interfaces/IRegistry.sol";
 import {Addresses, Chain, Parameters} from "./types/Parameters.sol";
 
-/// @title The one address from which a client finds everything else
-/// @dev Has the constructor arguments of every other contract. Nothing in it ever changes. Anybody can deploy these
-///      contracts with other parameters: `openpools verify` compares them with the source, the chain and the shipped
-///      parameters.
+/// @title The addresses and parameters of a deployment
+/// @notice A client needs only this address to find all other contracts. The contents never change.
+/// @dev Nothing here checks that the listed contracts are genuine or were constructed with these values.
+///      `openpools verify` does that, against the source, the chain and the shipped parameters.
 contract Registry is IRegistry {
     /// @inheritdoc IRegistry
     uint256 public immutable deploymentBlock = block.number;

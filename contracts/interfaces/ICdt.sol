@@ -4,14 +4,15 @@ pragma solidity 0.8.37;
 import {IERC20} from "@openzeppelin/contracts/token/ERC20/IERC20.sol";
 import {IERC20Permit} from "@openzeppelin/contracts/token/ERC20/extensions/IERC20Permit.sol";
 
-/// @title CDT: the token that producers earn beside their part of the fee
-/// @notice Holders that lock CDT share a part of the fee (`ICdtStaking`). 18 decimals.
+/// @title CDT: the token that producers earn in addition to their commission
+/// @notice An ERC-20 token with permit and 18 decimals. Holders who lock it share a part of the fee (`ICdtStaking`).
 interface ICdt is IERC20, IERC20Permit {
+    /// @notice The function is restricted to other contracts of the protocol.
     error Unauthorized(address caller);
 
-    /// @notice Creates CDT as pay. `Payroll` only, which keeps to the yearly emission.
-    /// @dev Caller: `Payroll`.
-    /// @param to The account that gets them.
-    /// @param amount CDT, with 18 decimals.
+    /// @notice Mints CDT as pay for producers.
+    /// @dev Caller: `Payroll`, which enforces the yearly emission.
+    /// @param to The account that receives the minted CDT.
+    /// @param amount The CDT to mint (18 decimals).
     function mint(address to, uint256 amount) external;
 }

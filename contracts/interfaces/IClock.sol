@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
-/// @title The present slot and epoch of the beacon chain
-/// @notice Computes the slot from the time, until anybody shows that `SLOTNUM` (EIP-7843) works. From then on it uses
-///         only that. So shorter slots (EIP-8198) end nothing.
+/// @title The beacon chain's current slot and epoch
+/// @notice Computes the slot from the timestamp until `adoptSlotNumber` is called, and reads `SLOTNUM` (EIP-7843) from
+///         then on. A deployment thus survives a change to shorter slots (EIP-8198).
 interface IClock {
+    /// @notice The clock has switched to `SLOTNUM` in this slot.
     event SlotNumberAdopted(uint256 slot);
 
-    /// @notice The chain has no `SLOTNUM`, or its answer cannot be the present slot.
+    /// @notice The chain has no `SLOTNUM`, or its value is implausible for the current time.
     error NoSlotNumber();
+    /// @notice The clock already uses `SLOTNUM`.
     error AlreadyAdopted();
 
-    /// @notice Makes the clock use `SLOTNUM` for ever. Anybody may call it once the chain has it.
+    /// @notice Switches the clock to `SLOTNUM` permanently, once the chain supports that opcode.
     /// @dev Caller: Anybody. Reverts: `AlreadyAdopted`, `NoSlotNumber`.
     function adoptSlotNumber() external;
 
@@ -21,6 +23,6 @@ interface IClock {
     function epoch() external view returns (uint256);
     /// @notice Returns whether the clock uses `SLOTNUM`.
     function usesSlotNumber() external view returns (bool);
-    /// @notice Returns the contract of seven bytes that answers with `SLOTNUM`.
+    /// @notice Returns the address of the helper contract that executes `SLOTNUM`.
     function probe() external view returns (address);
 }

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
-/// @title The part of the beacon deposit contract (consensus specs, deposit-contract.md) that the protocol calls.
+/// @title Ethereum's deposit contract
+/// @notice The functions that the protocol calls. See deposit-contract.md in the consensus specs.
 interface IDepositContract {
-    /// @param pubkey 48 bytes. @param withdrawalCredentials 32 bytes. @param signature 96 bytes over the deposit
-    ///        message.
-    /// @param depositDataRoot hash_tree_root of the DepositData of these and the value in gwei; another one reverts.
+    /// @notice Deposits the sent ETH for a validator. Does not verify the signature.
+    /// @param pubkey The validator's BLS public key, compressed to 48 bytes.
+    /// @param withdrawalCredentials The 32 bytes that determine where a new validator withdraws to.
+    /// @param signature The key's signature of the `DepositMessage`, compressed to 96 bytes.
+    /// @param depositDataRoot hash_tree_root of the `DepositData`, as a checksum of the arguments and the amount.
     function deposit(
         bytes calldata pubkey,
         bytes calldata withdrawalCredentials,

@@ -2,15 +2,14 @@
 pragma solidity 0.8.37;
 
 /// @title The fee recipient of every pool
-/// @notice Execution rewards and the payments of builders arrive here. ETH that is sent here is a gift to all holders
-///         of bETH.
-/// @dev A relay takes a bid as paid if this balance grows by that much. So nothing here may ever give anything for ETH,
-///      and validators withdraw to another address.
+/// @notice Receives execution rewards and builders' payments. Any other ETH sent here also counts as a reward.
+/// @dev A relay considers a bid paid if the fee recipient's balance grows by that amount. With the staking pool as fee
+///      recipient, a builder could pass off a deposit or a validator's withdrawal as its payment.
 interface IFeeRecipient {
-    /// @notice Execution rewards (wei) went to the staking pool.
+    /// @notice `amount` (wei) was forwarded to the staking pool.
     event Forwarded(uint256 amount);
 
-    /// @notice Sends all ETH to the staking pool. Each snapshot does, and each payment after the end of the network.
+    /// @notice Sends the whole balance to the staking pool. `Accounting.takeSnapshot` and `WindDown.redeem` call it.
     /// @dev Caller: Anybody.
     function forward() external;
 }

@@ -7,8 +7,8 @@ import {IClusters} from "./IClusters.sol";
 import {IPools} from "./IPools.sol";
 import {IProducers} from "./IProducers.sol";
 
-/// @title All producers and pools, many in one call
-/// @notice An operator starts from these views at a final block. Then it asks again for whatever an event names.
+/// @title Batched views of producers and pools
+/// @notice Operators load their initial state from these views, and reload the entries that later events mention.
 interface INetworkViews {
     /// @notice A pool with its keys and its cluster.
     struct PoolView {
@@ -18,18 +18,19 @@ interface INetworkViews {
         IClusters.Cluster cluster;
     }
 
-    /// @notice Returns the highest ids. Ids start at 1 and have no gaps.
+    /// @notice Returns the highest producer id and pool id. Ids start at 1 and have no gaps.
     function lastIds() external view returns (uint256 producerId, uint256 poolId);
     /// @notice Returns producers in the order of the given ids.
-    /// @param producerIds The producers.
+    /// @dev Reverts: `UnknownProducer`.
+    /// @param producerIds The ids of the producers to read.
     function producers(uint256[] calldata producerIds) external view returns (IProducers.Producer[] memory);
     /// @notice Returns pools in the order of the given ids.
-    /// @param poolIds The pools.
+    /// @param poolIds The ids of the pools to read.
     function pools(uint256[] calldata poolIds) external view returns (PoolView[] memory);
-    /// @notice Returns those of the given pools that an operator has to follow. One of its producers is in their
-    ///         present or next cluster, or they wait for their deposit.
-    /// @param producerIds The operator's producers, in ascending order.
-    /// @param poolIds The pools to look at.
+    /// @notice Filters pools down to those that an operator has to follow: pools with one of its producers in the
+    ///         current or next cluster, and all pools that await their deposit.
+    /// @param producerIds The ids of the operator's producers. They must be in ascending order, which is not checked.
+    /// @param poolIds The ids of the pools to filter.
     function poolsFor(
         uint256[] calldata producerIds,
         uint256[] calldata poolIds

@@ -2,16 +2,16 @@
 pragma solidity 0.8.37;
 
 /// @title The price of wbETH in ETH, for exchanges and lending markets
-/// @notice Implements Balancer's `IRateProvider` and Chainlink's `AggregatorV3Interface`. The price is what the network
-///         holds for a share, not what a market pays. It grows with every block, and falls only when a balance proof
-///         finds a loss.
-/// @dev A round is a completed balance proof. Its time is that of the snapshot: a market should refuse a price that is
-///      some days old.
+/// @notice Implements Balancer's `IRateProvider` and Chainlink's `AggregatorV3Interface`. The price is the ETH that
+///         backs a share, not a market price. It rises as the reserve is released, and falls only when a balance proof
+///         books a loss beyond the reserve and the bonds.
+/// @dev A round is a balance proof that completed without a slashing pause, and its time is that of the snapshot.
+///      Consumers must check `updatedAt`, because no function reverts on a stale price.
 interface IRateAdapter {
-    /// @notice There is no such round. Chainlink's feeds refuse this too, rather than answer 0.
+    /// @notice The round does not exist.
     error NoDataPresent(uint256 roundId);
 
-    /// @notice Returns the value (wei) of 10^18 wbETH now.
+    /// @notice Returns the current value (wei) of one wbETH (10^18 units), however old the last balance proof is.
     /// @dev Rounds down.
     function getRate() external view returns (uint256);
 
@@ -21,15 +21,15 @@ interface IRateAdapter {
     function description() external view returns (string memory);
     /// @notice Returns the version of this adapter.
     function version() external view returns (uint256);
-    /// @notice Returns the price now, and when it was last proven.
+    /// @notice Returns the current price (wei per wbETH), with the id and the snapshot time of the latest round.
     /// @dev Reverts: `NoDataPresent` before the first balance proof. Rounds down.
     function latestRoundData()
         external
         view
         returns (uint80 roundId, int256 answer, uint256 startedAt, uint256 updatedAt, uint80 answeredInRound);
-    /// @notice Returns the price when a balance proof was completed. Rounds begin at 1.
+    /// @notice Returns the price (wei per wbETH) at the completion of a round, and the time of its snapshot.
     /// @dev Reverts: `NoDataPresent`. Rounds down.
-    /// @param roundId The round: the number of a completed balance proof, from 1.
+    /// @param roundId The round's index in `Accounting.history`, plus 1.
     function getRoundData(
         uint80 roundId
     )

@@ -4,25 +4,25 @@ pragma solidity 0.8.37;
 import {IERC4626} from "@openzeppelin/contracts/interfaces/IERC4626.sol";
 import {IERC20Permit} from "@openzeppelin/contracts/token/ERC20/extensions/IERC20Permit.sol";
 
-/// @title wbETH: bETH for contracts that cannot hold a token whose balances grow
-/// @notice One wbETH is one bETH share, for ever. Balances stay the same, and the price grows. An ERC-4626 vault of
-///         bETH, 18 decimals.
+/// @title wbETH: the non-rebasing wrapper of bETH
+/// @notice An ERC-4626 vault of bETH with 18 decimals. One wbETH is always one bETH share, so rewards and losses change
+///         its price and not its balances.
 interface IWrappedBondEther is IERC4626, IERC20Permit {
-    /// @notice Buys bETH for the sent ETH (wei) and wraps it for `receiver`.
+    /// @notice Stakes the sent ETH, and wraps the bETH for `receiver`.
     /// @dev Caller: Anybody. Reverts: as `StakingPool.deposit`, and for address 0 as receiver. Shares round down.
-    /// @param receiver The account that gets them.
-    /// @return shares wbETH that were made.
+    /// @param receiver The account that receives the minted wbETH.
+    /// @return shares The wbETH minted (18 decimals).
     function depositEth(address receiver) external payable returns (uint256 shares);
     /// @notice Wraps bETH of the caller with an EIP-2612 permit instead of an allowance.
     /// @dev Caller: Anybody. Reverts: without enough bETH and allowance. A permit that fails is ignored. Shares round
     ///      down.
-    /// @param assets The permitted amount of bETH (wei).
-    /// @param receiver The account that gets them.
-    /// @param deadline The permit’s: a timestamp.
-    /// @param v The permit’s signature.
-    /// @param r The permit’s signature.
-    /// @param s The permit’s signature.
-    /// @return shares wbETH that were made.
+    /// @param assets The bETH to wrap (wei), which is also the permit's value.
+    /// @param receiver The account that receives the minted wbETH.
+    /// @param deadline The Unix time in seconds after which the permit is invalid.
+    /// @param v The recovery id of the permit's ECDSA signature.
+    /// @param r The r value of the permit's ECDSA signature.
+    /// @param s The s value of the permit's ECDSA signature.
+    /// @return shares The wbETH minted (18 decimals).
     function depositWithPermit(
         uint256 assets,
         address receiver,

@@ -2,12 +2,13 @@
 pragma solidity 0.8.37;
 
 /// @title Recent block roots and block hashes
-/// @notice Beacon block roots by timestamp (EIP-4788) and execution block hashes by number (EIP-2935). Both are rings
-///         of 8,191 entries: about 27 hours at 12-second slots.
+/// @notice Reads beacon block roots by timestamp (EIP-4788) and execution block hashes by number (EIP-2935). Both are
+///         ring buffers of 8,191 entries, about 27 hours at 12-second slots. A missing entry reverts, and never reads
+///         as zero.
 library BeaconRoots {
-    /// @notice No block has this timestamp, or the ring has lost it.
+    /// @notice No block has this timestamp, or its entry has been overwritten.
     error RootUnavailable(uint256 timestamp);
-    /// @notice The block's hash is not in the ring.
+    /// @notice The block is not among the last 8,191, or its hash was never stored.
     error BlockHashUnavailable(uint256 blockNumber);
 
     address internal constant BEACON_ROOTS = 0x000F3df6D732807Ef1319fB7B8bB8522d0Beac02;
@@ -27,8 +28,8 @@ library BeaconRoots {
         return hash;
     }
 
-    /// @dev Both system contracts take one word, answer with one word, and revert when they have no answer. A zero word
-    ///      is an entry never written.
+    /// @dev Both system contracts take one word and return one word, or revert. A zero word is an entry that was never
+    ///      written, and an empty response means that the contract does not exist. Neither counts as found.
     function _lookUp(address ring, uint256 key) private view returns (bool found, bytes32 value) {
         assembly ("memory-safe") {
             mstore(0x00, key)

@@ -27,10 +27,11 @@ struct G2Point {
 /// @notice Public keys in G1, signatures in G2, the proof-of-possession suite of the consensus spec. Points are in the
 ///         encoding of EIP-2537: each coordinate is a 64-byte big-endian field element, in G2 as (c0, c1); infinity is
 ///         all zeros.
-/// @dev A precompile that refuses its input burns all gas it was given and says nothing more. So there are two kinds of
-///      functions. Most revert on whatever is malformed: nothing is decided. Those that answer `false` on a malformed
-///      point make the same call again on good points with no more gas, and revert unless that one succeeds: neither
-///      too little gas, nor a new price, nor a chain without the precompiles can make a good point look bad.
+/// @dev A precompile fails in the same way for a malformed point as for too little gas, and consumes all gas that it
+///      was given. Most functions here simply revert then. `isValidKey` and `tryMultiScalarMul` must return `false` for
+///      a malformed point, because disputes depend on it. They repeat a failed call with known-good points and the same
+///      gas limit, and revert if that fails too. So neither a low gas limit, nor a repricing, nor a missing precompile
+///      can make a valid point look invalid.
 library Bls12381 {
     /// @notice Refused by the precompile: a malformed point (not on the curve, not in the subgroup, not canonical) or
     ///         too little gas.
@@ -48,11 +49,23 @@ library Bls12381 {
     address private constant PAIRING = address(0x0f);
     address private constant MAP_FP2_TO_G2 = address(0x11);
 
-    /// @dev Gas that a multiplication in G1 is given where it may fail: three times the price of EIP-2537 without
-    ///      discount.
+    // Sizes in the encoding of EIP-2537.
+    uint256 private constant FP2_BYTES = 128;
+    uint256 private constant G1_BYTES = 128;
+    uint256 private constant G2_BYTES = 256;
+    uint256 private constant MSM_PAIR_BYTES = 160; // a G1 point and a scalar
+    uint256 private constant PAIRING_INPUT_BYTES = 768; // two pairs of a G1 point and a G2 point
+
+    // The top three bits of a compressed point mean: compressed, infinity, and y is the larger of the two roots.
+    uint128 private constant FLAGS_SMALLER_Y = 0x80 << 120;
+    uint128 private constant FLAGS_LARGER_Y = 0xa0 << 120;
+    bytes1 private constant FLAGS_INFINITY = 0xc0;
+
+    /// @dev Caps the gas that a malformed point can burn: three times EIP-2537's undiscounted price of a G1
+    ///      multiplication.
     uint256 private constant MAX_GAS_PER_POINT = 36_000;
 
-    /// @dev The field's modulus p, and (p - 1) / 2.
+    /// @dev The field modulus p and (p - 1) / 2, each split into a high and a low word.
     uint256 private constant P_HI = 0x1a0111ea397fe69a4b1ba7b6434bacd7;
     uint256 private constant P_LO = 0x64774b84f38512bf6730d2a0f6b0f6241eabfffeb153ffffb9feffffffffaaab;
     uint256 private constant HALF_P_HI = 0x0d0088f51cbff34d258dd3db21a5d66b;
@@ -63,17 +76,18 @@ library Bls12381 {
     ///      subgroups. Reverts on malformed points and on infinity; `false` means two good points that do not match.
     function verify(G1Point memory publicKey, bytes32 message, G2Point memory signature) internal view returns (bool) {
         if (isInfinity(publicKey) || isInfinity(signature)) revert PointAtInfinity();
-        bytes memory pairs = new bytes(768);
+        // Two pairs of a G1 point (128 bytes) and a G2 point (256 bytes): -G ‖ signature ‖ publicKey ‖ H(message).
+        bytes memory pairs = new bytes(PAIRING_INPUT_BYTES);
         G1Point memory generatorNegated = negate(generator());
         uint256 input;
         assembly ("memory-safe") {
             input := add(pairs, 0x20)
-            mcopy(input, generatorNegated, 128)
-            mcopy(add(input, 128), signature, 256)
-            mcopy(add(input, 384), publicKey, 128)
+            mcopy(input, generatorNegated, G1_BYTES)
+            mcopy(add(input, G1_BYTES), signature, G2_BYTES)
+            mcopy(add(input, 384), publicKey, G1_BYTES)
         }
         _hashToG2(message, input + 512);
-        _call(PAIRING, input, 768, input, 0x20);
+        _call(PAIRING, input, PAIRING_INPUT_BYTES, input, 0x20);
         uint256 result;
         assembly ("memory-safe") {
             result := mload(input)
@@ -100,9 +114,8 @@ library Bls12381 {
         (valid, ) = tryMultiScalarMul(points, scalars);
     }
 
-    /// @notice Returns Σ scalarᵢ · pointᵢ. `valid` tells whether every point is canonical, on the curve and in the
-    ///         subgroup. Needs three times the gas that it uses. A malformed point costs three times what a point costs
-    ///         today.
+    /// @notice Returns Σ scalarᵢ · pointᵢ, and whether all points are canonical, on the curve and in the subgroup.
+    /// @dev The precompile gets at most a third of the remaining gas, so that enough is left for the control call.
     function tryMultiScalarMul(
         G1Point[] memory points,
         uint256[] memory scalars
@@ -112,10 +125,11 @@ library Bls12381 {
         uint256 max = points.length * MAX_GAS_PER_POINT;
         if (allowance > max) allowance = max;
         if (_tryG1(pairs, allowance, sum)) return (true, sum);
+        // The control call: if it succeeds with the same gas, the first one failed because of a point.
         G1Point memory good = generator();
         for (uint256 i = 0; i < points.length; ++i) {
             assembly ("memory-safe") {
-                mcopy(add(add(pairs, 0x20), mul(i, 160)), good, 128)
+                mcopy(add(add(pairs, 0x20), mul(i, MSM_PAIR_BYTES)), good, G1_BYTES)
             }
         }
         G1Point memory ignored;
@@ -129,11 +143,11 @@ library Bls12381 {
         assembly ("memory-safe") {
             input := mload(0x40)
             mstore(0x40, add(input, 256))
-            mcopy(input, a, 128)
-            mcopy(add(input, 128), b, 128)
+            mcopy(input, a, G1_BYTES)
+            mcopy(add(input, G1_BYTES), b, G1_BYTES)
             output := sum
         }
-        _call(G1_ADD, input, 256, output, 128);
+        _call(G1_ADD, input, 256, output, G1_BYTES);
     }
 
     /// @notice Returns scalar · G, for the standard generator G.
@@ -143,12 +157,12 @@ library Bls12381 {
         uint256 output;
         assembly ("memory-safe") {
             input := mload(0x40)
-            mstore(0x40, add(input, 160))
-            mcopy(input, product, 128)
-            mstore(add(input, 128), scalar)
+            mstore(0x40, add(input, MSM_PAIR_BYTES))
+            mcopy(input, product, G1_BYTES)
+            mstore(add(input, G1_BYTES), scalar)
             output := product
         }
-        _call(G1_MSM, input, 160, output, 128);
+        _call(G1_MSM, input, MSM_PAIR_BYTES, output, G1_BYTES);
     }
 
     /// @notice Returns -point, for a point with canonical coordinates.
@@ -161,19 +175,20 @@ library Bls12381 {
         }
     }
 
-    /// @notice Returns the 48-byte form of a point that a precompile has accepted.
+    /// @notice Returns the 48-byte compressed encoding of a G1 point. The caller must validate the point separately.
     function compress(G1Point memory point) internal pure returns (bytes memory) {
-        if (isInfinity(point)) return abi.encodePacked(bytes1(0xc0), new bytes(47));
-        uint128 flags = _isLarger(point.yHi, point.yLo) ? 0xa0 << 120 : 0x80 << 120;
+        if (isInfinity(point)) return abi.encodePacked(FLAGS_INFINITY, new bytes(47));
+        uint128 flags = _isLarger(point.yHi, point.yLo) ? FLAGS_LARGER_Y : FLAGS_SMALLER_Y;
         return abi.encodePacked(uint128(uint256(point.xHi)) | flags, point.xLo);
     }
 
-    /// @notice Returns the 96-byte form (c1 before c0) of a point that a precompile has accepted.
+    /// @notice Returns the 96-byte compressed encoding (c1 before c0) of a G2 point. The caller must validate the point
+    ///         separately.
     function compress(G2Point memory point) internal pure returns (bytes memory) {
-        if (isInfinity(point)) return abi.encodePacked(bytes1(0xc0), new bytes(95));
+        if (isInfinity(point)) return abi.encodePacked(FLAGS_INFINITY, new bytes(95));
         bool c1IsZero = point.yc1Hi | point.yc1Lo == 0;
         bool larger = c1IsZero ? _isLarger(point.yc0Hi, point.yc0Lo) : _isLarger(point.yc1Hi, point.yc1Lo);
-        uint128 flags = larger ? 0xa0 << 120 : 0x80 << 120;
+        uint128 flags = larger ? FLAGS_LARGER_Y : FLAGS_SMALLER_Y;
         return
             abi.encodePacked(
                 uint128(uint256(point.xc1Hi)) | flags,
@@ -194,17 +209,20 @@ library Bls12381 {
             );
     }
 
+    /// @notice Returns whether a G1 point is the point at infinity.
     function isInfinity(G1Point memory point) internal pure returns (bool) {
         return point.xHi | point.xLo | point.yHi | point.yLo == 0;
     }
 
+    /// @notice Returns whether a G2 point is the point at infinity.
     function isInfinity(G2Point memory point) internal pure returns (bool) {
         return
             (point.xc0Hi | point.xc0Lo | point.xc1Hi | point.xc1Lo) == 0 &&
             (point.yc0Hi | point.yc0Lo | point.yc1Hi | point.yc1Lo) == 0;
     }
 
-    /// @dev Each pair of field elements (128 bytes) becomes a point (256 bytes); their sum goes to memory at `output`.
+    /// @dev Maps two elements of Fp2 (128 bytes each) to G2, and writes their sum (256 bytes) to the memory address
+    ///      `output`.
     function _hashToG2(bytes32 message, uint256 output) private view {
         bytes memory elements = HashToField.twoElements(message);
         bytes memory points = new bytes(512);
@@ -214,9 +232,9 @@ library Bls12381 {
             input := add(elements, 0x20)
             pair := add(points, 0x20)
         }
-        _call(MAP_FP2_TO_G2, input, 128, pair, 256);
-        _call(MAP_FP2_TO_G2, input + 128, 128, pair + 256, 256);
-        _call(G2_ADD, pair, 512, output, 256);
+        _call(MAP_FP2_TO_G2, input, FP2_BYTES, pair, G2_BYTES);
+        _call(MAP_FP2_TO_G2, FP2_BYTES + input, FP2_BYTES, G2_BYTES + pair, G2_BYTES);
+        _call(G2_ADD, pair, 512, output, G2_BYTES);
     }
 
     /// @dev Returns whether y > (p - 1) / 2: the sign of a compressed point.
@@ -229,18 +247,19 @@ library Bls12381 {
     function _pairs(G1Point[] memory points, uint256[] memory scalars) private pure returns (bytes memory pairs) {
         uint256 count = points.length;
         if (count == 0 || count != scalars.length) revert BadPairs(count, scalars.length);
-        pairs = new bytes(count * 160);
+        pairs = new bytes(MSM_PAIR_BYTES * count);
         for (uint256 i = 0; i < count; ++i) {
             G1Point memory point = points[i];
             uint256 scalar = scalars[i];
             assembly ("memory-safe") {
-                let at := add(add(pairs, 0x20), mul(i, 160))
-                mcopy(at, point, 128)
-                mstore(add(at, 128), scalar)
+                let at := add(add(pairs, 0x20), mul(i, MSM_PAIR_BYTES))
+                mcopy(at, point, G1_BYTES)
+                mstore(add(at, G1_BYTES), scalar)
             }
         }
     }
 
+    /// @dev Runs the G1 multi-scalar multiplication with at most `allowance` gas, and writes its result to `sum`.
     function _tryG1(bytes memory pairs, uint256 allowance, G1Point memory sum) private view returns (bool) {
         uint256 input;
         uint256 output;
@@ -248,9 +267,10 @@ library Bls12381 {
             input := add(pairs, 0x20)
             output := sum
         }
-        return _try(G1_MSM, allowance, input, pairs.length, output, 128);
+        return _try(G1_MSM, allowance, input, pairs.length, output, G1_BYTES);
     }
 
+    /// @dev Like `_try` with all remaining gas, but reverts on failure.
     function _call(
         address precompile,
         uint256 input,
@@ -261,7 +281,8 @@ library Bls12381 {
         if (!_try(precompile, gasleft(), input, inputSize, output, outputSize)) revert PrecompileFailed(precompile);
     }
 
-    /// @dev Where there is no precompile the call succeeds and returns nothing.
+    /// @dev Calls a precompile with at most `allowance` gas. `input` and `output` are memory addresses. A call to a
+    ///      missing precompile succeeds without data, so the size of the response is checked.
     function _try(
         address precompile,
         uint256 allowance,

@@ -4,18 +4,21 @@ pragma solidity 0.8.37;
 import {PoolId} from "../types/Ids.sol";
 import {Bls12381, G1Point} from "./Bls12381.sol";
 
-/// @title Keys that are bound to the chain's history
-/// @notice A pool's key is P + k·G. Its cluster has made P, and k is a hash of P and of all that came before. An
-///         earlier deposit for that key would have to contain a hash of itself.
+/// @title Validator keys whose deposit cannot be front-run
+/// @notice A pool's validator key is P + k·G. P is the cluster's group key, and the tweak k is a hash of P, the parent
+///         block and all earlier deposits. An earlier deposit for that key, with other withdrawal credentials, would
+///         have to contain a hash of itself. See docs/bound-key.md.
 library BoundKey {
     bytes32 private constant DOMAIN = keccak256("Open Pools bound key");
     /// @dev The order r of the BLS12-381 groups.
     uint256 private constant ORDER = 0x73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff00000001;
 
-    /// @notice Returns k, for this chain and this contract.
-    /// @param groupKey P. Without it in the hash, a cluster could choose P for a key that it used.
-    /// @param parentHash The hash of the block before the deposit's. The caller reads it itself.
-    /// @param depositRoot `get_deposit_root()` just before the deposit. The caller reads it itself.
+    /// @notice Returns the tweak k, which is also bound to this chain and the calling contract.
+    /// @param poolId The id of the pool that deposits.
+    /// @param groupKey The group key P. If k did not depend on it, a cluster could choose P so that P + k·G is a key
+    ///        that it has already deposited for.
+    /// @param parentHash The hash of the block before the deposit's. It must be read on chain, never from calldata.
+    /// @param depositRoot `get_deposit_root()` just before the deposit. It must be read on chain too.
     function tweak(
         PoolId poolId,
         G1Point memory groupKey,

@@ -6,19 +6,24 @@ import {IProducers} from "../interfaces/IProducers.sol";
 import {ProducerId} from "../types/Ids.sol";
 import {OperatorSignature} from "../types/OperatorSignature.sol";
 
-/// @title What the members of a cluster sign together
-/// @notice Any t = ⌈2n/3⌉ of n members speak for their cluster.
+/// @title Quorums of a cluster's members
+/// @notice A statement counts for a cluster of n members if at least t = ⌈2n/3⌉ have signed it. Signers are given as a
+///         bitmap whose lowest bit is the first member, so nobody can count twice.
 library ClusterSignatures {
     /// @notice A bit is set beyond the cluster's last member.
     error SignerOutOfRange(uint256 members, uint256 bitmap);
+    /// @notice The bitmap names fewer than t members.
     error TooFewSigners(uint256 minimum, uint256 actual);
-    /// @notice The signers did not all sign this, or others signed too.
+    /// @notice The signatures are not those of exactly the named members over this message.
     error InvalidClusterSignature();
 
     /// @notice Reverts unless t members signed `digest` with their operator keys.
-    /// @dev With 16 members this costs 200,000 gas less than a sum of signatures.
-    /// @param signers Bits: the indices of the members that signed.
-    /// @param signatures In the order of places.
+    /// @dev With 16 members, separate ECDSA signatures cost about 200,000 gas less than an aggregate BLS signature.
+    /// @param producers The registry that maps operator addresses to producers.
+    /// @param members The cluster, in the order of member indices.
+    /// @param signers The bitmap of the members that signed.
+    /// @param digest The EIP-712 digest that they signed.
+    /// @param signatures One signature for each set bit, from the lowest bit up.
     function verifyEach(
         IProducers producers,
         ProducerId[] memory members,
@@ -37,7 +42,7 @@ library ClusterSignatures {
     /// @notice Returns the members whose bits are set. Reverts if they are fewer than t.
     function quorum(ProducerId[] memory members, uint256 signers) internal pure returns (ProducerId[] memory signed) {
         signed = _chosen(members, signers);
-        // A pool without a cluster has nobody who can sign for it.
+        // For an empty cluster ⌈2n/3⌉ is 0, which would accept a statement without any signature.
         uint256 min = members.length == 0 ? 1 : (2 * members.length + 2) / 3;
         if (signed.length < min) revert TooFewSigners(min, signed.length);
     }
@@ -53,7 +58,7 @@ library ClusterSignatures {
             }
         }
         assembly ("memory-safe") {
-            // Shorter than it was allocated.
+            // Shrink the array to the entries that were filled.
             mstore(found, count)
         }
     }

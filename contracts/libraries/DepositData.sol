@@ -26,8 +26,8 @@ library DepositData {
         return Ssz.hash(Ssz.hash(keyRoot, credentials), Ssz.hash(Ssz.littleEndian(amountGwei), bytes32(0)));
     }
 
-    /// @notice Returns the domain of deposit signatures: a deposit is valid on every fork, so it names the genesis fork
-    ///         version and no genesis validators root.
+    /// @notice Returns the domain of deposit signatures. Deposits are valid across forks, so it uses the genesis fork
+    ///         version and a zero genesis validators root.
     function domain(bytes4 genesisForkVersion) internal view returns (bytes32) {
         bytes32 forkDataRoot = Ssz.hash(bytes32(genesisForkVersion), bytes32(0));
         return bytes32(DOMAIN_DEPOSIT) | (forkDataRoot >> 32);

@@ -3,25 +3,33 @@ pragma solidity 0.8.37;
 
 import {Bls12381, G1Point} from "./Bls12381.sol";
 
-/// @title What is proven of dealings: shared points, pads, shares against commitments
-/// @dev Points in bytes are in EIP-2537's encoding, one after the other.
+/// @title The cryptographic checks behind DKG disputes
+/// @notice Verifies a complaint's Diffie-Hellman point, derives the pad that decrypts a share, and checks the share
+///         against Feldman commitments. A malformed point gives `false` and no revert, so that its signer can be
+///         penalized.
+/// @dev Lists of points are concatenated, in the encoding of EIP-2537.
 library DkgProofs {
-    /// @notice That `shared` is the Diffie-Hellman point of two keys: log of `receiverKey` to G = log of `shared` to
-    ///         `dealerKey`.
+    /// @notice The claim that `shared` is the Diffie-Hellman point of two keys: for some x, `receiverKey` = G^x and
+    ///         `shared` = `dealerKey`^x.
     struct Statement {
         G1Point receiverKey;
         G1Point dealerKey;
         G1Point shared;
     }
 
-    /// @notice Order of the groups.
+    /// @notice The order r of the BLS12-381 groups.
     uint256 internal constant ORDER = 0x73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff00000001;
 
     bytes32 private constant SHARED_LABEL = keccak256("open-pools/dkg/shared-point");
+    /// @dev The bytes of a G1 point in the encoding of EIP-2537.
     uint256 private constant POINT = 128;
 
-    /// @notice Verifies the Chaum-Pedersen proof (challenge c, response s): c = hash(…, G^s·R^c, D^s·S^c). `dealerKey`
-    ///         must be valid; false for scalars out of range and for a malformed `receiverKey` or `shared`.
+    /// @notice Returns whether a Chaum-Pedersen proof holds: c = hash(…, G^s·R^c, D^s·S^c). Returns false for a scalar
+    ///         out of range, and for a malformed R or S.
+    /// @param statement The receiver's key R, the dealer's key D and the shared point S. The caller must validate D.
+    /// @param binding The context that is hashed into the challenge, which prevents a replay for another share.
+    /// @param challenge The scalar c.
+    /// @param response The scalar s.
     function verifyShared(
         Statement memory statement,
         bytes memory binding,
@@ -47,13 +55,17 @@ library DkgProofs {
         return uint256(hash) % ORDER == challenge;
     }
 
-    /// @notice One-time pad of a share, of a point that a precompile has accepted.
+    /// @notice Returns the one-time pad that encrypts a share. `shared` must have passed `verifyShared`.
     function pad(G1Point memory shared, bytes memory binding) internal pure returns (bytes32) {
         return sha256(bytes.concat(Bls12381.compress(shared), binding));
     }
 
-    /// @notice Returns whether G^share = Π commitmentₖ^(memberᵏ).
-    /// @return areValid that every commitment is a point of the group other than infinity
+    /// @notice Checks a share against a dealing's commitments.
+    /// @param commitments The commitments to the polynomial's coefficients, the constant term first.
+    /// @param member The receiver's number, at which the polynomial is evaluated.
+    /// @param share The decrypted share, which must be below `ORDER`.
+    /// @return areValid Whether every commitment is in the G1 subgroup and not infinity.
+    /// @return Whether they are valid and G^share = Π commitmentₖ^(memberᵏ).
     function fits(
         bytes calldata commitments,
         uint256 member,
@@ -74,11 +86,12 @@ library DkgProofs {
         return (areValid, areValid && Bls12381.isInfinity(difference));
     }
 
-    /// @notice Returns the point at an index of a list.
+    /// @notice Decodes the point at `index` of a concatenated list, without validating it.
     function pointAt(bytes calldata list, uint256 index) internal pure returns (G1Point memory) {
         return abi.decode(list[index * POINT:(index + 1) * POINT], (G1Point));
     }
 
+    /// @dev Returns whether both points are in the G1 subgroup, and a^scalarA · b^scalarB.
     function _combine(
         G1Point memory a,
         uint256 scalarA,

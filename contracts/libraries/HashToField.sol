@@ -7,8 +7,12 @@ library HashToField {
     /// @notice The sha256 or the modexp precompile failed: out of gas.
     error HashToFieldFailed();
 
+    uint256 private constant SHA256_PRECOMPILE = 2;
+    uint256 private constant MODEXP_PRECOMPILE = 5;
+
     /// @dev The suite's domain separation tag, followed by its length (43).
     bytes private constant DST_PRIME = "BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_\x2b";
+    uint256 private constant DST_PRIME_BYTES = 44;
 
     /// @dev The field's modulus p, in two words.
     uint256 private constant P_HI = 0x1a0111ea397fe69a4b1ba7b6434bacd7;
@@ -17,7 +21,7 @@ library HashToField {
     /// @notice Returns the two elements of Fp2, each as c0 ‖ c1 in 64-byte field elements: 256 bytes.
     function twoElements(bytes32 message) internal view returns (bytes memory elements) {
         elements = _expandMessage(message);
-        // modexp(length of base, exponent and modulus | base | 1 | p)
+        // The input of the modexp precompile for base^1 mod p: the three lengths, the base, the exponent and p.
         bytes memory reduction = abi.encodePacked(
             uint256(64),
             uint256(1),
@@ -54,11 +58,11 @@ library HashToField {
             mstore(add(input, 32), 0)
             mstore(add(input, 64), message)
             mstore(add(input, 96), shl(232, 0x010000))
-            mcopy(add(input, 99), add(dst, 0x20), 44)
-            ok := staticcall(gas(), 2, input, 143, 0x00, 0x20)
+            mcopy(add(input, 99), add(dst, 0x20), DST_PRIME_BYTES)
+            ok := staticcall(gas(), SHA256_PRECOMPILE, input, 143, 0x00, 0x20)
             let b0 := mload(0x00)
             // b_i = H((b_0 xor b_(i-1)) | i | tag), the first without the xor
-            mcopy(add(input, 33), add(dst, 0x20), 44)
+            mcopy(add(input, 33), add(dst, 0x20), DST_PRIME_BYTES)
             let last := 0
             let output := uniform
             for {
@@ -69,17 +73,18 @@ library HashToField {
                 output := add(output, 0x20)
                 mstore(input, xor(b0, last))
                 mstore8(add(input, 32), i)
-                ok := and(ok, staticcall(gas(), 2, input, 77, output, 0x20))
+                ok := and(ok, staticcall(gas(), SHA256_PRECOMPILE, input, 77, output, 0x20))
                 last := mload(output)
             }
         }
         if (!ok) revert HashToFieldFailed();
     }
 
+    /// @dev Calls the modexp precompile, and writes its 64-byte result. `input` and `output` are memory addresses.
     function _reduce(uint256 input, uint256 size, uint256 output) private view {
         bool ok;
         assembly ("memory-safe") {
-            ok := staticcall(gas(), 5, input, size, output, 64)
+            ok := staticcall(gas(), MODEXP_PRECOMPILE, input, size, output, 64)
         }
         if (!ok) revert HashToFieldFailed();
     }

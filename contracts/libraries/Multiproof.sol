@@ -3,19 +3,24 @@ pragma solidity 0.8.37;
 
 import {Ssz} from "./Ssz.sol";
 
-/// @title Multiproofs
-/// @notice Proves several leaves of an SSZ tree together. What their branches share is sent and hashed once.
+/// @title Merkle multiproofs for SSZ trees
+/// @notice Computes one root from several leaves. Nodes that their branches share are sent and hashed only once. The
+///         indices alone determine the order of hashing, so a prover cannot move a leaf to another position.
 library Multiproof {
-    /// @notice The proof has more or fewer siblings than the root takes.
+    /// @notice The proof has more or fewer siblings than the indices require.
     error WrongSiblingCount(uint256 expected, uint256 actual);
 
+    uint256 private constant SHA256_PRECOMPILE = 2;
+
     /// @notice Returns the root of the tree that has `leaves` at the generalized indices `gindices`.
-    /// @dev Each leaf is hashed upwards until its node is next to the one above the next leaf. There it waits on a
-    ///      stack. A node whose left sibling does not wait takes the next of `siblings`. So the indices alone say what
-    ///      is hashed with what.
-    /// @param gindices At least one. From left to right, none above another, each below 2^128. The caller ensures this.
-    /// @param leaves As many as there are indices. The caller ensures this.
-    /// @param siblings In the order of use.
+    /// @dev Leaves are processed from left to right. Each is hashed upwards until its node is the left sibling of an
+    ///      ancestor of the next leaf, and that node is pushed on a stack. On the way up, a sibling comes from the top
+    ///      of the stack if it is there, and otherwise from `siblings`.
+    /// @param gindices The leaves' generalized indices. The caller must ensure that there is at least one, that they
+    ///        are distinct and run from left to right, that none is an ancestor of another, and that each is below
+    ///        2^128.
+    /// @param leaves The leaves' values. The caller must ensure that there is one for each index.
+    /// @param siblings The remaining nodes of the proof, in the order in which they are consumed.
     function root(
         uint256[] memory gindices,
         bytes32[] calldata leaves,
@@ -24,9 +29,9 @@ library Multiproof {
         bool ok;
         uint256 sibling;
         assembly ("memory-safe") {
-            // Returns the node above `left` that is next to the one above `right`.
+            // Returns the left child of the lowest common ancestor of `left` and `right`.
             function meeting(left, right) -> gindex {
-                // Different depths: only where a subtree ends.
+                // Raise the deeper node until both have the same depth, which is when their highest bits cancel.
                 for {} 1 {} {
                     gindex := xor(left, right)
                     if and(lt(gindex, left), lt(gindex, right)) {
@@ -40,7 +45,7 @@ library Multiproof {
                         left := shr(1, left)
                     }
                 }
-                // The highest bit in which they differ, twice.
+                // Set all bits below the highest one that differs. The division then drops those bits from `left`.
                 gindex := or(gindex, shr(1, gindex))
                 gindex := or(gindex, shr(2, gindex))
                 gindex := or(gindex, shr(4, gindex))
@@ -52,7 +57,7 @@ library Multiproof {
             }
 
             sibling := siblings.offset
-            // Each entry has two words: the generalized index of a node that waits, and the node.
+            // The stack lives in free memory. Each entry is a generalized index and its node. Index 0 marks the bottom.
             let top := mload(0x40)
             mstore(top, 0)
             let end := add(gindices, shl(5, mload(gindices)))
@@ -63,12 +68,14 @@ library Multiproof {
                 if lt(gindices, end) {
                     goal := meeting(x, mload(add(gindices, 0x20)))
                 }
-                // x is 32 times the index: where in memory an odd node, a right child, is hashed from.
+                // From here on, x is the index times 32. `and(x, 0x20)` is then the node's offset in scratch space:
+                // 0x00 for a left child, and 0x20 for a right child.
                 x := shl(5, x)
                 mstore(and(x, 0x20), calldataload(leaves.offset))
                 leaves.offset := add(leaves.offset, 0x20)
                 for {} 1 {} {
-                    // Both are on the way up. The lower one, which comes first, has the higher index.
+                    // Climb to `goal` or to the right sibling of the top of the stack, whichever is deeper. Both are on
+                    // this leaf's path, so the deeper one has the higher index.
                     let next := add(mload(top), 1)
                     if lt(next, goal) {
                         next := goal
@@ -78,16 +85,16 @@ library Multiproof {
                         mstore(xor(and(x, 0x20), 0x20), calldataload(sibling))
                         sibling := add(sibling, 0x20)
                         x := shr(1, x)
-                        pop(staticcall(gas(), 2, 0x00, 0x40, and(x, 0x20), 0x20))
+                        pop(staticcall(gas(), SHA256_PRECOMPILE, 0x00, 0x40, and(x, 0x20), 0x20))
                     }
                     if eq(shr(5, next), goal) {
                         break
                     }
-                    // The left sibling waits.
+                    // The left sibling is on top of the stack.
                     mstore(0x00, mload(add(top, 0x20)))
                     top := sub(top, 0x40)
                     x := shr(1, x)
-                    pop(staticcall(gas(), 2, 0x00, 0x40, and(x, 0x20), 0x20))
+                    pop(staticcall(gas(), SHA256_PRECOMPILE, 0x00, 0x40, and(x, 0x20), 0x20))
                 }
                 top := add(top, 0x40)
                 mstore(top, goal)
@@ -95,7 +102,7 @@ library Multiproof {
             }
             node := mload(add(top, 0x20))
             sibling := shr(5, sub(sibling, siblings.offset))
-            // Only a lack of gas makes a hash fail, and gas does not come back.
+            // SHA-256 fails only for lack of gas, and then all later calls fail too. So checking the last is enough.
             ok := eq(returndatasize(), 0x20)
         }
         if (!ok) revert Ssz.HashFailed();

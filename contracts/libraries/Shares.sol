@@ -4,28 +4,29 @@ pragma solidity 0.8.37;
 import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
 
-/// @notice All bETH shares, and what they are worth together. Their price is the quotient. One storage slot.
+/// @notice All bETH shares and their total value, in one storage slot. The share price is `totalAssets / shares`.
 struct Totals {
     uint128 totalAssets; // wei
     uint128 shares;
 }
 
 /// @title The arithmetic of shares
-/// @notice Amounts are in wei. `npm run prove` checks these functions for all numbers (test/proofs/shares).
-/// @dev No function changes an argument or narrows a number, because the prover cannot follow that.
+/// @notice Rounding favours the remaining holders, so only `lose` can lower the share price. Amounts are in wei.
+///         `npm run prove` checks the properties in test/proofs/shares for all 128-bit inputs.
+/// @dev No function modifies an argument or narrows an integer, because the SMT checker cannot follow that.
 library Shares {
     uint256 internal constant BASIS_POINTS = 10_000;
-    /// @dev Shares and bonds are worthless when less than this part of their first worth is left.
+    /// @dev Shares and bonds count as worthless below a millionth of their initial value.
     uint256 private constant WORTHLESS_DIVISOR = 1_000_000;
 
     // The price
 
-    /// @notice Returns what shares are worth, rounded down.
+    /// @notice Returns the value (wei) of shares, rounded down.
     function valueOf(Totals memory totals, uint256 shares) internal pure returns (uint256) {
         return Math.mulDiv(shares, totals.totalAssets, totals.shares);
     }
 
-    /// @notice Returns what shares are worth, rounded up.
+    /// @notice Returns the value (wei) of shares, rounded up.
     function costOf(Totals memory totals, uint256 shares) internal pure returns (uint256) {
         return Math.mulDiv(shares, totals.totalAssets, totals.shares, Math.Rounding.Ceil);
     }
@@ -35,15 +36,15 @@ library Shares {
         return totals.totalAssets == 0 ? 0 : Math.mulDiv(amount, totals.shares, totals.totalAssets, rounding);
     }
 
-    /// @notice Returns whether shares may be sold. Below a millionth of their first price, amounts would overflow, or
-    ///         the first buyer own everything.
+    /// @notice Returns whether shares may be minted. Below a millionth of the initial price, a deposit would mint so
+    ///         many that the packed share counts could overflow.
     function isMintable(Totals memory totals) internal pure returns (bool) {
         return totals.totalAssets * WORTHLESS_DIVISOR >= totals.shares;
     }
 
     // Deposits, fees and payments
 
-    /// @notice Returns the shares that `amount` buys, and both totals afterwards.
+    /// @notice Returns the shares minted for `amount` (wei), rounded down, and the new totals.
     function mint(
         Totals memory totals,
         uint256 amount
@@ -52,8 +53,8 @@ library Shares {
         (totalAssets, shares) = (totals.totalAssets + amount, totals.shares + minted);
     }
 
-    /// @notice Returns both totals, and the reserve, after shares have burned for a payment. The part of their value
-    ///         that is not paid goes into the reserve.
+    /// @notice Returns the new totals and reserve after `burned` shares are burned for a payment of `paid` wei. Their
+    ///         value above the payment goes into the reserve.
     function burn(
         Totals memory totals,
         uint256 reserve,
@@ -64,14 +65,17 @@ library Shares {
         return (totals.totalAssets - value, totals.shares - burned, reserve + value - paid);
     }
 
-    /// @notice Returns what a withdrawal of shares brings.
-    /// @param payoutBps Basis points of their value that the exit fee leaves.
+    /// @notice Returns the value (wei) of shares after the exit fee, rounded down.
+    /// @param payoutBps 10,000 minus the exit fee, in basis points.
     function proceeds(Totals memory totals, uint256 shares, uint256 payoutBps) internal pure returns (uint256) {
         return (valueOf(totals, shares) * payoutBps) / BASIS_POINTS;
     }
 
-    /// @notice Returns what a request gets out of `available`, and what it still asks for.
-    /// @param payoutBps See `proceeds`.
+    /// @notice Returns the payment (wei) for a request, and what remains of the request. It is due the lower of its
+    ///         recorded value and its current proceeds. A partial payment reduces its shares and its value pro rata,
+    ///         and what remains rounds down.
+    /// @param available The ETH (wei) that can be paid out.
+    /// @param payoutBps 10,000 minus the exit fee, in basis points.
     function payment(
         Totals memory totals,
         IStakingPool.PendingRequest calldata pending,
@@ -86,17 +90,22 @@ library Shares {
         return (available, left);
     }
 
-    // A loss takes these three steps. The shares of the second one burn, and fill the reserve.
+    // A loss is booked in three steps: `cover`, `takeFromBonds` and `lose`. The shares taken from the bonds are burned
+    // into the reserve before the last step.
 
-    /// @notice Returns the shares that are worth the part of a loss that the reserve lacks.
+    /// @notice Returns the shares that cover the part of a loss above the reserve, rounded up. Requires
+    ///         `loss >= reserve`.
     function cover(Totals memory totals, uint256 reserve, uint256 loss) internal pure returns (uint256) {
         return sharesFor(totals, loss - reserve, Math.Rounding.Ceil);
     }
 
-    /// @notice Returns the shares that all bonds give when `needed` are needed.
-    /// @param units What the bonds' shares were at first.
-    /// @return taken All that they have, if a worthless rest would be left.
-    /// @return isWipedOut Whether that is so. The units of later bonds would overflow otherwise.
+    /// @notice Computes how many shares a loss takes from the bonds.
+    /// @param bonds The bETH shares of all bonds.
+    /// @param units The units of all bonds (see `Bonds`), each of which was initially worth one share.
+    /// @param needed The bETH shares that would cover the loss.
+    /// @return taken `needed` as far as the bonds go, or all of `bonds` in a wipe-out.
+    /// @return isWipedOut Whether less than a millionth of a share per unit would remain. The ledger must then start
+    ///         afresh, or the units of later bonds could overflow.
     function takeFromBonds(
         uint256 bonds,
         uint256 units,

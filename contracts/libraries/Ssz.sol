@@ -5,10 +5,12 @@ pragma solidity 0.8.37;
 /// @notice The pieces of the consensus spec's simple-serialize that the contracts need: sha256 nodes, little-endian
 ///         leaves, and branches named by generalized index.
 library Ssz {
-    /// @notice A branch longer or shorter than the generalized index is deep; or the index is 0, which names no node.
+    /// @notice The branch's length is not the depth of the generalized index, or the index is 0.
     error BadBranchLength(uint256 gindex, uint256 length);
     /// @notice The sha256 precompile failed: out of gas.
     error HashFailed();
+
+    uint256 private constant SHA256_PRECOMPILE = 2;
 
     /// @notice sha256(left ‖ right).
     function hash(bytes32 left, bytes32 right) internal view returns (bytes32 digest) {
@@ -16,7 +18,7 @@ library Ssz {
         assembly ("memory-safe") {
             mstore(0x00, left)
             mstore(0x20, right)
-            ok := staticcall(gas(), 2, 0x00, 0x40, 0x00, 0x20)
+            ok := staticcall(gas(), SHA256_PRECOMPILE, 0x00, 0x40, 0x00, 0x20)
             digest := mload(0x00)
         }
         if (!ok) revert HashFailed();
@@ -32,9 +34,9 @@ library Ssz {
         return _swap(uint64(uint256(leaf) >> (192 - 64 * position)));
     }
 
-    /// @notice Returns the root that `leaf` at `gindex` has under `branch` (siblings from the leaf up).
+    /// @notice Returns the Merkle root computed from `leaf` at `gindex` and its `branch` (siblings from the leaf up).
     function branchRoot(bytes32 leaf, uint256 gindex, bytes32[] calldata branch) internal view returns (bytes32 root) {
-        // The depth is the place of the highest bit.
+        // The depth of a generalized index is the position of its highest set bit.
         if (gindex >> branch.length != 1) revert BadBranchLength(gindex, branch.length);
         bool ok = true;
         assembly ("memory-safe") {
@@ -47,7 +49,7 @@ library Ssz {
                 let side := shl(5, and(gindex, 1))
                 mstore(side, root)
                 mstore(xor(side, 0x20), calldataload(at))
-                ok := and(ok, staticcall(gas(), 2, 0x00, 0x40, 0x00, 0x20))
+                ok := and(ok, staticcall(gas(), SHA256_PRECOMPILE, 0x00, 0x40, 0x00, 0x20))
                 root := mload(0x00)
                 at := add(at, 0x20)
             }
@@ -55,6 +57,7 @@ library Ssz {
         if (!ok) revert HashFailed();
     }
 
+    /// @dev Reverses the byte order.
     function _swap(uint64 value) private pure returns (uint64) {
         uint64 v = ((value & 0xff00ff00ff00ff00) >> 8) | ((value & 0x00ff00ff00ff00ff) << 8);
         v = ((v & 0xffff0000ffff0000) >> 16) | ((v & 0x0000ffff0000ffff) << 16);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
-/// @title Requests to the beacon chain for ETH of validators (EIP-7002)
-/// @notice The beacon chain takes a request only from the address in the validator's withdrawal credentials. It drops
-///         in silence what it cannot do.
+/// @title Withdrawals and exits that are triggered from the execution layer (EIP-7002)
+/// @notice The beacon chain accepts a request only from the address in the validator's withdrawal credentials. It
+///         silently ignores invalid requests, so a successful call does not guarantee a withdrawal.
 library WithdrawalRequests {
-    /// @notice The chain has no such system contract, or it refused the call.
+    /// @notice The system contract is missing, or has reverted.
     error WithdrawalRequestFailed();
 
     /// @dev WITHDRAWAL_REQUEST_PREDEPLOY_ADDRESS of EIP-7002.
@@ -18,9 +18,9 @@ library WithdrawalRequests {
         return abi.decode(answer, (uint256));
     }
 
-    /// @notice Asks for ETH of a validator. The fee comes out of the sent ETH, and must be all of it.
-    /// @param publicKey Compressed, 48 bytes.
-    /// @param amount Gwei. 0 asks for an exit.
+    /// @notice Submits a request, and forwards all of `msg.value` as its fee. The system contract refunds no excess.
+    /// @param publicKey The validator's public key, compressed to 48 bytes.
+    /// @param amount The amount to withdraw (gwei), or 0 for a full exit.
     function send(bytes calldata publicKey, uint64 amount) internal {
         (bool success, ) = SYSTEM_CONTRACT.call{value: msg.value}(abi.encodePacked(publicKey, amount));
         if (!success) revert WithdrawalRequestFailed();

@@ -8,7 +8,9 @@ import {nonZero} from "../types/NonZero.sol";
 import {Addresses, Chain} from "../types/Parameters.sol";
 import {PoolProof, ProvenState, StateProof} from "../types/Proofs.sol";
 
-/// @title Tells the present epoch, and opens beacon states by the timestamp of a block
+/// @title Base of the contracts that verify beacon state proofs
+/// @notice Every state that it returns is anchored in a block root from EIP-4788. It need not be recent or finalized:
+///         callers check that where it matters.
 abstract contract BeaconReader {
     uint256 internal immutable SLOTS_PER_EPOCH;
     bytes32 private immutable GENESIS_VALIDATORS_ROOT;
@@ -25,10 +27,10 @@ abstract contract BeaconReader {
         return CLOCK.epoch();
     }
 
-    /// @dev Opens the state of the beacon block that is the parent of the one at `timestamp`. EIP-4788 knows roots for
-    ///      8,191 slots.
-    /// @return state To prove records and balances against.
-    /// @return epoch The state's.
+    /// @dev Verifies the header and the state layout of a beacon block. EIP-4788 keeps its root for 8,191 slots.
+    /// @param timestamp The Unix time in seconds of an execution block, whose parent beacon block is proven.
+    /// @return state The verified state root, for the functions of `BeaconStates`.
+    /// @return epoch The epoch of that state.
     function _stateAt(
         uint256 timestamp,
         StateProof calldata proof
@@ -37,7 +39,8 @@ abstract contract BeaconReader {
         epoch = state.slot / SLOTS_PER_EPOCH;
     }
 
-    /// @dev Proves a validator's record. Returns its balance (gwei), and the state's epoch.
+    /// @dev Verifies a validator's record and balance. Returns the balance (gwei) and the state's epoch. The caller
+    ///      must check that it is the right validator.
     function _verify(PoolProof calldata proof) internal view returns (uint64 balance, uint256 epoch) {
         ProvenState memory state;
         (state, epoch) = _stateAt(proof.timestamp, proof.state);

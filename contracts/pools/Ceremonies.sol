@@ -14,12 +14,16 @@ import {PoolId} from "../types/Ids.sol";
 import {nonZero} from "../types/NonZero.sol";
 import {Addresses} from "../types/Parameters.sol";
 
-/// @title The end of each key generation and rotation
-/// @dev A rotation needs t members of both clusters. So neither cluster alone can give a pool away.
+/// @title Accepts the results of key generations and rotations
+/// @notice A result needs the signatures of t drawn members. A rotation also needs t current members, so neither
+///         cluster can complete a handover alone. A signature is valid for one pool, draw and attempt.
+/// @dev The contract does not check that the public shares match the group key. It relies on the signers for that.
 contract Ceremonies is ICeremonies {
     bytes32 private constant RESULT_TYPEHASH = keccak256(
         "CeremonyResult(uint32 poolId,uint32 drawId,uint32 attempt,bytes groupKey,bytes32 publicSharesHash,bytes32 transcriptRoot)"
     );
+    /// @dev A public share is a compressed G1 point.
+    uint256 private constant PUBLIC_SHARE_BYTES = 48;
 
     IPools private immutable POOLS;
     IClusters private immutable CLUSTERS;
@@ -56,12 +60,13 @@ contract Ceremonies is ICeremonies {
         PAYROLL.rewardUpkeep(IPayroll.Upkeep.Term, msg.sender);
     }
 
-    /// @dev Checks that the result ends the attempt that goes on, and announces it.
+    /// @dev Verifies that a quorum of each cluster has signed the result for the running attempt, and emits the event.
+    /// @param groupKey The group key, compressed to 48 bytes.
     function _verify(PoolId poolId, bool isRotation, bytes memory groupKey, Result calldata result) private {
         IClusters.Ceremony memory ceremony = CLUSTERS.getCeremony(poolId);
         if (ceremony.attempt == 0 || isRotation != (ceremony.dealers.length > 0)) revert NoCeremony(poolId);
         if (result.attempt != ceremony.attempt) revert WrongAttempt(ceremony.attempt, result.attempt);
-        uint256 length = ceremony.members.length * 48;
+        uint256 length = PUBLIC_SHARE_BYTES * ceremony.members.length;
         if (result.publicShares.length != length) revert PublicSharesLength(length, result.publicShares.length);
 
         G1Point memory signers = PRODUCERS.sumOfKeys(ClusterSignatures.quorum(ceremony.members, result.members));

@@ -8,20 +8,26 @@ import {nonZero} from "../types/NonZero.sol";
 import {Addresses, Chain, Parameters} from "../types/Parameters.sol";
 import {Draws} from "./Draws.sol";
 
-/// @dev Storage slots of a cluster. Each has eight members, so `clusterSize` is no larger than 32.
+/// @dev The storage slots for a cluster's members. Each packs eight ids, so `clusterSize` must not exceed 32.
 uint256 constant WORDS = 4;
+uint256 constant IDS_PER_WORD = 8;
+uint256 constant ID_BITS = 32;
 
-/// @title Clusters: the producers that hold a pool's key, and the next ones
-/// @dev A pool has two rosters, which take turns. One has its members. The other has the cluster before them until a
-///      draw overwrites it. So evidence against a dealer outlasts the ceremony.
+/// @title Tracks which producers run each pool
+/// @notice A pool's members change only as a whole, through a draw and a completed ceremony. There is at most one draw
+///         per term, so a failed ceremony buys no second draw. Retirement is permanent.
+/// @dev Each pool has two rosters that alternate. One holds the current members. The other holds their predecessors
+///      until the next draw overwrites it, so a dealer can still be convicted after its ceremony.
 contract Clusters is IClusters, Draws {
+    /// @dev One cluster: its 32-bit producer ids, packed from the lowest bits up, and the hash of its public shares.
     struct Roster {
         uint256[WORDS] members;
         bytes32 publicSharesHash;
     }
 
+    /// @dev The stored clusters of a pool. `IClusters.Cluster` explains the fields of the same name.
     struct Record {
-        // One slot. The names are those of `Cluster`.
+        // All fields before `rosters` share one storage slot.
         uint32 drawId;
         uint32 takeover;
         uint32 previousDrawId;
@@ -30,12 +36,13 @@ contract Clusters is IClusters, Draws {
         uint32 latestDrawId;
         uint32 latestDrawEpoch;
         Stage stage;
-        uint8 side; // the roster of the members
+        uint8 side; // the index in `rosters` of the current members
         Roster[2] rosters;
     }
 
-    /// @dev A block of epoch e is final when epoch e + 3 begins, if the chain finalizes. Shares change one epoch later.
-    ///      `term` is longer, so three clusters never sign for one epoch.
+    /// @dev The epochs from the end of a rotation until the new shares sign. On a finalizing chain, a block of epoch e
+    ///      is final when epoch e + 3 begins, and one epoch is added as a margin. `term` must be longer, so that a
+    ///      takeover happens before the next rotation.
     uint256 private constant TAKEOVER_DELAY = 4;
 
     IPools private immutable POOLS;
@@ -43,8 +50,8 @@ contract Clusters is IClusters, Draws {
     address private immutable CEREMONIES;
     uint256 private immutable SIZE;
     uint256 private immutable MIN_PRODUCERS;
-    uint256 private immutable TERM;
-    uint256 private immutable DEADLINE;
+    uint256 private immutable TERM; // epochs
+    uint256 private immutable DEADLINE; // epochs
     uint256 private immutable ATTEMPT_EPOCHS;
 
     mapping(PoolId poolId => Record) private _clusters;
@@ -73,7 +80,7 @@ contract Clusters is IClusters, Draws {
 
     /// @inheritdoc IClusters
     function open(PoolId poolId) external only(address(POOLS)) {
-        // Only the draw can tell who is eligible. This refuses the draws that are sure to fail.
+        // Only the draw itself can count the eligible producers. This rejects requests that are certain to fail.
         if (!PRODUCERS.mayHaveEligible(MIN_PRODUCERS)) revert TooFewProducers(MIN_PRODUCERS);
         _clusters[poolId].stage = Stage.Drawing;
         _request(poolId, MIN_PRODUCERS);
@@ -146,6 +153,7 @@ contract Clusters is IClusters, Draws {
     /// @inheritdoc IClusters
     function getCeremony(PoolId poolId) external view returns (Ceremony memory ceremony) {
         Record storage record = _clusters[poolId];
+        // The latest drawn cluster is on the current side once its ceremony has completed, and otherwise on the other.
         uint256 drawn = record.latestDrawId == record.drawId ? record.side : record.side ^ 1;
         Roster storage dealers = record.rosters[drawn ^ 1];
         ceremony.drawId = record.latestDrawId;
@@ -181,15 +189,17 @@ contract Clusters is IClusters, Draws {
         );
         Roster storage roster = record.rosters[record.side ^ 1];
         uint256 word = 0;
+        // Pack from the last member down, and store each word when its lowest id has been added.
         for (uint256 i = SIZE; i > 0; --i) {
-            word = (word << 32) | ProducerId.unwrap(found[i - 1]);
-            if (i % 8 == 1) (roster.members[i / 8], word) = (word, 0);
+            word = (word << ID_BITS) | ProducerId.unwrap(found[i - 1]);
+            if (i % IDS_PER_WORD == 1) (roster.members[i / IDS_PER_WORD], word) = (word, 0);
         }
         return _read(roster);
     }
 
     /// @inheritdoc Draws
     function _cancel(PoolId poolId) internal override {
+        // A pool that never had a cluster has not deposited, so its ETH can be freed at once.
         if (_clusters[poolId].drawId == 0) POOLS.expire(poolId);
         else _retire(poolId);
     }
@@ -202,13 +212,14 @@ contract Clusters is IClusters, Draws {
         emit ClusterRetired(poolId);
     }
 
-    /// @dev Returns the members of a roster, or nobody if it was never written.
+    /// @dev Unpacks a roster's producer ids. Returns an empty array if it was never written.
     function _read(Roster storage roster) private view returns (ProducerId[] memory members) {
         if (roster.members[0] == 0) return members;
         members = new ProducerId[](SIZE);
         uint256 word = 0;
         for (uint256 i = 0; i < SIZE; ++i) {
-            word = i & 7 == 0 ? roster.members[i >> 3] : word >> 32;
+            // `i & 7` and `i >> 3` are the remainder and the quotient of a division by `IDS_PER_WORD`.
+            word = i & 7 == 0 ? roster.members[i >> 3] : word >> ID_BITS;
             members[i] = ProducerId.wrap(uint32(word));
         }
     }

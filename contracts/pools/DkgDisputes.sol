@@ -12,17 +12,20 @@ import {IProducers} from "../interfaces/IProducers.sol";
 import {PoolId, ProducerId} from "../types/Ids.sol";
 import {Addresses, Parameters} from "../types/Parameters.sol";
 
-/// @title Judge of dealings
-/// @dev A producer is penalized once for each pool and draw, however many attempts and faults there are. So a faulty
-///      release cannot lose a whole bond. In a rotation the present members deal, each its own share, to the next ones.
+/// @title Penalizes bad dealings and false complaints
+/// @notice A producer is penalized only for a message that its own operator key has signed, and at most once per pool
+///         and draw, however many attempts and faults there are.
+/// @dev That limit does not protect the bond as a whole. Every further ceremony can cost another `dkgPenalty`, so a
+///      faulty release or a stolen operator key can lose the entire bond: on mainnet, in about four ceremonies.
 contract DkgDisputes is IDkgDisputes {
+    /// @dev The attempt that a dispute is about.
     struct Ceremony {
         PoolId poolId;
         uint32 drawId;
         uint32 attempt;
-        ProducerId[] members; // that get shares
-        ProducerId[] present; // that deal in a rotation
-        bytes32 presentSharesHash;
+        ProducerId[] members; // the drawn cluster, which receives shares
+        ProducerId[] present; // the outgoing cluster, which deals in a rotation. Empty in a key generation
+        bytes32 presentSharesHash; // keccak256 of the outgoing cluster's public shares
     }
 
     bytes32 private constant JOIN_TYPEHASH = keccak256(
@@ -34,13 +37,19 @@ contract DkgDisputes is IDkgDisputes {
     bytes32 private constant COMPLAINT_TYPEHASH = keccak256(
         "Complaint(uint32 poolId,uint32 drawId,uint32 attempt,uint32 dealer,uint32 member,bytes32 dealingHash,bytes sharedPoint,bytes proof)"
     );
+    /// @dev The bytes of a G1 point in the encoding of EIP-2537.
     uint256 private constant POINT = 128;
+    /// @dev A public share is a compressed G1 point.
+    uint256 private constant PUBLIC_SHARE_BYTES = 48;
+    /// @dev An encrypted share is as long as a scalar.
+    uint32 private constant CIPHERTEXT_BYTES = 32;
 
     IProducers private immutable PRODUCERS;
     IClusters private immutable CLUSTERS;
     address private immutable CEREMONIES;
-    uint256 private immutable DKG_PENALTY;
+    uint256 private immutable DKG_PENALTY; // wei
 
+    /// @dev The (pool, draw, producer) triples that were penalized, by their hash.
     mapping(bytes32 judgement => bool) private _judged;
 
     constructor(Addresses memory addresses, Parameters memory parameters) {
@@ -56,7 +65,7 @@ contract DkgDisputes is IDkgDisputes {
         bytes32 dealingHash = _verifyDealer(ceremony, dealing);
         if (!_isWellFormed(ceremony, dealing)) return _convict(ceremony, dealing.dealer, Flaw.Malformed);
         if (complaint.member == 0 || complaint.member > ceremony.members.length) revert NoSuchMember(complaint.member);
-        // A member of both clusters has two numbers.
+        // Compare producers and not participant numbers, because a member of both clusters has two numbers.
         if (_memberAt(ceremony, complaint.member) == _memberAt(ceremony, dealing.dealer))
             revert OwnDealing(complaint.member);
         G1Point memory receiverKey = _joinKey(ceremony, dealing, complaint.member, complaint.joinSignature);
@@ -64,6 +73,7 @@ contract DkgDisputes is IDkgDisputes {
         _verifyComplaint(ceremony, dealing.dealer, dealingHash, complaint);
 
         if (!Bls12381.isValidKey(dealerKey)) return _convict(ceremony, dealing.dealer, Flaw.JoinKey);
+        // Binds the proof and the pad to this one share.
         bytes memory binding = abi.encodePacked(
             block.chainid,
             CEREMONIES,
@@ -74,6 +84,7 @@ contract DkgDisputes is IDkgDisputes {
             complaint.member
         );
         DkgProofs.Statement memory statement = DkgProofs.Statement(receiverKey, dealerKey, complaint.sharedPoint);
+        // A complaint with an invalid proof counts as false, whatever the dealing contains.
         Flaw flaw = Flaw.None;
         if (DkgProofs.verifyShared(statement, binding, complaint.challenge, complaint.response)) {
             flaw = _findFlaw(dealing, complaint.member, DkgProofs.pad(complaint.sharedPoint, binding));
@@ -102,19 +113,21 @@ contract DkgDisputes is IDkgDisputes {
         if (keccak256(publicShares) != expected) revert WrongPublicShares(expected, keccak256(publicShares));
         G1Point memory constantTerm = DkgProofs.pointAt(dealing.commitments, 0);
         if (!Bls12381.isValidKey(constantTerm)) return _convict(ceremony, dealing.dealer, Flaw.Commitment);
-        uint256 from = (dealing.dealer - ceremony.members.length - 1) * 48;
-        if (keccak256(Bls12381.compress(constantTerm)) == keccak256(publicShares[from:from + 48]))
+        uint256 from = PUBLIC_SHARE_BYTES * (dealing.dealer - ceremony.members.length - 1);
+        if (keccak256(Bls12381.compress(constantTerm)) == keccak256(publicShares[from:PUBLIC_SHARE_BYTES + from]))
             revert ConstantTermFits();
         _convict(ceremony, dealing.dealer, Flaw.ConstantTerm);
     }
 
-    /// @dev Returns an attempt of the pool's last ceremony, whether that goes on or is over.
+    /// @dev Loads the pool's latest ceremony, whether it is running or over. `attempt` is not checked here, but every
+    ///      signature covers it.
     function _loadCeremony(PoolId poolId, uint32 attempt) private view returns (Ceremony memory) {
         IClusters.Ceremony memory last = CLUSTERS.getCeremony(poolId);
         if (last.drawId == 0) revert NoCeremony(poolId);
         return Ceremony(poolId, last.drawId, attempt, last.members, last.dealers, last.dealersSharesHash);
     }
 
+    /// @dev Verifies that the dealer may deal and has signed the dealing. Returns the dealing's EIP-712 struct hash.
     function _verifyDealer(
         Ceremony memory ceremony,
         Dealing calldata dealing
@@ -137,6 +150,8 @@ contract DkgDisputes is IDkgDisputes {
         _verifySigner(ceremony, dealing.dealer, dealingHash, dealing.signature);
     }
 
+    /// @dev Verifies the complainer's signature. It covers `dealingHash`, so a dealer cannot refute a true complaint by
+    ///      presenting another, valid dealing.
     function _verifyComplaint(
         Ceremony memory ceremony,
         uint32 dealer,
@@ -159,7 +174,8 @@ contract DkgDisputes is IDkgDisputes {
         _verifySigner(ceremony, complaint.member, structHash, complaint.signature);
     }
 
-    /// @dev Returns a member's join key as the dealing has it, which that member has to have signed.
+    /// @dev Returns a participant's join key from the dealing, after verifying that the participant has signed it.
+    ///      Otherwise a dealer could substitute a key for which the complainer's proof fails.
     function _joinKey(
         Ceremony memory ceremony,
         Dealing calldata dealing,
@@ -175,6 +191,7 @@ contract DkgDisputes is IDkgDisputes {
         return DkgProofs.pointAt(dealing.joinKeys, member - 1);
     }
 
+    /// @dev Reverts unless the operator key of participant `member` has signed the struct.
     function _verifySigner(
         Ceremony memory ceremony,
         uint32 member,
@@ -187,34 +204,40 @@ contract DkgDisputes is IDkgDisputes {
         if (!(actual == expected)) revert WrongSigner(member, expected, actual);
     }
 
+    /// @dev Returns the producer with a participant number: 1 to n are the drawn members, n + 1 to 2n the outgoing
+    ///      ones.
     function _memberAt(Ceremony memory ceremony, uint256 member) private pure returns (ProducerId) {
         uint256 size = ceremony.members.length;
         if (member == 0 || member > size + ceremony.present.length) revert NoSuchMember(member);
         return member <= size ? ceremony.members[member - 1] : ceremony.present[member - 1 - size];
     }
 
+    /// @dev Returns t = ⌈2n/3⌉, which is also the number of commitments in a dealing.
     function _threshold(Ceremony memory ceremony) private pure returns (uint256) {
         return (2 * ceremony.members.length + 2) / 3;
     }
 
+    /// @dev Returns whether the dealing's lists have the right lengths for this ceremony.
     function _isWellFormed(Ceremony memory ceremony, Dealing calldata dealing) private pure returns (bool) {
         uint256 size = ceremony.members.length;
         return
             dealing.joinKeys.length == (size + ceremony.present.length) * POINT &&
             dealing.commitments.length == _threshold(ceremony) * POINT &&
-            dealing.ciphertexts.length == size * 32;
+            dealing.ciphertexts.length == CIPHERTEXT_BYTES * size;
     }
 
-    /// @dev Returns what is wrong with a share. It fits if G^share = Π commitmentₖ^(memberᵏ).
+    /// @dev Decrypts the share of `member` with `pad`, and returns its flaw or `Flaw.None`. A share is valid if G^share
+    ///      = Π commitmentₖ^(memberᵏ).
     function _findFlaw(Dealing calldata dealing, uint32 member, bytes32 pad) private view returns (Flaw) {
-        uint256 from = (member - 1) * 32;
-        uint256 share = uint256(bytes32(dealing.ciphertexts[from:from + 32]) ^ pad);
+        uint256 from = CIPHERTEXT_BYTES * (member - 1);
+        uint256 share = uint256(bytes32(dealing.ciphertexts[from:CIPHERTEXT_BYTES + from]) ^ pad);
         if (share >= DkgProofs.ORDER) return Flaw.ShareRange;
         (bool areValid, bool fits) = DkgProofs.fits(dealing.commitments, member, share);
         if (!areValid) return Flaw.Commitment;
         return fits ? Flaw.None : Flaw.Share;
     }
 
+    /// @dev Penalizes the dealer, and rewards the caller.
     function _convict(Ceremony memory ceremony, uint32 dealer, Flaw flaw) private {
         ProducerId producerId = _memberAt(ceremony, dealer);
         _judgeOnce(ceremony, producerId);
@@ -222,6 +245,7 @@ contract DkgDisputes is IDkgDisputes {
         PRODUCERS.penalizeReported(producerId, DKG_PENALTY, IProducers.Fault.BadDealing, msg.sender);
     }
 
+    /// @dev Penalizes the complainer, and rewards the caller.
     function _refute(Ceremony memory ceremony, uint32 dealer, uint32 member) private {
         ProducerId complainer = _memberAt(ceremony, member);
         _judgeOnce(ceremony, complainer);
@@ -229,6 +253,7 @@ contract DkgDisputes is IDkgDisputes {
         PRODUCERS.penalizeReported(complainer, DKG_PENALTY, IProducers.Fault.FalseComplaint, msg.sender);
     }
 
+    /// @dev Records a verdict, or reverts if the producer already has one for this pool and draw.
     function _judgeOnce(Ceremony memory ceremony, ProducerId atFault) private {
         bytes32 judgement = keccak256(abi.encode(ceremony.poolId, ceremony.drawId, atFault));
         if (_judged[judgement]) revert AlreadyJudged(atFault);

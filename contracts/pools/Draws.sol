@@ -12,31 +12,33 @@ import {Addresses, Chain, Parameters} from "../types/Parameters.sol";
 import {ProvenState} from "../types/Proofs.sol";
 import {BeaconReader} from "./BeaconReader.sol";
 
-/// @title The queue of draws
-/// @dev A draw keeps all that its outcome follows from, but for its seed: its time and the length of the producers'
-///      list. Eligible producers keep their indices until the draw is done.
+/// @title The first-in, first-out queue of draws
+/// @notice Who is drawn depends neither on the caller nor on how the draw is split into calls.
+/// @dev A request fixes its timestamp and the length of the producers' list, and `ProducerList` keeps the eligible
+///      entries unchanged while the draw is open. The only later input is the RANDAO mix.
 abstract contract Draws is IDraws, BeaconReader {
     using BeaconStates for ProvenState;
 
-    /// @dev One storage slot.
+    /// @dev The progress of the queue. One storage slot.
     struct Queue {
-        uint32 requested; // number of the last draw
-        uint32 done; // draws up to this number are done
-        uint32 seedEpoch; // `_mix` is the seed of draws that asked for this epoch
-        uint32 walked; // entries of the list that the oldest open draw has looked at, if it is paused
+        uint32 requested; // id of the latest requested draw
+        uint32 done; // id of the latest filled or cancelled draw
+        uint32 seedEpoch; // the `_firstSeedEpoch` of the draws that `_mix` is stored for
+        uint32 walked; // list entries that the oldest open draw has examined in earlier calls
     }
 
-    /// @dev Entries that each draw adds to the ones it looks at, when `maxSteps` is counted down.
+    /// @dev What completing a draw costs of `maxSteps`, in addition to the list entries that it examined.
     uint256 private constant STEPS_PER_DRAW = 4;
 
     IProducers internal immutable PRODUCERS;
     IPayroll private immutable PAYROLL;
-    uint256 private immutable SEED_DELAY;
-    uint64 private immutable VECTOR_LENGTH;
+    uint256 private immutable SEED_DELAY; // epochs
+    uint64 private immutable VECTOR_LENGTH; // the chain's EPOCHS_PER_HISTORICAL_VECTOR
 
     Queue private _queue;
+    /// @dev The proven RANDAO mix for the remaining draws of `Queue.seedEpoch`.
     bytes32 private _mix;
-    /// @dev Found by the oldest open draw, if it is paused.
+    /// @dev The producers that the oldest open draw has found in earlier calls.
     ProducerId[] private _found;
     mapping(uint256 drawId => Draw) private _draws;
 
@@ -63,7 +65,8 @@ abstract contract Draws is IDraws, BeaconReader {
             maxSteps = Math.saturatingSub(maxSteps, walked + STEPS_PER_DRAW);
             isMore = queue.done < queue.requested && _firstSeedEpoch(_draws[queue.done + 1]) == firstEpoch;
         }
-        // Nobody can prove another mix for the draws of this epoch that are left.
+        // Store the mix for the remaining draws of this epoch, so that they use the same one even after the beacon
+        // state has overwritten it.
         if (isMore && queue.seedEpoch != firstEpoch) (_mix, queue.seedEpoch) = (mix, uint32(firstEpoch));
         _queue = queue;
     }
@@ -106,23 +109,24 @@ abstract contract Draws is IDraws, BeaconReader {
     /// @dev Returns whether the pool still waits for its draw.
     function _isDrawing(PoolId poolId) internal view virtual returns (bool);
 
-    /// @dev Takes the producers that a draw has found. Returns the first ones: the cluster.
+    /// @dev Stores the first `clusterSize` of the `found` producers as the pool's next cluster, and returns them.
     function _fill(
         PoolId poolId,
         uint256 drawId,
         ProducerId[] memory found
     ) internal virtual returns (ProducerId[] memory);
 
-    /// @dev Gives up a pool whose draw found too few producers.
+    /// @dev Expires or retires a pool whose draw found too few eligible producers.
     function _cancel(PoolId poolId) internal virtual;
 
-    /// @dev Goes on with a draw until it is done, or has looked at `max` entries. Returns how many it has looked at.
+    /// @dev Advances the oldest open draw by at most `max` list entries, and returns how many it examined. Updates
+    ///      `queue` in memory, and the caller must store it.
     function _advance(Queue memory queue, bytes32 mix, Draw memory current, uint256 max) private returns (uint256) {
         uint256 drawId = queue.done + 1;
         uint256 start = queue.walked;
         bool isWanted = _isDrawing(current.poolId);
         uint256 end = isWanted ? start + Math.min(max, current.listLength - start) : start;
-        // Draws with the same mix are independent of each other.
+        // Hashing in the draw id makes draws with the same mix independent.
         (ProducerId[] memory found, uint256 walked) = _walk(keccak256(abi.encode(mix, drawId)), current, start, end);
         if (isWanted && found.length < current.needed && walked < current.listLength) {
             for (uint256 i = _found.length; i < found.length; ++i) {
@@ -138,14 +142,15 @@ abstract contract Draws is IDraws, BeaconReader {
             emit DrawFilled(drawId, current.poolId, _fill(current.poolId, drawId, found));
             PAYROLL.rewardUpkeep(IPayroll.Upkeep.Draw, msg.sender);
         } else {
-            // Anybody can request a cancelled draw again and again, so it earns nothing.
+            // A cancelled draw earns no upkeep pay, because anybody could request failing draws repeatedly.
             emit DrawCancelled(drawId, current.poolId, found.length);
             if (isWanted) _cancel(current.poolId);
         }
         return walked - start;
     }
 
-    /// @dev Returns all that a draw has found when it has looked at the entries before `end`, or at enough of them.
+    /// @dev Examines the steps from `start` to before `end`, or until enough producers are found. Returns all that were
+    ///      found, including those of earlier calls, and the step at which to resume.
     function _walk(
         bytes32 seed,
         Draw memory current,
@@ -163,7 +168,8 @@ abstract contract Draws is IDraws, BeaconReader {
         }
     }
 
-    /// @dev Proves the mix of `epoch`, and that it is final. So no deadline begins while the chain does not finalize.
+    /// @dev Verifies the RANDAO mix of `epoch`, and that it is finalized. A rotation's deadline counts from its draw,
+    ///      and so does not start while the chain fails to finalize the seed.
     function _proveMix(uint256 epoch, SeedProof calldata proof) private returns (bytes32) {
         (ProvenState memory opened, ) = _stateAt(proof.timestamp, proof.state);
         opened.verifyRandaoMix(uint64(epoch), proof.randao, uint64(SLOTS_PER_EPOCH), VECTOR_LENGTH);
@@ -178,9 +184,9 @@ abstract contract Draws is IDraws, BeaconReader {
         return current.epoch + SEED_DELAY + 1;
     }
 
-    /// @dev Returns the epoch whose mix is the seed. The beacon chain forgets a mix after `VECTOR_LENGTH` epochs. The
-    ///      mix that replaces it replaces it here too. The epoch follows from the time alone, so nobody can choose
-    ///      between both.
+    /// @dev Returns the epoch whose mix seeds a draw now. The beacon state overwrites a mix after `VECTOR_LENGTH`
+    ///      epochs, and a draw that is still unproven then takes the replacement. At any time only one epoch is
+    ///      accepted, so the caller has no choice.
     function _seedEpoch(uint256 firstEpoch) private view returns (uint256) {
         return firstEpoch + (Math.saturatingSub(_epoch(), firstEpoch) / VECTOR_LENGTH) * VECTOR_LENGTH;
     }

@@ -9,22 +9,25 @@ import {Permutation} from "../libraries/Permutation.sol";
 import {ProducerId} from "../types/Ids.sol";
 import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 
-/// @title The list of producers that draws walk
+/// @title The list from which clusters are drawn
+/// @notice No registration, check-in, departure or compaction changes the outcome of a draw that is already requested.
+///         Otherwise a producer could wait for the seed, and then move itself into or out of a cluster.
 /// @dev No open draw notices a change of the list, a check-in or a departure.
 abstract contract ProducerList is IProducers {
     using SafeCast for uint256;
 
+    /// @dev A stored producer. `IProducers.Producer` explains the fields of the same name.
     struct Record {
-        // One slot, which is all that a draw reads. The names are those of `Producer`.
+        // The first six fields share one storage slot, which is the only one that a draw reads.
         uint40 registered;
         uint40 checkedIn;
         uint40 eligibleFrom;
         uint40 leftAt;
-        uint32 index;
+        uint32 index; // position in `_list`
         bool isBondWithdrawn;
         address owner;
         address operator;
-        // The coordinates of the signing key have 48 bytes each. The first 16 of both share a slot.
+        // Each coordinate of the signing key has 48 bytes. The high 16 bytes of both share a slot.
         uint128 keyXHi;
         uint128 keyYHi;
         bytes32 keyXLo;
@@ -37,7 +40,7 @@ abstract contract ProducerList is IProducers {
 
     mapping(ProducerId producerId => Record) internal _records;
     ProducerId[] private _list;
-    /// @dev Producers that are gone and still have an entry in the list.
+    /// @dev A stack of producers whose bonds were withdrawn, and whose entries in `_list` can be reused or removed.
     ProducerId[] internal _vacant;
 
     constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) {
@@ -75,24 +78,25 @@ abstract contract ProducerList is IProducers {
                 found[count++] = producerId;
         }
         assembly ("memory-safe") {
-            // Shorter than it was allocated.
+            // Shrink the array to the entries that were filled.
             mstore(found, count)
         }
     }
 
-    /// @dev Returns the time from which no draw that is requested can take the producer. A producer that left in the
-    ///      block of a request can be drawn: leaving after it changes nothing.
+    /// @dev Returns the end (exclusive) of a producer's eligibility, as a timestamp. It stays eligible in the block in
+    ///      which it leaves, so that leaving cannot affect a draw requested earlier in that block.
     function _eligibleUntil(Record storage record) internal view returns (uint256 until) {
         (uint256 checkedIn, uint256 leftAt) = (record.checkedIn, record.leftAt);
         until = checkedIn == 0 ? 0 : checkedIn + CHECK_IN_VALIDITY;
         if (leftAt != 0 && leftAt < until) until = leftAt + 1;
     }
 
-    /// @dev Notes a check-in that is newer than the last.
+    /// @dev Stores a check-in, which must be newer than the last. If the last has expired, a new period of eligibility
+    ///      begins no earlier than the next block.
     function _recordCheckIn(Record storage record, uint256 timestamp) internal {
         uint256 gapStart = _eligibleUntil(record);
         if (gapStart <= block.timestamp) {
-            // The record can hold one stretch. An open draw may still need the one before.
+            // A record holds only one period of eligibility, and an open draw may still depend on the old one.
             uint256 requested = CLUSTERS.oldestRequest();
             if (requested < gapStart) revert DrawIsOpen(requested);
             if (record.eligibleFrom <= block.timestamp) record.eligibleFrom = uint40(block.timestamp + 1);
@@ -100,8 +104,8 @@ abstract contract ProducerList is IProducers {
         record.checkedIn = uint40(timestamp);
     }
 
-    /// @dev Returns an entry for a newcomer. It gets a vacant one only if no open draw can take the producer that had
-    ///      it. The newcomer is too young for all draws that are open now.
+    /// @dev Puts a new producer into the list, and returns its index. A vacant entry is reused only if no open draw can
+    ///      select its previous holder. The new producer is not eligible for any open draw either.
     function _assignIndex(ProducerId producerId) internal returns (uint32 index) {
         if (_vacant.length == 0 || CLUSTERS.oldestRequest() < _eligibleUntil(_records[_vacant[_vacant.length - 1]])) {
             _list.push(producerId);
@@ -111,7 +115,7 @@ abstract contract ProducerList is IProducers {
         _list[index] = producerId;
     }
 
-    /// @dev Returns the index of a producer that is gone. The caller gives it away or removes it.
+    /// @dev Pops a vacant entry, and returns its index. The caller must overwrite or remove it in `_list`.
     function _takeVacant() private returns (uint32 index) {
         index = _records[_vacant[_vacant.length - 1]].index;
         _vacant.pop();

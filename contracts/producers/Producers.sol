@@ -13,24 +13,28 @@ import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 import {Bonds} from "./Bonds.sol";
 import {ProducerList} from "./ProducerList.sol";
 
-/// @title Registry of producers, and of their bonds
-/// @dev An operator address and a signing key never change and serve one producer for ever: what they signed can be
-///      judged later, and never counts for somebody else. After the loss of a key the producer leaves.
+/// @title The registry of producers and their bonds
+/// @notice Anybody can register with the fixed bond. A bond is reduced only by a proven fault or together with all
+///         other bonds, and can be withdrawn only to its owner.
+/// @dev An operator address and a signing key belong to one producer forever, so an old signature can always be
+///      attributed. Keys cannot be replaced: a producer that loses one has to leave and register again.
 contract Producers is ProducerList, Bonds {
     bytes32 private constant POSSESSION_TYPEHASH = keccak256(
         "ProofOfPossession(address owner,address operator,bytes signingKey)"
     );
     bytes32 private constant CHECK_IN_TYPEHASH = keccak256("CheckIn(uint256 timestamp)");
-    uint256 private constant MAX_PEER_ADDRESS = 256;
-    /// @dev The part of a bond that `addBond` takes beyond it.
+    uint256 private constant MAX_PEER_ADDRESS = 256; // bytes
+    /// @dev `addBond` accepts up to `BOND / SLACK_DIVISOR` more than is missing.
     uint256 private constant SLACK_DIVISOR = 100;
+    /// @dev A producer cannot check in while its outstanding penalties exceed `BOND / MAX_PENALTIES_DIVISOR`.
+    uint256 private constant MAX_PENALTIES_DIVISOR = 2;
 
-    uint256 private immutable BOND;
+    uint256 private immutable BOND; // wei
     uint256 private immutable ACTIVATION_DELAY; // seconds
     uint256 private immutable UNBONDING_PERIOD; // seconds
 
     uint32 private _lastId;
-    /// @dev Producers that have not left.
+    /// @dev The number of producers that have not left.
     uint32 private _activeCount;
     mapping(address operator => ProducerId) private _byOperator;
     mapping(bytes32 keyHash => bool) private _isKeyTaken;
@@ -52,7 +56,7 @@ contract Producers is ProducerList, Bonds {
         _;
     }
 
-    // Coming and going
+    // Life cycle of a producer
 
     /// @inheritdoc IProducers
     function register(
@@ -94,7 +98,7 @@ contract Producers is ProducerList, Bonds {
             if (ProducerId.unwrap(producerId) == 0) revert UnknownOperator(signer);
             Record storage record = _activeRecord(producerId);
             (, uint256 penalties) = _bondState(producerId);
-            if (penalties > BOND / 2) revert PenaltiesTooHigh(producerId, penalties);
+            if (penalties > BOND / MAX_PENALTIES_DIVISOR) revert PenaltiesTooHigh(producerId, penalties);
             if (timestamp <= record.checkedIn) continue;
             _recordCheckIn(record, timestamp);
             emit CheckedIn(producerId, timestamp);
@@ -127,7 +131,7 @@ contract Producers is ProducerList, Bonds {
     function withdrawBond(ProducerId producerId) external returns (uint256 shares) {
         Record storage record = _existingRecord(producerId);
         if (record.isBondWithdrawn) revert HasLeft(producerId, record.leftAt);
-        // After the end of the network there is nothing left to answer for.
+        // After the wind-down no further loss or penalty is booked, so there is no reason to wait.
         if (!STAKING_POOL.isWoundDown()) _requireUnlocked(producerId, record);
         else if (record.leftAt == 0) _leave(producerId, record);
         record.isBondWithdrawn = true;
@@ -176,7 +180,7 @@ contract Producers is ProducerList, Bonds {
 
     /// @inheritdoc IProducers
     function mayHaveEligible(uint256 count) external view returns (bool) {
-        // Ids rise with the time of registration.
+        // Ids follow the order of registration, so if producer `count` is old enough, all before it are too.
         return
             _activeCount >= count &&
             _records[ProducerId.wrap(uint32(count))].registered + ACTIVATION_DELAY <= block.timestamp;
@@ -221,23 +225,27 @@ contract Producers is ProducerList, Bonds {
 
     // Internals
 
+    /// @dev Returns a producer's record, or reverts with `UnknownProducer`.
     function _existingRecord(ProducerId producerId) private view returns (Record storage record) {
         record = _records[producerId];
         if (record.owner == address(0)) revert UnknownProducer(producerId);
     }
 
-    /// @dev Returns a producer that has not left.
+    /// @dev Returns a producer's record, or reverts if it is unknown or has left.
     function _activeRecord(ProducerId producerId) private view returns (Record storage record) {
         record = _existingRecord(producerId);
         if (record.leftAt != 0) revert HasLeft(producerId, record.leftAt);
     }
 
+    /// @dev Unpacks the stored signing key into the encoding of EIP-2537.
     function _signingKey(Record storage record) private view returns (G1Point memory key) {
         (uint256 xHi, uint256 yHi) = (record.keyXHi, record.keyYHi);
         (key.xHi, key.xLo, key.yHi, key.yLo) = (bytes32(xHi), record.keyXLo, bytes32(yHi), record.keyYLo);
     }
 
-    /// @dev Without the proof of possession, somebody could choose a key that cancels others in a sum of keys.
+    /// @dev Checks that both keys are unused, reserves the signing key, and verifies its proof of possession. That
+    ///      proof prevents a rogue-key attack, in which a crafted key cancels the others in an aggregate.
+    /// @return digest The EIP-712 digest of the registration, which the operator key must sign too.
     function _takeKey(
         address owner,
         address operator,
@@ -260,6 +268,8 @@ contract Producers is ProducerList, Bonds {
         record.peerAddress = peerAddress;
     }
 
+    /// @dev Reverts unless the unbonding period is over. A slashing pause keeps all bonds in for the loss that is to
+    ///      come.
     function _requireUnlocked(ProducerId producerId, Record storage record) private view {
         if (record.leftAt == 0) revert HasNotLeft(producerId);
         if (block.timestamp < record.leftAt + UNBONDING_PERIOD)

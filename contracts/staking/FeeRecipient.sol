@@ -5,7 +5,8 @@ import {IFeeRecipient} from "../interfaces/IFeeRecipient.sol";
 import {nonZero} from "../types/NonZero.sol";
 import {Addresses} from "../types/Parameters.sol";
 
-/// @title What the blocks of all pools earn
+/// @title Collects the execution rewards of all pools
+/// @notice ETH can leave only to the staking pool, and its sender gets nothing in return.
 contract FeeRecipient is IFeeRecipient {
     address private immutable STAKING_POOL;
 
@@ -13,7 +14,7 @@ contract FeeRecipient is IFeeRecipient {
         STAKING_POOL = nonZero(addresses.stakingPool);
     }
 
-    /// @notice Takes the payment of a builder.
+    /// @notice Accepts ETH from anybody, because builders pay by plain transfers.
     receive() external payable {}
 
     /// @inheritdoc IFeeRecipient

@@ -14,52 +14,59 @@ import {PoolId} from "../types/Ids.sol";
 import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 import {TermPay} from "./TermPay.sol";
 
-/// @title The payroll
-/// @dev Amounts are bETH shares, so unclaimed pay earns like any stake.
+/// @title Distributes the protocol fee and the CDT emission
+/// @notice Holds the pay of clusters and keepers until they claim it. It never owes more bETH shares than it holds, and
+///         CDT accrues at no more than `cdtEmission` a year.
+/// @dev Amounts are bETH shares, so unclaimed pay earns rewards and bears losses. Pools accrue pay through
+///      reward-per-weight accumulators (`Earnings`), so distributing a fee needs no loop over pools.
 contract Payroll is IPayroll, TermPay {
     using SafeCast for uint256;
     using SafeERC20 for ICdt;
 
-    /// @dev One storage slot.
+    /// @dev The bETH shares that are accounted for. One storage slot.
     struct Funds {
-        uint128 booked; // all shares here that were shared out or set aside. More than that is a new fee
-        uint128 upkeep; // set aside for upkeep
+        uint128 booked; // all shares that are owed or set aside. Any balance above this counts as new fee
+        uint128 upkeep; // the upkeep fund, which is a part of `booked`
     }
 
-    /// @dev One storage slot.
+    /// @dev The state of the distribution to pools, and of the upkeep auction. One storage slot.
     struct Accrual {
-        uint104 rest; // shares that could not be shared out: no pool earned, or a few wei were left
-        uint40 weight; // of all pools that earn
-        uint40 since; // timestamp up to which `Earnings.cdt` is right
+        uint104 rest; // shares carried over to the next distribution, from rounding or because no pool was earning
+        uint40 weight; // the total weight of all earning pools
+        uint40 since; // timestamp of the last checkpoint of `Earnings.cdt`
         uint40 auctionFrom; // timestamp from which the price of a balance proof rises
-        uint32 lastPaid; // the last balance proof that was paid
+        uint32 lastPaid; // snapshot id of the last paid balance proof
     }
 
-    /// @dev Sums of what one unit of weight has earned from the deployment on. One storage slot.
+    /// @dev The cumulative bETH shares and CDT per unit of weight, since the deployment. One storage slot.
     struct Earnings {
         uint128 shares;
         uint128 cdt;
     }
 
-    /// @dev One storage slot. While the pool earns, the sums are those of `Earnings` at the start of its term.
-    ///      Afterwards they are its pay.
+    /// @dev A pool's account, in one storage slot. While `weight` is not 0, `shares` and `cdt` are a checkpoint of
+    ///      `Earnings` from the start of the term. Once the pool has stopped, they are the pay of its last term.
     struct Account {
         uint112 shares;
         uint112 cdt;
-        uint32 weight; // 0: the pool does not earn
+        uint32 weight; // the balance at the start of the term in `UNIT`s, or 0 if the pool is not earning
     }
 
-    /// @dev One storage slot.
+    /// @dev An entry in the linked list of balance proofs that ended an auction at a price above 0. One storage slot.
     struct PaidProof {
-        uint128 price; // of a part
-        uint32 previous;
+        uint128 price; // bETH shares per part
+        uint32 previous; // snapshot id of the previous paid balance proof, or 0
     }
 
     uint256 private constant BASIS_POINTS = 10_000;
     /// @dev The ETH (wei) in one unit of weight.
     uint256 private constant UNIT = 0.001 ether;
+    /// @dev Each auction passes a quarter of the unspent upkeep fund on to the pools. The rest stays, because balance
+    ///      proofs that bring no fee have to be paid too.
+    uint128 private constant SPARE_UPKEEP_DIVISOR = 4;
 
-    // Upkeep is paid in parts. One part pays for the proof of one pool (docs/gas.md).
+    // The parts that each upkeep call earns, roughly in proportion to its gas (docs/gas.md). Proving one pool's balance
+    // earns one part.
     uint256 private constant SNAPSHOT_AND_LAST_CALL = 28;
     uint256 private constant DRAW = 30;
     uint256 private constant KEY = 37;
@@ -71,10 +78,11 @@ contract Payroll is IPayroll, TermPay {
     address private immutable ACCOUNTING;
     ICdt private immutable CDT;
     ICdtStaking private immutable CDT_STAKING;
-    uint256 private immutable COMMISSION;
-    uint256 private immutable MAX_UPKEEP;
+    uint256 private immutable COMMISSION; // basis points of the fee
+    uint256 private immutable MAX_UPKEEP; // basis points of the fee
     uint256 private immutable BALANCE_PROOF_INTERVAL; // seconds
-    uint256 private immutable CDT_EMISSION;
+    uint256 private immutable CDT_EMISSION; // CDT per year
+    /// @dev CDT is divided by at least this weight, so a smaller network gets only a fraction of the emission.
     uint256 private immutable NOMINAL_WEIGHT;
 
     Funds private _funds;
@@ -82,7 +90,7 @@ contract Payroll is IPayroll, TermPay {
     Earnings private _earnings;
     mapping(PoolId poolId => Account) private _accounts;
     mapping(uint256 snapshotId => PaidProof) private _paidProofs;
-    /// @dev Pools that somebody proved for a balance proof that somebody else completed.
+    /// @dev The pools proven in calls other than the last. Their price is unknown until the balance proof completes.
     mapping(uint256 snapshotId => mapping(address prover => uint256 pools)) private _proven;
     mapping(address keeper => uint256 shares) private _unclaimed;
 
@@ -113,7 +121,7 @@ contract Payroll is IPayroll, TermPay {
         _unclaimed[msg.sender] = 0;
         for (uint256 i = 0; i < snapshotIds.length; ++i) {
             uint256 price = _paidProofs[snapshotIds[i]].price;
-            // The balance proof may still be completed, and paid.
+            // Keep the record, because this balance proof may still complete and be paid.
             if (price == 0) continue;
             shares += price * _proven[snapshotIds[i]][msg.sender];
             _proven[snapshotIds[i]][msg.sender] = 0;
@@ -149,7 +157,7 @@ contract Payroll is IPayroll, TermPay {
         uint256 fee = STAKING_POOL.sharesOf(address(this)) - funds.booked;
         uint256 lockers = _lockersPart(fee);
         uint256 upkeep = (fee * MAX_UPKEEP) / BASIS_POINTS;
-        // The balance proof is paid before its own fee is added. So its maker knows the price beforehand.
+        // Pay for the proof before its own fee enters the upkeep fund, so that the prover knows the price in advance.
         uint256 left = accrual.rest + fee - lockers - upkeep + _payBalanceProof(funds, accrual, proof);
         funds.booked += uint128(fee - lockers);
         funds.upkeep += uint128(upkeep);
@@ -164,7 +172,7 @@ contract Payroll is IPayroll, TermPay {
         CDT_STAKING.receiveFee();
     }
 
-    // The end
+    // Wind-down
 
     /// @inheritdoc IPayroll
     function burnUnpaid(PoolId[] calldata poolIds) external returns (uint256 shares) {
@@ -175,7 +183,7 @@ contract Payroll is IPayroll, TermPay {
         }
         _returnToFee(_funds.upkeep + _accrual.rest);
         (_funds.upkeep, _accrual.rest) = (0, 0);
-        // Whatever they are worth.
+        // Burn all unbooked shares. The amount in wei is effectively unlimited, so the number of shares decides.
         return STAKING_POOL.burnToReserve(type(uint128).max, STAKING_POOL.sharesOf(address(this)) - _funds.booked);
     }
 
@@ -208,7 +216,7 @@ contract Payroll is IPayroll, TermPay {
             snapshotId = _paidProofs[snapshotId].previous;
         }
         assembly ("memory-safe") {
-            // Only those that were found.
+            // Shrink the array to the entries that were filled.
             mstore(snapshotIds, found)
         }
     }
@@ -233,7 +241,7 @@ contract Payroll is IPayroll, TermPay {
     /// @inheritdoc TermPay
     function _release(PoolId poolId, uint256 weight) internal override returns (uint256 shares, uint256 cdt) {
         (shares, cdt) = earned(poolId);
-        // The CDT so far is stored before the weight of all pools changes.
+        // Checkpoint the CDT accumulator first, because its rate depends on the total weight.
         Earnings memory current = _currentEarnings();
         _earnings = current;
         uint32 units = ((weight * 1 gwei) / UNIT).toUint32();
@@ -282,14 +290,15 @@ contract Payroll is IPayroll, TermPay {
 
     // Internals
 
-    /// @dev Returns the lockers' shares of a fee: their full part times the part of all CDT that is locked, rounded
-    ///      down. The pools get the rest.
+    /// @dev Returns the bETH shares of a fee that go to CDT lockers: the part outside the commission, times the locked
+    ///      fraction of the CDT supply, rounded down. Returns 0 while `CdtStaking` has no weight to divide by.
     function _lockersPart(uint256 fee) private view returns (uint256) {
         if (CDT_STAKING.coinSeconds() == 0) return 0;
         return Math.mulDiv(fee - (fee * COMMISSION) / BASIS_POINTS, CDT_STAKING.totalLocked(), CDT.totalSupply());
     }
 
-    /// @dev Returns the price of one part. It rises from 0 for one `BALANCE_PROOF_INTERVAL`.
+    /// @dev Returns the bETH shares per part. The price rises linearly from 0 at `auctionFrom`, until `parts` cost the
+    ///      whole upkeep fund one `BALANCE_PROOF_INTERVAL` later.
     function _price(
         Funds memory funds,
         Accrual memory accrual,
@@ -300,10 +309,10 @@ contract Payroll is IPayroll, TermPay {
         return (funds.upkeep * Math.min(late, BALANCE_PROOF_INTERVAL)) / BALANCE_PROOF_INTERVAL / parts;
     }
 
-    /// @dev Ends the auction if it has begun. Earlier balance proofs change nothing. Otherwise balance proofs for
-    ///      withdrawals would put it off for ever, and a bot could freeze a high price.
-    /// @return spare Shares that upkeep does not need. They go to the pools little by little: some balance proofs bring
-    ///         no fee, and have to be paid too.
+    /// @dev Ends the auction and credits the prover, if the snapshot is later than `auctionFrom`. An earlier proof is
+    ///      unpaid and leaves the auction alone. If it restarted the auction, frequent proofs could postpone that
+    ///      forever, and so lock in a high price for other upkeep. The caller must store `funds` and `accrual`.
+    /// @return spare The bETH shares that move from the upkeep fund to the pools.
     function _payBalanceProof(
         Funds memory funds,
         Accrual memory accrual,
@@ -319,11 +328,12 @@ contract Payroll is IPayroll, TermPay {
             funds.upkeep -= uint128(price * parts);
             emit BalanceProofPaid(proof.snapshotId, price, parts);
         }
-        spare = funds.upkeep / 4;
+        spare = funds.upkeep / SPARE_UPKEEP_DIVISOR;
         funds.upkeep -= uint128(spare);
         accrual.auctionFrom = uint40(proof.timestamp + BALANCE_PROOF_INTERVAL);
     }
 
+    /// @dev Returns the accumulators, including the CDT accrued since the last checkpoint.
     function _currentEarnings() private view returns (Earnings memory current) {
         current = _earnings;
         uint256 sharers = Math.max(_accrual.weight, NOMINAL_WEIGHT);

@@ -18,10 +18,12 @@ import {Addresses, Chain, Parameters} from "../types/Parameters.sol";
 import {Pool, PoolStage} from "../types/Pool.sol";
 import {ProvenState} from "../types/Proofs.sol";
 
-/// @title The pay of terms
-/// @dev The payroll holds the money. This part of it says whose it is.
+/// @title Measures each term, and splits its pay among the cluster's members
+/// @notice A term's pay is distributed at most once. Members sign only how it is split, and no member can get more than
+///         an equal part. Balance losses cost a member at most `poolPenalty` per seat.
+/// @dev `Payroll` inherits this contract, holds the funds, and implements the hooks that move them.
 abstract contract TermPay is ITermPay, BeaconReader {
-    /// @dev One storage slot.
+    /// @dev A producer's unclaimed bETH shares and CDT. One storage slot.
     struct Pay {
         uint128 shares;
         uint128 cdt;
@@ -30,11 +32,12 @@ abstract contract TermPay is ITermPay, BeaconReader {
     bytes32 private constant PARTICIPATION_TYPEHASH = keccak256(
         "Participation(uint32 poolId,uint32 termStart,uint16[] participation)"
     );
-    uint256 private constant FULL_PARTICIPATION = 10_000;
-    /// @dev A term pays at most this part of the growth of its balance.
+    uint256 private constant FULL_PARTICIPATION = 10_000; // basis points
+    /// @dev A term's pay in bETH is capped at the growth of the pool's balance divided by this.
     uint256 private constant GROWTH_DIVISOR = 8;
-    /// @dev A term earns all its CDT if its balance grows by this part in each epoch. That is 1.4 % a year, about half
-    ///      of what a good validator earned in 2026.
+    /// @dev A term earns its full CDT if the balance grows by 1 / `CDT_GROWTH_DIVISOR` per epoch, and proportionally
+    ///      less below that. It is 1.4 % a year, about half of what a good validator earned in 2026. If Ethereum's
+    ///      issuance falls far enough, even a perfect cluster earns less than the full CDT.
     uint256 private constant CDT_GROWTH_DIVISOR = 6_000_000;
 
     IStakingPool internal immutable STAKING_POOL;
@@ -43,9 +46,9 @@ abstract contract TermPay is ITermPay, BeaconReader {
     IClusters internal immutable CLUSTERS;
     address internal immutable CEREMONIES;
     IProducers private immutable PRODUCERS;
-    uint256 private immutable MAX_PROOF_AGE;
-    uint256 private immutable DEADLINE;
-    uint256 private immutable POOL_PENALTY;
+    uint256 private immutable MAX_PROOF_AGE; // epochs
+    uint256 private immutable DEADLINE; // epochs
+    uint256 private immutable POOL_PENALTY; // wei
 
     mapping(PoolId poolId => Baseline) private _baselines;
     mapping(ProducerId producerId => Pay) private _pay;
@@ -93,7 +96,7 @@ abstract contract TermPay is ITermPay, BeaconReader {
             epoch
         );
         _returnToFee(excess);
-        // The next cluster has paid nothing.
+        // The cap on penalties is per seat, so it starts afresh for the next cluster.
         _baselines[poolId].penalties = 0;
         _share(poolId, participation, shares, cdt);
     }
@@ -132,7 +135,7 @@ abstract contract TermPay is ITermPay, BeaconReader {
     function claimPay(ProducerId producerId) external returns (uint256 shares, uint256 cdt) {
         (shares, cdt) = claimablePay(producerId);
         if (shares == 0 && cdt == 0) return (0, 0);
-        // One share stays: a slot that is never empty makes the end of each term cheaper.
+        // One share (about 1 wei) stays behind, so that the next credit writes to a non-zero slot, which is cheaper.
         _pay[producerId] = Pay({shares: uint128(_pay[producerId].shares - shares), cdt: 0});
         address owner = PRODUCERS.producer(producerId).owner;
         emit PayClaimed(producerId, owner, shares, cdt);
@@ -150,26 +153,28 @@ abstract contract TermPay is ITermPay, BeaconReader {
         return _baselines[poolId];
     }
 
-    // The money, which the payroll keeps
+    // Hooks that `Payroll` implements
 
-    /// @dev Takes what a pool has earned since the last call. From now on it earns by `weight` (gwei).
+    /// @dev Empties a pool's account, and returns the bETH shares and CDT in it. The caller must dispose of the shares.
+    /// @param weight The balance (gwei) by which the pool accrues pay from now on. 0 stops the accrual.
     function _release(PoolId poolId, uint256 weight) internal virtual returns (uint256 shares, uint256 cdt);
-    /// @dev Keeps released pay for a pool that earns no more, until it is released again.
+    /// @dev Puts released pay back into the account of a stopped pool, until the next `_release`.
     function _hold(PoolId poolId, uint256 shares, uint256 cdt) internal virtual;
-    /// @dev Makes released shares a new fee. Only for what exceeds the cap by growth: a lucky block's fee is then paid
-    ///      over several terms, and no cluster gets more than its own cap.
+    /// @dev Adds released shares to the next fee distribution. Used for pay above the cap by growth: the fee of a lucky
+    ///      block is then paid over several terms, and no cluster exceeds its own cap.
     function _returnToFee(uint256 shares) internal virtual;
-    /// @dev Burns released shares into the reserve. As a new fee, they would come back to the same producers in a small
-    ///      network.
+    /// @dev Burns released shares into the reserve. If they were added to the next fee instead, a small network would
+    ///      pay them back to the producers that forfeited them.
     function _forfeit(uint256 shares) internal virtual;
-    /// @dev Mints CDT that members can claim.
+    /// @dev Mints CDT to this contract, for members to claim.
     function _mintCdt(uint256 amount) internal virtual;
-    /// @dev Sends released shares, and minted CDT.
+    /// @dev Transfers claimed bETH shares and CDT.
     function _payOut(address to, uint256 shares, uint256 cdt) internal virtual;
 
     // Internals
 
-    /// @dev Ends a term of a pool that goes on earning. Its next term starts from this balance.
+    /// @dev Measures a term of a pool that keeps earning. `balance` (gwei) becomes the next term's baseline and weight.
+    ///      Its `epoch` must be recent, so that an old state cannot hide a loss. Returns the same as `_measure`.
     function _rollOver(
         PoolId poolId,
         uint64 balance,
@@ -180,8 +185,11 @@ abstract contract TermPay is ITermPay, BeaconReader {
         return _measure(poolId, BalanceReading(balance, epoch, false, false), balance);
     }
 
-    /// @dev Returns what a term has earned, by the growth of its balance. Penalizes a balance loss. Neither rule
-    ///      applies if ETH that was asked back may have left between the two proofs.
+    /// @dev Releases a term's pay, caps it by the growth of the balance, and penalizes a balance loss. Neither rule
+    ///      applies if a requested withdrawal may have left the pool since the baseline, because two balances cannot
+    ///      tell a withdrawal from a loss.
+    /// @param reading The balance at the end of the term, which becomes the new baseline.
+    /// @param nextWeight The balance (gwei) by which the pool accrues pay from now on.
     /// @return shares bETH shares for the members.
     /// @return cdt CDT for the members.
     /// @return excess Released shares above the cap, which the caller disposes of.
@@ -202,7 +210,8 @@ abstract contract TermPay is ITermPay, BeaconReader {
             uint256 growth = Math.saturatingSub(reading.balance, before.balance) * 1 gwei;
             excess = Math.saturatingSub(shares, STAKING_POOL.getSharesByPooledEth(growth / GROWTH_DIVISOR));
             shares -= excess;
-            // Execution rewards and gifts raise `shares`, so CDT has a measure of its own.
+            // CDT is scaled by growth alone, and not by the cut in `shares`, which execution rewards and donations can
+            // inflate. `enough` is the growth (wei) that earns the full CDT.
             uint256 enough =
                 (Math.saturatingSub(reading.epoch, before.epoch) * before.balance * 1 gwei) / CDT_GROWTH_DIVISOR + 1;
             if (growth < enough) cdt = (cdt * growth) / enough;
@@ -212,8 +221,8 @@ abstract contract TermPay is ITermPay, BeaconReader {
         emit TermMeasured(poolId, before.balance, reading.balance, shares, cdt);
     }
 
-    /// @dev Penalizes all members a balance loss (gwei) in equal parts. A cluster that has missed its deadline is
-    ///      measured twice, and its members pay at most `poolPenalty` each for both.
+    /// @dev Charges a balance loss (gwei) to the members in equal parts, rounded up. A cluster that missed its deadline
+    ///      is measured twice, so the cap of `poolPenalty` per member applies to the sum.
     function _penalizeBalanceLoss(PoolId poolId, uint256 loss) private {
         ProducerId[] memory members = CLUSTERS.getMembers(poolId);
         uint256 each = Math.min(
@@ -224,13 +233,15 @@ abstract contract TermPay is ITermPay, BeaconReader {
         PRODUCERS.penalize(members, each, IProducers.Fault.BalanceLoss);
     }
 
-    /// @dev Takes the pay of the last term of a pool that has stopped.
+    /// @dev Removes and returns the pay held for a stopped pool's last term. Reverts if there is none.
     function _lastPay(PoolId poolId) private returns (uint256 shares, uint256 cdt) {
         if (_baselines[poolId].stopped != 0) (shares, cdt) = _release(poolId, 0);
         if (shares == 0 && cdt == 0) revert NoLastPay(poolId);
     }
 
-    /// @dev Pays each member its participation times its part. The rest is forfeited.
+    /// @dev Verifies the signatures, and credits each member an equal part of the pay, scaled by its participation. The
+    ///      remaining shares are forfeited and the remaining CDT is not minted, so understating a member's
+    ///      participation does not raise the others' pay.
     function _share(PoolId poolId, Participation calldata signed, uint256 shares, uint256 cdt) private {
         (ProducerId[] memory members, uint256 termStart) = _verifyParticipation(poolId, signed);
         uint256 returned = shares;
@@ -254,6 +265,8 @@ abstract contract TermPay is ITermPay, BeaconReader {
         _mintCdt(minted);
     }
 
+    /// @dev Reverts unless t current members have signed the participation. `termStart` prevents a replay in another
+    ///      term.
     function _verifyParticipation(
         PoolId poolId,
         Participation calldata signed

@@ -12,11 +12,14 @@ import {IWindDown} from "../interfaces/IWindDown.sol";
 import {IWithdrawalQueue} from "../interfaces/IWithdrawalQueue.sol";
 import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 
-/// @title The end of the network
-/// @dev The owner of a part of all shares gets that part of all ETH that ever arrives.
+/// @title The last resort if balance proofs or withdrawals stop working
+/// @notice After the wind-down, holders redeem their bETH without any proof. Each share gets the same fraction of all
+///         ETH that is in the staking pool or reaches it later, so redeeming early gains nothing.
+/// @dev Redeemed shares are held here and not burned. No shares are minted after the wind-down, so a holder's
+///      entitlement never falls below what it was already paid.
 contract WindDown is IWindDown {
-    /// @dev Before the first pool deposits, balance proofs earn nobody anything, so months may lie between them. Then
-    ///      the end takes this many times as long: a year on mainnet.
+    /// @dev Until the first pool deposits there are no rewards to pay for balance proofs, so long gaps are normal.
+    ///      `windDownAfter` is then multiplied by this, which gives about a year on mainnet.
     uint256 private constant NO_POOLS_MULTIPLIER = 13;
 
     IStakingPool private immutable STAKING_POOL;
@@ -28,9 +31,11 @@ contract WindDown is IWindDown {
     uint256 private immutable WIND_DOWN_AFTER; // seconds
     uint256 private immutable UNPAID_AFTER; // seconds
 
-    /// @dev Wei that have arrived here so far.
+    /// @dev The cumulative ETH (wei) swept from the staking pool.
     uint256 private _totalReceived;
+    /// @dev The bETH shares that each holder has handed in.
     mapping(address owner => uint256 shares) private _surrendered;
+    /// @dev The cumulative ETH (wei) paid to each holder.
     mapping(address owner => uint256 amount) private _paid;
 
     constructor(Addresses memory addresses, Chain memory chain, Parameters memory parameters) {
@@ -44,7 +49,8 @@ contract WindDown is IWindDown {
         UNPAID_AFTER = toSeconds(chain, parameters.unpaidAfter);
     }
 
-    /// @notice Takes the ETH of the staking pool.
+    /// @notice Receives the ETH of `StakingPool.sweep`. ETH from any other sender is not counted, and cannot be
+    ///         recovered.
     receive() external payable {
         if (msg.sender == address(STAKING_POOL)) _totalReceived += msg.value;
     }
@@ -63,6 +69,7 @@ contract WindDown is IWindDown {
         STAKING_POOL.sweep();
         _surrendered[msg.sender] += STAKING_POOL.surrender(msg.sender);
         amount = _due(msg.sender, _surrendered[msg.sender], _totalReceived);
+        // Record the payment before sending it, because the receiver can reenter.
         _paid[msg.sender] += amount;
         emit Redeemed(msg.sender, amount);
         (bool success, ) = msg.sender.call{value: amount}("");
@@ -75,7 +82,7 @@ contract WindDown is IWindDown {
         uint256 wait = firstDeposit == 0 ? NO_POOLS_MULTIPLIER * WIND_DOWN_AFTER : WIND_DOWN_AFTER;
         timestamp = Math.max(firstDeposit, STAKING_POOL.lastProofAt()) + wait;
         uint256 requested = WITHDRAWAL_QUEUE.waitingSince();
-        // A request that waits for a long exit queue is no sign of a broken network.
+        // A confirmed withdrawal shows that the request is only waiting for the beacon chain's queue.
         if (requested == 0 || POOL_WITHDRAWALS.hasConfirmedWithdrawal()) return timestamp;
         return Math.min(timestamp, Math.max(requested, ACCOUNTING.lastPausedAt()) + UNPAID_AFTER);
     }
@@ -87,6 +94,8 @@ contract WindDown is IWindDown {
         return _due(owner, shares, _totalReceived + address(STAKING_POOL).balance + address(FEE_RECIPIENT).balance);
     }
 
+    /// @dev Returns the part of `totalReceived` (wei) that `shares` are entitled to, less what `owner` was already
+    ///      paid.
     function _due(address owner, uint256 shares, uint256 totalReceived) private view returns (uint256) {
         return Math.mulDiv(totalReceived, shares, STAKING_POOL.totalShares()) - _paid[owner];
     }

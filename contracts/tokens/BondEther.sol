@@ -12,22 +12,24 @@ import {IStakingPool} from "../interfaces/IStakingPool.sol";
 import {Totals, Shares} from "../libraries/Shares.sol";
 import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 
-/// @title The token: shares of the total assets, which grows with every block
-/// @dev Proven gains wait in the reserve and flow into the total assets at a constant rate. What has flowed since the
-///      last write is added when the total assets is read, so a deposit or transfer does not write the reserve.
+/// @title bETH: a rebasing ERC-20 token whose balances are shares of the total assets
+/// @notice Minting and burning round in favour of the remaining holders, so neither lowers the share price.
+/// @dev Proven gains are held in a reserve, and released into the total assets linearly, so that a deposit just before
+///      a balance proof gains little. The release is computed on every read, so deposits and transfers need not write
+///      the reserve. OpenZeppelin's balances and total supply are unused.
 abstract contract BondEther is ERC20Permit, IStakingPool {
     using SafeCast for uint256;
     using Shares for Totals;
 
-    /// @dev One storage slot.
+    /// @dev Gains, penalties and exit fees that are not in the share price yet. One storage slot.
     struct Reserve {
         uint88 amount; // wei, at `since`
-        uint88 rate; // wei an epoch, as long as it was at genesis
+        uint88 rate; // wei released per `SECONDS_PER_EPOCH`
         uint40 since; // timestamp
-        uint40 proven; // whole ETH that the last balance proof proved in validators
+        uint40 proven; // the validators' total balance at the last balance proof, in whole ETH
     }
 
-    /// @dev All open withdrawal requests together, in one storage slot.
+    /// @dev The totals of all open withdrawal requests. One storage slot.
     struct Requests {
         uint112 shares;
         uint96 value; // wei, their value when requested, less the exit fee
@@ -38,11 +40,11 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
     address private constant DEAD = 0x000000000000000000000000000000000000dEaD;
 
     address internal immutable WITHDRAWAL_QUEUE;
-    uint256 private immutable SECONDS_PER_EPOCH;
-    uint256 private immutable RELEASE_TIME;
-    uint256 private immutable MAX_GROWTH;
+    uint256 private immutable SECONDS_PER_EPOCH; // at genesis
+    uint256 private immutable RELEASE_TIME; // epochs of `SECONDS_PER_EPOCH`
+    uint256 private immutable MAX_GROWTH; // parts per million per epoch
 
-    /// @dev `totalAssets` lacks what has flowed from the reserve since `Reserve.since`.
+    /// @dev `totalAssets` excludes what was released since `Reserve.since`. `_currentTotals` includes it.
     Totals internal _totals;
     Reserve internal _reserve;
     Requests internal _requests;
@@ -58,7 +60,7 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
         SECONDS_PER_EPOCH = toSeconds(chain, 1);
         RELEASE_TIME = parameters.releaseTime;
         MAX_GROWTH = parameters.maxGrowth;
-        // The deployer pays for shares that nobody can ever move. So neither sum is ever 0.
+        // The deployer pays for shares that nobody can move, so the total shares are never 0.
         uint256 dead = parameters.deadShares;
         _totals = Totals({totalAssets: dead.toUint128(), shares: dead.toUint128()});
         _reserve.since = uint40(block.timestamp);
@@ -69,7 +71,8 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
 
     // Views
 
-    /// @notice Returns the value of an account's shares (wei). It grows with every block.
+    /// @notice Returns the current value (wei) of an account's shares, rounded down. It changes without `Transfer`
+    ///         events.
     function balanceOf(address account) public view override(ERC20, IERC20) returns (uint256) {
         return getPooledEthByShares(sharesOf(account));
     }
@@ -128,7 +131,8 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
 
     // The price
 
-    /// @dev Returns the total assets with all that has flowed into it until now.
+    /// @dev Returns the totals including the gains released up to now. Storing them without updating `_reserve` would
+    ///      count those gains twice.
     function _currentTotals() internal view returns (Totals memory totals) {
         totals = _totals;
         totals.totalAssets += uint128(_released(_reserve));
@@ -143,8 +147,9 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
         held.since = uint40(block.timestamp);
     }
 
-    /// @dev Writes both, and the rate at which the reserve flows from now on. The proven balances limit that rate, so a
-    ///      latecomer's ETH does not enlarge the flow.
+    /// @dev Sets the release rate, and stores the totals and the reserve. The reserve is spread over `RELEASE_TIME`,
+    ///      but released no faster than `MAX_GROWTH` of the proven balances (or of the total assets, if lower). A large
+    ///      deposit therefore cannot raise the rate beyond what the validators justify.
     function _setRate(Totals memory totals, Reserve memory held) internal {
         uint256 even = Math.ceilDiv(held.amount, RELEASE_TIME);
         uint256 working = Math.min(uint256(held.proven) * 1 ether, totals.totalAssets);
@@ -152,7 +157,7 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
         (_totals, _reserve) = (totals, held);
     }
 
-    /// @dev Adds `amount` (wei) to the total assets, against new shares at the price of the moment.
+    /// @dev Mints shares for `amount` (wei) at the current price, rounded down. The caller must store `totals`.
     function _mintShares(Totals memory totals, address to, uint256 amount) internal returns (uint256 shares) {
         if (!totals.isMintable()) revert SharesWorthless(totals.totalAssets, totals.shares);
         (uint256 minted, uint256 totalAssets, uint256 all) = totals.mint(amount);
@@ -162,8 +167,8 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
         emit SharesTransferred(address(0), to, shares);
     }
 
-    /// @dev Burns shares and takes their value out of the total assets. The part of the value that is not paid goes
-    ///      into the reserve.
+    /// @dev Removes shares and their value from `totals`, and adds the value above `paid` (wei) to the reserve. Works
+    ///      in memory only: the caller must debit the holder, and store both structs.
     function _burnShares(Totals memory totals, Reserve memory held, uint256 shares, uint256 paid) internal pure {
         (uint256 totalAssets, uint256 left, uint256 amount) = totals.burn(held.amount, shares, paid);
         (totals.totalAssets, totals.shares, held.amount) = (uint128(totalAssets), uint128(left), amount.toUint88());
@@ -171,6 +176,7 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
 
     // Shares of accounts
 
+    /// @dev Debits shares from an account, without changing the totals or emitting events.
     function _take(address from, uint256 shares) internal {
         uint256 held = _shares[from];
         if (shares > held) revert NotEnoughShares(from, shares, held);
@@ -179,12 +185,14 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
         }
     }
 
+    /// @dev Credits shares to an account, without changing the totals or emitting events.
     function _give(address to, uint256 shares) internal {
         _shares[to] += shares;
     }
 
+    /// @dev Transfers shares. `amount` (wei) is only used for the `Transfer` event.
     function _move(address from, address to, uint256 shares, uint256 amount) private {
-        // Shares get into the queue by a request alone: others could never leave it.
+        // Shares that reach the withdrawal queue without a request would be stuck there.
         if (to == address(0) || to == WITHDRAWAL_QUEUE) revert ERC20InvalidReceiver(to);
         _take(from, shares);
         _give(to, shares);
@@ -192,8 +200,8 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
         emit SharesTransferred(from, to, shares);
     }
 
-    /// @dev OpenZeppelin's transfers end here with an amount. It becomes shares, rounded up, so a whole balance moves
-    ///      whole.
+    /// @dev Implements `transfer` and `transferFrom`. `value` (wei) is converted to shares rounding up, so that the
+    ///      receiver gets at least that value.
     function _update(address from, address to, uint256 value) internal override {
         Totals memory totals = _currentTotals();
         uint256 held = _shares[from];
@@ -202,8 +210,9 @@ abstract contract BondEther is ERC20Permit, IStakingPool {
         _move(from, to, Math.min(held, totals.sharesFor(value, Math.Rounding.Ceil)), value);
     }
 
+    /// @dev Returns the wei released from the reserve since `held.since`.
     function _released(Reserve memory held) private view returns (uint256) {
-        // `since` is never in the future, and the rate has only 88 bits.
+        // Cannot overflow: `since` is never in the future, and the rate has only 88 bits.
         unchecked {
             return Math.min(held.amount, (uint256(held.rate) * (block.timestamp - held.since)) / SECONDS_PER_EPOCH);
         }

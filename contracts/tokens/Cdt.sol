@@ -8,7 +8,8 @@ import {nonZero} from "../types/NonZero.sol";
 import {ICdt} from "../interfaces/ICdt.sol";
 import {Addresses} from "../types/Parameters.sol";
 
-/// @title CDT, the token of producers
+/// @title CDT: the token that producers earn in addition to their commission
+/// @notice Only `Payroll` can mint. There is no initial supply, no owner and no voting.
 contract Cdt is ERC20Permit, ICdt {
     address private immutable PAYROLL;
 

@@ -12,14 +12,16 @@ import {IStakingPool} from "../interfaces/IStakingPool.sol";
 import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 
 /// @title Locked CDT earns a part of the fee
-/// @dev A payment at time t brings `r` = shares ÷ coin-seconds for each CDT and second. A position gets amount × (t −
-///      start) × r. Over many payments that is amount × (Σ r·t − start × Σ r). So two running sums serve all positions,
-///      without a loop. Both r and a position's pay are rounded down, so there is always enough for everybody.
+/// @notice Only a position's owner can claim its earnings or unlock its CDT. Both the rate and the earnings round down,
+///         so the contract can always pay all positions.
+/// @dev A fee payment at time t has the rate r = shares ÷ total coin-seconds, and a position earns amount × (t − start)
+///      × r from it. Over many payments that is amount × (Σ r·t − start × Σ r), so two accumulators serve all positions
+///      without a loop.
 contract CdtStaking is ICdtStaking {
     using SafeCast for uint256;
     using SafeERC20 for IERC20;
 
-    /// @dev `rates` and `timedRates` are the running sums up to which the position was paid.
+    /// @dev A stored position. `rates` and `timedRates` are the accumulators at its creation or last settlement.
     struct Stake {
         address owner;
         uint40 start;
@@ -28,9 +30,9 @@ contract CdtStaking is ICdtStaking {
         uint256 timedRates;
     }
 
-    /// @dev Keeps coin-seconds large beside the shares of a payment, so that r loses nothing that matters.
+    /// @dev 1 CDT. It keeps the total coin-seconds from being tiny, which bounds r and so the accumulators.
     uint256 private constant MIN_LOCK_AMOUNT = 1 ether;
-    /// @dev r is kept in 2^-128 shares. With fees below 2^110 shares, Σ r·t stays below 2^235 for a million payments.
+    /// @dev The fixed-point scale of r. With fees below 2^110 shares, Σ r·t stays below 2^235 for a million payments.
     uint256 private constant SCALE = 2 ** 128;
 
     IERC20 private immutable CDT;
@@ -48,7 +50,7 @@ contract CdtStaking is ICdtStaking {
     uint256 private _rates;
     /// @dev Σ r × t over all payments.
     uint256 private _timedRates;
-    /// @dev bETH shares that positions have earned and not claimed.
+    /// @dev The bETH shares that were distributed and not claimed, including rounding dust.
     uint256 private _owed;
     mapping(uint256 positionId => Stake) private _stakes;
     mapping(address owner => uint256[]) private _ownerPositions;
@@ -75,7 +77,7 @@ contract CdtStaking is ICdtStaking {
         bytes32 r,
         bytes32 s
     ) external returns (uint256 positionId) {
-        // Somebody else may have sent the permit first. Then it fails here, and the allowance is there already.
+        // A front-runner may have used the permit already. The allowance then exists, so a failure is ignored.
         try IERC20Permit(address(CDT)).permit(msg.sender, address(this), amount, deadline, v, r, s) {} catch {}
         return _lock(amount);
     }
@@ -154,6 +156,8 @@ contract CdtStaking is ICdtStaking {
 
     // Internals
 
+    /// @dev Creates a position for the caller. It starts from the current accumulators, and so has no part in earlier
+    ///      fees.
     function _lock(uint256 amount) private returns (uint256 positionId) {
         if (amount < MIN_LOCK_AMOUNT) revert LockTooSmall(MIN_LOCK_AMOUNT, amount);
         positionId = ++positionCount;
@@ -171,12 +175,13 @@ contract CdtStaking is ICdtStaking {
         CDT.safeTransferFrom(msg.sender, address(this), amount);
     }
 
-    /// @dev Returns what the position has earned and notes that it is paid.
+    /// @dev Returns a position's earnings, and checkpoints it. Must run before `stake.amount` changes.
     function _settle(Stake storage stake) private returns (uint256 shares) {
         shares = _earned(stake);
         (stake.rates, stake.timedRates) = (_rates, _timedRates);
     }
 
+    /// @dev Transfers settled bETH shares to the caller.
     function _pay(uint256 positionId, uint256 shares) private {
         if (shares == 0) return;
         _owed -= shares;
@@ -184,11 +189,13 @@ contract CdtStaking is ICdtStaking {
         STAKING_POOL.transferShares(msg.sender, shares);
     }
 
+    /// @dev Returns the bETH shares that a position has earned since its checkpoint, rounded down.
     function _earned(Stake storage stake) private view returns (uint256) {
         uint256 sum = (_timedRates - stake.timedRates) - stake.start * (_rates - stake.rates);
         return Math.mulDiv(stake.amount, sum, SCALE);
     }
 
+    /// @dev Returns a position, or reverts unless the caller owns it.
     function _owned(uint256 positionId) private view returns (Stake storage stake) {
         stake = _stakes[positionId];
         if (stake.owner != msg.sender) revert NotPositionOwner(positionId, stake.owner, msg.sender);

@@ -9,8 +9,10 @@ import {IStakingPool} from "../interfaces/IStakingPool.sol";
 import {Addresses} from "../types/Parameters.sol";
 
 /// @title The price of wbETH in ETH, for exchanges and lending markets
-/// @dev Stores nothing. No other contract knows it, so anybody may deploy one more.
+/// @notice Reports the staking pool's own share price, which no trade on a market can move.
+/// @dev It has no storage and no privileges, so anybody can deploy another adapter.
 contract RateAdapter is IRateAdapter {
+    /// @dev One wbETH, in bETH shares.
     uint256 private constant ONE = 1 ether;
 
     IStakingPool private immutable STAKING_POOL;
@@ -53,11 +55,13 @@ contract RateAdapter is IRateAdapter {
         return _round(roundId, counted.timestamp, Math.mulDiv(ONE, counted.totalAssets, counted.shares));
     }
 
+    /// @dev Returns the history entry of a round, or reverts with `NoDataPresent`.
     function _record(uint80 roundId) private view returns (IAccounting.Record memory) {
         if (roundId == 0 || roundId > ACCOUNTING.historyLength()) revert NoDataPresent(roundId);
         return ACCOUNTING.history(roundId - 1, 1)[0];
     }
 
+    /// @dev Builds Chainlink's tuple (roundId, answer, startedAt, updatedAt, answeredInRound).
     function _round(
         uint80 id,
         uint256 time,

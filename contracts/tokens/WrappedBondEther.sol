@@ -14,9 +14,11 @@ import {IWrappedBondEther} from "../interfaces/IWrappedBondEther.sol";
 import {Totals, Shares} from "../libraries/Shares.sol";
 import {Addresses} from "../types/Parameters.sol";
 
-/// @title wbETH: bETH shares as a token of their own
-/// @dev Each path moves as many bETH shares as it mints or burns wbETH. bETH that somebody gives away here counts for
-///      nothing.
+/// @title wbETH: the non-rebasing ERC-4626 wrapper of bETH
+/// @notice Every wbETH is backed by one bETH share: each deposit or withdrawal moves exactly as many shares as it mints
+///         or burns.
+/// @dev Conversions use the staking pool's totals and not this vault's balance. Donated bETH therefore cannot inflate
+///      the price, and cannot be recovered.
 contract WrappedBondEther is ERC4626, ERC20Permit, IWrappedBondEther {
     using Shares for Totals;
 
@@ -48,7 +50,7 @@ contract WrappedBondEther is ERC4626, ERC20Permit, IWrappedBondEther {
         bytes32 r,
         bytes32 s
     ) external returns (uint256 shares) {
-        // Somebody else may have sent the permit first. Then it fails here, and the allowance is there already.
+        // A front-runner may have used the permit already. The allowance then exists, so a failure is ignored.
         try STAKING_POOL.permit(msg.sender, address(this), assets, deadline, v, r, s) {} catch {}
         return deposit(assets, receiver);
     }
@@ -76,14 +78,14 @@ contract WrappedBondEther is ERC4626, ERC20Permit, IWrappedBondEther {
         return rounding == Math.Rounding.Ceil ? _totals().costOf(shares) : _totals().valueOf(shares);
     }
 
-    /// @dev Takes exactly `shares` of bETH. They are worth `assets`, or less by at most the value of one share.
+    /// @dev Pulls exactly `shares` of bETH. They are worth `assets` (wei), or less by rounding.
     function _deposit(address caller, address receiver, uint256 assets, uint256 shares) internal override {
         STAKING_POOL.transferSharesFrom(caller, address(this), shares);
         _mint(receiver, shares);
         emit Deposit(caller, receiver, assets, shares);
     }
 
-    /// @dev Gives exactly `shares` of bETH. They are worth `assets`, or more by at most the value of one share.
+    /// @dev Sends exactly `shares` of bETH. They are worth `assets` (wei), or more by rounding.
     function _withdraw(
         address caller,
         address receiver,
@@ -97,6 +99,7 @@ contract WrappedBondEther is ERC4626, ERC20Permit, IWrappedBondEther {
         STAKING_POOL.transferShares(receiver, shares);
     }
 
+    /// @dev Returns the staking pool's current total assets and shares.
     function _totals() private view returns (Totals memory totals) {
         (totals.totalAssets, totals.shares) = (
             uint128(STAKING_POOL.totalSupply()),

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
-/// @notice A constructor was given no address where it needs one.
+/// @notice A constructor was given the zero address for a contract that it depends on.
 error ZeroAddress();
 
-/// @dev Returns the address itself, unless it is zero.
+/// @dev Returns `given`, or reverts with `ZeroAddress`.
 function nonZero(address given) pure returns (address) {
     if (given == address(0)) revert ZeroAddress();
     return given;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
-/// @notice A signature by an operator key, in the form of EIP-2098.
+/// @notice An ECDSA signature by a producer's operator key, in the compact form of EIP-2098.
 struct OperatorSignature {
     bytes32 r;
     bytes32 vs;

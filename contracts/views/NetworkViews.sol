@@ -11,7 +11,8 @@ import {Addresses} from "../types/Parameters.sol";
 import {PoolStage} from "../types/Pool.sol";
 import {nonZero} from "../types/NonZero.sol";
 
-/// @title All producers and pools, many in one call
+/// @title Batched views of producers and pools
+/// @notice For clients only. It has no storage and no privileges, and no other contract calls it.
 contract NetworkViews is INetworkViews {
     IProducers private immutable PRODUCERS;
     IClusters private immutable CLUSTERS;
@@ -59,11 +60,12 @@ contract NetworkViews is INetworkViews {
             if (hasSeat || POOLS.pool(poolId).stage == PoolStage.Requested) found[count++] = poolIds[i];
         }
         assembly ("memory-safe") {
-            // Only those that were found.
+            // Shrink the array to the entries that were filled.
             mstore(found, count)
         }
     }
 
+    /// @dev Returns whether any of `members` is in the sorted array `ascending`.
     function _hasAny(ProducerId[] memory members, uint256[] memory ascending) private pure returns (bool) {
         for (uint256 i = 0; i < members.length; ++i) {
             uint256 member = ProducerId.unwrap(members[i]);

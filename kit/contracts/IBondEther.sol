@@ -2,13 +2,13 @@
 pragma solidity ^0.8.20;
 
 /// @title bETH: shares of all staked ETH. Its address is `stakingPool` in the registry.
-/// @notice Balances grow with every block, and can be off by two wei. Most contracts want wbETH.
+/// @notice A rebasing token: balances change without transfers, and can be off by two wei. Most contracts want wbETH.
 interface IBondEther {
-    /// @notice Buys bETH for the sent ETH.
+    /// @notice Stakes the sent ETH. Returns the bETH shares minted to the caller.
     function deposit() external payable returns (uint256 shares);
-    /// @notice Buys bETH for the sent ETH, and gives it to `receiver`.
+    /// @notice Stakes the sent ETH. Returns the bETH shares minted to `receiver`.
     function depositFor(address receiver) external payable returns (uint256 shares);
-    /// @notice Moves exactly so many shares. Returns their value (wei).
+    /// @notice Transfers an exact number of shares. Returns their value (wei).
     function transferShares(address to, uint256 shares) external returns (uint256 amount);
     function transfer(address to, uint256 value) external returns (bool);
     function transferFrom(address from, address to, uint256 value) external returns (bool);
@@ -16,12 +16,15 @@ interface IBondEther {
 
     /// @notice Returns the value (wei) of an account's shares.
     function balanceOf(address account) external view returns (uint256);
+    /// @notice Returns an account's shares, which do not rebase.
     function sharesOf(address account) external view returns (uint256);
+    /// @notice Converts wei to shares at the current price, rounded down.
     function getSharesByPooledEth(uint256 amount) external view returns (uint256 shares);
+    /// @notice Converts shares to wei at the current price, rounded down.
     function getPooledEthByShares(uint256 shares) external view returns (uint256 amount);
-    /// @notice Returns the largest deposit (wei) that is taken now.
+    /// @notice Returns the largest deposit (wei) that is currently accepted.
     function maxDeposit() external view returns (uint256);
-    /// @notice Returns the timestamp at which all balances were last proven.
+    /// @notice Returns the timestamp of the last completed balance proof's snapshot.
     function lastProofAt() external view returns (uint256);
     /// @notice Returns whether the price may be too high, because a mass slashing awaits its penalties.
     function isSlashingPaused() external view returns (bool);

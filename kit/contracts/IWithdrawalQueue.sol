@@ -13,18 +13,19 @@ interface IWithdrawalQueue {
         bool isPaid;
     }
 
-    /// @notice Requests ETH for the caller's bETH (wei). Needs no allowance. Takes the whole
-    ///         balance if that is less.
+    /// @notice Requests the withdrawal of `amount` (wei) of the caller's bETH, or of its whole balance if that is less.
+    ///         Needs no allowance.
     function requestWithdrawal(uint256 amount) external returns (uint256 requestId);
     /// @notice Does the same for each amount. The requests belong to `receiver`.
     function requestWithdrawals(
         uint256[] calldata amounts,
         address receiver
     ) external returns (uint256[] memory requestIds);
-    /// @notice Sends the caller what its request has been paid. Returns the wei.
+    /// @notice Sends the claimable ETH of the caller's request to the caller. Returns the amount (wei).
     function claimWithdrawal(uint256 requestId) external returns (uint256 amount);
-    /// @notice Sends `receiver` what the caller's requests have been paid. Returns the wei.
+    /// @notice Sends the claimable ETH of the caller's requests to `receiver`. Returns the total (wei).
     function claimWithdrawals(uint256[] calldata requestIds, address receiver) external returns (uint256 amount);
 
+    /// @notice Returns the state of a request.
     function request(uint256 requestId) external view returns (Request memory);
 }

@@ -2,8 +2,8 @@
 pragma solidity ^0.8.20;
 
 /// @title wbETH: one token for each bETH share. Its address is `wrappedBondEther` in the registry.
-/// @notice An ERC-4626 vault of bETH. Balances stay the same, and the price grows. Amounts of bETH
-///         can be off by two wei, amounts of wbETH are exact.
+/// @notice An ERC-4626 vault of bETH. Rewards and losses change its price, and not its balances. Amounts of bETH can be
+///         off by two wei, while amounts of wbETH are exact.
 interface IWrappedBondEther {
     /// @notice Stakes the sent ETH, and gives wbETH to `receiver`.
     function depositEth(address receiver) external payable returns (uint256 shares);
@@ -20,6 +20,6 @@ interface IWrappedBondEther {
     function balanceOf(address account) external view returns (uint256);
     /// @notice Returns the value (wei) of wbETH.
     function convertToAssets(uint256 shares) external view returns (uint256);
-    /// @notice Returns the wbETH that are worth so many wei.
+    /// @notice Returns the wbETH that `assets` (wei) are worth, rounded down.
     function convertToShares(uint256 assets) external view returns (uint256);
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
-/// @dev An account that calls whatever it is told, and once more from inside when it is paid.
+/// @dev A receiver that reenters. `act` makes any call, and `arm` sets the call to make when ETH next arrives.
 contract Reenterer {
     address private _target;
     bytes private _data;
     uint256 private _value;
-    /// @notice Calls made from inside, and whether the last of them went through.
+    /// @notice The number of reentrant calls, and whether the last one succeeded.
     uint256 public entered;
     bool public succeeded;
 

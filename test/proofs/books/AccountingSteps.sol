@@ -9,14 +9,14 @@ import {Beacon} from "./Beacon.sol";
 import {Trees} from "./Trees.sol";
 import {vm} from "./Vm.sol";
 
-/// @dev Takes snapshots and counts them. Any calls may come between the two.
+/// @dev Takes snapshots and proves their balances. Any other calls may come in between.
 abstract contract AccountingSteps is Beacon {
     /// @dev Slots for which EIP-4788 knows a root.
     uint256 private constant RING = 8_191;
 
-    /// @dev Wei of `profit` that the books must have by now.
+    /// @dev The part of `profit` (wei) that the contracts must have booked by now.
     int256 internal booked;
-    /// @dev Whether a loss has passed over the reserve or the bonds.
+    /// @dev Whether a loss has skipped the reserve or the bonds.
     bool internal isOrderBroken;
     uint256 private _snapshotId;
     int256 private _profitAtSnapshot;

@@ -46,7 +46,7 @@ abstract contract Beacon is Network {
 
     Stake[] internal stakes;
     uint256 internal validators;
-    /// @dev By the timestamp of the block after.
+    /// @dev Keyed by the timestamp of the following block, as in EIP-4788.
     mapping(uint256 timestamp => State) internal states;
     /// @dev Wei: all rewards and gifts, less all penalties.
     int256 internal profit;
@@ -65,14 +65,14 @@ abstract contract Beacon is Network {
         return Trees.child(1, number);
     }
 
-    // What happens
+    // State transitions
 
     function _nextBlock() internal {
         vm.warp(block.timestamp + chain.secondsPerSlot);
         vm.roll(block.number + 1);
     }
 
-    /// @dev Lets time pass. Validators earn up to 6 % a year, and give what they were asked for.
+    /// @dev Advances time. Validators earn up to 6 % a year, and pay out requested withdrawals.
     function _wait(uint256 duration) internal {
         for (uint256 i = 0; i < validators; ++i) {
             Stake storage stake = stakes[i];

@@ -15,7 +15,7 @@ import {PoolSteps} from "./PoolSteps.sol";
 contract Calls is Invariants, PoolSteps {
     uint256 private constant FIRST_PRODUCERS = 6;
     uint256 private constant MOST_PRODUCERS = 9;
-    /// @dev Most calls are refused after the end, so it does not come before this many.
+    /// @dev The minimum number of calls before a wind-down, after which most calls revert.
     uint256 private constant CALLS_BEFORE_END = 250;
 
     uint256 private _calls;
@@ -180,7 +180,7 @@ contract Calls is Invariants, PoolSteps {
         _takeRequests();
     }
 
-    // The beacon chain, and counts
+    // The beacon chain, and balance proofs
 
     function wait(uint256 seed) external call(seed) {
         _wait(_upTo(_below(4) == 0 ? 3 days : 12 hours));
@@ -213,7 +213,7 @@ contract Calls is Invariants, PoolSteps {
         if (!stakingPool.isWoundDown()) _count(_below(6) == 0 ? 1 : 1_000);
     }
 
-    // The end
+    // Wind-down
 
     function windDownStep(uint256 seed) external call(seed) {
         if (_calls < CALLS_BEFORE_END) return;

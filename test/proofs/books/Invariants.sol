@@ -10,7 +10,7 @@ import {AccountingSteps} from "./AccountingSteps.sol";
 abstract contract Invariants is AccountingSteps {
     address private constant DEAD = 0x000000000000000000000000000000000000dEaD;
 
-    /// @dev Wei that people have got after the end.
+    /// @dev The ETH (wei) redeemed after the wind-down.
     uint256 internal redeemed;
 
     function checkLaws() external view {

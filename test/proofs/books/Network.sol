@@ -21,7 +21,7 @@ import {vm} from "./Vm.sol";
 /// @dev Deploys the code that tools/prove/books.ts hands over, and sends calls to it.
 abstract contract Network {
     uint256 internal constant ORDER = 0x73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff00000001;
-    /// @dev These people are stakers, owners of producers and helpers at once.
+    /// @dev Each of these accounts acts as a staker, an owner of producers and a keeper.
     uint256 internal constant PEOPLE = 4;
     bytes4 private constant PANIC = bytes4(keccak256("Panic(uint256)"));
     address private constant G2_MSM = address(0x0e);

@@ -3,7 +3,7 @@ pragma solidity 0.8.37;
 
 import {Ssz} from "../../../contracts/libraries/Ssz.sol";
 
-/// @dev A Merkle tree by generalized indices. A node above no leaf is zero, which no proof notices.
+/// @dev A sparse Merkle tree, keyed by generalized index. A subtree without leaves is zero, which no proof can detect.
 struct Tree {
     mapping(uint256 gindex => bytes32) nodes;
 }
@@ -36,7 +36,7 @@ library Trees {
         bytes memory found;
         for (uint256 i = 0; i < gindices.length; ++i) {
             leaves[i] = tree.nodes[gindices[i]];
-            // A leaf goes up until it is beside the next one.
+            // Climb until the node is the sibling of an ancestor of the next leaf.
             for (uint256 node = gindices[i]; node > 1; node /= 2) {
                 if (i + 1 < gindices.length && _isAbove(node ^ 1, gindices[i + 1])) break;
                 bool success = false;
