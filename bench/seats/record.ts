@@ -210,6 +210,7 @@ function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: S
       notIncluded: nothing,
       messageDropped: nothing,
       chainSplit: nothing,
+      doubleVoteSuspected: nothing,
       completed: nothing,
     },
     settings: {

@@ -100,6 +100,13 @@ groups:
         annotations:
           summary: Your beacon node is on another chain than many members of a cluster, or than your other beacon nodes.
           runbook: the-chain-has-split
+      - alert: OpenPoolsPossibleDoubleVote
+        # It happens in a single slot, so the alert stays for a day.
+        expr: increase(openpools_suspected_double_votes_total[1d]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A cluster was split between two attestations. Some members may hold evidence that can slash the pool.
+          runbook: a-double-vote-is-suspected
       - alert: OpenPoolsFewPeers
         expr: openpools_peers_connected < 0.67 * openpools_peers_known
         for: 15m

@@ -166,6 +166,11 @@ function createDutyMetrics(registry: Registry): NodeMetrics['forProducer'] {
   const splits = counter('chain_split_epochs_total', 'Epochs in which this node has seen a chain split', {
     producer: [],
   })
+  const doubleVotes = counter(
+    'suspected_double_votes_total',
+    'Attestations for which so many members signed another root that a double vote may exist',
+    { producer: [] },
+  )
   const stage = histogram(
     'duty_stage_seconds',
     'Time each stage of a duty took',
@@ -203,9 +208,11 @@ function createDutyMetrics(registry: Registry): NodeMetrics['forProducer'] {
       for (const metric of [due, completed]) metric.inc(series, 0)
     for (const series of listSeries({ ...reasonLabels, producer: [producer] })) missed.inc(series, 0)
     splits.inc({ producer }, 0)
+    doubleVotes.inc({ producer }, 0)
     return {
       ...shared,
       chainSplit: () => splits.inc({ producer }),
+      doubleVoteSuspected: () => doubleVotes.inc({ producer }),
       due: (type) => due.inc({ producer, type }),
       completed: (type) => completed.inc({ producer, type }),
       missed: (type, reason) => missed.inc({ producer, type, reason }),
@@ -332,6 +339,7 @@ export function combineDutyMetrics(observers: readonly DutyMetrics[]): DutyMetri
     included: (...args) => observers.forEach((observer) => void observer.included(...args)),
     notIncluded: (...args) => observers.forEach((observer) => void observer.notIncluded(...args)),
     chainSplit: () => observers.forEach((observer) => void observer.chainSplit()),
+    doubleVoteSuspected: () => observers.forEach((observer) => void observer.doubleVoteSuspected()),
     messageDropped: (...args) => observers.forEach((observer) => void observer.messageDropped(...args)),
   }
 }

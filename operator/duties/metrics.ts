@@ -51,5 +51,7 @@ export type DutyMetrics = {
   notIncluded(type: DutyType): void
   /** This node has detected a chain split. Called at most once per epoch. */
   chainSplit(): void
+  /** So many members have signed another attestation than this node that a double vote may exist. */
+  doubleVoteSuspected(): void
   messageDropped(reason: DropReason): void
 }

@@ -7,6 +7,7 @@ import type { DutyWitness } from '../core/ports/witness.ts'
 import { combineChecked } from '../protocol/bls/combine-checked.ts'
 import type { PartialMessage } from '../protocol/messages/duty.ts'
 import { encodePartialFrame } from '../protocol/messages/duty.ts'
+import type { DutyMetrics } from './metrics.ts'
 import { DutyError } from './reasons.ts'
 import type { DutyKey, DutyType, Signed, ThresholdScheme } from './types.ts'
 import { DUTY_CODES, getDutyId, toWitnessedDuty } from './types.ts'
@@ -19,6 +20,7 @@ export type PartialsPorts = {
   readonly network: Network
   readonly scheme: ThresholdScheme
   readonly witness: Pick<DutyWitness, 'onSigned'>
+  readonly metrics: Pick<DutyMetrics, 'doubleVoteSuspected'>
   readonly log: Log
   /** Milliseconds before missing partial signatures are requested again. The delay doubles up to `maxResendMs`. */
   readonly resendMs: number
@@ -41,6 +43,8 @@ type Collection = {
   readonly culprits: Set<MemberIndex>
   /** Members whose partial signatures are known to be valid. */
   readonly combined: Set<MemberIndex>
+  /** The first root other than this node's that each member has attested to. Undefined if its signature was invalid. */
+  readonly otherVotes: Map<MemberIndex, Signed['root'] | undefined>
   /** How often this node has resent its partial signature to each member on request. */
   readonly answered: Map<MemberIndex, number>
   own: Signed | undefined
@@ -68,8 +72,10 @@ export class Partials {
     const collection = this.#getCollection(key)
     // `wanted` means that the sender still lacks partial signatures, and asks for this member's.
     if (message.wanted) this.#reply(collection, from)
+    const signed = { root: message.root, partial: message.signature }
+    this.#checkForDoubleVote(collection, from, signed)
     if (collection.isClosed || collection.culprits.has(from)) return
-    collection.partials.set(from, { root: message.root, partial: message.signature })
+    collection.partials.set(from, signed)
     this.#tryCombine(collection)
   }
 
@@ -84,6 +90,7 @@ export class Partials {
     this.#broadcast(collection, signed, false)
     this.#resendAfter(collection, this.#ports.resendMs, signal)
     this.#tryCombine(collection)
+    for (const [member, earlier] of collection.partials) this.#checkForDoubleVote(collection, member, earlier)
   }
 
   /**
@@ -148,10 +155,10 @@ export class Partials {
       return
     }
     const isValid = (member: MemberIndex, signed: Signed): boolean => {
-      // An honest member may have signed another block: see `block-offers.ts`.
-      if (key.type === 'proposal' && signed.root !== root) return false
+      // An honest member may have signed another root: see `block-offers.ts` and `#checkForDoubleVote`.
+      if (signed.root !== root) return false
       const share = key.pool.publicShares[member - 1]
-      if (signed.root === root && share !== undefined && scheme.verify(share, root, signed.partial)) return true
+      if (share !== undefined && scheme.verify(share, root, signed.partial)) return true
       this.#logBadPartial(key, member)
       return false
     }
@@ -162,6 +169,36 @@ export class Partials {
       const signers = duty.members.filter((_, index) => combined.has((index + 1) as MemberIndex))
       witness.onSigned(duty, signers)
     })
+  }
+
+  /**
+   * Warns when n - t members have signed one attestation that differs from this node's. 2t - n Byzantine members (6 of
+   * 16) can make two groups of n - t honest ones decide differently, and complete both signatures in private. So this
+   * does not depend on a group signature, and blames no signer. It takes no action, because n - t Byzantine members
+   * can fake the sign. Costs at most one verification per member and duty.
+   */
+  #checkForDoubleVote({ key, own, otherVotes }: Collection, member: MemberIndex, { root, partial }: Signed): void {
+    if (key.type !== 'attestation' || own === undefined || root === own.root || otherVotes.has(member)) return
+    const { scheme, metrics, log } = this.#ports
+    const { members, publicShares, quorum } = key.pool
+    const share = publicShares[member - 1]
+    const isValid = share !== undefined && scheme.verify(share, root, partial)
+    otherVotes.set(member, isValid ? root : undefined)
+    if (!isValid) {
+      this.#logBadPartial(key, member)
+      return
+    }
+    const otherSigners = members.filter((_, index) => otherVotes.get((index + 1) as MemberIndex) === root)
+    const fields = { duty: getDutyId(key), ownRoot: own.root, otherRoot: root, otherSigners: otherSigners.join(',') }
+    if (otherSigners.length === members.length - quorum) {
+      metrics.doubleVoteSuspected()
+      log.warn(
+        'possible double vote: the cluster is split between two attestations, whose signers may be honest',
+        fields,
+      )
+    } else {
+      log.info('received a partial signature of another attestation', fields)
+    }
   }
 
   #logBadPartial(key: DutyKey, member: MemberIndex): void {
@@ -206,6 +243,7 @@ export class Partials {
         partials: new Map(),
         culprits: new Set<MemberIndex>(),
         combined: new Set<MemberIndex>(),
+        otherVotes: new Map(),
         answered: new Map(),
       }
       collection = {

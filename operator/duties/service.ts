@@ -116,7 +116,7 @@ export class DutyService {
       awayAfterMs: AWAY_EPOCHS * this.#time.slotsPerEpoch * this.#time.slotMs,
     })
     const timeouts = { resendMs: settings.firstRoundMs, maxResendMs: this.#time.slotMs, graceMs: this.#time.slotMs }
-    this.#partials = new Partials({ clock, network, scheme: ports.scheme, witness: ports.witness, log, ...timeouts })
+    this.#partials = new Partials({ ...ports, ...timeouts })
     this.#offers = new BlockOffers({ beacon, network, log, view: this.#view, time: this.#time })
     const { signer } = ports
     this.#heads = new HeadChoice({ beacon, signer, partials: this.#partials, view: this.#view, time: this.#time })

@@ -115,6 +115,7 @@ export function startKeyless(
       notIncluded: nothing,
       messageDropped: nothing,
       chainSplit: nothing,
+      doubleVoteSuspected: nothing,
       completed: () => onDone?.(),
       ...metrics,
     },

@@ -66,6 +66,7 @@ const SILENT_METRICS = {
   included() {},
   notIncluded() {},
   chainSplit() {},
+  doubleVoteSuspected() {},
   messageDropped() {},
 }
 

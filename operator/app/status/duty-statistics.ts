@@ -76,6 +76,7 @@ export function createDutyStatistics(): DutyStatistics {
       },
       proposed: () => {},
       chainSplit: () => {},
+      doubleVoteSuspected: () => {},
       messageDropped: () => {},
     },
     summary: () => ({ counts, missedBecause, consensusMs, dutyMs, roundChanges }),

@@ -99,6 +99,7 @@ export async function openDuties() {
   const scheme = { combine: combinePartials, verify: verifyDutySignature }
   const witness = { onSigned: () => {} }
   const partials = new Partials({
+    metrics: { doubleVoteSuspected() {} },
     clock,
     network,
     scheme,

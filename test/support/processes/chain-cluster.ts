@@ -204,6 +204,7 @@ export async function startChainCluster(
           notIncluded: nothing,
           messageDropped: nothing,
           chainSplit: nothing,
+          doubleVoteSuspected: nothing,
           completed: nothing,
         },
         settings: {

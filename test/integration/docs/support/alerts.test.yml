@@ -14,6 +14,17 @@ tests:
         eval_time: 30m
         exp_samples:
           - { labels: '{alertname="OpenPoolsChainSplit",producer="1"}', value: 1 }
+  - name: producer 1 suspects one double vote and restarts, 2 suspects none
+    interval: 5m
+    input_series:
+      - { series: 'openpools_ready{instance="a"}', values: 1x36 }
+      - { series: 'openpools_suspected_double_votes_total{instance="a",producer="1"}', values: 0x5 1x5 0x24 }
+      - { series: 'openpools_suspected_double_votes_total{instance="a",producer="2"}', values: 0x36 }
+    promql_expr_test:
+      - expr: count by (alertname, producer) (ALERTS{alertstate="firing"})
+        eval_time: 3h
+        exp_samples:
+          - { labels: '{alertname="OpenPoolsPossibleDoubleVote",producer="1"}', value: 1 }
   - name: producer 1 misses everything while the others carry the pool, 2 is well, 3 begins nothing, 4 lacks a share
     interval: 5m
     input_series:

@@ -66,6 +66,7 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
     }
     const times = { resendMs: 1_000, maxResendMs: SLOT_MS, graceMs: SLOT_MS }
     const partials = new Partials({
+      metrics: { doubleVoteSuspected() {} },
       clock,
       network,
       scheme: crypto.scheme,

@@ -22,8 +22,13 @@ function setUp(size = 4) {
   const { network, sent } = recordingNetwork()
   const { log, lines } = recordingLog()
   let combinations = 0
+  const counts = { verifications: 0, suspicions: 0 }
   const scheme: typeof crypto.scheme = {
     ...crypto.scheme,
+    verify(...args) {
+      counts.verifications += 1
+      return crypto.scheme.verify(...args)
+    },
     combine(partials, threshold) {
       combinations += 1
       return crypto.scheme.combine(partials, threshold)
@@ -36,6 +41,7 @@ function setUp(size = 4) {
     network,
     scheme,
     witness,
+    metrics: { doubleVoteSuspected: () => void counts.suspicions++ },
     log,
     resendMs: 100,
     maxResendMs: 400,
@@ -49,6 +55,7 @@ function setUp(size = 4) {
     partials.share(duty, { root: root('root'), partial: keys.sign(member(1), root('root')) }, controller.signal)
   }
   return {
+    counts,
     signers,
     keys,
     pool,
@@ -184,5 +191,81 @@ describe('Partials', () => {
     const signature = partials.aggregate(duty, controller.signal)
     controller.abort()
     await assert.rejects(signature, DutyError)
+  })
+})
+
+describe('Partials in a cluster of 16 that is split between two attestations', () => {
+  const OWN_HALF = [2, 3, 4, 5]
+  const OTHER_HALF = [6, 7, 8, 9, 10]
+  const COLLUDERS = [11, 12, 13, 14, 15, 16]
+  const getWarnings = ({ lines }: ReturnType<typeof setUp>) => lines.filter(({ level }) => level === 'warn')
+
+  for (const arrival of ['before its own', 'after its own', 'after the grace period']) {
+    for (const isWithheld of [true, false]) {
+      it(`warns once if five other votes arrive ${arrival}, and the colluders ${isWithheld ? 'withhold' : 'send'} theirs`, async () => {
+        const node = setUp(16)
+        const voteOther = () => {
+          for (const index of [...OTHER_HALF, ...OTHER_HALF]) node.from(index, 'other')
+        }
+        if (arrival === 'before its own') voteOther()
+        node.share()
+        if (arrival === 'after its own') voteOther()
+        for (const index of isWithheld ? OWN_HALF : [...OWN_HALF, ...COLLUDERS]) node.from(index)
+        await node.clock.advanceTo(2_000)
+        if (arrival === 'after the grace period') voteOther()
+        assert.equal(node.counts.suspicions, 1)
+
+        node.from(16, 'other')
+        assert.deepEqual(
+          getWarnings(node).map(({ message, data }) => [message.split(':')[0], data.otherRoot, data.otherSigners]),
+          [['possible double vote', root('other'), '16,17,18,19,20']],
+        )
+        // The warning does not stop the duty.
+        if (!isWithheld) await node.partials.aggregate(node.duty, node.controller.signal)
+      })
+    }
+  }
+
+  it('neither warns nor blames if only four members agree on another root', async () => {
+    const node = setUp(16)
+    node.share()
+    for (const index of OTHER_HALF) node.from(index, index === 6 ? 'third' : 'other')
+    for (const index of [...OWN_HALF, ...COLLUDERS]) node.from(index)
+    await node.clock.advanceTo(2_000)
+    assert.deepEqual(getWarnings(node), [])
+    assert.equal(node.counts.suspicions, 0)
+  })
+
+  it('does not count an invalid signature as a vote, and blames its sender', () => {
+    const node = setUp(16)
+    node.share()
+    node.from(6, 'other', node.keys.sign(member(7), root('other')))
+    for (const index of OTHER_HALF.slice(1)) node.from(index, 'other')
+    assert.deepEqual(
+      getWarnings(node).map(({ message, data }) => [message, data.member]),
+      [['a cluster member sent a bad partial signature', 6]],
+    )
+  })
+
+  it('verifies and logs one other vote of each member, however many it sends', () => {
+    const { share, from, keys, counts, lines } = setUp(16)
+    share()
+    for (let i = 0; i < 50; i++) {
+      from(6, `other ${i}`)
+      from(7, `other ${i}`, keys.sign(member(7), root('invalid')))
+    }
+    assert.deepEqual(counts, { verifications: 2, suspicions: 0 })
+    assert.equal(lines.length, 2)
+  })
+
+  it('does not warn of different blocks, which honest members may sign', () => {
+    const { partials, duty, keys, controller, lines } = setUp(16)
+    const proposal = { ...duty, type: 'proposal' } as const
+    partials.share(proposal, { root: root('root'), partial: keys.sign(member(1), root('root')) }, controller.signal)
+    for (const index of OTHER_HALF) {
+      const signature = keys.sign(member(index), root('other'))
+      partials.receive(proposal, member(index), { root: root('other'), signature, wanted: false })
+    }
+    assert.deepEqual(lines, [])
   })
 })

@@ -156,6 +156,7 @@ export function recordingMetrics(): { readonly metrics: DutyMetrics; readonly ev
     'included',
     'notIncluded',
     'chainSplit',
+    'doubleVoteSuspected',
     'messageDropped',
   ] as const
   const metrics = Object.fromEntries(names.map((name) => [name, tell(name)])) as unknown as DutyMetrics
