@@ -14,6 +14,15 @@ const FIXED_UNITS_PER_PROOF = 28
 export const estimateBalanceProofGas = (pools: number): bigint =>
   BigInt(pools + FIXED_UNITS_PER_PROOF) * GAS_PER_UPKEEP_UNIT
 
+/** Gas of `Accounting.proveSlashings` on mainnet. Nearly all is the floor price of 65 KiB of calldata (EIP-7976). */
+export const SLASHINGS_PROOF_GAS = 4_400_000n
+
+/** Returns the gas that a balance proof may need in addition while a slashed pool awaits its penalty, or else 0. */
+export const estimateSlashingsProofGas = (
+  pools: readonly { readonly penaltyEpoch: number }[],
+  epoch: number,
+): bigint => (pools.some(({ penaltyEpoch }) => epoch < penaltyEpoch) ? SLASHINGS_PROOF_GAS : 0n)
+
 /** Gas of `Payroll.claimPay`. */
 export const CLAIM_GAS = 200_000n
 /** An operator claims pay only when it is worth this many times the gas of the claim. */

@@ -12,7 +12,7 @@ export type TextStyle = { readonly ether: (wei: bigint) => string; readonly peri
 export type Notice = readonly [name: string, text: string]
 
 export const SLASHING_PAUSE_NOTICE =
-  'A slashing pause is active: slashed pools hold more ETH than the bonds cover, and Ethereum has not applied their penalties yet. That takes at least 18 days, and can last for months.'
+  'A slashing pause is active: slashed pools may lose more ETH than the bonds cover, and Ethereum has not applied their penalties yet. That takes at least 18 days, and can last for months.'
 
 /**
  * Returns a warning if the validators' balances have not been proven for so long that the price of bETH is stale, and

@@ -5,6 +5,7 @@
 // at random (drawn), and replaced after a fixed period, its term.
 import { WEI_PER_GWEI } from './amounts.ts'
 import { getEpochStartTime } from './epochs.ts'
+import { estimateBalanceProofGas, estimateSlashingsProofGas } from './gas.ts'
 import { type BlockView, type Network, toBoundedCount } from './network.ts'
 import { convertToAssets, type Overview } from './queries.ts'
 import { CLUSTER_STAGES, type ClusterStage, decodeStage, POOL_STAGES, type PoolStage } from './stages.ts'
@@ -126,6 +127,12 @@ export async function getPackedPools({ read, readWords }: BlockView): Promise<re
 /** Reads the stage and the deposit of every pool. That is much cheaper than `getPoolsAndProducers`. */
 export async function getPoolStates(view: BlockView): Promise<readonly PoolState[]> {
   return (await getPackedPools(view)).map(({ id, stage, sent }) => ({ id, stage, sent }))
+}
+
+/** Estimates the gas of a balance proof now, including that of the `slashings` vector if it may be needed. */
+export async function estimateCurrentProofGas(view: BlockView): Promise<bigint> {
+  const [pools, epoch] = await Promise.all([getPackedPools(view), view.read('clock', 'epoch')])
+  return estimateBalanceProofGas(pools.length) + estimateSlashingsProofGas(pools, Number(epoch))
 }
 
 /** Returns the wei that were sent to the pools in a stage. */

@@ -7,8 +7,14 @@ import { type KeyFiles, openWallet } from '../ethereum/keys/wallet.ts'
 import { DeployError } from './errors.ts'
 import type { ChainFacts } from './plan.ts'
 
+/** The proof of the `slashings` vector needs one whole SSZ leaf. */
+const MIN_SLASHINGS_VECTOR = 4n
 /** Proofs need these values to be powers of two. */
-const POWERS_OF_TWO = ['epochsPerHistoricalVector', 'pendingPartialWithdrawalsLimit'] as const
+const POWERS_OF_TWO = [
+  'epochsPerHistoricalVector',
+  'epochsPerSlashingsVector',
+  'pendingPartialWithdrawalsLimit',
+] as const
 
 /**
  * Reads from a beacon node the chain constants that a deployment stores.
@@ -74,6 +80,13 @@ function toChainFacts(spec: ChainSpec): ChainFacts {
       'BEACON_FACT_MISSING',
       `expected a power of two for ${name}, got ${chain[name]} from the beacon node`,
       { name },
+    )
+  }
+  if (chain.epochsPerSlashingsVector < MIN_SLASHINGS_VECTOR) {
+    throw new DeployError(
+      'BEACON_FACT_MISSING',
+      `expected at least ${MIN_SLASHINGS_VECTOR} for epochsPerSlashingsVector, got ${chain.epochsPerSlashingsVector} from the beacon node`,
+      { name: 'epochsPerSlashingsVector' },
     )
   }
   return chain

@@ -32,6 +32,11 @@ const groups = {
     dkgPenalty: wei(GWEI, 1_024n * ETHER),
     /** What each member pays for a slashing or an unrequested exit, and at most for a balance loss. */
     poolPenalty: wei(GWEI, 1_024n * ETHER),
+    /**
+     * The slashed stake on the whole chain at which the slashing pause counts a slashed pool as lost. Choose an
+     * eighteenth of the chain's stake. Ethereum takes a whole balance at a third, so that is a margin of six.
+     */
+    totalLossThreshold: wei(ETHER, 10_000_000n * ETHER),
     minDeposit: wei(GWEI, ETHER),
     /** The smallest withdrawal request. */
     minRequest: wei(1n, ETHER),

@@ -1,8 +1,9 @@
 import type { TransactionReceipt } from 'ethers'
 import type { Call } from '../../client/actions.ts'
 import { formatEth } from '../../client/amounts.ts'
-import { estimateBalanceProofGas, STAKER_GAS_RESERVE } from '../../client/gas.ts'
+import { STAKER_GAS_RESERVE } from '../../client/gas.ts'
 import { getLatestView } from '../../client/network.ts'
+import { estimateCurrentProofGas } from '../../client/pool-lifecycle.ts'
 import { computeExitFee, convertToAssets, getOverview } from '../../client/queries.ts'
 import { formatRoughDuration } from '../../client/text.ts'
 import { waitForPendingTransactions } from '../../ethereum/transactions/stuck.ts'
@@ -25,6 +26,7 @@ const STEP_MESSAGES: Readonly<Record<string, string>> = {
   'pools.expire': 'freed the ETH of a pool that has not deposited in time',
   'windDown.declare': 'ended the network, because it does not pay',
   'accounting.takeSnapshot': 'took a snapshot of the network',
+  'accounting.proveSlashings': 'proved how much stake is slashed on the whole chain',
   'accounting.proveBalances': 'proved the balances of its pools',
   'withdrawalQueue.finalize': 'paid requests from ETH that has arrived',
 }
@@ -57,8 +59,7 @@ async function printStep(flags: WalletFlags, { network, address }: Account, call
 
 /** Estimates the gas of a balance proof of all pools. */
 async function estimateProofGas({ network }: Account): Promise<bigint> {
-  const [, pools] = await (await getLatestView(network)).read('views', 'lastIds')
-  return estimateBalanceProofGas(Number(pools))
+  return estimateCurrentProofGas(await getLatestView(network))
 }
 
 export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> {

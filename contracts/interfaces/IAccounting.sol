@@ -34,6 +34,8 @@ interface IAccounting {
 
     event SnapshotTaken(uint256 indexed snapshotId, uint256 timestamp, uint256 lastPoolId);
     event PoolsProven(uint256 indexed snapshotId, address indexed prover, uint256 firstPoolId, uint256 lastPoolId);
+    /// @notice `slashedStake` (wei) is the sum of the `slashings` vector in the snapshot's state.
+    event SlashingsProven(uint256 indexed snapshotId, uint256 slashedStake);
     /// @notice `assets` (wei) is all that the network had at the snapshot.
     event BalanceProofCompleted(
         uint256 indexed snapshotId,
@@ -45,6 +47,10 @@ interface IAccounting {
 
     /// @notice The snapshot is unknown, or a younger one was proven.
     error ObsoleteSnapshot(uint256 snapshotId, uint256 lastProvenSnapshotId);
+    /// @notice A slashing was reported after the snapshot. Report all other slashings, and take a new snapshot.
+    error SnapshotVoided(uint256 snapshotId);
+    /// @notice The slashed pools hold more ETH than the bonds. Call `proveSlashings`, and then repeat this call.
+    error SlashingsProofNeeded(uint256 snapshotId);
     /// @notice All of these pools are proven, or there is a gap before them.
     error NothingToProve(uint256 nextPoolId);
     /// @notice The payload of the block before the snapshot never came (from Gloas on). Take another snapshot.
@@ -64,14 +70,29 @@ interface IAccounting {
     function takeSnapshot() external returns (uint256 snapshotId);
     /// @notice Proves the next pools of a snapshot. The last ones complete the balance proof: the price follows, and
     ///         withdrawals are paid. Within the 8,191 slots for which EIP-4788 knows the state.
-    /// @dev Caller: Anybody. Reverts: `ObsoleteSnapshot`, `NothingToProve`, `PayloadMissing`, `BlockHashProofNeeded`,
-    ///      `DepositNotProven`, `WrongQueuedCount`, an invalid or expired proof, and `WoundDown` in the last call.
+    /// @dev Caller: Anybody. Reverts: `ObsoleteSnapshot`, `SnapshotVoided`, `NothingToProve`, `PayloadMissing`,
+    ///      `BlockHashProofNeeded`, `DepositNotProven`, `WrongQueuedCount`, an invalid or expired proof, and
+    ///      `SlashingsProofNeeded` or `WoundDown` in the last call.
     /// @param snapshotId The snapshot.
     /// @param first The pool id with which the proof begins: `nextPoolId` of the snapshot, as the caller saw it. Pools
     ///        that somebody has proven since are skipped, so nobody can make the call fail by proving a few of them.
     /// @param pools How many pool ids the proof covers.
     /// @param proof Proofs from the state before the snapshot.
     function proveBalances(uint256 snapshotId, uint256 first, uint256 pools, Proof calldata proof) external;
+    /// @notice Proves how much stake was recently slashed on the whole chain, which determines the penalty that slashed
+    ///         pools can expect. Needed before the last `proveBalances` of a snapshot, but only if the slashed pools
+    ///         that await their correlated penalty hold more ETH than the bonds of producers that have not left.
+    /// @dev Caller: Anybody. Reverts: `ObsoleteSnapshot`, `SnapshotVoided`, or an invalid or expired proof.
+    /// @param snapshotId The id that `takeSnapshot` returned.
+    /// @param state The proof of the beacon state before the snapshot.
+    /// @param leaves All SSZ leaves of that state's `slashings` vector, each with four amounts in gwei.
+    /// @param branch The Merkle branch from the vector's root to the state root.
+    function proveSlashings(
+        uint256 snapshotId,
+        StateProof calldata state,
+        bytes32[] calldata leaves,
+        bytes32[] calldata branch
+    ) external;
 
     /// @notice Returns what `proveBalances` has to prove for `pools` ids from `first` on.
     /// @param snapshotId The snapshot.

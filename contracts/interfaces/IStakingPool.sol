@@ -25,7 +25,7 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @notice The last balance proof's snapshot is too old: nobody knows what a share is worth. Anybody may make a
     ///         balance proof.
     error StalePrice(uint256 lastProofAt, uint256 currentTime);
-    /// @notice Slashed pools hold more ETH than the bonds, and their correlated penalties are still to come.
+    /// @notice The correlated penalties of slashed pools are still to come, and may exceed the bonds.
     error SlashingPauseActive();
     /// @notice A share is worth less than a millionth of its first price. No more are sold.
     error SharesWorthless(uint256 totals, uint256 totalShares);
@@ -87,9 +87,9 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @notice Returns the free ETH (wei) that a new pool needs: an eighth of the total assets without open requests,
     ///         but at least 64 ETH and at most `maxPoolSize`.
     function minPoolSize() external view returns (uint256);
-    /// @notice Returns whether the slashing pause holds: at the last balance proof, slashed pools that wait for their
-    ///         correlated penalty had more ETH than the bonds of producers that have not left. Meanwhile no request is
-    ///         paid, and no deposit or bond comes or goes.
+    /// @notice Returns whether the slashing pause holds: at the last balance proof, the expected correlated penalty of
+    ///         slashed pools exceeded the bonds of producers that have not left. Meanwhile no request is paid, and no
+    ///         deposit or bond comes or goes.
     function isSlashingPaused() external view returns (bool);
     /// @notice Returns the id of the last withdrawal request. 0 before the first.
     function lastRequestId() external view returns (uint256);
@@ -165,14 +165,14 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @param profit Wei: all that the network had at the snapshot, less all that was paid in until then.
     /// @param proven Wei that the balance proof proved in validators.
     /// @param timestamp The snapshot's.
-    /// @param atRisk Wei in slashed pools whose correlated penalty is still to come.
-    /// @return isPaused Whether `atRisk` exceeds the bonds of producers that have not left, after this loss or gain.
-    ///         Then the slashing pause holds until the next balance proof.
+    /// @param expectedPenalty Wei that slashed pools may still lose to their correlated penalty, with a margin.
+    /// @return isPaused Whether `expectedPenalty` exceeds the bonds of producers that have not left, after this loss or
+    ///         gain. Then the slashing pause holds until the next balance proof.
     function bookProfit(
         int256 profit,
         uint256 proven,
         uint256 timestamp,
-        uint256 atRisk
+        uint256 expectedPenalty
     ) external returns (bool isPaused);
     /// @notice Sets all free ETH aside for a new pool, at most `maxPoolSize`.
     /// @dev Caller: `Pools`. Reverts: `NotEnoughFreeEther`, `StalePrice`, `SlashingPauseActive`, `WoundDown`. The
@@ -201,7 +201,7 @@ interface IStakingPool is IERC20, IERC20Permit {
     function lastProofAt() external view returns (uint256);
     /// @notice Returns whether the network has ended.
     function isWoundDown() external view returns (bool);
-    /// @notice Ends deposits, requests and balance proofs for ever.
+    /// @notice Ends deposits, requests and balance proofs for ever. During a slashing pause, it burns all bonds.
     /// @dev Caller: `WindDown`. Reverts: `WoundDown`.
     function beginWindDown() external;
     /// @notice Sends all ETH to the caller.

@@ -10,7 +10,8 @@ interface IWindDown {
     error TooEarly(uint256 fromTime, uint256 currentTime);
     error PaymentRefused(address receiver, uint256 amount);
 
-    /// @notice Ends the network for ever. Anybody may call it from `declarableFrom` on.
+    /// @notice Ends the network for ever. Anybody may call it from `declarableFrom` on. During a slashing pause, it
+    ///         burns all bonds in favour of the other holders, because the penalty can no longer be proven.
     /// @dev Caller: Anybody. Reverts: `TooEarly`, and `WoundDown` the second time.
     function declare() external;
     /// @notice Takes all bETH of the caller, and pays its part of all ETH that has arrived. Call it again when more has

@@ -27,6 +27,8 @@ interface IWithdrawalQueue is IERC721 {
     /// @notice No ETH was set aside for the request yet, or it was all claimed.
     error NothingToClaim(uint256 requestId);
     error AlreadyPaid(uint256 requestId);
+    /// @notice ETH or shares were taken out of the request, so its token can no longer be transferred.
+    error PartlyClaimed(uint256 requestId);
     error PaymentRefused(address receiver, uint256 amount);
 
     /// @notice Asks for `amount` (wei) of the caller's bETH in ETH. An amount above the balance asks for all of it. The
@@ -46,7 +48,8 @@ interface IWithdrawalQueue is IERC721 {
         uint256[] calldata amounts,
         address receiver
     ) external returns (uint256[] memory requestIds);
-    /// @notice Sends the caller what was set aside for its request. A request that was paid in part stays open.
+    /// @notice Sends the caller what was set aside for its request. A request that was paid in part stays open, but
+    ///         can no longer be transferred.
     /// @dev Caller: The owner of the request. An ERC-721 approval is not enough. Reverts: for an unknown or claimed
     ///      request, `NothingToClaim`, `PaymentRefused`.
     /// @param requestId The request.

@@ -28,6 +28,7 @@ struct Parameters {
     uint128 bond;
     uint128 dkgPenalty; // for a bad dealing or a false complaint
     uint128 poolPenalty; // for a slashing or an unrequested exit, and at most for a balance loss
+    uint128 totalLossThreshold; // slashed stake on the whole chain at which a slashed pool counts as lost
     uint128 minDeposit;
     uint128 minRequest;
     uint128 deadShares;

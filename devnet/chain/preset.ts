@@ -9,7 +9,7 @@ import { PresetName, setActivePreset } from '@lodestar/params/setPreset'
 export const PRESET_OVERRIDES = {
   SLOTS_PER_EPOCH: 4,
   MAX_SEED_LOOKAHEAD: 1,
-  EPOCHS_PER_SLASHINGS_VECTOR: 8,
+  EPOCHS_PER_SLASHINGS_VECTOR: Number(process.env.CHAIN_SLASHINGS_EPOCHS ?? 8),
   EPOCHS_PER_SYNC_COMMITTEE_PERIOD: 4,
 } as const
 

@@ -75,6 +75,10 @@ export type ProvableState = {
   proveBalances(indices: readonly ValidatorIndex[]): BalancesProofArgs
   /** Balance in gwei. */
   getBalance(index: ValidatorIndex): bigint
+  /** Proves the whole `slashings` vector: all of its leaves, and the branch of its root. */
+  proveSlashings(): { readonly leaves: readonly Hex[]; readonly branch: readonly Hex[] }
+  /** Returns the sum of the `slashings` vector in gwei: the stake that was recently slashed on the whole chain. */
+  getSlashedStake(): bigint
   /** Proves the epoch of the finalized checkpoint. */
   proveFinalizedEpoch(): FinalityProofArgs
   /**
@@ -139,7 +143,7 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
       return createListNode(computeRecordRoots(slice, DEPOSIT_FIELDS), slice.length / DEPOSIT_BYTES)
     if (name === 'balances' || name === 'inactivityScores') return createListNode(padToChunk(slice), slice.length / 8)
     if (name.endsWith('EpochParticipation')) return createListNode(padToChunk(slice), slice.length)
-    if (name === 'randaoMixes') return createFlatTree(slice, field.chunkDepth)
+    if (name === 'randaoMixes' || name === 'slashings') return createFlatTree(slice, field.chunkDepth)
     if (name === 'pendingPartialWithdrawals' || name === 'finalizedCheckpoint')
       return ((field as unknown as CompositeTypeAny).deserializeToViewDU(slice) as { readonly node: TreeNode }).node
     return createLeaf(field.hashTreeRoot(field.deserialize(slice)))
@@ -197,6 +201,19 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
       const length = getGindex('balances') * 2n + 1n
       const { leaves, siblings } = proveNodes(tree, [...gindices, length])
       return { leaves: leaves.map(bytesToHex), siblings: siblings.map(bytesToHex) }
+    },
+    proveSlashings() {
+      const vector = getFieldBytes('slashings')
+      const leaves: Hex[] = []
+      for (let start = 0; start < vector.length; start += BYTES_PER_CHUNK)
+        leaves.push(bytesToHex(vector.subarray(start, start + BYTES_PER_CHUNK)))
+      return { leaves, branch: proveField('slashings').branch }
+    },
+    getSlashedStake() {
+      const vector = Buffer.from(getFieldBytes('slashings'))
+      let sum = 0n
+      for (let start = 0; start < vector.length; start += 8) sum += vector.readBigUInt64LE(start)
+      return sum
     },
     proveFinalizedEpoch() {
       const { epoch } = ssz.phase0.Checkpoint.deserialize(getFieldBytes('finalizedCheckpoint'))

@@ -1,11 +1,12 @@
 import { formatEther, ZeroHash } from 'ethers'
 import { getLatestView } from '../../client/network.ts'
-import { getPoolStates, type PoolState, sumSentInStage } from '../../client/pool-lifecycle.ts'
+import { getPackedPools, type PoolState, sumSentInStage } from '../../client/pool-lifecycle.ts'
 import {
   buildBalanceLeaves,
   getPendingDepositGindex,
   hashPublicKey,
   merkleize,
+  SLASHINGS_GINDEX,
   toChunk,
   VALIDATOR_COUNT,
 } from './beacon-state.ts'
@@ -18,8 +19,10 @@ export const hasValidator = ({ stage }: PoolState): boolean => ['indexed', 'exit
 
 /** This number of pools fits into one transaction, even if all are in the entry queue. */
 const POOLS_PER_CALL = 200
+/** SSZ packs four uint64 values into a leaf. */
+const AMOUNTS_PER_LEAF = 4
 
-export const readPools = async ({ network }: Fork) => getPoolStates(await getLatestView(network))
+export const readPools = async ({ network }: Fork) => getPackedPools(await getLatestView(network))
 const clampToZero = (amount: bigint): bigint => (amount > 0n ? amount : 0n)
 
 /**
@@ -95,7 +98,14 @@ async function submitProof(fork: Fork, gwei: bigint, sent: ReadonlyMap<bigint, b
     )
   }
 
+  const slashings = await buildSlashingsVector(fork)
+  if (slashings !== undefined) leaves.set(SLASHINGS_GINDEX, merkleize(slashings))
+
   const mockState = await fork.publishState(leaves)
+  if (slashings !== undefined) {
+    const branch = mockState.getBranch(SLASHINGS_GINDEX)
+    await node.send(accounting.proveSlashings.populateTransaction(snapshotId, mockState.state, slashings, branch))
+  }
   for (const [callIndex, { validators, queued }] of targets.entries()) {
     const entries = [...queued].map((position) => ({ position, slot: 0n, signatureRoot: ZeroHash }))
     const deposits = { deposits: entries, ...mockState.prove([...queued].map(getPendingDepositGindex)) }
@@ -110,6 +120,18 @@ async function submitProof(fork: Fork, gwei: bigint, sent: ReadonlyMap<bigint, b
       accounting.proveBalances.populateTransaction(snapshotId, 1 + callIndex * POOLS_PER_CALL, POOLS_PER_CALL, proof),
     )
   }
+}
+
+/**
+ * Returns the leaves of a `slashings` vector that keeps a forked network paused, or not paused, as it is. Undefined if
+ * no slashed pool awaits its penalty.
+ */
+async function buildSlashingsVector(fork: Fork): Promise<string[] | undefined> {
+  const epoch = await fork.clock.epoch()
+  if (!(await readPools(fork)).some(({ penaltyEpoch }) => epoch < penaltyEpoch)) return undefined
+  const slashedGwei = (await fork.stakingPool.isSlashingPaused()) ? fork.parameters.totalLossThreshold / GWEI : 0n
+  const length = Number(fork.chain.epochsPerSlashingsVector) / AMOUNTS_PER_LEAF
+  return Array.from({ length }, (_, index) => (index === 0 ? toChunk(slashedGwei) : ZeroHash))
 }
 
 /** Splits an amount by weights, so that the parts add up to it exactly. */

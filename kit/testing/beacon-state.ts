@@ -10,6 +10,7 @@ const FIELD = {
   validators: 75n,
   balances: 76n,
   randaoMixes: 77n,
+  slashings: 78n,
   finalized: 84n,
   deposits: 98n,
 }
@@ -59,6 +60,7 @@ export const getPendingDepositGindex = (position: bigint): bigint =>
   FIELD.deposits * 2n * PENDING_DEPOSITS_LIMIT + position
 export const getRandaoMixGindex = (epoch: bigint, vectorLength: bigint): bigint =>
   FIELD.randaoMixes * vectorLength + (epoch % vectorLength)
+export const SLASHINGS_GINDEX = FIELD.slashings
 export const FINALIZED_EPOCH_GINDEX = FIELD.finalized * 2n
 
 /** Returns the tree that has these leaves. Each node that is not above a leaf is zero. */

@@ -179,9 +179,17 @@ describe('The shipped upkeep', function () {
   it('starts the slashing pause at once after a mass slashing, proves balances seldom during it, and lifts it on time', async () => {
     await net.stake(20n * ETH)
     await net.wait({ epochs: 10 })
+    net.beacon.slashStrangers(0.012)
     for (const poolId of [1, 2, 3]) await slash(poolId)
     const requestId = await net.request(10n * ETH)
-    assert.deepEqual(await upkeep.settle(), ['report', 'report', 'report', 'takeSnapshot', 'proveBalances'])
+    assert.deepEqual(await upkeep.settle(), [
+      'report',
+      'report',
+      'report',
+      'takeSnapshot',
+      'proveSlashings',
+      'proveBalances',
+    ])
     assert.equal(await net.stakingPool.isSlashingPaused(), true)
     assert.deepEqual(await later({ days: 0.9 }), [], 'no count would pay the request')
     await slash(4)

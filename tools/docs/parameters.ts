@@ -13,6 +13,7 @@ const MEANINGS = {
   maxLeverage: 'Deposits stop when total assets reach this multiple of the bonds.',
   dkgPenalty: 'Penalty for a bad dealing or a false complaint.',
   poolPenalty: 'Most that a member pays for a slashing, an unrequested exit or a balance loss.',
+  totalLossThreshold: 'Slashed stake on the whole chain at which the slashing pause counts a slashed pool as lost.',
   fee: 'Protocol fee on rewards.',
   commission: 'Part of `fee` for producers and upkeep. The rest is for locked CDT.',
   maxUpkeep: 'Largest part of `fee` that pays for upkeep. It comes out of `commission`.',

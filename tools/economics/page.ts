@@ -13,7 +13,7 @@ import {
 import { readParameters } from '../../deploy/parameters.ts'
 import { GENERATED_NOTICE, renderPage, renderTable } from '../docs/markdown.ts'
 import { computeHarm } from './blocking.ts'
-import { computeOdds, everCaptured, type Odds, toNumber } from './capture.ts'
+import { atLeastOnce, computeOdds, everCaptured, type Odds, toNumber } from './capture.ts'
 import { PEERS, type Peer, peerReturn, returnWithRpl } from './peers.ts'
 import { oddsChart } from './plots/odds.ts'
 import { returnsChart } from './plots/returns.ts'
@@ -75,6 +75,7 @@ function renderRows([head = [], ...rows]: Rows): string {
 function listOdds(network: ModelNetwork): Rows {
   const { clusterSize, termDays } = network
   const draws = Math.round((KEY_YEARS * DAYS_PER_YEAR) / termDays)
+  const drawsPerYear = Math.ceil(DAYS_PER_YEAR / termDays)
   const shares = [0.1, 0.2, 1 / 3]
   const perDraw = (outcome: keyof Odds) =>
     shares.map((share) => chance(toNumber(computeOdds(clusterSize, share)[outcome])))
@@ -82,6 +83,10 @@ function listOdds(network: ModelNetwork): Rows {
     ['share of all producers', ...shares.map((share) => percent(share, 0))],
     ['can block a drawn cluster', ...perDraw('blocked')],
     ['can get its pool slashed', ...perDraw('slashable')],
+    [
+      `can keep a double vote from one of a year’s ${drawsPerYear} draws`,
+      ...shares.map((share) => chance(toNumber(atLeastOnce(computeOdds(clusterSize, share).slashable, drawsPerYear)))),
+    ],
     ['has its key', ...perDraw('captured')],
     [`has the key in one of ${draws} terms`, ...shares.map((share) => chance(everCaptured(clusterSize, share, draws)))],
     [

@@ -29,9 +29,13 @@ const MESSAGES: Readonly<Record<string, (args: Args) => string>> = {
   StalePrice: ({ lastProofAt }) =>
     `the balances were last proven on ${formatUtcTime(lastProofAt)}: wait for the operators' next balance proof, or send one with "openpools prove-balances"`,
   SlashingPauseActive: () =>
-    'a slashing pause is active, because slashed pools have more ETH than the bonds cover: wait until their penalties are proven',
+    'a slashing pause is active, because slashed pools may lose more ETH than the bonds cover: wait until their penalties are proven',
   DepositNotProven: ({ poolId }) =>
     `pool ${poolId} has a validator that nobody has reported: prove the balances again, which reports it`,
+  SnapshotVoided: ({ snapshotId }) =>
+    `a slashing was reported after snapshot ${snapshotId}: prove the balances again, which takes a new snapshot`,
+  SlashingsProofNeeded: () =>
+    'slashed pools hold more ETH than the bonds: prove the balances again, which first proves the slashed stake of the chain',
   SharesWorthless: () => 'nearly all ETH of the network is lost: no more bETH is sold',
   NotEnoughShares: ({ account }) =>
     `${account} holds less bETH than that: see how much with "openpools balance", or withdraw all of it with "openpools withdraw all"`,
@@ -47,6 +51,8 @@ const MESSAGES: Readonly<Record<string, (args: Args) => string>> = {
   NothingToClaim: ({ requestId }) =>
     `no ETH waits for withdrawal request ${requestId}: try again after the next balance proof; "openpools requests" shows its status`,
   AlreadyPaid: ({ requestId }) => `withdrawal request ${requestId} is paid: claim it`,
+  PartlyClaimed: ({ requestId }) =>
+    `a part of withdrawal request ${requestId} was claimed, so it cannot be transferred: claim the rest when it is paid`,
   PaymentRefused: ({ receiver }) =>
     `${receiver} does not take ETH: name another receiver, or transfer the request to an account that does`,
   LockTooSmall({ minimum, actual }) {

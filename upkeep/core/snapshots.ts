@@ -27,8 +27,11 @@ export type SnapshotSource = {
   getTimeBefore(slots: number): number
 }
 
-/** A snapshot qualifies if it was taken at or after `since` (Unix seconds), and its id is above `lastProvenId`. */
-type Criteria = { readonly since: number; readonly lastProvenId: bigint }
+/**
+ * A snapshot qualifies if it was taken at or after `since` (Unix seconds), and its id is above `lastClosedId`. Ids up to
+ * that are proven, obsolete, or voided by the report of a slashing.
+ */
+type Criteria = { readonly since: number; readonly lastClosedId: bigint }
 
 /**
  * Selects the snapshot whose balances a prover proves.
@@ -50,10 +53,10 @@ export class SnapshotSelector {
   }
 
   /** Returns undefined if a new snapshot is needed. Throws `ChainError`. */
-  async choose(source: SnapshotSource, { since, lastProvenId }: Criteria): Promise<Snapshot | undefined> {
-    const criteria = { since: Math.max(since, this.#abandonedBefore, source.getTimeBefore(USABLE_SLOTS)), lastProvenId }
+  async choose(source: SnapshotSource, { since, lastClosedId }: Criteria): Promise<Snapshot | undefined> {
+    const criteria = { since: Math.max(since, this.#abandonedBefore, source.getTimeBefore(USABLE_SLOTS)), lastClosedId }
     const selected =
-      this.#selected && this.#selected.id > lastProvenId ? await source.getSnapshot(this.#selected.id) : undefined
+      this.#selected && this.#selected.id > lastClosedId ? await source.getSnapshot(this.#selected.id) : undefined
     this.#selected =
       selected && selected.timestamp >= criteria.since ? selected : await findFurthestProven(source, criteria)
     return this.#selected
@@ -77,9 +80,9 @@ export class SnapshotSelector {
  */
 async function findFurthestProven(
   source: SnapshotSource,
-  { since, lastProvenId }: Criteria,
+  { since, lastClosedId }: Criteria,
 ): Promise<Snapshot | undefined> {
-  const findAtOrBelow = createFinder(source, lastProvenId)
+  const findAtOrBelow = createFinder(source, lastClosedId)
   let end = await source.getNextId()
   let best: Snapshot | undefined
   for (let blocks = 0; blocks < SNAPSHOT_BLOCKS; blocks++) {
@@ -96,14 +99,14 @@ async function findFurthestProven(
 type Finder = (id: bigint) => Promise<Snapshot | undefined>
 
 /**
- * Creates a `Finder` for the snapshots after `lastProvenId`. Snapshot ids have gaps, because deposits and closings of
+ * Creates a `Finder` for the snapshots after `lastClosedId`. Snapshot ids have gaps, because deposits and closings of
  * pools take their serial numbers from the same counter. The finder skips those ids, whose `timestamp` reads as 0, and
  * reads each id at most once.
  */
-function createFinder(source: SnapshotSource, lastProvenId: bigint): Finder {
+function createFinder(source: SnapshotSource, lastClosedId: bigint): Finder {
   const known = new Map<bigint, Snapshot>()
   return async (highest) => {
-    for (let id = highest; id > lastProvenId; id--) {
+    for (let id = highest; id > lastClosedId; id--) {
       const snapshot = known.get(id) ?? (await source.getSnapshot(id))
       known.set(id, snapshot)
       if (snapshot.timestamp !== 0n) return snapshot

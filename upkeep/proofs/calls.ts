@@ -26,6 +26,8 @@ export function buildProvenCall(anchored: AnchoredState, call: ProofCall): Call 
       return { contract: 'poolWithdrawals', method: 'exitPool', args: toPoolArgs(anchored, call.pool) }
     case 'proveBalances':
       return buildProveBalances(anchored, call)
+    case 'proveSlashings':
+      return buildProveSlashings(anchored, call)
     case 'withdraw':
       return buildWithdrawFromPools(anchored, call)
     case 'confirmWithdrawal':
@@ -102,6 +104,11 @@ function buildProveBalances(
   return { contract: 'accounting', method: 'proveBalances', args: [snapshotId, first, size, proof] }
 }
 
+function buildProveSlashings(anchored: AnchoredState, { snapshotId }: ProofCallOf<'proveSlashings'>): Call {
+  const { leaves, branch } = anchored.state.proveSlashings()
+  return { contract: 'accounting', method: 'proveSlashings', args: [snapshotId, toStateArgs(anchored), leaves, branch] }
+}
+
 /**
  * Builds the call that asks validators for the ETH that withdrawal requests lack. The contract goes through the
  * candidates in order, so the proof includes all of them up to the one at which the balances cover the shortfall.
@@ -112,6 +119,13 @@ function buildWithdrawFromPools(
   { shortfall, candidates, shardCommitteePeriod }: ProofCallOf<'withdraw'>,
 ): Call | undefined {
   const epoch = getStateEpoch(anchored)
+  // The contract stops expecting a partial withdrawal soon after it is due. If the beacon chain is even later, the
+  // shortfall includes ETH that is still on its way.
+  const candidateIndices = new Set(candidates.map(BigInt))
+  const hasLateWithdrawal = anchored.state.pendingWithdrawals.some(
+    ({ validatorIndex, withdrawableEpoch }) => withdrawableEpoch <= epoch && candidateIndices.has(validatorIndex),
+  )
+  if (hasLateWithdrawal) return undefined
   let remaining = shortfall
   let count = 0
   for (const [position, index] of candidates.entries()) {

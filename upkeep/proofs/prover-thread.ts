@@ -58,6 +58,7 @@ async function handleRequest(request: ProverRequest): Promise<ProverResponse> {
   if (state === undefined) return { isMissing: true }
   const anchored = { ...request.anchor, state }
   const { subject } = request
+  if (subject === 'slashedStake') return { answer: state.getSlashedStake() }
   if (typeof subject === 'number') return { answer: proveValidatorBalance(anchored, subject) }
   const call = buildProvenCall(anchored, subject)
   return { answer: call && { ...call, data: encodeCalldata(call) } }

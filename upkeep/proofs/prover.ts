@@ -16,16 +16,21 @@ const IDLE_MS = 60_000
 /** The beacon nodes that serve the states, and their chain. */
 export type StateSource = { readonly urls: readonly string[]; readonly spec: ChainSpec }
 
-/** A request to the prover thread. `subject` is a call to prove, or the index of a validator whose balance to prove. */
+/**
+ * A request to the prover thread. `subject` is a call to prove, the index of a validator whose balance to prove, or
+ * 'slashedStake' for the sum of the `slashings` vector.
+ */
 export type ProverRequest = {
   readonly stateRoot: Root
   readonly slot: number
   readonly anchor: Anchor
-  readonly subject: ProofCall | ValidatorIndex
+  readonly subject: ProofCall | ValidatorIndex | 'slashedStake'
 }
 
+type ProverAnswer = Call | ValidatorBalanceProof | bigint | undefined
+
 export type ProverResponse =
-  | { readonly answer: Call | ValidatorBalanceProof | undefined }
+  | { readonly answer: ProverAnswer }
   /** The beacon node does not have the state. */
   | { readonly isMissing: true }
   /** Why the state could not be fetched or opened. */
@@ -73,6 +78,7 @@ export function createProofs({
   const { spec } = beacon
   const getEpoch = ({ slot }: BeaconHeaderInfo): number => Math.floor(slot / spec.slotsPerEpoch)
   let lastUsed: StateLocation | undefined
+  let slashedStake: { readonly slot: number; readonly gwei: bigint } | undefined
 
   /** Returns the state before the block whose payload has this timestamp. */
   async function findStateBefore(timestamp: number, signal?: AbortSignal): Promise<StateLocation | undefined> {
@@ -91,7 +97,7 @@ export function createProofs({
     location: StateLocation,
     subject: ProverRequest['subject'],
     signal?: AbortSignal,
-  ): Promise<Call | ValidatorBalanceProof | undefined> {
+  ): Promise<ProverAnswer> {
     lastUsed = location
     const { slot, proposerIndex, parentRoot, stateRoot, bodyRoot } = location.block
     const anchor = { header: { slot, proposerIndex, parentRoot, stateRoot, bodyRoot }, timestamp: location.timestamp }
@@ -115,13 +121,14 @@ export function createProofs({
     return now?.root === known.next.root ? known : undefined
   }
 
-  async function proveFromRecentState(
-    subject: ProverRequest['subject'],
-    signal?: AbortSignal,
-  ): Promise<Call | ValidatorBalanceProof | undefined> {
+  /** Returns the head's parent, because the execution client may not have imported the head yet. */
+  async function findAnchorBlock(signal?: AbortSignal): Promise<BeaconHeaderInfo | undefined> {
     const head = await beacon.getHeader('head', signal)
-    // Anchor the proof in the head's parent, because the execution client may not have imported the head yet.
-    const next = head && (await beacon.getHeader(head.parentRoot, signal))
+    return head && beacon.getHeader(head.parentRoot, signal)
+  }
+
+  async function proveFromRecentState(subject: ProverRequest['subject'], signal?: AbortSignal): Promise<ProverAnswer> {
+    const next = await findAnchorBlock(signal)
     if (next === undefined) return undefined
     const known = await findReusableState(next, signal)
     const answer = known && (await proveFrom(known, subject, signal))
@@ -135,23 +142,28 @@ export function createProofs({
    * Proves a call from the state before the block with this timestamp. Undefined if a
    * reorganization removed it.
    */
-  async function proveAtTimestamp(
-    timestamp: number,
-    subject: ProofCall,
-    signal?: AbortSignal,
-  ): Promise<Call | ValidatorBalanceProof | undefined> {
+  async function proveAtTimestamp(timestamp: number, subject: ProofCall, signal?: AbortSignal): Promise<ProverAnswer> {
     const location = await findStateBefore(timestamp, signal)
     return location && proveFrom(location, subject, signal)
   }
 
   return {
     async prove(call, signal) {
-      return (await (call.kind === 'proveBalances'
+      return (await ('snapshotId' in call
         ? proveAtTimestamp(call.timestamp, call, signal)
         : proveFromRecentState(call, signal))) as Call | undefined
     },
     async proveValidatorBalance(validator, signal) {
       return (await proveFromRecentState(validator, signal)) as ValidatorBalanceProof | undefined
+    },
+    async getSlashedStake(minSlot, signal) {
+      if (slashedStake !== undefined && slashedStake.slot >= minSlot) return slashedStake.gwei
+      const next = await findAnchorBlock(signal)
+      const location = next && (await findNewestState(next, signal))
+      if (location === undefined) throw new ProofsError('NO_STATE', 'the beacon node has no provable state yet')
+      const gwei = (await proveFrom(location, 'slashedStake', signal)) as bigint
+      slashedStake = { slot: location.block.slot, gwei }
+      return gwei
     },
   }
 }

@@ -37,8 +37,8 @@ export async function completeBalanceProof(context: TaskContext, target: ProofTa
   for (let lastRefusedStep = ''; ; ) {
     const call = await getNextProvableCall(context, target)
     if (call === undefined) return
-    // Identify the step by its method and leading arguments. The last argument is the proof.
-    const step = [call.method, ...call.args.slice(0, -1).slice(0, 2)].join('/')
+    // Identify the step by its method and leading arguments. The others are the proof.
+    const step = [call.method, ...call.args.slice(0, 2).filter((argument) => typeof argument !== 'object')].join('/')
     const outcome = await context.send(call)
     if (
       outcome.status === 'refused' &&

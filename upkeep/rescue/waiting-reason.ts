@@ -28,7 +28,7 @@ export async function describeWait(
 ): Promise<string | undefined> {
   const pauseEnd = await predictPauseEnd(context)
   if (pauseEnd !== undefined) {
-    return `waiting: slashed pools have more ETH than the bonds cover, so no request is paid before their penalties are proven: ${formatEpoch(context, pauseEnd)}`
+    return `waiting: slashed pools may lose more ETH than the bonds cover, so no request is paid before their penalties are proven: ${formatEpoch(context, pauseEnd)}`
   }
   if (free >= 0n) {
     if (payableFrom <= getSlotTimestamp(context)) return undefined

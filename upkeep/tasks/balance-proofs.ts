@@ -1,11 +1,14 @@
 import { MAX_CALL_GAS } from '../../client/batch.ts'
 import { getErrorMessage } from '../../client/errors.ts'
-import { estimateBalanceProofGas, GAS_PER_UPKEEP_UNIT } from '../../client/gas.ts'
+import { estimateBalanceProofGas, estimateSlashingsProofGas, GAS_PER_UPKEEP_UNIT } from '../../client/gas.ts'
+import { isRefusal } from '../../client/rpc/revert.ts'
 import { toPoolId, toPublicKey, toRoot, toValidatorIndex } from '../../ethereum/core/parse.ts'
+import { EMPTY_NETWORK } from '../core/network.ts'
 import { getPeriodSeconds } from '../core/periods.ts'
 import { type Call, DEADLINE_URGENCY, MAX_URGENCY } from '../core/ports/chain.ts'
 import { ProofsError, type ProvenPool, type QueuedPool } from '../core/ports/proofs.ts'
 import { SNAPSHOT_BLOCKS, type Snapshot, type SnapshotSource } from '../core/snapshots.ts'
+import { createNetworkReader } from '../network-reader.ts'
 import {
   type EstimateContext,
   fitBatch,
@@ -16,7 +19,8 @@ import {
   type Task,
   type TaskContext,
 } from '../task.ts'
-import { readAllLivePools } from './pools.ts'
+import { parseRefusal } from '../transactions/refusals.ts'
+import { readAllLivePools, readValidators } from './pools.ts'
 import { isSlashingPaused, predictPauseEnd } from './slashing-pause.ts'
 
 /**
@@ -65,7 +69,7 @@ export const balanceProofTask: Task = {
     // Such a proof is urgent: until the pause starts, users buy and sell at too high a price. The minimum interval
     // bounds the gas in case this operator's prediction disagrees with the contract.
     const isMinIntervalOver = age >= getPeriodSeconds(context, 'minRequestAge')
-    const changesPause = isMinIntervalOver && isPaused !== ((await predictPauseEnd(context)) !== undefined)
+    const changesPause = isMinIntervalOver && (await wouldChangePause(context, isPaused))
     const target = changesPause
       ? { since: lastProofTime + 1 }
       : await findProofTarget(context, { lastProofTime, isPaused })
@@ -73,6 +77,22 @@ export const balanceProofTask: Task = {
     const minUrgency = changesPause ? DEADLINE_URGENCY : 1
     await proveAllBalances(await withUrgency(context, { age, minUrgency }), target)
   },
+}
+
+/**
+ * Returns whether a balance proof would start or end the slashing pause. A prediction that fails must not stop the
+ * regular proofs: without them the network is wound down, which during a pause costs all bonds.
+ */
+async function wouldChangePause(context: TaskContext, isPaused: boolean): Promise<boolean> {
+  if (context.backoff.isDelayed('predictPause', context.epoch)) return false
+  try {
+    return isPaused !== ((await predictPauseEnd(context)) !== undefined)
+  } catch (error) {
+    if (!(error instanceof ProofsError)) throw error
+    context.backoff.begin('predictPause', context.epoch, 1)
+    context.log.warn('cannot predict the slashing pause', { reason: getErrorMessage(error) })
+    return false
+  }
 }
 
 /** Returns the time of the last fully proven snapshot, in Unix seconds. */
@@ -90,7 +110,8 @@ async function withUrgency(
   { age, minUrgency }: { readonly age: number; readonly minUrgency: number },
 ): Promise<TaskContext> {
   const urgency = Math.max(minUrgency, MAX_URGENCY * Math.min(1, age / getPeriodSeconds(context, 'windDownAfter')) ** 2)
-  const gas = estimateBalanceProofGas((await readAllLivePools(context)).length)
+  const pools = await readAllLivePools(context)
+  const gas = estimateBalanceProofGas(pools.length) + estimateSlashingsProofGas(pools, context.epoch)
   // Budget for one call at most. If the proof takes several, other operators send the rest.
   const followUp = { gas: gas < MAX_CALL_GAS ? gas : MAX_CALL_GAS, urgency: Math.max(urgency, DEADLINE_URGENCY) }
   return {
@@ -108,8 +129,10 @@ async function withUrgency(
  * of a snapshot, so a failed attempt backs off for some epochs.
  */
 export async function proveAllBalances(context: TaskContext, target: ProofTarget): Promise<void> {
-  if (context.backoff.isDelayed('proveBalances', context.epoch)) return
-  context.backoff.begin('proveBalances', context.epoch)
+  // A report that voids a snapshot resets the backoff. Otherwise each staggered report would double the delay.
+  const backoffId = `proveBalances/${await read(context, 'pools', 'lastSlashingSerial')}`
+  if (context.backoff.isDelayed(backoffId, context.epoch)) return
+  context.backoff.begin(backoffId, context.epoch)
   const { snapshots } = context
   const abandonedBefore = snapshots.abandonedCount
   let hasSnapshot = false
@@ -123,10 +146,10 @@ export async function proveAllBalances(context: TaskContext, target: ProofTarget
     // The turn is used up. If it was spent on `takeSnapshot`, nothing shows yet that this operator can prove the
     // snapshot, so lift the delay but remember the earlier failures.
     if (!mustContinue && context.hasSent?.())
-      return hasSnapshot ? context.backoff.undo('proveBalances') : context.backoff.end('proveBalances')
+      return hasSnapshot ? context.backoff.undo(backoffId) : context.backoff.end(backoffId)
     const call = await getNextProvableCall(context, target)
     const isSnapshot = call?.method === 'takeSnapshot'
-    if (call === undefined) return context.backoff.end('proveBalances')
+    if (call === undefined) return context.backoff.end(backoffId)
     // Never pay for a second snapshot in one attempt.
     if (isSnapshot && hasSnapshot) return
     hasSnapshot ||= isSnapshot
@@ -158,8 +181,8 @@ export async function getNextProvableCall(
 }
 
 /**
- * Returns the next call of a balance proof: `takeSnapshot`, the `report` of a pool's validator index, or
- * `proveBalances` for the next pools. Returns undefined once a proven snapshot meets the target.
+ * Returns the next call of a balance proof: the `report` of a slashing or a validator index, `takeSnapshot`,
+ * `proveSlashings`, or `proveBalances` for the next pools. Returns undefined once a proven snapshot meets the target.
  *
  * Throws `ProofsError` if the snapshot cannot be proven. The snapshot is then abandoned, as it is if its call would
  * revert, so the next call uses a newer one.
@@ -168,7 +191,11 @@ export async function getNextProofCall(context: ProverContext, { since }: ProofT
   const source = createSnapshotSource(context)
   const lastProvenId = await read(context, 'accounting', 'lastProvenSnapshotId')
   if ((await source.getSnapshot(lastProvenId)).timestamp >= since) return undefined
-  const snapshot = await context.snapshots.choose(source, { since, lastProvenId })
+  const report = await findSlashingReport(context)
+  if (report !== undefined) return report
+  const lastVoidedId = await read(context, 'pools', 'lastSlashingSerial')
+  const lastClosedId = lastVoidedId > lastProvenId ? lastVoidedId : lastProvenId
+  const snapshot = await context.snapshots.choose(source, { since, lastClosedId })
   if (snapshot === undefined) return { contract: 'accounting', method: 'takeSnapshot', args: [] }
   const call = await proveNext(context, snapshot).catch((error: unknown) => {
     context.snapshots.abandon(source, snapshot)
@@ -176,6 +203,31 @@ export async function getNextProofCall(context: ProverContext, { since }: ProofT
   })
   if (await isUnprovable(context, snapshot, call)) context.snapshots.abandon(source, snapshot)
   return call
+}
+
+/**
+ * Returns the report of a slashed pool that the contracts do not know of yet. Reports come first, because each voids
+ * all earlier snapshots, and because a proof without them could pay requests at too high a price. A report that would
+ * revert is left out, so that it cannot block the balance proof.
+ */
+async function findSlashingReport(context: ProverContext): Promise<Call | undefined> {
+  // One context serves many calls. Its pools lack the reports among them, and its state may be pruned by now.
+  const networkReader = await createNetworkReader(context.contracts, EMPTY_NETWORK)
+  const poolIds = new Map(
+    (await readAllLivePools({ networkReader }))
+      .filter(({ stage, penaltyEpoch }) => stage !== 'deposited' && penaltyEpoch === 0)
+      .map(({ id, index }) => [toValidatorIndex(index), toPoolId(id)]),
+  )
+  for (const { index, slashed } of await readValidators(context, [...poolIds.keys()], 'head')) {
+    const id = poolIds.get(index)
+    if (!slashed || id === undefined) continue
+    const call = await context.proofs.prove(
+      { kind: 'report', pool: { id, validator: index }, minStatus: { stage: 'stopped', isSlashed: true } },
+      context.signal,
+    )
+    if (call !== undefined && (await context.contracts.estimate(call, context.payer)) !== undefined) return call
+  }
+  return undefined
 }
 
 const createSnapshotSource = (context: ProverContext): SnapshotSource => ({
@@ -188,10 +240,10 @@ const createSnapshotSource = (context: ProverContext): SnapshotSource => ({
   getTimeBefore: (slots) => getSlotTimestamp(context, context.slot - slots),
 })
 
-/** Returns whether a proof reverts although nobody else has advanced the snapshot meanwhile. */
+/** Returns whether a proof reverts although nobody else has advanced or voided the snapshot meanwhile. */
 async function isUnprovable(context: ProverContext, { id, nextPoolId }: Snapshot, call: Call): Promise<boolean> {
-  if (call.method !== 'proveBalances' || (await context.contracts.estimate(call, context.payer)) !== undefined)
-    return false
+  if (call.method === 'report' || (await context.contracts.estimate(call, context.payer)) !== undefined) return false
+  if (id <= (await read(context, 'pools', 'lastSlashingSerial'))) return false
   return (await createSnapshotSource(context).getSnapshot(id)).nextPoolId === nextPoolId
 }
 
@@ -238,7 +290,10 @@ async function findBreakEven(context: TaskContext): Promise<number> {
   return auctionFrom + 1 + Math.floor((risenFor * MIN_COVERAGE * Number(cost)) / Number(pay))
 }
 
-/** Proves the next pools of a snapshot, as many as fit into a transaction. */
+/**
+ * Proves the next pools of a snapshot, as many as fit into a transaction. If they are the last ones and the contract
+ * asks for the `slashings` vector, it proves that instead.
+ */
 async function proveNext(context: ProverContext, { id, timestamp, nextPoolId, lastPoolId }: Snapshot): Promise<Call> {
   const first = Number(nextPoolId)
   const items = Math.min(MAX_POOLS_PER_PROOF, Number(lastPoolId) + 1 - first)
@@ -251,14 +306,38 @@ async function proveNext(context: ProverContext, { id, timestamp, nextPoolId, la
     first,
     credentials,
   } as const
-  const buildCall = (size: number) => {
+  const buildCall = async (size: number) => {
     const isInBatch = (pool: ProvenPool | QueuedPool): boolean => pool.id < first + size
     const validators = indexed.filter(isInBatch).map(({ validator }) => validator)
-    return context.proofs.prove({ ...base, size, validators, queued: queued.filter(isInBatch) }, context.signal)
+    const call = await context.proofs.prove(
+      { ...base, size, validators, queued: queued.filter(isInBatch) },
+      context.signal,
+    )
+    const isLast = first + size > lastPoolId
+    if (!isLast || call === undefined || !(await needsSlashingsProof(context, call))) return call
+    return context.proofs.prove(
+      { kind: 'proveSlashings', snapshotId: base.snapshotId, timestamp: base.timestamp },
+      context.signal,
+    )
   }
   const fitted = await fitBatch(context, { items, buildCall })
   if (fitted === undefined) throw new ProofsError('NO_STATE', `the chain has dropped the block of snapshot ${id}`)
   return fitted.call
+}
+
+/**
+ * Returns whether the last call of a balance proof reverts for lack of the `slashings` vector. It asks the contract,
+ * because the answer depends on the bonds after the loss that the same call books.
+ */
+async function needsSlashingsProof(context: ReadContext, call: Call): Promise<boolean> {
+  if (call.method !== 'proveBalances' || (await read(context, 'pools', 'lastSlashingSerial')) === 0n) return false
+  try {
+    await context.contracts.read(call)
+    return false
+  } catch (error) {
+    if (!isRefusal(error)) throw error
+    return parseRefusal(error)?.error === 'SlashingsProofNeeded'
+  }
 }
 
 type PoolRange = { readonly id: bigint; readonly first: number; readonly items: number }

@@ -25,14 +25,15 @@ export const readAllLivePools = async ({
 }: Pick<TaskContext, 'networkReader'>): Promise<readonly PackedPool[]> =>
   (await networkReader.getPackedPools()).filter((pool) => pool.deposited !== 0n && !isClosed(pool))
 
-/** Reads validators from the newest provable state. Those that it does not have are left out. */
+/** Reads validators from a state, by default the newest provable one. Those that it lacks are left out. */
 export async function readValidators(
-  { beacon, slot, signal }: TaskContext,
+  { beacon, slot, signal }: Pick<TaskContext, 'beacon' | 'slot' | 'signal'>,
   ids: readonly (ValidatorIndex | PublicKey)[],
+  stateId = String(slot),
 ) {
   const found: ValidatorInfo[] = []
   for (const page of splitIntoPages(ids, VALIDATORS_PER_REQUEST))
-    found.push(...(await beacon.getValidators(page, String(slot), signal)))
+    found.push(...(await beacon.getValidators(page, stateId, signal)))
   return found
 }
 

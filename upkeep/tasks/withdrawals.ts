@@ -20,6 +20,8 @@ import { filterLivePools, type LivePool, withValidators } from './pools.ts'
 const MIN_POOL_BALANCE = 32n * 10n ** 18n
 /** Candidates that are read for one call. The call includes as many of them as fit. */
 const MAX_CANDIDATES = 64
+/** A confirmed partial withdrawal may be late by this part of `confirmationWindow` (PoolWithdrawals.sol). */
+const PARTIAL_GRACE_DIVISOR = 16
 
 /**
  * The tasks that pay stakers' withdrawal requests. `withdraw` asks the pools' validators for missing ETH (EIP-7002),
@@ -96,12 +98,13 @@ export const readLastPoolRequest = (context: ReadContext, id: PoolId): Promise<P
 
 /**
  * Returns whether the contract still expects the ETH of a pool's request. An unconfirmed request expires after
- * `confirmationWindow` epochs, and a confirmed one after `until`. An exit gets `sweepTime` more, because its ETH
- * arrives only when the withdrawal sweep reaches the validator.
+ * `confirmationWindow` epochs, and a confirmed one a short grace period after `until`. An exit gets `sweepTime`,
+ * because its ETH arrives only when the withdrawal sweep reaches the validator.
  */
 export function isRequestPending({ amount, epoch, until, isExit }: PoolRequest, context: TaskContext): boolean {
   const { confirmationWindow, sweepTime } = context.contracts.parameters
-  const last = until === 0n ? Number(epoch) + confirmationWindow : Number(until) + (isExit ? sweepTime : 0)
+  const grace = isExit ? sweepTime : Math.ceil(confirmationWindow / PARTIAL_GRACE_DIVISOR)
+  const last = until === 0n ? Number(epoch) + confirmationWindow : Number(until) + grace
   return amount > 0n && context.epoch <= last
 }
 

@@ -1,5 +1,5 @@
 import type { Call } from '../../../client/actions.ts'
-import { estimateBalanceProofGas } from '../../../client/gas.ts'
+import { estimateCurrentProofGas } from '../../../client/pool-lifecycle.ts'
 import type { WithdrawalRequest } from '../../../client/queries.ts'
 import { formatAmount, formatDateTime } from '../format.ts'
 import { store, useChainRead } from '../state.ts'
@@ -27,9 +27,9 @@ async function* fetchProofCalls(requestId: bigint): AsyncGenerator<Call> {
 }
 
 function ProofCost() {
-  const cost = useChainRead(async ({ provider }, { read }) => {
-    const [[, poolCount], { gasPrice }] = await Promise.all([read('views', 'lastIds'), provider.getFeeData()])
-    return estimateBalanceProofGas(Number(poolCount)) * (gasPrice ?? 0n)
+  const cost = useChainRead(async ({ provider }, view) => {
+    const [gas, { gasPrice }] = await Promise.all([estimateCurrentProofGas(view), provider.getFeeData()])
+    return gas * (gasPrice ?? 0n)
   })
   if (cost === undefined) return null
   return (

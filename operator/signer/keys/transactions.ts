@@ -20,7 +20,7 @@ export const OPERATOR_CALLS: { readonly [C in ContractName]?: readonly (keyof (t
   clock: ['adoptSlotNumber'],
   withdrawalQueue: ['finalize'],
   pools: ['requestPool', 'deposit', 'report', 'expire'],
-  accounting: ['takeSnapshot', 'proveBalances'],
+  accounting: ['takeSnapshot', 'proveSlashings', 'proveBalances'],
   poolWithdrawals: ['exitPool', 'withdrawFromPools', 'confirmWithdrawal', 'exitAll'],
   producers: ['checkIn', 'setPeerAddress', 'expel', 'compactList'],
   clusters: ['requestDraw', 'draw'],

@@ -173,6 +173,7 @@ describe('The slashing pause', () => {
       return net.stakingPool.isSlashingPaused()
     }
     const [{ id, owner } = assert.fail()] = await net.register(101)
+    withStrangers(net)
     await slash(net, [1])
     await net.reportAll()
     assert.equal(await proveAndReadPause(), false, '121 bonds cover a pool of 480 ETH')
@@ -188,6 +189,7 @@ describe('The slashing pause', () => {
   it('A68 is judged by the bonds as they are after the loss that the same proof books', async () => {
     const net = await running()
     await net.register(101)
+    withStrangers(net)
     await slash(net, [1])
     await net.reportAll()
     await move(net, 2, -10n * ETH)
@@ -204,7 +206,10 @@ describe('The slashing pause', () => {
     await net.request(ETH)
     await slash(net, [1, 2, 3])
     await net.reportAll()
-    await net.wait({ days: 205 })
+    await net.wait({ days: 204 })
+    // Only the slashings of the last 36 days count.
+    withStrangers(net)
+    await net.wait({ days: 1 })
     await net.proveBalances()
     assert.equal(await accounting.lastPausedAt(), await stakingPool.lastProofAt())
     await assertReverts(producers.withdrawBond(id), 'SlashingPauseActive')

@@ -41,7 +41,7 @@ describe('A small network, with mainnet.json', () => {
     assertAtMost(claimable, 165n * ETH)
   })
 
-  it('A47 lets a staker put an unproven penalty on the bonds, which the wind-down would share among all', async () => {
+  it('A47 A49 burns all bonds at a wind-down during a pause, so producers gain nothing by not proving a penalty', async () => {
     const net = await twoPools()
     const { stakingPool, windDown, poolWithdrawals, staker } = net
     const stake = await stakingPool.balanceOf(staker)
@@ -57,11 +57,12 @@ describe('A small network, with mainnet.json', () => {
       await poolWithdrawals.exitAll([1, 2], { value: 2n * REQUEST_FEE })
       return windDown.redeemable(staker)
     }
-    // The first outcome is an accepted risk (docs/audit.md).
-    assertAtMost(await redeemAfterWindDown(), stake - 50n * ETH)
+    assertAtMost(stake, await redeemAfterWindDown())
+    assert.deepEqual([await net.producers.totalBondShares(), await windDown.redeemable(net.producers)], [0n, 0n])
     await restore()
     await net.proveBalances(staker)
     assertAtMost(stake - ETH, await redeemAfterWindDown())
+    assert.ok((await windDown.redeemable(net.producers)) > 0n, 'a proven penalty leaves the rest of the bonds')
   })
 
   it('A73 loses less than 1 % of its working ETH to a dust request, and starts no pool with what dust can free', async () => {

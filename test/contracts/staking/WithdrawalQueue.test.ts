@@ -31,6 +31,45 @@ async function loadPaidInPart() {
   return net
 }
 
+describe('WithdrawalQueue.transferFrom, for a request that is paid in part', () => {
+  async function assertNotTransferable({ withdrawalQueue, staker, stranger }: Awaited<ReturnType<typeof running>>) {
+    await withdrawalQueue.connect(staker).approve(stranger, 1)
+    const market = withdrawalQueue.connect(stranger)
+    await assertReverts(market.transferFrom(staker, stranger, 1), 'PartlyClaimed', 1)
+    await assertReverts(market['safeTransferFrom(address,address,uint256)'](staker, stranger, 1), 'PartlyClaimed', 1)
+    await assertReverts(
+      market['safeTransferFrom(address,address,uint256,bytes)'](staker, stranger, 1, '0x'),
+      'PartlyClaimed',
+      1,
+    )
+  }
+
+  it('gives the buyer the unclaimed part', async () => {
+    const { withdrawalQueue, staker, stranger } = await loadPaidInPart()
+    await withdrawalQueue.connect(staker).transferFrom(staker, stranger, 1)
+    assert.equal(await withdrawalQueue.connect(stranger).claimWithdrawal.staticCall(1), eth('5'))
+  })
+
+  it('A92 reverts once the seller has claimed that part, also after the rest is paid', async () => {
+    const net = await loadPaidInPart()
+    const queue = net.withdrawalQueue.connect(net.staker)
+    await queue.claimWithdrawal(1)
+    await assertNotTransferable(net)
+    await net.stake(eth('20'))
+    assert.equal((await getEvents(queue.finalize(), queue, 'WithdrawalPaid')).length, 2)
+    await assertNotTransferable(net)
+    await queue.claimWithdrawal(1)
+  })
+
+  it('A92 reverts once the seller has taken the unpaid shares back after the wind-down', async () => {
+    const net = await loadPaidInPart()
+    await net.wait({ epochs: net.parameters.windDownAfter })
+    await net.windDown.declare()
+    await net.withdrawalQueue.connect(net.staker).reclaimShares(1)
+    await assertNotTransferable(net)
+  })
+})
+
 describe('WithdrawalQueue', () => {
   it('pays a request once, to the owner of its token alone; its exit fee goes to the stakers who stay', async () => {
     const { net, pool, queue, owner, friend } = await load()

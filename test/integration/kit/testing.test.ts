@@ -10,6 +10,7 @@ import { toQuantity } from '../../../client/rpc/quantity.ts'
 import { deployTestNetwork, openTestNetwork, type TestNetwork } from '../../../kit/testing.ts'
 import { StakingPool__factory, WithdrawalQueue__factory } from '../../../typechain-types/index.ts'
 import { at } from '../../support/at.ts'
+import { slash } from '../../support/network/fixtures.ts'
 import { type Network, NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
 import { DEVNET_CHAIN_ID, serveTestNetwork } from '../../support/network/served-test-network.ts'
 
@@ -175,6 +176,19 @@ describe('openTestNetwork on a network with a history', () => {
     )
   })
 })
+
+for (const isPaused of [false, true]) {
+  it(`gain works on a network with a slashed pool, which stays ${isPaused ? 'paused' : 'open'}`, async () => {
+    const net = await startNetwork(await hardhat.create(), { parameters: SMALL, rules: NO_QUEUE })
+    await net.launch({ pools: 1 })
+    if (isPaused) net.beacon.slashStrangers(0.1)
+    await slash(net, [1])
+    await net.reportAll()
+    await net.proveBalances()
+    await (await openTestNetwork(net.connection.provider, net.addresses.registry)).gain(ETH)
+    assert.deepEqual([await readLastProfit(net.stakingPool), await net.stakingPool.isSlashingPaused()], [ETH, isPaused])
+  })
+}
 
 it('gain refuses on a fork without a block number, which starts before the first pool is active', async (t) => {
   const source = await serveTestNetwork(DEVNET_CHAIN_ID)

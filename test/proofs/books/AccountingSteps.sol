@@ -20,6 +20,8 @@ abstract contract AccountingSteps is Beacon {
     bool internal isOrderBroken;
     uint256 private _snapshotId;
     int256 private _profitAtSnapshot;
+    /// @dev The first leaf of the snapshot's `slashings` vector. All others are zero.
+    bytes32 private _slashingsLeaf;
 
     function _snapshot() internal {
         State storage state = _newState();
@@ -40,6 +42,7 @@ abstract contract AccountingSteps is Beacon {
             );
             state.tree.set(Trees.child(_field(PENDING_DEPOSITS), i - validators), root);
         }
+        _setSlashings(state);
         _publish(state);
         vm.prank(_anybody());
         (_snapshotId, _profitAtSnapshot) = (accounting.takeSnapshot(), profit);
@@ -50,6 +53,7 @@ abstract contract AccountingSteps is Beacon {
         IAccounting.Snapshot memory taken = accounting.getSnapshot(_snapshotId);
         if (
             _snapshotId <= accounting.lastProvenSnapshotId() ||
+            _snapshotId <= pools.lastSlashingSerial() ||
             block.timestamp >= taken.timestamp + RING * chain.secondsPerSlot
         ) {
             _snapshot();
@@ -67,7 +71,11 @@ abstract contract AccountingSteps is Beacon {
             stakingPool.reserve(),
             producers.totalBondShares()
         );
-        _must(address(accounting), 0, data);
+        (bool isDone, bytes memory answer) = _send(_anybody(), address(accounting), 0, data);
+        if (!isDone) {
+            if (bytes4(answer) == IAccounting.SlashingsProofNeeded.selector) _proveSlashings(states[taken.timestamp]);
+            _must(address(accounting), 0, data);
+        }
         if (accounting.lastProvenSnapshotId() != _snapshotId) return _reach("a balance proof is proven in parts");
 
         int256 change = _profitAtSnapshot - booked;
@@ -87,6 +95,28 @@ abstract contract AccountingSteps is Beacon {
         }
         if (change > 0) _reach("a balance proof finds a gain");
         if (stakingPool.isSlashingPaused()) _reach("the slashing pause holds");
+    }
+
+    /// @dev Lets up to twice `totalLossThreshold` be slashed on the whole chain.
+    function _setSlashings(State storage state) private {
+        _slashingsLeaf = Ssz.littleEndian(uint64(_below((2 * parameters.totalLossThreshold) / 1 gwei)));
+        (bytes32 root, bytes32 empty) = (_slashingsLeaf, 0);
+        for (uint256 width = chain.epochsPerSlashingsVector / 4; width > 1; width /= 2) {
+            (root, empty) = (Ssz.hash(root, empty), Ssz.hash(empty, empty));
+        }
+        state.tree.set(_field(SLASHINGS), root);
+    }
+
+    function _proveSlashings(State storage state) private {
+        bytes32[] memory leaves = new bytes32[](chain.epochsPerSlashingsVector / 4);
+        leaves[0] = _slashingsLeaf;
+        bytes32[] memory branch = state.tree.branch(_field(SLASHINGS));
+        bytes memory data = abi.encodeCall(
+            accounting.proveSlashings,
+            (_snapshotId, _stateProof(state), leaves, branch)
+        );
+        _must(address(accounting), 0, data);
+        _reach("a balance proof needs the slashings vector");
     }
 
     function _proof(IAccounting.Snapshot memory taken, uint256 max) private returns (IAccounting.Proof memory proof) {

@@ -35,6 +35,7 @@ abstract contract Beacon is Network {
     uint256 private constant VALIDATORS = 11;
     uint256 private constant BALANCES = 12;
     uint256 internal constant RANDAO_MIXES = 13;
+    uint256 internal constant SLASHINGS = 14;
     uint256 internal constant FINALIZED_CHECKPOINT = 20;
     uint256 internal constant LATEST_BLOCK_HASH = 24;
     uint256 internal constant PENDING_DEPOSITS = 34;

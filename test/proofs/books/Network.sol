@@ -149,7 +149,7 @@ abstract contract Network {
         address target,
         uint256 value,
         bytes memory data
-    ) private returns (bool, bytes memory) {
+    ) internal returns (bool, bytes memory) {
         vm.deal(sender, sender.balance + value);
         vm.prank(sender);
         return target.call{value: value}(data);

@@ -69,9 +69,10 @@ export async function upkeepOn(net: Network) {
     proofs: {
       prove: async (call: ProofCall) =>
         buildProvenCall(
-          toAnchoredState(net, call.kind === 'proveBalances' ? await ethereum.stateAt(call.timestamp) : newest),
+          toAnchoredState(net, 'snapshotId' in call ? await ethereum.stateAt(call.timestamp) : newest),
           call,
         ),
+      getSlashedStake: async () => newest.state.slashedStake,
       proveValidatorBalance: () => assert.fail('upkeep needs no such proof'),
     },
     getGasPrice: async () => GAS_PRICE,
@@ -148,7 +149,9 @@ async function contractsOf({ ethers, signers, addresses, chainId }: Network, sen
   const request = (method: string, params: unknown[]) =>
     ethers.provider
       .send(method, params)
-      .catch((cause: unknown) => Promise.reject(new ChainError('REFUSED', String(cause))))
+      .catch((cause: { readonly data?: Hex }) =>
+        Promise.reject(new ChainError('REFUSED', String(cause), { revert: cause.data })),
+      )
   const deployment = await readDeployment(
     (to, data) => request('eth_call', [{ to, data }, 'latest']),
     toAddress(addresses.registry),
@@ -232,13 +235,19 @@ function toAnchoredState({ beacon }: Network, { timestamp, state }: Anchored): A
     findDepositPosition: state.findDeposit,
     proveValidator: state.validator,
     proveBalances: state.balances,
+    proveSlashings() {
+      const { leaves, siblings } = state.slashings()
+      return { leaves, branch: siblings }
+    },
+    getSlashedStake: () => state.slashedStake,
     proveRandaoMix: state.randaoMix,
     proveFinalizedEpoch: state.finalizedEpoch,
     provePendingDeposits: state.pendingDeposits,
     provePendingWithdrawal: state.pendingWithdrawal,
     getBalance: (index: number) => BigInt(state.getRecord(index)?.balance ?? assert.fail('no balance')),
     proveLatestBlockHash: () => (beacon.rules.layout === 'progressive' ? state.latestBlockHash() : undefined),
-    pendingWithdrawals: beacon.pendingPartials.map(({ publicKey }) => ({
+    pendingWithdrawals: beacon.pendingPartials.map(({ publicKey, withdrawable }) => ({
+      withdrawableEpoch: BigInt(withdrawable),
       validatorIndex: BigInt(indexOf(publicKey) ?? 0),
     })),
   } satisfies Record<Exclude<keyof AnchoredState['state'], 'root'>, unknown>

@@ -41,6 +41,8 @@ type Options = {
   /** How many pools of `maxPoolSize` there are. */
   readonly pools?: number
   readonly slotSeconds?: number
+  /** How many validators the chain runs itself. */
+  readonly chainValidators?: number
   /** Parameters of the protocol that differ from those of the devnet. */
   readonly choices?: Partial<ProtocolParameters>
   /** Returns where operators reach the clients. */
@@ -129,6 +131,7 @@ export class RunningCluster {
     producers = PRODUCERS,
     pools: poolCount = 1,
     slotSeconds,
+    chainValidators,
     choices = {},
     getClientUrls = async (chain) => chain,
     start,
@@ -139,6 +142,7 @@ export class RunningCluster {
     const dataDir = join(folder, 'chain')
     const chain = await startChain({
       entryQueueEpochs: 0,
+      ...(chainValidators !== undefined && { validators: chainValidators }),
       slotSeconds: slotSeconds ?? computeSlotSeconds(measureVerification()),
       dataDir,
       logFile: join(dataDir, 'beacon.log'),

@@ -39,6 +39,8 @@ describe('readChainFacts', () => {
       [{ ...MAINNET_SPEC, SLOT_DURATION_MS: '500' }, 'BEACON_FACT_MISSING', /whole seconds, got 500 ms/],
       [{ ...MAINNET_SPEC, SHARD_COMMITTEE_PERIOD: 'many' }, 'BEACON_FACT_MISSING', /SHARD_COMMITTEE_PERIOD .*got many/],
       [{ ...MAINNET_SPEC, PENDING_PARTIAL_WITHDRAWALS_LIMIT: '100' }, 'BEACON_FACT_MISSING', /power of two .*got 100/],
+      [{ ...MAINNET_SPEC, EPOCHS_PER_SLASHINGS_VECTOR: '12' }, 'BEACON_FACT_MISSING', /power of two .*got 12/],
+      [{ ...MAINNET_SPEC, EPOCHS_PER_SLASHINGS_VECTOR: '2' }, 'BEACON_FACT_MISSING', /at least 4 .*got 2/],
     ]
     for (const [spec, code, message] of refused) await assert.rejects(read(spec), { code, message })
   })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
-import { estimateBalanceProofGas, GAS_PER_UPKEEP_UNIT } from '../../../client/gas.ts'
+import { estimateBalanceProofGas, GAS_PER_UPKEEP_UNIT, SLASHINGS_PROOF_GAS } from '../../../client/gas.ts'
 import type { Epoch } from '../../../client/ids.ts'
 import { type Call, DEADLINE_URGENCY } from '../../../upkeep/core/ports/chain.ts'
 import {
@@ -8,6 +8,7 @@ import {
   createNetworkState,
   createPool,
   createProducer,
+  createValidator,
   ETHER,
   getProofCall,
   SECONDS_PER_EPOCH,
@@ -88,6 +89,27 @@ describe('balanceProofTask', () => {
     assert.deepEqual([first, size, validators], [1, 2, [8]])
     assert.deepEqual(queued, [{ id: 2, publicKey: createPool(2).publicKey, amount: 96n }])
     assert.deepEqual(world.sent[0]?.call.followUp, { gas: estimateBalanceProofGas(2), urgency: DEADLINE_URGENCY })
+  })
+
+  it('proves on time although it cannot predict the pause, and budgets for the slashings vector', async () => {
+    begin({ 'producers.activeBondShares': ETHER })
+    const slashed = createPool(1, { stage: 'stopped', isSlashed: true })
+    world.network = createNetworkState([createProducer(1)], [slashed, createPool(2)])
+    world.validators = [createValidator(1, { slashed: true })]
+    at(1_450)
+    await world.turns(2)
+    assert.deepEqual(world.proven, ['slashedStake', 'proveBalances'])
+    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
+    assert.equal(world.sent[0]?.call.followUp?.gas, estimateBalanceProofGas(2) + SLASHINGS_PROOF_GAS)
+  })
+
+  it('proves although the report of a slashing reverts', async () => {
+    begin()
+    world.validators = [createValidator(1, { slashed: true })]
+    world.isRefused = ({ method }) => method === 'report'
+    at(1_450)
+    await world.turns(2)
+    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
   })
 
   it('A73 does not prove early for withdrawal requests, because nobody would be paid', async () => {

@@ -68,11 +68,17 @@ export const createValidator = (index: number, changes: Partial<ValidatorInfo> =
     ...changes,
   }) as ValidatorInfo
 
+const PENALTY_EPOCH = 5_000n
+
 /**
- * Packs the fields of a pool that balance proofs read: its validator index, whether it has deposited, and its stage.
+ * Packs the fields of a pool that balance proofs read: its validator index, whether it has deposited, its penalty
+ * epoch and its stage.
  */
-const packPool = ({ validatorIndex = 0 as never, publicKey, stage }: Pool): bigint =>
-  BigInt(validatorIndex) | (publicKey === undefined ? 0n : 1n << 80n) | (BigInt(POOL_STAGES.indexOf(stage)) << 240n)
+const packPool = ({ validatorIndex = 0 as never, publicKey, stage, isSlashed }: Pool): bigint =>
+  BigInt(validatorIndex) |
+  (publicKey === undefined ? 0n : 1n << 80n) |
+  (isSlashed ? PENALTY_EPOCH << 176n : 0n) |
+  (BigInt(POOL_STAGES.indexOf(stage)) << 240n)
 
 /** Answers of views by `contract.method`: a value, or a function of the arguments. */
 export type Answers = Record<string, unknown>
@@ -90,6 +96,7 @@ const QUIET: Answers = {
   'accounting.payableUntil': 0n,
   'accounting.lastPausedAt': 0n,
   'accounting.lastProvenSnapshotId': 5n,
+  'pools.lastSlashingSerial': 0n,
   'poolWithdrawals.pendingEther': 0n,
   'payroll.priceAt': 0n,
   'payroll.auctionFrom': BigInt(1_225 * SECONDS_PER_EPOCH),
@@ -113,6 +120,7 @@ const CALLS = {
   report: { contract: 'pools', method: 'report' },
   exit: { contract: 'poolWithdrawals', method: 'exitPool' },
   proveBalances: { contract: 'accounting', method: 'proveBalances' },
+  proveSlashings: { contract: 'accounting', method: 'proveSlashings' },
   withdraw: { contract: 'poolWithdrawals', method: 'withdrawFromPools' },
   confirmWithdrawal: { contract: 'poolWithdrawals', method: 'confirmWithdrawal' },
 } as const
@@ -272,6 +280,10 @@ export class UpkeepWorld {
           if (this.isStateGone || (call.kind === 'proveBalances' && call.timestamp < this.statesFrom))
             throw new ProofsError('NO_STATE', 'the beacon node does not have the state of slot 5')
           return { ...CALLS[call.kind], args: [call] } as unknown as Call
+        },
+        getSlashedStake: async () => {
+          this.proven.push('slashedStake')
+          throw new ProofsError('NO_STATE', 'the beacon node has no provable state yet')
         },
         proveValidatorBalance: async () => undefined,
       },

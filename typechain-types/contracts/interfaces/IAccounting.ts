@@ -53,9 +53,9 @@ export declare namespace IAccounting {
     }
 
   export interface IAccountingInterface extends Interface {
-    getFunction(nameOrSignature: "getProofTargets" | "getSnapshot" | "history" | "historyLength" | "lastPausedAt" | "lastProvenSnapshotId" | "payableUntil" | "proveBalances" | "takeSnapshot"): FunctionFragment;
+    getFunction(nameOrSignature: "getProofTargets" | "getSnapshot" | "history" | "historyLength" | "lastPausedAt" | "lastProvenSnapshotId" | "payableUntil" | "proveBalances" | "proveSlashings" | "takeSnapshot"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "BalanceProofCompleted" | "PoolsProven" | "SnapshotTaken"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "BalanceProofCompleted" | "PoolsProven" | "SlashingsProven" | "SnapshotTaken"): EventFragment;
 
     encodeFunctionData(functionFragment: 'getProofTargets', values: [BigNumberish, BigNumberish, BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'getSnapshot', values: [BigNumberish]): string;
@@ -65,6 +65,7 @@ encodeFunctionData(functionFragment: 'lastPausedAt', values?: undefined): string
 encodeFunctionData(functionFragment: 'lastProvenSnapshotId', values?: undefined): string;
 encodeFunctionData(functionFragment: 'payableUntil', values?: undefined): string;
 encodeFunctionData(functionFragment: 'proveBalances', values: [BigNumberish, BigNumberish, BigNumberish, IAccounting.ProofStruct]): string;
+encodeFunctionData(functionFragment: 'proveSlashings', values: [BigNumberish, StateProofStruct, BytesLike[], BytesLike[]]): string;
 encodeFunctionData(functionFragment: 'takeSnapshot', values?: undefined): string;
 
     decodeFunctionResult(functionFragment: 'getProofTargets', data: BytesLike): Result;
@@ -75,6 +76,7 @@ decodeFunctionResult(functionFragment: 'lastPausedAt', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'lastProvenSnapshotId', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'payableUntil', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'proveBalances', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'proveSlashings', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'takeSnapshot', data: BytesLike): Result;
   }
 
@@ -95,6 +97,18 @@ decodeFunctionResult(functionFragment: 'takeSnapshot', data: BytesLike): Result;
       export type InputTuple = [snapshotId: BigNumberish, prover: AddressLike, firstPoolId: BigNumberish, lastPoolId: BigNumberish];
       export type OutputTuple = [snapshotId: bigint, prover: string, firstPoolId: bigint, lastPoolId: bigint];
       export interface OutputObject {snapshotId: bigint, prover: string, firstPoolId: bigint, lastPoolId: bigint };
+      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
+      export type Filter = TypedDeferredTopicFilter<Event>
+      export type Log = TypedEventLog<Event>
+      export type LogDescription = TypedLogDescription<Event>
+    }
+
+  
+
+    export namespace SlashingsProvenEvent {
+      export type InputTuple = [snapshotId: BigNumberish, slashedStake: BigNumberish];
+      export type OutputTuple = [snapshotId: bigint, slashedStake: bigint];
+      export interface OutputObject {snapshotId: bigint, slashedStake: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -213,6 +227,14 @@ decodeFunctionResult(functionFragment: 'takeSnapshot', data: BytesLike): Result;
     
 
     
+    proveSlashings: TypedContractMethod<
+      [snapshotId: BigNumberish, state: StateProofStruct, leaves: BytesLike[], branch: BytesLike[], ],
+      [void],
+      'nonpayable'
+    >
+    
+
+    
     takeSnapshot: TypedContractMethod<
       [],
       [bigint],
@@ -263,6 +285,11 @@ getFunction(nameOrSignature: 'proveBalances'): TypedContractMethod<
       [void],
       'nonpayable'
     >;
+getFunction(nameOrSignature: 'proveSlashings'): TypedContractMethod<
+      [snapshotId: BigNumberish, state: StateProofStruct, leaves: BytesLike[], branch: BytesLike[], ],
+      [void],
+      'nonpayable'
+    >;
 getFunction(nameOrSignature: 'takeSnapshot'): TypedContractMethod<
       [],
       [bigint],
@@ -271,6 +298,7 @@ getFunction(nameOrSignature: 'takeSnapshot'): TypedContractMethod<
 
     getEvent(key: 'BalanceProofCompleted'): TypedContractEvent<BalanceProofCompletedEvent.InputTuple, BalanceProofCompletedEvent.OutputTuple, BalanceProofCompletedEvent.OutputObject>;
 getEvent(key: 'PoolsProven'): TypedContractEvent<PoolsProvenEvent.InputTuple, PoolsProvenEvent.OutputTuple, PoolsProvenEvent.OutputObject>;
+getEvent(key: 'SlashingsProven'): TypedContractEvent<SlashingsProvenEvent.InputTuple, SlashingsProvenEvent.OutputTuple, SlashingsProvenEvent.OutputObject>;
 getEvent(key: 'SnapshotTaken'): TypedContractEvent<SnapshotTakenEvent.InputTuple, SnapshotTakenEvent.OutputTuple, SnapshotTakenEvent.OutputObject>;
 
     filters: {
@@ -281,6 +309,10 @@ getEvent(key: 'SnapshotTaken'): TypedContractEvent<SnapshotTakenEvent.InputTuple
 
       'PoolsProven(uint256,address,uint256,uint256)': TypedContractEvent<PoolsProvenEvent.InputTuple, PoolsProvenEvent.OutputTuple, PoolsProvenEvent.OutputObject>;
       PoolsProven: TypedContractEvent<PoolsProvenEvent.InputTuple, PoolsProvenEvent.OutputTuple, PoolsProvenEvent.OutputObject>;
+    
+
+      'SlashingsProven(uint256,uint256)': TypedContractEvent<SlashingsProvenEvent.InputTuple, SlashingsProvenEvent.OutputTuple, SlashingsProvenEvent.OutputObject>;
+      SlashingsProven: TypedContractEvent<SlashingsProvenEvent.InputTuple, SlashingsProvenEvent.OutputTuple, SlashingsProvenEvent.OutputObject>;
     
 
       'SnapshotTaken(uint256,uint256,uint256)': TypedContractEvent<SnapshotTakenEvent.InputTuple, SnapshotTakenEvent.OutputTuple, SnapshotTakenEvent.OutputObject>;

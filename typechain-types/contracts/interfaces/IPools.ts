@@ -58,7 +58,7 @@ export declare namespace IPools {
     }
 
   export interface IPoolsInterface extends Interface {
-    getFunction(nameOrSignature: "deposit" | "expire" | "firstDepositAt" | "keys" | "lastPoolId" | "nextSerial" | "pool" | "pools" | "publicKey" | "report" | "requestPool" | "setGroupKey"): FunctionFragment;
+    getFunction(nameOrSignature: "deposit" | "expire" | "firstDepositAt" | "keys" | "lastPoolId" | "lastSlashingSerial" | "nextSerial" | "pool" | "pools" | "publicKey" | "report" | "requestPool" | "setGroupKey"): FunctionFragment;
 
     getEvent(nameOrSignatureOrTopic: "PoolDeposited" | "PoolExpired" | "PoolReported" | "PoolRequested"): EventFragment;
 
@@ -67,6 +67,7 @@ encodeFunctionData(functionFragment: 'expire', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'firstDepositAt', values?: undefined): string;
 encodeFunctionData(functionFragment: 'keys', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'lastPoolId', values?: undefined): string;
+encodeFunctionData(functionFragment: 'lastSlashingSerial', values?: undefined): string;
 encodeFunctionData(functionFragment: 'nextSerial', values?: undefined): string;
 encodeFunctionData(functionFragment: 'pool', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'pools', values: [BigNumberish, BigNumberish]): string;
@@ -80,6 +81,7 @@ decodeFunctionResult(functionFragment: 'expire', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'firstDepositAt', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'keys', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'lastPoolId', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'lastSlashingSerial', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'nextSerial', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'pool', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'pools', data: BytesLike): Result;
@@ -212,6 +214,14 @@ decodeFunctionResult(functionFragment: 'setGroupKey', data: BytesLike): Result;
     
 
     
+    lastSlashingSerial: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
+    
     nextSerial: TypedContractMethod<
       [],
       [bigint],
@@ -291,6 +301,11 @@ getFunction(nameOrSignature: 'keys'): TypedContractMethod<
       'view'
     >;
 getFunction(nameOrSignature: 'lastPoolId'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >;
+getFunction(nameOrSignature: 'lastSlashingSerial'): TypedContractMethod<
       [],
       [bigint],
       'view'

@@ -259,7 +259,7 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
 
     
     bookProfit: TypedContractMethod<
-      [profit: BigNumberish, proven: BigNumberish, timestamp: BigNumberish, atRisk: BigNumberish, ],
+      [profit: BigNumberish, proven: BigNumberish, timestamp: BigNumberish, expectedPenalty: BigNumberish, ],
       [boolean],
       'nonpayable'
     >
@@ -568,7 +568,7 @@ getFunction(nameOrSignature: 'beginWindDown'): TypedContractMethod<
       'nonpayable'
     >;
 getFunction(nameOrSignature: 'bookProfit'): TypedContractMethod<
-      [profit: BigNumberish, proven: BigNumberish, timestamp: BigNumberish, atRisk: BigNumberish, ],
+      [profit: BigNumberish, proven: BigNumberish, timestamp: BigNumberish, expectedPenalty: BigNumberish, ],
       [boolean],
       'nonpayable'
     >;

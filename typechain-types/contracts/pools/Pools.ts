@@ -14,9 +14,9 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ChainStructOutput = [genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string] & {genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string }
   
 
-    export type ParametersStruct = {maxPoolSize: BigNumberish, bond: BigNumberish, dkgPenalty: BigNumberish, poolPenalty: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, term: BigNumberish, deadline: BigNumberish, ceremonyDeadline: BigNumberish, seedDelay: BigNumberish, confirmationWindow: BigNumberish, maxProofAge: BigNumberish, sweepTime: BigNumberish, activationDelay: BigNumberish, checkInValidity: BigNumberish, unbondingPeriod: BigNumberish, balanceProofInterval: BigNumberish, releaseTime: BigNumberish, minRequestAge: BigNumberish, staleAfter: BigNumberish, windDownAfter: BigNumberish, unpaidAfter: BigNumberish, cdtMinLock: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, exitFee: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, maxLeverage: BigNumberish, nominalPools: BigNumberish}
+    export type ParametersStruct = {maxPoolSize: BigNumberish, bond: BigNumberish, dkgPenalty: BigNumberish, poolPenalty: BigNumberish, totalLossThreshold: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, term: BigNumberish, deadline: BigNumberish, ceremonyDeadline: BigNumberish, seedDelay: BigNumberish, confirmationWindow: BigNumberish, maxProofAge: BigNumberish, sweepTime: BigNumberish, activationDelay: BigNumberish, checkInValidity: BigNumberish, unbondingPeriod: BigNumberish, balanceProofInterval: BigNumberish, releaseTime: BigNumberish, minRequestAge: BigNumberish, staleAfter: BigNumberish, windDownAfter: BigNumberish, unpaidAfter: BigNumberish, cdtMinLock: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, exitFee: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, maxLeverage: BigNumberish, nominalPools: BigNumberish}
 
-    export type ParametersStructOutput = [maxPoolSize: bigint, bond: bigint, dkgPenalty: bigint, poolPenalty: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, confirmationWindow: bigint, maxProofAge: bigint, sweepTime: bigint, activationDelay: bigint, checkInValidity: bigint, unbondingPeriod: bigint, balanceProofInterval: bigint, releaseTime: bigint, minRequestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint] & {maxPoolSize: bigint, bond: bigint, dkgPenalty: bigint, poolPenalty: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, confirmationWindow: bigint, maxProofAge: bigint, sweepTime: bigint, activationDelay: bigint, checkInValidity: bigint, unbondingPeriod: bigint, balanceProofInterval: bigint, releaseTime: bigint, minRequestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint }
+    export type ParametersStructOutput = [maxPoolSize: bigint, bond: bigint, dkgPenalty: bigint, poolPenalty: bigint, totalLossThreshold: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, confirmationWindow: bigint, maxProofAge: bigint, sweepTime: bigint, activationDelay: bigint, checkInValidity: bigint, unbondingPeriod: bigint, balanceProofInterval: bigint, releaseTime: bigint, minRequestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint] & {maxPoolSize: bigint, bond: bigint, dkgPenalty: bigint, poolPenalty: bigint, totalLossThreshold: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, confirmationWindow: bigint, maxProofAge: bigint, sweepTime: bigint, activationDelay: bigint, checkInValidity: bigint, unbondingPeriod: bigint, balanceProofInterval: bigint, releaseTime: bigint, minRequestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint }
   
 
     export type G1PointStruct = {xHi: BytesLike, xLo: BytesLike, yHi: BytesLike, yLo: BytesLike}
@@ -73,7 +73,7 @@ export declare namespace IPools {
     }
 
   export interface PoolsInterface extends Interface {
-    getFunction(nameOrSignature: "deposit" | "expire" | "firstDepositAt" | "keys" | "lastPoolId" | "nextSerial" | "pool" | "pools" | "publicKey" | "report" | "requestPool" | "setGroupKey"): FunctionFragment;
+    getFunction(nameOrSignature: "deposit" | "expire" | "firstDepositAt" | "keys" | "lastPoolId" | "lastSlashingSerial" | "nextSerial" | "pool" | "pools" | "publicKey" | "report" | "requestPool" | "setGroupKey"): FunctionFragment;
 
     getEvent(nameOrSignatureOrTopic: "PoolDeposited" | "PoolExpired" | "PoolReported" | "PoolRequested"): EventFragment;
 
@@ -82,6 +82,7 @@ encodeFunctionData(functionFragment: 'expire', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'firstDepositAt', values?: undefined): string;
 encodeFunctionData(functionFragment: 'keys', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'lastPoolId', values?: undefined): string;
+encodeFunctionData(functionFragment: 'lastSlashingSerial', values?: undefined): string;
 encodeFunctionData(functionFragment: 'nextSerial', values?: undefined): string;
 encodeFunctionData(functionFragment: 'pool', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'pools', values: [BigNumberish, BigNumberish]): string;
@@ -95,6 +96,7 @@ decodeFunctionResult(functionFragment: 'expire', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'firstDepositAt', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'keys', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'lastPoolId', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'lastSlashingSerial', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'nextSerial', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'pool', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'pools', data: BytesLike): Result;
@@ -227,6 +229,14 @@ decodeFunctionResult(functionFragment: 'setGroupKey', data: BytesLike): Result;
     
 
     
+    lastSlashingSerial: TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >
+    
+
+    
     nextSerial: TypedContractMethod<
       [],
       [bigint],
@@ -306,6 +316,11 @@ getFunction(nameOrSignature: 'keys'): TypedContractMethod<
       'view'
     >;
 getFunction(nameOrSignature: 'lastPoolId'): TypedContractMethod<
+      [],
+      [bigint],
+      'view'
+    >;
+getFunction(nameOrSignature: 'lastSlashingSerial'): TypedContractMethod<
       [],
       [bigint],
       'view'

@@ -14,9 +14,9 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
     export type ChainStructOutput = [genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string] & {genesisTime: bigint, secondsPerSlot: bigint, slotsPerEpoch: bigint, epochsPerHistoricalVector: bigint, epochsPerSlashingsVector: bigint, shardCommitteePeriod: bigint, pendingPartialWithdrawalsLimit: bigint, genesisForkVersion: string, genesisValidatorsRoot: string, depositContract: string }
   
 
-    export type ParametersStruct = {maxPoolSize: BigNumberish, bond: BigNumberish, dkgPenalty: BigNumberish, poolPenalty: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, term: BigNumberish, deadline: BigNumberish, ceremonyDeadline: BigNumberish, seedDelay: BigNumberish, confirmationWindow: BigNumberish, maxProofAge: BigNumberish, sweepTime: BigNumberish, activationDelay: BigNumberish, checkInValidity: BigNumberish, unbondingPeriod: BigNumberish, balanceProofInterval: BigNumberish, releaseTime: BigNumberish, minRequestAge: BigNumberish, staleAfter: BigNumberish, windDownAfter: BigNumberish, unpaidAfter: BigNumberish, cdtMinLock: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, exitFee: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, maxLeverage: BigNumberish, nominalPools: BigNumberish}
+    export type ParametersStruct = {maxPoolSize: BigNumberish, bond: BigNumberish, dkgPenalty: BigNumberish, poolPenalty: BigNumberish, totalLossThreshold: BigNumberish, minDeposit: BigNumberish, minRequest: BigNumberish, deadShares: BigNumberish, cdtEmission: BigNumberish, term: BigNumberish, deadline: BigNumberish, ceremonyDeadline: BigNumberish, seedDelay: BigNumberish, confirmationWindow: BigNumberish, maxProofAge: BigNumberish, sweepTime: BigNumberish, activationDelay: BigNumberish, checkInValidity: BigNumberish, unbondingPeriod: BigNumberish, balanceProofInterval: BigNumberish, releaseTime: BigNumberish, minRequestAge: BigNumberish, staleAfter: BigNumberish, windDownAfter: BigNumberish, unpaidAfter: BigNumberish, cdtMinLock: BigNumberish, fee: BigNumberish, commission: BigNumberish, maxUpkeep: BigNumberish, exitFee: BigNumberish, maxGrowth: BigNumberish, clusterSize: BigNumberish, minProducers: BigNumberish, maxLeverage: BigNumberish, nominalPools: BigNumberish}
 
-    export type ParametersStructOutput = [maxPoolSize: bigint, bond: bigint, dkgPenalty: bigint, poolPenalty: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, confirmationWindow: bigint, maxProofAge: bigint, sweepTime: bigint, activationDelay: bigint, checkInValidity: bigint, unbondingPeriod: bigint, balanceProofInterval: bigint, releaseTime: bigint, minRequestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint] & {maxPoolSize: bigint, bond: bigint, dkgPenalty: bigint, poolPenalty: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, confirmationWindow: bigint, maxProofAge: bigint, sweepTime: bigint, activationDelay: bigint, checkInValidity: bigint, unbondingPeriod: bigint, balanceProofInterval: bigint, releaseTime: bigint, minRequestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint }
+    export type ParametersStructOutput = [maxPoolSize: bigint, bond: bigint, dkgPenalty: bigint, poolPenalty: bigint, totalLossThreshold: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, confirmationWindow: bigint, maxProofAge: bigint, sweepTime: bigint, activationDelay: bigint, checkInValidity: bigint, unbondingPeriod: bigint, balanceProofInterval: bigint, releaseTime: bigint, minRequestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint] & {maxPoolSize: bigint, bond: bigint, dkgPenalty: bigint, poolPenalty: bigint, totalLossThreshold: bigint, minDeposit: bigint, minRequest: bigint, deadShares: bigint, cdtEmission: bigint, term: bigint, deadline: bigint, ceremonyDeadline: bigint, seedDelay: bigint, confirmationWindow: bigint, maxProofAge: bigint, sweepTime: bigint, activationDelay: bigint, checkInValidity: bigint, unbondingPeriod: bigint, balanceProofInterval: bigint, releaseTime: bigint, minRequestAge: bigint, staleAfter: bigint, windDownAfter: bigint, unpaidAfter: bigint, cdtMinLock: bigint, fee: bigint, commission: bigint, maxUpkeep: bigint, exitFee: bigint, maxGrowth: bigint, clusterSize: bigint, minProducers: bigint, maxLeverage: bigint, nominalPools: bigint }
   
 
     export type BeaconHeaderStruct = {slot: BigNumberish, proposerIndex: BigNumberish, parentRoot: BytesLike, stateRoot: BytesLike, bodyRoot: BytesLike}
@@ -68,9 +68,9 @@ export declare namespace IAccounting {
     }
 
   export interface AccountingInterface extends Interface {
-    getFunction(nameOrSignature: "getProofTargets" | "getSnapshot" | "history" | "historyLength" | "lastPausedAt" | "lastProvenSnapshotId" | "payableUntil" | "proveBalances" | "takeSnapshot"): FunctionFragment;
+    getFunction(nameOrSignature: "getProofTargets" | "getSnapshot" | "history" | "historyLength" | "lastPausedAt" | "lastProvenSnapshotId" | "payableUntil" | "proveBalances" | "proveSlashings" | "takeSnapshot"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "BalanceProofCompleted" | "PoolsProven" | "SnapshotTaken"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "BalanceProofCompleted" | "PoolsProven" | "SlashingsProven" | "SnapshotTaken"): EventFragment;
 
     encodeFunctionData(functionFragment: 'getProofTargets', values: [BigNumberish, BigNumberish, BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'getSnapshot', values: [BigNumberish]): string;
@@ -80,6 +80,7 @@ encodeFunctionData(functionFragment: 'lastPausedAt', values?: undefined): string
 encodeFunctionData(functionFragment: 'lastProvenSnapshotId', values?: undefined): string;
 encodeFunctionData(functionFragment: 'payableUntil', values?: undefined): string;
 encodeFunctionData(functionFragment: 'proveBalances', values: [BigNumberish, BigNumberish, BigNumberish, IAccounting.ProofStruct]): string;
+encodeFunctionData(functionFragment: 'proveSlashings', values: [BigNumberish, StateProofStruct, BytesLike[], BytesLike[]]): string;
 encodeFunctionData(functionFragment: 'takeSnapshot', values?: undefined): string;
 
     decodeFunctionResult(functionFragment: 'getProofTargets', data: BytesLike): Result;
@@ -90,6 +91,7 @@ decodeFunctionResult(functionFragment: 'lastPausedAt', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'lastProvenSnapshotId', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'payableUntil', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'proveBalances', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'proveSlashings', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'takeSnapshot', data: BytesLike): Result;
   }
 
@@ -110,6 +112,18 @@ decodeFunctionResult(functionFragment: 'takeSnapshot', data: BytesLike): Result;
       export type InputTuple = [snapshotId: BigNumberish, prover: AddressLike, firstPoolId: BigNumberish, lastPoolId: BigNumberish];
       export type OutputTuple = [snapshotId: bigint, prover: string, firstPoolId: bigint, lastPoolId: bigint];
       export interface OutputObject {snapshotId: bigint, prover: string, firstPoolId: bigint, lastPoolId: bigint };
+      export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
+      export type Filter = TypedDeferredTopicFilter<Event>
+      export type Log = TypedEventLog<Event>
+      export type LogDescription = TypedLogDescription<Event>
+    }
+
+  
+
+    export namespace SlashingsProvenEvent {
+      export type InputTuple = [snapshotId: BigNumberish, slashedStake: BigNumberish];
+      export type OutputTuple = [snapshotId: bigint, slashedStake: bigint];
+      export interface OutputObject {snapshotId: bigint, slashedStake: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -228,6 +242,14 @@ decodeFunctionResult(functionFragment: 'takeSnapshot', data: BytesLike): Result;
     
 
     
+    proveSlashings: TypedContractMethod<
+      [snapshotId: BigNumberish, state: StateProofStruct, leaves: BytesLike[], branch: BytesLike[], ],
+      [void],
+      'nonpayable'
+    >
+    
+
+    
     takeSnapshot: TypedContractMethod<
       [],
       [bigint],
@@ -278,6 +300,11 @@ getFunction(nameOrSignature: 'proveBalances'): TypedContractMethod<
       [void],
       'nonpayable'
     >;
+getFunction(nameOrSignature: 'proveSlashings'): TypedContractMethod<
+      [snapshotId: BigNumberish, state: StateProofStruct, leaves: BytesLike[], branch: BytesLike[], ],
+      [void],
+      'nonpayable'
+    >;
 getFunction(nameOrSignature: 'takeSnapshot'): TypedContractMethod<
       [],
       [bigint],
@@ -286,6 +313,7 @@ getFunction(nameOrSignature: 'takeSnapshot'): TypedContractMethod<
 
     getEvent(key: 'BalanceProofCompleted'): TypedContractEvent<BalanceProofCompletedEvent.InputTuple, BalanceProofCompletedEvent.OutputTuple, BalanceProofCompletedEvent.OutputObject>;
 getEvent(key: 'PoolsProven'): TypedContractEvent<PoolsProvenEvent.InputTuple, PoolsProvenEvent.OutputTuple, PoolsProvenEvent.OutputObject>;
+getEvent(key: 'SlashingsProven'): TypedContractEvent<SlashingsProvenEvent.InputTuple, SlashingsProvenEvent.OutputTuple, SlashingsProvenEvent.OutputObject>;
 getEvent(key: 'SnapshotTaken'): TypedContractEvent<SnapshotTakenEvent.InputTuple, SnapshotTakenEvent.OutputTuple, SnapshotTakenEvent.OutputObject>;
 
     filters: {
@@ -296,6 +324,10 @@ getEvent(key: 'SnapshotTaken'): TypedContractEvent<SnapshotTakenEvent.InputTuple
 
       'PoolsProven(uint256,address,uint256,uint256)': TypedContractEvent<PoolsProvenEvent.InputTuple, PoolsProvenEvent.OutputTuple, PoolsProvenEvent.OutputObject>;
       PoolsProven: TypedContractEvent<PoolsProvenEvent.InputTuple, PoolsProvenEvent.OutputTuple, PoolsProvenEvent.OutputObject>;
+    
+
+      'SlashingsProven(uint256,uint256)': TypedContractEvent<SlashingsProvenEvent.InputTuple, SlashingsProvenEvent.OutputTuple, SlashingsProvenEvent.OutputObject>;
+      SlashingsProven: TypedContractEvent<SlashingsProvenEvent.InputTuple, SlashingsProvenEvent.OutputTuple, SlashingsProvenEvent.OutputObject>;
     
 
       'SnapshotTaken(uint256,uint256,uint256)': TypedContractEvent<SnapshotTakenEvent.InputTuple, SnapshotTakenEvent.OutputTuple, SnapshotTakenEvent.OutputObject>;

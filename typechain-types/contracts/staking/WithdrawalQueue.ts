@@ -369,7 +369,7 @@ decodeFunctionResult(functionFragment: 'waitingSince', data: BytesLike): Result;
 
     
     transferFrom: TypedContractMethod<
-      [from: AddressLike, to: AddressLike, tokenId: BigNumberish, ],
+      [from: AddressLike, to: AddressLike, requestId: BigNumberish, ],
       [void],
       'nonpayable'
     >
@@ -497,7 +497,7 @@ getFunction(nameOrSignature: 'tokenURI'): TypedContractMethod<
       'view'
     >;
 getFunction(nameOrSignature: 'transferFrom'): TypedContractMethod<
-      [from: AddressLike, to: AddressLike, tokenId: BigNumberish, ],
+      [from: AddressLike, to: AddressLike, requestId: BigNumberish, ],
       [void],
       'nonpayable'
     >;

@@ -55,6 +55,7 @@ export type DeploymentParameters = {
   readonly bond: bigint
   readonly dkgPenalty: bigint
   readonly poolPenalty: bigint
+  readonly totalLossThreshold: bigint
   readonly minDeposit: bigint
   readonly minRequest: bigint
   readonly deadShares: bigint

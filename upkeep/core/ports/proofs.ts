@@ -46,6 +46,8 @@ export type ProofCall =
       /** The withdrawal credentials of all pools. */
       readonly credentials: Root
     }
+  /** `Accounting.proveSlashings`. `timestamp` is that of the snapshot's block, in Unix seconds. */
+  | { readonly kind: 'proveSlashings'; readonly snapshotId: number; readonly timestamp: number }
   /** `PoolWithdrawals.withdrawFromPools`. */
   | {
       readonly kind: 'withdraw'
@@ -81,4 +83,9 @@ export type Proofs = {
    * state yet.
    */
   proveValidatorBalance(validator: ValidatorIndex, signal?: AbortSignal): Promise<ValidatorBalanceProof | undefined>
+  /**
+   * Returns the sum of a beacon state's `slashings` vector, in gwei. The Beacon API serves it only with the whole
+   * state, so the last result is reused if it is from `minSlot` or later.
+   */
+  getSlashedStake(minSlot: number, signal?: AbortSignal): Promise<bigint>
 }

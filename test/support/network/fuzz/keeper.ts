@@ -32,9 +32,9 @@ export class Keeper {
   }
 
   async count(): Promise<void> {
-    const { accounting, buildProofArgs, ethereum } = this.#net
+    const { sendProof, buildProofArgs, ethereum } = this.#net
     await ethereum.mine()
-    await this.act(async () => accounting.proveBalances(...(await buildProofArgs(await this.#invariants.snapshot()))))
+    await this.act(async () => sendProof(await buildProofArgs(await this.#invariants.snapshot())))
   }
 
   async round(): Promise<void> {

@@ -149,14 +149,14 @@ export class FuzzRun {
 
   async #countOpen(): Promise<void> {
     if (this.#open.length === 0) return
-    const { accounting, buildProofArgs } = this.#net
+    const { accounting, sendProof, buildProofArgs } = this.#net
     const snapshotId = pick(this.#open)
-    await accounting.proveBalances(
-      ...(await buildProofArgs(
+    await sendProof(
+      await buildProofArgs(
         snapshotId,
         Number((await accounting.getSnapshot(snapshotId)).nextPoolId),
         pick([1, 3, 100]),
-      )),
+      ),
     )
   }
 

@@ -1,5 +1,6 @@
 import type { Signer } from 'ethers'
 import { at } from '../../at.ts'
+import { decodeRevert } from '../checks.ts'
 import { type Deployment, getEvents } from '../deployment.ts'
 import { type poolSteps, REQUEST_FEE } from './pools.ts'
 
@@ -58,9 +59,27 @@ export function moneySteps(deployment: Deployment, { report, getValidator }: Ret
     return [snapshotId, first, length, proof] as const
   }
 
+  /** Returns the arguments of `Accounting.proveSlashings`. */
+  async function buildSlashingsArgs(snapshotId: bigint) {
+    const { state } = await ethereum.stateAt((await accounting.getSnapshot(snapshotId)).timestamp)
+    const { leaves, siblings } = state.slashings()
+    return [snapshotId, state.state, leaves, siblings] as const
+  }
+
+  /** Sends one call of a balance proof, after the `slashings` vector if the contract asks for that. */
+  async function sendProof(args: Awaited<ReturnType<typeof buildProofArgs>>, prover: Signer = deployment.deployer) {
+    const sender = accounting.connect(prover)
+    try {
+      return await sender.proveBalances(...args)
+    } catch (error) {
+      if (decodeRevert(error).name !== 'SlashingsProofNeeded') throw error
+      await sender.proveSlashings(...(await buildSlashingsArgs(args[0])))
+      return sender.proveBalances(...args)
+    }
+  }
+
   /** Takes a snapshot, and proves all pools in one call. */
-  const proveBalances = async (prover: Signer = deployment.deployer) =>
-    accounting.connect(prover).proveBalances(...(await buildProofArgs(await snapshot())))
+  const proveBalances = async (prover?: Signer) => sendProof(await buildProofArgs(await snapshot()), prover)
 
   /** Requests a withdrawal of wei, or of all that the staker has. Returns the request's id. */
   async function request(amount?: bigint, staker: Signer = deployment.staker): Promise<bigint> {
@@ -103,6 +122,8 @@ export function moneySteps(deployment: Deployment, { report, getValidator }: Ret
     addRewards,
     snapshot,
     buildProofArgs,
+    buildSlashingsArgs,
+    sendProof,
     proveBalances,
     request,
     buildWithdrawArgs,

@@ -57,6 +57,7 @@ function makeState(fork: 'fulu' | 'gloas') {
   for (let i = 0; i < DEPOSITS; i++) view.pendingDeposits.push(ssz.electra.PendingDeposit.toViewDU(createDeposit(i)))
   view.finalizedCheckpoint = ssz.phase0.Checkpoint.toViewDU({ epoch: 383, root: new Uint8Array(32).fill(0xf1) })
   view.randaoMixes.set(77, new Uint8Array(32).fill(0x77))
+  for (const epoch of [0, 5, 8_191]) view.slashings.set(epoch, 32e9 + epoch)
   view.commit()
   return { type, view, bytes: type.serialize(view.toValue()) }
 }
@@ -105,6 +106,15 @@ for (const fork of ['fulu', 'gloas'] as const) {
       )
       assert.equal(Buffer.from(leaves.at(-1)?.slice(2, 10) ?? '', 'hex').readUInt32LE(), VALIDATORS)
       assert.ok(siblings.length > gindices.length)
+    })
+
+    it('proves the slashings vector, and adds it up', () => {
+      const nodes = tree.getSubtree(type.getPathInfo(['slashings']).gindex).getNodesAtDepth(11, 0, 2_048)
+      assert.deepEqual(state.proveSlashings(), {
+        leaves: nodes.map(({ root }) => toHex(root)),
+        branch: getBranch('slashings'),
+      })
+      assert.equal(state.getSlashedStake(), 96_000_008_196n)
     })
 
     it('proves the finalized epoch', () => {

@@ -201,6 +201,15 @@ describe('createProofs', () => {
     assert.deepEqual(asked, [18, 18, 18, 22])
   })
 
+  it('downloads a state for the slashed stake only if the last one is too old', async () => {
+    const proofs = createTested()
+    answerOf = () => ({ answer: BigInt(asked.length) })
+    const first = await proofs.getSlashedStake(0)
+    blocks.set(22, createBlock(22, 21))
+    assert.equal(await proofs.getSlashedStake(18), first)
+    assert.equal(await proofs.getSlashedStake(19), first + 1n)
+  })
+
   it('opens the newest state if the cached one does not show what the call needs', async () => {
     const proofs = createTested()
     await proofs.prove(call)

@@ -70,6 +70,28 @@
     "inputs": [
       {
         "internalType": "uint256",
+        "name": "snapshotId",
+        "type": "uint256"
+      }
+    ],
+    "name": "SlashingsProofNeeded",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "snapshotId",
+        "type": "uint256"
+      }
+    ],
+    "name": "SnapshotVoided",
+    "type": "error"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
         "name": "expected",
         "type": "uint256"
       },
@@ -148,6 +170,25 @@
       }
     ],
     "name": "PoolsProven",
+    "type": "event"
+  },
+  {
+    "anonymous": false,
+    "inputs": [
+      {
+        "indexed": true,
+        "internalType": "uint256",
+        "name": "snapshotId",
+        "type": "uint256"
+      },
+      {
+        "indexed": false,
+        "internalType": "uint256",
+        "name": "slashedStake",
+        "type": "uint256"
+      }
+    ],
+    "name": "SlashingsProven",
     "type": "event"
   },
   {
@@ -511,6 +552,73 @@
       }
     ],
     "name": "proveBalances",
+    "outputs": [],
+    "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "uint256",
+        "name": "snapshotId",
+        "type": "uint256"
+      },
+      {
+        "components": [
+          {
+            "components": [
+              {
+                "internalType": "uint64",
+                "name": "slot",
+                "type": "uint64"
+              },
+              {
+                "internalType": "uint64",
+                "name": "proposerIndex",
+                "type": "uint64"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "parentRoot",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "stateRoot",
+                "type": "bytes32"
+              },
+              {
+                "internalType": "bytes32",
+                "name": "bodyRoot",
+                "type": "bytes32"
+              }
+            ],
+            "internalType": "struct BeaconHeader",
+            "name": "header",
+            "type": "tuple"
+          },
+          {
+            "internalType": "bytes32[]",
+            "name": "genesisBranch",
+            "type": "bytes32[]"
+          }
+        ],
+        "internalType": "struct StateProof",
+        "name": "state",
+        "type": "tuple"
+      },
+      {
+        "internalType": "bytes32[]",
+        "name": "leaves",
+        "type": "bytes32[]"
+      },
+      {
+        "internalType": "bytes32[]",
+        "name": "branch",
+        "type": "bytes32[]"
+      }
+    ],
+    "name": "proveSlashings",
     "outputs": [],
     "stateMutability": "nonpayable",
     "type": "function"

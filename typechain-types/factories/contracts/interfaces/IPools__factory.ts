@@ -382,6 +382,19 @@
   },
   {
     "inputs": [],
+    "name": "lastSlashingSerial",
+    "outputs": [
+      {
+        "internalType": "uint256",
+        "name": "",
+        "type": "uint256"
+      }
+    ],
+    "stateMutability": "view",
+    "type": "function"
+  },
+  {
+    "inputs": [],
     "name": "nextSerial",
     "outputs": [
       {

@@ -209,6 +209,11 @@
           },
           {
             "internalType": "uint128",
+            "name": "totalLossThreshold",
+            "type": "uint128"
+          },
+          {
+            "internalType": "uint128",
             "name": "minDeposit",
             "type": "uint128"
           },

@@ -424,7 +424,7 @@
       },
       {
         "internalType": "uint256",
-        "name": "atRisk",
+        "name": "expectedPenalty",
         "type": "uint256"
       }
     ],

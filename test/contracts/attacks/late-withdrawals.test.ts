@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict'
+import { assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
+import { tenPools } from '../../support/network/fixtures.ts'
+import { getEvents } from '../../support/network/network.ts'
+import { upkeepOn } from '../../support/network/upkeep.ts'
+
+const GRACE_EPOCHS = 15
+/** Eight in each block. */
+const PARTIALS_PER_EPOCH = 256
+
+/** Asks pool 1 for 200 ETH, which strangers' withdrawals then delay by this many epochs. */
+async function delayWithdrawal(epochs: number) {
+  const net = await tenPools()
+  await net.request(200n * ETH)
+  await net.withdrawFromPools()
+  await net.confirmWithdrawal(1)
+  const due = Number((await net.poolWithdrawals.lastRequest(1)).until)
+  await net.toEpoch(due - 1)
+  const ahead = Array.from({ length: epochs * PARTIALS_PER_EPOCH }, () => ({
+    publicKey: '0x',
+    amount: 1,
+    withdrawable: due,
+  }))
+  ;(net.beacon.pendingPartials as unknown[]).unshift(...ahead)
+  return { net, due }
+}
+
+describe('A confirmed partial withdrawal that is late, with mainnet.json', () => {
+  it('A23 cannot be asked for again during the grace period, nor by a state of that period', async () => {
+    const { net, due } = await delayWithdrawal(GRACE_EPOCHS + 5)
+    for (const late of [1, GRACE_EPOCHS]) {
+      await net.toEpoch(due + late)
+      await assertReverts(net.withdrawFromPools(), 'NoShortfall')
+    }
+    const { timestamp, state } = await net.ethereum.stateAt()
+    const index = Number((await net.pools.pool(1)).validator)
+    await net.toEpoch(due + GRACE_EPOCHS + 1)
+    await assertReverts(
+      net.poolWithdrawals.withdrawFromPools(timestamp, state.state, [state.validator(index)], state.balances([index])),
+      'NoWithdrawablePool',
+    )
+    assert.equal((await getEvents(net.withdrawFromPools(), net.poolWithdrawals, 'BeaconWithdrawalRequested')).length, 1)
+  })
+
+  it('is not asked for again by the upkeep after the grace period either', async () => {
+    const { net, due } = await delayWithdrawal(GRACE_EPOCHS + 5)
+    const upkeep = await upkeepOn(net)
+    await net.toEpoch(due + GRACE_EPOCHS + 1)
+    assert.ok((await net.stakingPool.freeEther()) < 0n)
+    await upkeep.settle()
+    await net.wait({ days: 2 })
+    assertNear(BigInt((await net.getValidator(1)).balance) * GWEI, 280n * ETH, ETH)
+  })
+})

@@ -1,0 +1,137 @@
+// Lodestar's preset has to be set before any of its modules is loaded.
+import '../support/chain/long-slashings-vector.ts'
+import '../../devnet/chain/preset.ts'
+
+import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import type { SecretKey } from '@chainsafe/blst'
+import { interopSecretKey } from '@lodestar/state-transition'
+import { hexlify, JsonRpcProvider, NonceManager, parseEther } from 'ethers'
+import { BINDINGS } from '../../deploy/plan.ts'
+import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
+import { createBeaconNode } from '../../ethereum/beacon/node.ts'
+import { silentLog } from '../../ethereum/core/ports/log.ts'
+import { readPassword } from '../../ethereum/keys/password.ts'
+import { computeLagrangeCoefficients } from '../../operator/protocol/bls/polynomials.ts'
+import { readKeystore } from '../../operator/signer/keys/keystore.ts'
+import { at } from '../support/at.ts'
+import { slashProposer } from '../support/chain/slashings.ts'
+import { deployerOn } from '../support/contracts/deployer.ts'
+import { ORDER, toSecretKey } from '../support/network/signing.ts'
+import { RunningCluster } from '../support/processes/running-cluster.ts'
+
+const POOL = 1
+const POOL_SIZE = parseEther('56')
+const BOND = parseEther('10')
+const STRANGERS = 48
+const STRANGER_STAKE = parseEther('32')
+const TOTAL_LOSS_THRESHOLD = (BigInt(STRANGERS) * STRANGER_STAKE + POOL_SIZE) / 18n
+const SLOT_SECONDS = 4
+
+// Four bonds of 10 ETH stand against a pool of 56. Slashed alone, it expects a penalty of 36 ETH, and with one stranger
+// a total loss. The test only slashes and requests withdrawals. Each step goes on where the one before ended.
+describe('the slashing pause with real operators', { timeout: 3_600_000 }, () => {
+  const cluster = new RunningCluster()
+  let provider: JsonRpcProvider
+  let contracts: Awaited<ReturnType<typeof connect>>
+
+  async function connect(registry: string) {
+    const [addresses] = await BINDINGS.registry.connect(registry, provider).deployment()
+    const staker = new NonceManager(deployerOn(provider))
+    return {
+      stakingPool: BINDINGS.stakingPool.connect(addresses.stakingPool, staker),
+      queue: BINDINGS.withdrawalQueue.connect(addresses.withdrawalQueue, staker),
+      pools: BINDINGS.pools.connect(addresses.pools, provider),
+      accounting: BINDINGS.accounting.connect(addresses.accounting, provider),
+    }
+  }
+
+  /** Rebuilds the validator's key from all shares, because no signer signs anything slashable. */
+  async function recoverPoolKey(): Promise<SecretKey> {
+    const shares = []
+    for (const { dataDir, owner } of cluster.parts.operators) {
+      const path = at(globSync(join(dataDir, `**/pool-${POOL}-round-+([0-9]).json`)), 0)
+      const { memberIndex, keystore } = JSON.parse(readFileSync(path, 'utf8'))
+      const secret = await readKeystore(join(dirname(path), keystore), readPassword(owner.passwordFile))
+      shares.push({ index: Number(memberIndex), scalar: BigInt(hexlify(secret.toBytes())) })
+    }
+    // The coefficients of all members together are integers.
+    const { coefficients } = computeLagrangeCoefficients(shares.map(({ index }) => index))
+    const groupSecret = shares.reduce((sum, { scalar }, place) => sum + scalar * (ORDER + at(coefficients, place)), 0n)
+    return toSecretKey(groupSecret + (await contracts.pools.keys(POOL)).tweak)
+  }
+
+  async function slash(index: number, key: SecretKey): Promise<void> {
+    const { beaconUrl } = cluster.parts.chain
+    const beacon = createBeaconNode({ url: beaconUrl, spec: await loadBeaconSpec(beaconUrl), log: silentLog })
+    await slashProposer({ beaconUrl, beacon }, { index, key, slot: cluster.slotNow() })
+  }
+
+  /** Waits for a condition, and fails if the pool's correlated penalty comes first. */
+  async function waitBeforePenalty(what: string, isDone: () => Promise<boolean>): Promise<void> {
+    const { penaltyEpoch } = await contracts.pools.pool(POOL)
+    await cluster.eventually(async () => {
+      assert.ok(cluster.slotNow() / cluster.parts.slotsPerEpoch < penaltyEpoch, `expected ${what} before the penalty`)
+      return (await isDone()) || undefined
+    })
+  }
+
+  /** Returns the slashed stake (wei) that was proven for the last balance proof, or undefined if it needed none. */
+  async function readProvenSlashings(): Promise<bigint | undefined> {
+    const { accounting } = contracts
+    const filter = accounting.filters.SlashingsProven(await accounting.lastProvenSnapshotId())
+    return (await accounting.queryFilter(filter, 0))[0]?.args.slashedStake
+  }
+
+  const requestWithdrawal = async () =>
+    (await contracts.queue.requestWithdrawal(parseEther('1'), { gasLimit: 1_000_000 })).wait()
+  const isPaid = async (requestId: number) => (await contracts.queue.request(requestId)).isPaid
+
+  before(async () => {
+    await cluster.start({
+      slotSeconds: SLOT_SECONDS,
+      chainValidators: STRANGERS,
+      choices: { bond: BOND, maxPoolSize: POOL_SIZE, totalLossThreshold: TOTAL_LOSS_THRESHOLD },
+    })
+    const { executionUrl, registry } = cluster.parts.network
+    provider = new JsonRpcProvider(executionUrl, undefined, { pollingInterval: 500, cacheTimeout: -1 })
+    contracts = await connect(registry)
+    await (await contracts.stakingPool.deposit({ value: parseEther('3'), gasLimit: 1_000_000 })).wait()
+  })
+
+  after(async () => {
+    provider?.destroy()
+    await cluster.stop()
+  })
+
+  it('reports an isolated slashing, proves the vector, and goes on paying requests', async () => {
+    const { pools, accounting } = contracts
+    await slash(at(cluster.parts.validators, 0), await recoverPoolKey())
+    await cluster.eventually(async () => (await pools.pool(POOL)).penaltyEpoch > 0n || undefined)
+    await requestWithdrawal()
+    await waitBeforePenalty('the payment', () => isPaid(1))
+    assert.equal(await readProvenSlashings(), POOL_SIZE)
+    assert.equal(await accounting.lastPausedAt(), 0n)
+  })
+
+  it('pauses when a stranger is slashed too', async () => {
+    const { stakingPool, queue } = contracts
+    await slash(0, interopSecretKey(0))
+    await waitBeforePenalty('the pause', () => stakingPool.isSlashingPaused())
+    assert.equal(await readProvenSlashings(), POOL_SIZE + STRANGER_STAKE)
+    await requestWithdrawal()
+    assert.equal(await queue.finalize.staticCall(), 0n)
+  })
+
+  it('pays the waiting request only after the penalty, which the bonds bear', async () => {
+    const { stakingPool, pools, queue } = contracts
+    await cluster.eventually(async () => (await isPaid(2)) || undefined)
+    assert.ok(cluster.slotNow() / cluster.parts.slotsPerEpoch >= (await pools.pool(POOL)).penaltyEpoch)
+    assert.equal(await stakingPool.isSlashingPaused(), false)
+    assert.equal(await readProvenSlashings(), undefined)
+    assert.ok((await stakingPool.totalSupply()) < parseEther('50'))
+    assert.ok((await queue.request(2)).claimable > parseEther('0.999'))
+  })
+})
