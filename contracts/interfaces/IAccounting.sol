@@ -4,39 +4,44 @@ pragma solidity 0.8.37;
 import {PoolId} from "../types/Ids.sol";
 import {BalancesProof, BlockHashProof, PendingDepositsProof, StateProof} from "../types/Proofs.sol";
 
-/// @title Balance proofs: the proof of all pools' balances at one block. The price follows from it.
+/// @title Balance proofs, which determine the price of bETH
+/// @notice A snapshot records the contracts' ETH at one block. The pools' balances are then proven against the state of
+///         its parent beacon block (the snapshot's state), in one or more calls. This replaces an oracle.
 interface IAccounting {
+    /// @notice The execution layer's side of a balance proof, and the proof's progress.
     struct Snapshot {
         uint128 balance; // wei in the staking pool
-        int128 netDeposits; // wei
-        uint40 timestamp; // of its block. The state is that of the block before
+        int128 netDeposits; // wei: all deposits and bonds so far, less all payments to requests
+        uint40 timestamp; // the time of the snapshot's block, which is the EIP-4788 key of its parent's root
         uint40 blockNumber;
         uint32 lastPoolId;
-        uint32 nextPoolId; // the first that is not proven
+        uint32 nextPoolId; // the first pool that is not proven yet
     }
 
-    /// @notice What a completed balance proof left behind. One that starts or continues a slashing pause leaves
-    ///         nothing.
+    /// @notice An entry of the price history. A balance proof that starts or continues a slashing pause adds none.
     struct Record {
         uint40 timestamp; // of the snapshot
         uint104 totalAssets; // wei, at completion
         uint112 shares; // `totalAssets / shares` is the price
     }
 
-    /// @notice What a balance proof proves of the state before its snapshot.
+    /// @notice The proofs for one call of `proveBalances`, all against the snapshot's state.
     struct Proof {
         StateProof state;
         BalancesProof balances; // of the validators that `getProofTargets` names, and their list's length
-        PoolId[] queued; // the pool of each entry in `deposits`. Those that need none are ignored
+        PoolId[] queued; // the pool of each entry in `deposits`. Entries that are not needed are ignored
         PendingDepositsProof deposits;
-        BlockHashProof[] payload; // `latest_block_hash`, with the first pools, for states that have it
+        BlockHashProof[] payload; // one proof of `latest_block_hash` from Gloas on. Only the first call reads it
     }
 
+    /// @notice A snapshot was taken. Its balance proof has to cover the pool ids up to `lastPoolId`.
     event SnapshotTaken(uint256 indexed snapshotId, uint256 timestamp, uint256 lastPoolId);
+    /// @notice The pools from `firstPoolId` to `lastPoolId`, inclusive, were newly proven.
     event PoolsProven(uint256 indexed snapshotId, address indexed prover, uint256 firstPoolId, uint256 lastPoolId);
     /// @notice `slashedStake` (wei) is the sum of the `slashings` vector in the snapshot's state.
     event SlashingsProven(uint256 indexed snapshotId, uint256 slashedStake);
-    /// @notice `assets` (wei) is all that the network had at the snapshot.
+    /// @notice A balance proof was booked. `assets` (wei) is the ETH in the staking pool, in validators and in the
+    ///         entry queue at the snapshot. The totals are those after requests were paid.
     event BalanceProofCompleted(
         uint256 indexed snapshotId,
         uint256 assets,
@@ -45,46 +50,47 @@ interface IAccounting {
         bool isSlashingPaused
     );
 
-    /// @notice The snapshot is unknown, or a younger one was proven.
+    /// @notice The snapshot is unknown, or its own balance proof or that of a later snapshot has completed.
     error ObsoleteSnapshot(uint256 snapshotId, uint256 lastProvenSnapshotId);
     /// @notice A slashing was reported after the snapshot. Report all other slashings, and take a new snapshot.
     error SnapshotVoided(uint256 snapshotId);
     /// @notice The slashed pools hold more ETH than the bonds. Call `proveSlashings`, and then repeat this call.
     error SlashingsProofNeeded(uint256 snapshotId);
-    /// @notice All of these pools are proven, or there is a gap before them.
+    /// @notice The range of pools does not include `nextPoolId`, the first unproven one.
     error NothingToProve(uint256 nextPoolId);
-    /// @notice The payload of the block before the snapshot never came (from Gloas on). Take another snapshot.
+    /// @notice The snapshot's parent beacon block has no execution payload (from Gloas on). Take another snapshot.
     error PayloadMissing(bytes32 blockHash);
-    /// @notice The state has `latest_block_hash`, and its proof has to be given. Or the other way round.
+    /// @notice `Proof.payload` must have exactly one entry for a state from Gloas on, and should be empty before that.
     error BlockHashProofNeeded(bool isNeeded);
     /// @notice The pool has no index, and the proof does not show its deposit in the entry queue. If its validator
     ///         exists, report that first (`Pools.report`).
     error DepositNotProven(PoolId poolId);
-    /// @notice Each entry of the entry queue needs the id of its pool.
+    /// @notice `Proof.queued` must have one pool id for each proven deposit.
     error WrongQueuedCount(uint256 expected, uint256 actual);
 
-    /// @notice Fetches the execution rewards, and stores what the contracts have at this block. `proveBalances` then
-    ///         proves what pools had before it.
+    /// @notice Starts a balance proof: collects the execution rewards, and records the staking pool's balance and net
+    ///         deposits. Any number of snapshots can be open at once.
     /// @dev Caller: Anybody. Reverts: `WoundDown` after the wind-down.
-    /// @return snapshotId Its serial number.
+    /// @return snapshotId The snapshot's serial number. Ids increase, but have gaps.
     function takeSnapshot() external returns (uint256 snapshotId);
-    /// @notice Proves the next pools of a snapshot. The last ones complete the balance proof: the price follows, and
-    ///         withdrawals are paid. Within the 8,191 slots for which EIP-4788 knows the state.
+    /// @notice Proves the next pools of a snapshot. The call that reaches the last pool completes the balance proof,
+    ///         books the profit or loss, and pays withdrawal requests. All calls must come within the 8,191 slots for
+    ///         which EIP-4788 keeps the block root.
     /// @dev Caller: Anybody. Reverts: `ObsoleteSnapshot`, `SnapshotVoided`, `NothingToProve`, `PayloadMissing`,
     ///      `BlockHashProofNeeded`, `DepositNotProven`, `WrongQueuedCount`, an invalid or expired proof, and
     ///      `SlashingsProofNeeded` or `WoundDown` in the last call.
-    /// @param snapshotId The snapshot.
-    /// @param first The pool id with which the proof begins: `nextPoolId` of the snapshot, as the caller saw it. Pools
-    ///        that somebody has proven since are skipped, so nobody can make the call fail by proving a few of them.
-    /// @param pools How many pool ids the proof covers.
-    /// @param proof Proofs from the state before the snapshot.
+    /// @param snapshotId The id that `takeSnapshot` returned.
+    /// @param first The first pool id of the range, normally the snapshot's `nextPoolId`. Pools that are already proven
+    ///        are skipped, so a front-runner cannot make the call fail by proving a few of them.
+    /// @param pools The number of pool ids in the range. Ids beyond the snapshot's last pool are ignored.
+    /// @param proof The proofs for the range's `getProofTargets`, against the snapshot's state.
     function proveBalances(uint256 snapshotId, uint256 first, uint256 pools, Proof calldata proof) external;
     /// @notice Proves how much stake was recently slashed on the whole chain, which determines the penalty that slashed
     ///         pools can expect. Needed before the last `proveBalances` of a snapshot, but only if the slashed pools
     ///         that await their correlated penalty hold more ETH than the bonds of producers that have not left.
     /// @dev Caller: Anybody. Reverts: `ObsoleteSnapshot`, `SnapshotVoided`, or an invalid or expired proof.
     /// @param snapshotId The id that `takeSnapshot` returned.
-    /// @param state The proof of the beacon state before the snapshot.
+    /// @param state The header and the layout proof of the snapshot's state.
     /// @param leaves All SSZ leaves of that state's `slashings` vector, each with four amounts in gwei.
     /// @param branch The Merkle branch from the vector's root to the state root.
     function proveSlashings(
@@ -94,32 +100,33 @@ interface IAccounting {
         bytes32[] calldata branch
     ) external;
 
-    /// @notice Returns what `proveBalances` has to prove for `pools` ids from `first` on.
-    /// @param snapshotId The snapshot.
-    /// @param first The first pool id.
-    /// @param pools How many ids to look at.
-    /// @param validatorCount The number of validators in the state before the snapshot.
-    /// @return poolIds The pools that count as their balances.
-    /// @return validators Their indices.
-    /// @return queued The pools without an index, whose deposits have to be in the entry queue.
+    /// @notice Returns what `proveBalances` has to prove for a range of pools.
+    /// @param snapshotId The id that `takeSnapshot` returned.
+    /// @param first The first pool id of the range.
+    /// @param pools The number of pool ids in the range.
+    /// @param validatorCount The number of validators in the snapshot's state.
+    /// @return poolIds The pools whose balances have to be proven.
+    /// @return validators The validator indices of those pools.
+    /// @return queued The pools whose entries in `pending_deposits` have to be proven.
     function getProofTargets(
         uint256 snapshotId,
         uint256 first,
         uint256 pools,
         uint256 validatorCount
     ) external view returns (PoolId[] memory poolIds, uint64[] memory validators, PoolId[] memory queued);
-    /// @notice Returns a snapshot.
-    /// @param snapshotId The snapshot.
+    /// @notice Returns a snapshot, or zeros for an unknown id.
+    /// @param snapshotId The id that `takeSnapshot` returned.
     function getSnapshot(uint256 snapshotId) external view returns (Snapshot memory);
-    /// @notice Returns the snapshot of the last completed balance proof.
+    /// @notice Returns the snapshot id of the last completed balance proof, or 0.
     function lastProvenSnapshotId() external view returns (uint256 snapshotId);
-    /// @notice Returns the timestamp up to which requests may be paid now. 0 during a slashing pause.
+    /// @notice Returns the latest time at which a request may have been made to be payable now: `minRequestAge` before
+    ///         the last proven snapshot. It is 0 during a slashing pause.
     function payableUntil() external view returns (uint256 timestamp);
-    /// @notice Returns the timestamp of the last snapshot whose proof found a slashing pause. 0 if none was.
+    /// @notice Returns the timestamp of the last snapshot whose proof started or continued a slashing pause, or 0.
     function lastPausedAt() external view returns (uint256 timestamp);
-    /// @notice Returns completed balance proofs, from index `first` (0 is the oldest) on.
-    /// @param first The first index. 0 is the oldest.
-    /// @param limit How many.
+    /// @notice Returns a page of the price history.
+    /// @param first The index of the first record. 0 is the oldest.
+    /// @param limit The maximum number of records to return.
     function history(uint256 first, uint256 limit) external view returns (Record[] memory);
     /// @notice Returns how many balance proofs were completed outside a slashing pause.
     function historyLength() external view returns (uint256);

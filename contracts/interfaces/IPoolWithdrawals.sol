@@ -5,49 +5,55 @@ import {PoolId} from "../types/Ids.sol";
 import {BalancesProof, PendingWithdrawalProof, PoolProof, StateProof, ValidatorProof} from "../types/Proofs.sol";
 
 /// @title Takes ETH out of pools when open withdrawal requests need it
-/// @notice The contract asks the beacon chain itself (EIP-7002). Operators are not asked and cannot refuse.
+/// @notice Requests go to the beacon chain through EIP-7002, so they need no cooperation from operators. The beacon
+///         chain silently ignores invalid requests, so each has to be confirmed by a proof, or it can be repeated.
 interface IPoolWithdrawals {
-    /// @notice What a pool was last asked for.
+    /// @notice A pool's latest EIP-7002 request.
     struct BeaconRequest {
-        uint48 amount; // gwei
-        uint40 epoch; // in which it was asked
-        uint40 until; // epoch in which the ETH comes, once confirmed. 0: not confirmed
-        uint40 partialUntil; // the last epoch in which a part that was asked for may leave it. 0: none was
-        bool isExit; // for good: a pool that was asked to exit is never asked for a part again
+        uint48 amount; // gwei requested or confirmed. For an exit, the proven balance. 0 once the pool is closed
+        uint40 epoch; // the epoch of the request
+        uint40 until; // the confirmed withdrawable epoch, or 0 while the request is unconfirmed
+        uint40 partialUntil; // the epoch by which all partial withdrawals are assumed paid, or 0 if there was none
+        bool isExit; // permanent: after an exit request, a pool never gets a partial one again
     }
 
-    /// @notice The beacon chain was asked for ETH of a pool. It drops in silence what it cannot do.
+    /// @notice An EIP-7002 request for `amount` (wei) was sent. The beacon chain may still ignore it.
     event BeaconWithdrawalRequested(PoolId indexed poolId, uint256 amount, bool isExit);
-    /// @notice The beacon chain has taken the request on. The ETH (wei) comes in this epoch.
+    /// @notice The beacon chain has accepted a request. `amount` (wei) becomes withdrawable in `epoch`.
     event WithdrawalConfirmed(PoolId indexed poolId, uint256 amount, uint256 epoch);
 
-    /// @notice Free ETH covers all open requests, with what pools were already asked for.
+    /// @notice The staking pool's ETH and the pending withdrawals from pools already cover all open requests.
     error NoShortfall(int256 free, uint256 pendingEther);
-    /// @notice None of the given pools can give anything now.
+    /// @notice None of the proven pools can be withdrawn from now.
     error NoWithdrawablePool();
+    /// @notice The ETH that is left of the call's value does not cover the next EIP-7002 fee (wei).
     error FeeTooLow(uint256 expected, uint256 actual);
+    /// @notice The caller has rejected the refund of its unused ETH (wei).
     error RefundRefused(uint256 amount);
-    /// @notice The record is not that of the next candidate, or the withdrawal not that of the pool.
+    /// @notice A proof is about another validator index than the pool's.
     error WrongValidator(uint256 expected, uint256 actual);
-    /// @notice The pool was not asked, or its request is confirmed already, or the proof is older than the request.
+    /// @notice The pool has no unconfirmed partial withdrawal, or the state is not from a later epoch than the request.
     error NothingToConfirm(PoolId poolId);
-    /// @notice The pool has missed no deadline, and has more draws to come.
+    /// @notice The pool is not retired, and has not missed the deadline of a rotation.
     error NotOverdue(PoolId poolId);
-    /// @notice The beacon chain would drop the request: the validator is too young, is exiting, or still owes what it
-    ///         was asked for.
+    /// @notice The pool has no validator index, is too young to exit, is already exiting or has a pending request, or
+    ///         the proven state is too old to reflect its last request.
     error CannotExit(PoolId poolId);
+    /// @notice The function is only available after the wind-down.
     error NotWoundDown();
+    /// @notice The function is restricted to other contracts of the protocol.
     error Unauthorized(address caller);
 
-    /// @notice Asks pools for what open requests lack. Send the fee for each pool asked; the rest comes back.
+    /// @notice Requests the ETH that open withdrawal requests lack from the oldest pools. Send the EIP-7002 fee for
+    ///         each pool. The excess is refunded.
     /// @dev Caller: Anybody. Reverts: `WoundDown`, `NoShortfall`, `NoWithdrawablePool`, `WrongValidator`, `FeeTooLow`,
     ///      `RefundRefused`, or an invalid or expired proof. The shortfall rounds up to a gwei. A partial withdrawal
-    ///      takes at least 1/128 of the total assets or 32 ETH, whichever is less, as far as the pool keeps 32 ETH.
-    ///      An overdue pool exits whole, as by `exitPool`, and can cause `StateTooOld`.
-    /// @param timestamp Of a block. The proofs are from the state before it.
-    /// @param state The proof of the beacon state.
-    /// @param records The records of the pools that can be asked, in the order of `candidates`, as many as are needed.
-    /// @param balances The balances of the same validators.
+    ///      takes at least 1/128 of the total assets or 32 ETH, whichever is less, as far as the pool keeps 32 ETH. An
+    ///      overdue pool exits whole, as by `exitPool`, and can cause `StateTooOld`.
+    /// @param timestamp The Unix time in seconds of a recent block. The proofs are against its parent's state.
+    /// @param state The header of that block's parent beacon block, and the proof of its state's layout.
+    /// @param records Proofs of the validator records of the first `candidates`, in that order.
+    /// @param balances A multiproof of the same validators' balances.
     function withdrawFromPools(
         uint256 timestamp,
         StateProof calldata state,
@@ -55,58 +61,60 @@ interface IPoolWithdrawals {
         BalancesProof calldata balances
     ) external payable;
 
-    /// @notice Shows that the amount is in the list of pending partial withdrawals.
+    /// @notice Confirms a partial withdrawal by its entry in `pending_partial_withdrawals`. Without that, it stops
+    ///         counting as pending after `confirmationWindow`.
     /// @dev Caller: Anybody. Reverts: `NothingToConfirm`, `WrongValidator`, or an invalid or expired proof.
-    /// @param poolId The pool.
-    /// @param timestamp The time of a block. The proofs are from the state before it.
-    /// @param state The proof of the beacon state.
-    /// @param withdrawal The proof of the entry in the list.
+    /// @param poolId The id of the pool.
+    /// @param timestamp The Unix time in seconds of a recent block. The proofs are against its parent's state.
+    /// @param state The header of that block's parent beacon block, and the proof of its state's layout.
+    /// @param withdrawal The proof of the pool's entry in that list.
     function confirmWithdrawal(
         PoolId poolId,
         uint256 timestamp,
         StateProof calldata state,
         PendingWithdrawalProof calldata withdrawal
     ) external;
-    /// @notice Asks a pool to exit whose term has not ended `deadline` after its draw, or that has no more draws. Send
-    ///         the fee; the rest comes back.
+    /// @notice Requests the exit of a pool that is retired, or whose rotation is still incomplete `deadline` after its
+    ///         draw. Send the EIP-7002 fee. The excess is refunded.
     /// @dev The overdue term pays nothing, and a balance loss is penalized. Nobody is penalized for the deadline
     ///      itself. Call it again if the beacon chain drops the request.
     /// @dev Caller: Anybody. Reverts: `CannotExit`, `NotOverdue`, `WrongValidator`, `StateTooOld`, `FeeTooLow`,
     ///      `RefundRefused`, or an invalid or expired proof.
-    /// @param poolId The pool.
+    /// @param poolId The id of the pool.
     /// @param proof The validator's record and balance. For an overdue pool, at most `maxProofAge` old.
     function exitPool(PoolId poolId, PoolProof calldata proof) external payable;
-    /// @notice Asks pools to exit after the end of the network. Send the fee for each. Anybody, as often as needed.
+    /// @notice After the wind-down, requests the exit of pools without any proof. It can be repeated. Send the EIP-7002
+    ///         fee for each pool. The excess is refunded.
     /// @dev Caller: Anybody. Reverts: `NotWoundDown`, `NotDeposited`, `FeeTooLow`, `RefundRefused`.
-    /// @param poolIds The pools.
+    /// @param poolIds The ids of the pools to exit.
     function exitAll(PoolId[] calldata poolIds) external payable;
 
-    /// @notice Passes over up to 512 of the oldest pools if all of them have ended. `withdrawFromPools` does it too. So
-    ///         more calls are needed only after thousands of pools have ended.
+    /// @notice Moves the start of `candidates` past up to 513 consecutive pools that are exiting or have ended.
+    ///         `withdrawFromPools` does this too, so a separate call is only needed for a large backlog.
     /// @dev Caller: Anybody.
     function skipEnded() external;
-    /// @notice Notes that a pool's validator has an exit epoch.
+    /// @notice Records a reported exit, which confirms the pool's exit request if there is one.
     /// @dev Caller: `Pools`.
-    /// @param poolId The pool.
-    /// @param withdrawableEpoch From the validator's record.
-    /// @param isClosed The validator is empty, so nothing comes from it any more.
+    /// @param poolId The id of the pool.
+    /// @param withdrawableEpoch The validator's proven `withdrawable_epoch`.
+    /// @param isClosed Whether the pool is closed, so that no more ETH is expected from it.
     /// @return wasRequested Whether this contract has asked the validator to exit.
     function recordExit(PoolId poolId, uint64 withdrawableEpoch, bool isClosed) external returns (bool wasRequested);
 
-    /// @notice Returns the pools that can be asked, in order. Their records have to be proven, as many as are needed.
-    /// @param limit How many pools to return at most.
+    /// @notice Returns the pools in the stage `Indexed` that have no pending request, in ascending order of ids.
+    /// @param limit The maximum number of pools to return.
     function candidates(uint256 limit) external view returns (PoolId[] memory);
-    /// @notice Returns the ETH (wei) that pools were asked for and that is still to come.
+    /// @notice Returns the ETH (wei) that was requested from pools and still counts as pending.
     function pendingEther() external view returns (uint256);
     /// @notice Returns whether the beacon chain has confirmed a withdrawal or an exit that is not due yet, or was due
     ///         less than `sweepTime` ago. That proves that withdrawals work, however long the exit queue is.
     function hasConfirmedWithdrawal() external view returns (bool);
 
-    /// @notice Returns what a pool was last asked for.
-    /// @param poolId The pool.
+    /// @notice Returns a pool's latest EIP-7002 request, or zeros if it has none.
+    /// @param poolId The id of the pool.
     function lastRequest(PoolId poolId) external view returns (BeaconRequest memory);
-    /// @notice Returns whether a part that a pool was asked for may have left it since `epoch`.
-    /// @param poolId The pool.
-    /// @param epoch The first epoch to look at.
+    /// @notice Returns whether a requested partial withdrawal may have left the pool in or after `epoch`.
+    /// @param poolId The id of the pool.
+    /// @param epoch The first epoch of the period in question.
     function mayHaveWithdrawn(PoolId poolId, uint256 epoch) external view returns (bool);
 }

@@ -64,8 +64,8 @@ interface IProducers {
     /// @notice `shares` of bETH were taken from the bond. The reporter got `reward` of them, and the rest was burned
     ///         into the reserve.
     event BondPenalized(ProducerId indexed producerId, Fault fault, uint256 shares, uint256 reward);
-    /// @notice `shares` of bETH were taken from all bonds pro rata to cover a loss. If `isWipedOut`, all bonds are
-    ///         void.
+    /// @notice `shares` of bETH were taken from all bonds pro rata for a loss, or by a wind-down during a slashing
+    ///         pause. If `isWipedOut`, all bonds are void.
     event LossCovered(uint256 shares, bool isWipedOut);
     /// @notice The producer's operator has signed that it was running at `timestamp`.
     event CheckedIn(ProducerId indexed producerId, uint256 timestamp);
@@ -96,7 +96,7 @@ interface IProducers {
     error InvalidOperatorSignature(address operator);
     /// @notice The peer address has too many bytes.
     error PeerAddressTooLong(uint256 maximum, uint256 actual);
-    /// @notice The producer has left. Leaving is final.
+    /// @notice The producer has left or, in `withdrawBond`, its bond was already withdrawn.
     error HasLeft(ProducerId producerId, uint256 timestamp);
     /// @notice The producer has to leave before it can take its bond.
     error HasNotLeft(ProducerId producerId);

@@ -1,30 +1,36 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
-/// @title The end of the network
+/// @title The irreversible end of a deployment
+/// @notice If balance proofs or withdrawals stop working, holders can redeem their bETH pro rata without any proof.
 interface IWindDown {
+    /// @notice The wind-down has begun.
     event Declared();
+    /// @notice A holder was paid `amount` (wei).
     event Redeemed(address indexed owner, uint256 amount);
 
-    /// @notice Balance proofs and payments can still come. The end can be declared from this timestamp on.
+    /// @notice The wind-down cannot be declared before the timestamp `fromTime`.
     error TooEarly(uint256 fromTime, uint256 currentTime);
+    /// @notice The receiver has rejected the ETH (wei).
     error PaymentRefused(address receiver, uint256 amount);
 
-    /// @notice Ends the network for ever. Anybody may call it from `declarableFrom` on. During a slashing pause, it
-    ///         burns all bonds in favour of the other holders, because the penalty can no longer be proven.
+    /// @notice Begins the irreversible wind-down, from `declarableFrom` on. During a slashing pause it burns all bonds
+    ///         in favour of the other holders, because the penalty can no longer be booked.
     /// @dev Caller: Anybody. Reverts: `TooEarly`, and `WoundDown` the second time.
     function declare() external;
-    /// @notice Takes all bETH of the caller, and pays its part of all ETH that has arrived. Call it again when more has
-    ///         arrived.
+    /// @notice Takes all of the caller's bETH, and pays its pro rata part of the ETH that has arrived so far. Call it
+    ///         again as more pools exit.
     /// @dev Caller: Anybody, for its own bETH. Reverts: `NotWoundDown`, `PaymentRefused`. Rounds down.
-    /// @return amount Wei that were paid.
+    /// @return amount The ETH paid by this call (wei).
     function redeem() external returns (uint256 amount);
-    /// @notice Returns the time from which the end can be declared, unless a balance proof or a payment comes before.
-    /// @dev That is `windDownAfter` after the last balance proof, or 13 times as long while no pool has deposited. Or
-    ///      it is `unpaidAfter` after the oldest open request and the last slashing pause, unless
-    ///      `PoolWithdrawals.hasConfirmedWithdrawal`.
+    /// @notice Returns the timestamp from which the wind-down can be declared, if nothing changes until then.
+    /// @dev It is the earlier of:
+    ///      - `windDownAfter` after both the last proven snapshot and the first pool's deposit, or 13 times as long
+    ///        while no pool has deposited.
+    ///      - `unpaidAfter` after both the oldest open request and the last snapshot with a slashing pause. This does
+    ///        not apply while `PoolWithdrawals.hasConfirmedWithdrawal`.
     function declarableFrom() external view returns (uint256 timestamp);
-    /// @notice Returns what `redeem` would pay (wei) now.
-    /// @param owner The holder of bETH.
+    /// @notice Returns what `redeem` would pay now (wei), or 0 before the wind-down.
+    /// @param owner The account that holds bETH, or has already redeemed some.
     function redeemable(address owner) external view returns (uint256 amount);
 }

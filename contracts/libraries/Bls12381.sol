@@ -33,14 +33,14 @@ struct G2Point {
 ///      gas limit, and revert if that fails too. So neither a low gas limit, nor a repricing, nor a missing precompile
 ///      can make a valid point look invalid.
 library Bls12381 {
-    /// @notice Refused by the precompile: a malformed point (not on the curve, not in the subgroup, not canonical) or
+    /// @notice The precompile failed: a malformed point (not on the curve, not in the subgroup, not canonical) or
     ///         too little gas.
     error PrecompileFailed(address precompile);
     /// @notice The chain does not have this precompile.
     error PrecompileMissing(address precompile);
     /// @notice A key or a signature that is the point at infinity.
     error PointAtInfinity();
-    /// @notice As many scalars as points are needed, and at least one.
+    /// @notice The lists of points and scalars are empty, or differ in length.
     error BadPairs(uint256 points, uint256 scalars);
 
     address private constant G1_ADD = address(0x0b);

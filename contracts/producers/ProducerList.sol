@@ -12,7 +12,6 @@ import {Addresses, Chain, Parameters, toSeconds} from "../types/Parameters.sol";
 /// @title The list from which clusters are drawn
 /// @notice No registration, check-in, departure or compaction changes the outcome of a draw that is already requested.
 ///         Otherwise a producer could wait for the seed, and then move itself into or out of a cluster.
-/// @dev No open draw notices a change of the list, a check-in or a departure.
 abstract contract ProducerList is IProducers {
     using SafeCast for uint256;
 

@@ -251,7 +251,7 @@ abstract contract TermPay is ITermPay, BeaconReader {
             uint256 participation = signed.participation[i];
             if (participation > FULL_PARTICIPATION) revert InvalidParticipation(members.length, i);
             Pay storage pay = _pay[members[i]];
-            // The parts add up to at most the whole. All shares and all CDT are far below 2^128.
+            // Cannot overflow: the parts add up to at most the pay, and both supplies are far below 2^128.
             unchecked {
                 uint256 part = (shares * participation) / whole;
                 uint256 cdtPart = (cdt * participation) / whole;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
-/// @notice Facts of the beacon chain under a deployment. `deploy` reads them from a beacon node.
+/// @notice The configuration of the beacon chain. The deployment script reads it from a beacon node.
 struct Chain {
     uint64 genesisTime; // seconds since 1970
     uint64 secondsPerSlot; // at genesis. Later slots may be shorter
@@ -15,13 +15,14 @@ struct Chain {
     address depositContract;
 }
 
-/// @dev Returns the seconds that this many epochs took at genesis.
+/// @dev Converts epochs to seconds, at the slot duration of genesis.
 function toSeconds(Chain memory chain, uint256 epochs) pure returns (uint256) {
     return epochs * chain.slotsPerEpoch * chain.secondsPerSlot;
 }
 
-/// @notice Everything that a deployment fixes for ever, beside the chain and the addresses.
-/// @dev The names are those of `deploy/parameters`.
+/// @notice The immutable parameters of a deployment.
+/// @dev The values come from deploy/parameters, and docs/reference/parameters.md explains each. The contracts do not
+///      validate them: `openpools verify` does.
 struct Parameters {
     // Wei
     uint128 maxPoolSize;
@@ -32,16 +33,16 @@ struct Parameters {
     uint128 minDeposit;
     uint128 minRequest;
     uint128 deadShares;
-    uint128 cdtEmission; // a year
-    // Epochs. They get shorter with the slots
+    uint128 cdtEmission; // CDT (18 decimals) per year
+    // Epochs of the beacon chain, whose duration shrinks if slots become shorter
     uint32 term;
-    uint32 deadline; // for a pool's deposit, and for the end of a term
-    uint32 ceremonyDeadline; // half an attempt
+    uint32 deadline; // from a pool's request to its deposit, and from a rotation's draw to its completion
+    uint32 ceremonyDeadline; // one attempt of a ceremony lasts twice this
     uint32 seedDelay;
     uint32 confirmationWindow;
     uint32 maxProofAge; // of the balance that ends a term
-    uint32 sweepTime; // until a withdrawable validator has had its turn to be paid
-    // Epochs as they were at genesis. Contracts keep them as seconds (`toSeconds`)
+    uint32 sweepTime; // allowed for the withdrawal sweep to reach a withdrawable validator
+    // Fixed durations, given in epochs of genesis length (see `toSeconds`)
     uint32 activationDelay;
     uint32 checkInValidity;
     uint32 unbondingPeriod;
@@ -58,7 +59,7 @@ struct Parameters {
     uint32 maxUpkeep; // of the fee
     uint32 exitFee; // of a withdrawal
     // Parts per million
-    uint32 maxGrowth; // of the proven balances, in an epoch as it was at genesis
+    uint32 maxGrowth; // of the proven balances, per epoch of genesis length
     // Numbers
     uint32 clusterSize;
     uint32 minProducers;
@@ -66,8 +67,8 @@ struct Parameters {
     uint32 nominalPools;
 }
 
-/// @notice Every contract of a deployment. They follow from the deployer's nonces, so all are known before the first
-///         stands.
+/// @notice The addresses of all contracts. They are computed from the deployer's nonces in advance, so contracts can
+///         refer to each other through immutables.
 struct Addresses {
     address registry;
     address clock;

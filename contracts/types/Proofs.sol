@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: MIT
 pragma solidity 0.8.37;
 
-/// @notice Where a beacon state keeps its fields.
+/// @notice The shape of a beacon state's Merkle tree.
 enum Layout {
     /// A container of up to 64 fields, up to Fulu.
     Fixed,
-    /// A progressive container (EIP-7495), from Gloas on. A field keeps its place in all later forks (EIP-7688).
+    /// A progressive container (EIP-7495), from Gloas on. Its generalized indices are stable across forks (EIP-7688).
     Progressive
 }
 
-/// @notice A beacon state that a block root commits to. Only `BeaconStates.open` makes one.
+/// @notice A beacon state whose root and layout `BeaconStates.open` has verified. Never accept one from calldata.
 struct ProvenState {
     bytes32 stateRoot;
     uint64 slot;
@@ -51,16 +51,16 @@ struct ValidatorProof {
     bytes32[] branch;
 }
 
-/// @notice One proof of many balances.
+/// @notice A multiproof of entries of `balances`, and of that list's length.
 struct BalancesProof {
     /// The distinct leaves that hold the balances, four in each, in the order of the list. The last leaf is the list's
     /// length.
     bytes32[] leaves;
-    /// The other nodes that the state root follows from, in the order of use (see `Multiproof`).
+    /// The remaining nodes of the proof, in the order in which `Multiproof` consumes them.
     bytes32[] siblings;
 }
 
-/// @notice A validator's record and balance, in the state before the block at `timestamp`.
+/// @notice Proves a validator's record and balance in the state of the parent of the block at `timestamp`.
 struct PoolProof {
     uint256 timestamp;
     StateProof state;
@@ -100,20 +100,20 @@ struct FinalityProof {
     bytes32[] branch;
 }
 
-/// @notice What a contract cannot know of its own entry in `pending_deposits`. The signature is given as hash_tree_root
-///         (see `DepositData.signatureRoot`).
+/// @notice The position of an entry in `pending_deposits`, and those of its fields that the contracts do not store. The
+///         signature is given as its hash_tree_root (see `DepositData.signatureRoot`).
 struct QueuedDeposit {
     uint64 position;
     uint64 slot;
     bytes32 signatureRoot;
 }
 
-/// @notice One proof of many entries of `pending_deposits`. Three empty lists prove nothing.
+/// @notice A multiproof of entries of `pending_deposits`. If there is none to prove, all three lists are empty.
 struct PendingDepositsProof {
     /// In strictly ascending order of their positions.
     QueuedDeposit[] deposits;
     /// `leaves[i]` is the root of `pending_deposits[deposits[i].position]`.
     bytes32[] leaves;
-    /// The other nodes that the state root follows from, in the order of use (see `Multiproof`).
+    /// The remaining nodes of the proof, in the order in which `Multiproof` consumes them.
     bytes32[] siblings;
 }
