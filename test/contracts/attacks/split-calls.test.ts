@@ -44,6 +44,13 @@ async function proveInBatches(net: Network, snapshotId: bigint, batches: readonl
   }
 }
 
+/** Slashes a pool together with a tenth of Ethereum, so that its expected penalty exceeds the bonds. */
+async function reportMassSlashing(net: Network, poolId: number) {
+  await slash(net, [poolId])
+  net.beacon.slashStrangers(0.1)
+  await net.report(poolId)
+}
+
 /** Books a gain, so that pools accrue pay and the upkeep fund is filled. */
 async function earnFee(net: Network) {
   await net.addRewards(ETH)
@@ -82,9 +89,9 @@ describe('An operation of several calls', () => {
     for (const poolId of [1, 2, 3]) {
       it(`pauses for slashed pool ${poolId} in every split, also with overlapping batches`, async () => {
         const net = await running()
-        await slash(net, [poolId])
-        await net.reportAll()
+        await reportMassSlashing(net, poolId)
         const snapshotId = await net.snapshot()
+        await net.accounting.proveSlashings(...(await net.buildSlashingsArgs(snapshotId)))
         const splits = [...listSplits([1, 2, 3]), [[1], [1, 2], [1, 2, 3]]]
         const { isPaused } = await assertSameResult(net, splits, (batches) => proveInBatches(net, snapshotId, batches))
         assert.equal(isPaused, true)
@@ -93,10 +100,10 @@ describe('An operation of several calls', () => {
 
     it('pauses for a snapshot from before the correlated penalty, even if it is proven after it', async () => {
       const net = await running()
-      await slash(net, [1])
-      await net.reportAll()
+      await reportMassSlashing(net, 1)
       await net.toEpoch((await net.pools.pool(1)).penaltyEpoch - 1n)
       const snapshotId = await net.snapshot()
+      await net.accounting.proveSlashings(...(await net.buildSlashingsArgs(snapshotId)))
       const { isPaused } = await assertSameResult(net, [0, 1, 200], async (epochs) => {
         await net.wait({ epochs })
         return proveInBatches(net, snapshotId, [[1, 2, 3]])
