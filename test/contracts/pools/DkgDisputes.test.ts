@@ -300,4 +300,20 @@ describe('DkgDisputes', () => {
       await expect(send()).to.emit(dkgDisputes, 'DealerConvicted').withArgs(1n, 2n, members[place], flaw)
     }
   })
+
+  it('a dealer that was convicted can be convicted again in the next draw of that pool', async () => {
+    await assertConvicted(withShare(), 'share')
+    await net.completeDkg(1)
+    await net.deposit(1)
+    await net.advance({ epochs: TERM })
+    await net.clusters.requestDraw(1)
+    await net.draw()
+    const dealer = at(members, DEALER - 1)
+    const receiver = (await net.clusters.cluster(1)).next.findIndex((id) => id !== dealer) + 1
+    const rotation = await makeCeremony(net, 1)
+    const dealing = rotation.dealBadly(members.length + DEALER, receiver)
+    await expect(rotation.dispute(dealing, rotation.complain(dealing, receiver)))
+      .to.emit(net.dkgDisputes, 'DealerConvicted')
+      .withArgs(1n, 2n, dealer, FLAW.share)
+  })
 })

@@ -348,6 +348,18 @@ describe('Withdrawals from pools', () => {
     assert.ok(isPaid)
     assertNear(claimable, (balance * (10_000n - net.parameters.exitFee)) / 10_000n, 1n)
   })
+
+  it('a partial withdrawal and then an exit cost the members nothing', async () => {
+    const net = await running()
+    await net.request(400n * ETH)
+    await net.withdrawFromPools()
+    await net.confirmWithdrawal(1)
+    await net.advance({ days: 2 })
+    await net.request(70n * ETH)
+    await net.withdrawFromPools()
+    await net.wait({ epochs: 12 })
+    assert.equal((await getEvents(net.report(1), net.producers, 'BondPenalized')).length, 0)
+  })
 })
 
 describe('A pool whose term has not ended in time', () => {

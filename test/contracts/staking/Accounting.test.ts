@@ -366,4 +366,27 @@ describe('Accounting', () => {
       await net.accounting.proveBalances(...(await net.buildProofArgs(await net.snapshot(), 1, 1)))
     assertGasBelow((await getReceipt(net.proveBalances())).gasUsed, alone + 1_000n, 'a balance proof')
   })
+
+  it('a snapshot from before the penalty keeps the pause, even if it is proven after it', async () => {
+    const net = await running()
+    await slash(net, [1])
+    net.beacon.slashStrangers(0.1)
+    await net.reportAll()
+    const { penaltyEpoch } = await net.pools.pool(1)
+    await net.toEpoch(penaltyEpoch - 1n)
+    const snapshotId = await net.snapshot()
+    await net.toEpoch(penaltyEpoch)
+    await net.sendProof(await net.buildProofArgs(snapshotId))
+    assert.equal(await net.stakingPool.isSlashingPaused(), true)
+  })
+
+  it('a proof in two calls pauses for a slashed pool of the first', async () => {
+    const net = await running()
+    await slash(net, [1])
+    net.beacon.slashStrangers(0.1)
+    await net.reportAll()
+    const snapshotId = await net.snapshot()
+    for (const first of [1, 3]) await net.sendProof(await net.buildProofArgs(snapshotId, first, 2))
+    assert.equal(await net.stakingPool.isSlashingPaused(), true)
+  })
 })

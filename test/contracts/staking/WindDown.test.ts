@@ -152,4 +152,18 @@ describe('The end of the network', () => {
     await net.wait({ days: 201 })
     await assertReverts(net.windDown.declare(), 'TooEarly')
   })
+
+  it('a holder that reenters redeem is paid once', async () => {
+    const net = await running()
+    const { windDown } = net
+    const holder = await net.ethers.deployContract('Reenterer', net.deployer)
+    await net.stakingPool.depositFor(holder, { value: 100n * ETH })
+    await net.wait({ days: 29 })
+    await windDown.declare()
+    const due = await windDown.redeemable(holder)
+    const redeem = windDown.interface.encodeFunctionData('redeem')
+    await holder.arm(windDown, 0, redeem)
+    await holder.act(windDown, 0, redeem)
+    assert.equal(await net.ethers.provider.getBalance(holder), due)
+  })
 })
