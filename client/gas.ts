@@ -14,7 +14,7 @@ const FIXED_UNITS_PER_PROOF = 28
 export const estimateBalanceProofGas = (pools: number): bigint =>
   BigInt(pools + FIXED_UNITS_PER_PROOF) * GAS_PER_UPKEEP_UNIT
 
-/** Gas of `Accounting.proveSlashings` on mainnet. Nearly all is the floor price of 65 KiB of calldata (EIP-7976). */
+/** Gas of `Accounting.proveSlashings` on mainnet, unless most epochs have a slashing: 65 KiB of calldata (EIP-7976). */
 export const SLASHINGS_PROOF_GAS = 4_400_000n
 
 /** Returns the gas that a balance proof may need in addition while a slashed pool awaits its penalty, or else 0. */

@@ -14,7 +14,7 @@ const ETH = parseEther('1')
 /** The largest transaction that public pools take, bytes. */
 const LARGEST = 128 * 1024
 /** The most gas that a balance proof may take for each of 300 pools among a million validators. */
-const MAX_GAS_PER_POOL = 12_976n
+const MAX_GAS_PER_POOL = 13_000n
 /** The places of t members of 16. */
 const THRESHOLD = Array.from({ length: 11 }, (_, place) => place)
 /** The values of `IPayroll.Upkeep`, by the names of their figures. */

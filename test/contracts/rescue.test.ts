@@ -112,8 +112,16 @@ describe('The rescue of a staker without any operator', function () {
       assert.deepEqual(await exit(9), [...Array(8).fill('report'), 'withdrawFromPools'])
     })
 
+    it('reports an isolated slashing, proves the vector, and is paid without a pause', async () => {
+      await net.stake(10n * ETH)
+      net.beacon.slash(await net.pools.publicKey(1))
+      await net.request(5n * ETH)
+      await expectPaid({ epochs: 11 }, ['report', 'takeSnapshot', 'proveSlashings', 'proveBalances'])
+    })
+
     it('waits for the end of a slashing pause, and names its date', async () => {
       await net.stake(10n * ETH)
+      net.beacon.slashStrangers(0.02)
       for (const poolId of [1, 2, 3]) net.beacon.slash(await net.pools.publicKey(poolId))
       await net.request(5n * ETH)
       await net.reportAll()

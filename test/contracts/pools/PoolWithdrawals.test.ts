@@ -19,6 +19,9 @@ const asked = async (net: Network, most?: number) =>
     ...event,
   ])
 
+/** How late a confirmed partial withdrawal may be. */
+const GRACE_EPOCHS = 15n
+
 describe('Withdrawals from pools', () => {
   it('takes what is lacking from the oldest pool, if 32 ETH stay in it', async () => {
     const net = await running()
@@ -40,7 +43,7 @@ describe('Withdrawals from pools', () => {
     const gives = (epoch: bigint, poolId = 1) => poolWithdrawals.mayHaveWithdrawn(poolId, epoch)
     const last = until + parameters.sweepTime
     assert.deepEqual([await gives(last), await gives(last + 1n), await gives(0n, 2)], [true, false, false])
-    await net.toEpoch(until + 1n)
+    await net.toEpoch(until + GRACE_EPOCHS + 1n)
     await net.proveBalances()
     assert.deepEqual(
       [(await net.withdrawalQueue.request(requestId)).isPaid, await poolWithdrawals.pendingEther()],
@@ -293,7 +296,7 @@ describe('Withdrawals from pools', () => {
     await net.toEpoch(until)
     const old = await net.buildWithdrawArgs(0)
     const { state } = await net.ethereum.stateAt()
-    await net.toEpoch(until + 1n)
+    await net.toEpoch(until + GRACE_EPOCHS + 1n)
     await net.proveBalances()
     await lack(net, 10n * ETH)
     const { index } = await net.getValidator(1)

@@ -319,6 +319,7 @@ describe('Accounting', () => {
     const { accounting, stakingPool } = net
     await slash(net, [1])
     await net.report(1)
+    net.beacon.slashStrangers(0.02)
     const { penaltyEpoch } = await net.pools.pool(1)
     const length = await accounting.historyLength()
     const read = async () => [

@@ -129,6 +129,7 @@ describe('The end of the network', () => {
     await net.proveBalances()
     assert.equal(await windDown.declarableFrom(), requestedAt + days(200))
     const restore = await net.save()
+    net.beacon.slashStrangers(0.1)
     await slash(net, [2])
     await net.report(2)
     await net.proveBalances()

@@ -96,6 +96,7 @@ describe('the client against the real contracts', () => {
   })
 
   it('checkDeposit and the contract give the same reason during a slashing pause', async () => {
+    chain.beacon.slashStrangers(0.1)
     for (const poolId of [1, 2, 3]) chain.beacon.slash(await chain.pools.publicKey(poolId))
     await chain.wait({ epochs: 1 })
     await chain.reportAll()
