@@ -73,8 +73,8 @@ export const BOOKS_FAULTS: readonly BooksFault[] = [
     name: 'a part of a request can be claimed again',
     contract: 'withdrawalQueue',
     file: 'contracts/staking/WithdrawalQueue.sol',
-    text: 'amount = _cursor.part;\n            _cursor.part = 0;',
-    faulty: 'amount = _cursor.part;',
+    text: '_cursor.part = 0;\n        }\n        if (amount == 0',
+    faulty: '}\n        if (amount == 0',
     invariant: 'the ETH that can be claimed',
   },
   {

@@ -3,6 +3,7 @@ import { getErrorMessage } from '../../client/errors.ts'
 import { estimateBalanceProofGas, estimateSlashingsProofGas, GAS_PER_UPKEEP_UNIT } from '../../client/gas.ts'
 import { isRefusal } from '../../client/rpc/revert.ts'
 import { toPoolId, toPublicKey, toRoot, toValidatorIndex } from '../../ethereum/core/parse.ts'
+import { BeaconError } from '../../ethereum/core/ports/beacon.ts'
 import { EMPTY_NETWORK } from '../core/network.ts'
 import { getPeriodSeconds } from '../core/periods.ts'
 import { type Call, DEADLINE_URGENCY, MAX_URGENCY } from '../core/ports/chain.ts'
@@ -48,6 +49,7 @@ export type ProofTarget = { readonly since: number }
 
 /** What is needed to build the calls of a balance proof. It includes no key. */
 export type ProverContext = Pick<TaskContext, 'beacon' | 'proofs' | 'snapshots' | 'signal' | 'slot' | 'epoch'> &
+  Partial<Pick<TaskContext, 'log'>> &
   ReadContext &
   EstimateContext
 
@@ -75,7 +77,9 @@ export const balanceProofTask: Task = {
       : await findProofTarget(context, { lastProofTime, isPaused })
     if (target.since > now) return
     const minUrgency = changesPause ? DEADLINE_URGENCY : 1
-    await proveAllBalances(await withUrgency(context, { age, minUrgency }), target)
+    // While a mass slashing unfolds, each further report voids the snapshot. So do not wait for the next turn.
+    const prover = changesPause && !isPaused ? { ...context, hasSent: () => false } : context
+    await proveAllBalances(await withUrgency(prover, { age, minUrgency }), target)
   },
 }
 
@@ -88,12 +92,14 @@ async function wouldChangePause(context: TaskContext, isPaused: boolean): Promis
   try {
     return isPaused !== ((await predictPauseEnd(context)) !== undefined)
   } catch (error) {
-    if (!(error instanceof ProofsError)) throw error
+    if (!isBeaconFailure(error)) throw error
     context.backoff.begin('predictPause', context.epoch, 1)
     context.log.warn('cannot predict the slashing pause', { reason: getErrorMessage(error) })
     return false
   }
 }
+
+const isBeaconFailure = (error: unknown): boolean => error instanceof ProofsError || error instanceof BeaconError
 
 /** Returns the time of the last fully proven snapshot, in Unix seconds. */
 export const readLastProofTime = async (context: ReadContext): Promise<number> =>
@@ -191,7 +197,12 @@ export async function getNextProofCall(context: ProverContext, { since }: ProofT
   const source = createSnapshotSource(context)
   const lastProvenId = await read(context, 'accounting', 'lastProvenSnapshotId')
   if ((await source.getSnapshot(lastProvenId)).timestamp >= since) return undefined
-  const report = await findSlashingReport(context)
+  const report = await findSlashingReport(context).catch((error: unknown) => {
+    if (!isBeaconFailure(error)) throw error
+    // The snapshot's state may still be provable, and the tasks of the pools report slashings too.
+    context.log?.warn('cannot look for unreported slashings', { reason: getErrorMessage(error) })
+    return undefined
+  })
   if (report !== undefined) return report
   const lastVoidedId = await read(context, 'pools', 'lastSlashingSerial')
   const lastClosedId = lastVoidedId > lastProvenId ? lastVoidedId : lastProvenId

@@ -3,7 +3,7 @@ import { concat, dataLength, sha256, ZeroHash } from 'ethers'
 import { MAX_CALL_BYTES, MAX_CALL_GAS } from '../../../client/batch.ts'
 import { SLASHINGS_PROOF_GAS } from '../../../client/gas.ts'
 import { completeBalanceProof } from '../../../upkeep/rescue/balance-proof.ts'
-import { getNextProofCall, proveAllBalances } from '../../../upkeep/tasks/balance-proofs.ts'
+import { balanceProofTask, getNextProofCall, proveAllBalances } from '../../../upkeep/tasks/balance-proofs.ts'
 import { at } from '../../support/at.ts'
 import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
 import { assertAtMost, assertNear, assertReverts, ETH } from '../../support/network/checks.ts'
@@ -233,6 +233,16 @@ describe('The report of a slashing, with mainnet.json', () => {
       upkeep.sent.map(({ method }) => method),
       ['report', 'report', 'takeSnapshot', 'proveSlashings', 'proveBalances'],
     )
+  })
+
+  it('makes an operator send all calls that start a pause in one turn', async () => {
+    const net = await tenPools()
+    const upkeep = await upkeepOn(net)
+    await net.wait({ epochs: 11 })
+    net.beacon.slashStrangers(0.1)
+    await slashAndReport(net, [1])
+    await balanceProofTask.run({ ...(await upkeep.work()), hasSent: () => upkeep.sent.length > 0 })
+    assert.equal(await net.stakingPool.isSlashingPaused(), true)
   })
 
   it('A62 costs a prover one attempt and no backoff, each time that it front-runs the last call', async () => {

@@ -42,6 +42,20 @@ describe('A confirmed partial withdrawal that is late, with mainnet.json', () =>
     assert.equal((await getEvents(net.withdrawFromPools(), net.poolWithdrawals, 'BeaconWithdrawalRequested')).length, 1)
   })
 
+  it('A23 cannot confirm the next request, which would let anybody repeat it in each epoch', async () => {
+    const { net, due } = await delayWithdrawal(GRACE_EPOCHS + 5)
+    await net.toEpoch(due + GRACE_EPOCHS + 1)
+    await net.withdrawFromPools()
+    const [poolId, timestamp, stateProof, newEntry] = await net.buildConfirmArgs(1)
+    const { state } = await net.ethereum.stateAt()
+    const lateEntry = state.pendingWithdrawal(Number(newEntry.position) - 1)
+    await assertReverts(
+      net.poolWithdrawals.confirmWithdrawal(poolId, timestamp, stateProof, lateEntry),
+      'NothingToConfirm',
+    )
+    await net.poolWithdrawals.confirmWithdrawal(poolId, timestamp, stateProof, newEntry)
+  })
+
   it('is not asked for again by the upkeep after the grace period either', async () => {
     const { net, due } = await delayWithdrawal(GRACE_EPOCHS + 5)
     const upkeep = await upkeepOn(net)

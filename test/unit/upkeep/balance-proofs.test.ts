@@ -103,6 +103,15 @@ describe('balanceProofTask', () => {
     assert.equal(world.sent[0]?.call.followUp?.gas, estimateBalanceProofGas(2) + SLASHINGS_PROOF_GAS)
   })
 
+  it('takes its snapshot although the report of a slashing cannot be proven', async () => {
+    begin()
+    world.validators = [createValidator(1, { slashed: true })]
+    world.isStateGone = true
+    at(1_450)
+    await world.turns(2)
+    assert.deepEqual(world.labels(), ['accounting.takeSnapshot'])
+  })
+
   it('proves although the report of a slashing reverts', async () => {
     begin()
     world.validators = [createValidator(1, { slashed: true })]

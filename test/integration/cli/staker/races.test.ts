@@ -96,6 +96,9 @@ describe('a balance proof that a staker sends', () => {
     const answers: Readonly<Record<string, (...args: readonly bigint[]) => unknown>> = {
       lastProvenSnapshotId: () => (chain.nextPoolId > POOLS ? 6n : 5n),
       takeSnapshot: () => 7n,
+      lastSlashingSerial: () => 0n,
+      lastIds: () => ({ producerId: 16n, poolId: POOLS }),
+      pools: () => [],
       getSnapshot: (id) => ({ timestamp: id === 6n ? 384_012n : 12n, lastPoolId: POOLS, nextPoolId: chain.nextPoolId }),
       getProofTargets: () => ({ poolIds: [], validators: [], queued: [] }),
       withdrawalCredentials: () => `0x${'02'.repeat(32)}`,
