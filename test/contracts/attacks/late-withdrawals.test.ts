@@ -46,14 +46,14 @@ describe('A confirmed partial withdrawal that is late, with mainnet.json', () =>
     const { net, due } = await delayWithdrawal(GRACE_EPOCHS + 5)
     await net.toEpoch(due + GRACE_EPOCHS + 1)
     await net.withdrawFromPools()
-    const [poolId, timestamp, stateProof, newEntry] = await net.buildConfirmArgs(1)
-    const { state } = await net.ethereum.stateAt()
-    const lateEntry = state.pendingWithdrawal(Number(newEntry.position) - 1)
-    await assertReverts(
-      net.poolWithdrawals.confirmWithdrawal(poolId, timestamp, stateProof, lateEntry),
-      'NothingToConfirm',
-    )
-    await net.poolWithdrawals.confirmWithdrawal(poolId, timestamp, stateProof, newEntry)
+    await net.wait({ epochs: 1 })
+    const { length } = net.beacon.pendingPartials
+    await net.ethereum.mine()
+    const { timestamp, state } = await net.ethereum.stateAt()
+    const confirm = (position: number) =>
+      net.poolWithdrawals.confirmWithdrawal(1, timestamp, state.state, state.pendingWithdrawal(position))
+    await assertReverts(confirm(length - 2), 'NothingToConfirm')
+    await confirm(length - 1)
   })
 
   it('is not asked for again by the upkeep after the grace period either', async () => {
