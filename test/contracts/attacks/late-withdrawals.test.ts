@@ -42,6 +42,20 @@ describe('A confirmed partial withdrawal that is late, with mainnet.json', () =>
     assert.equal((await getEvents(net.withdrawFromPools(), net.poolWithdrawals, 'BeaconWithdrawalRequested')).length, 1)
   })
 
+  it('A23 cannot confirm the next request, which would let anybody repeat it in each epoch', async () => {
+    const { net, due } = await delayWithdrawal(GRACE_EPOCHS + 5)
+    await net.toEpoch(due + GRACE_EPOCHS + 1)
+    await net.withdrawFromPools()
+    await net.wait({ epochs: 1 })
+    const { length } = net.beacon.pendingPartials
+    await net.ethereum.mine()
+    const { timestamp, state } = await net.ethereum.stateAt()
+    const confirm = (position: number) =>
+      net.poolWithdrawals.confirmWithdrawal(1, timestamp, state.state, state.pendingWithdrawal(position))
+    await assertReverts(confirm(length - 2), 'NothingToConfirm')
+    await confirm(length - 1)
+  })
+
   it('is not asked for again by the upkeep after the grace period either', async () => {
     const { net, due } = await delayWithdrawal(GRACE_EPOCHS + 5)
     const upkeep = await upkeepOn(net)
