@@ -32,7 +32,8 @@ interface IPoolWithdrawals {
     error RefundRefused(uint256 amount);
     /// @notice A proof is about another validator index than the pool's.
     error WrongValidator(uint256 expected, uint256 actual);
-    /// @notice The pool has no unconfirmed partial withdrawal, or the state is not from a later epoch than the request.
+    /// @notice The pool has no unconfirmed partial withdrawal, or the proven state or the entry's withdrawable epoch
+    ///         is not later than the epoch of the request.
     error NothingToConfirm(PoolId poolId);
     /// @notice The pool is not retired, and has not missed the deadline of a rotation.
     error NotOverdue(PoolId poolId);
