@@ -1,11 +1,9 @@
 import type { PoolId, ProducerId } from '../client/ids.ts'
-import { type PackedPool, unpackPool } from '../client/pool-lifecycle.ts'
+import type { PackedPool } from '../client/pool-lifecycle.ts'
 import { readLastIds, readNetwork } from './contracts/views.ts'
 import type { NetworkState } from './core/network.ts'
+import { readPackedPools } from './core/packed-pools.ts'
 import type { Contracts, NetworkReader } from './core/ports/chain.ts'
-
-/** Packed pools per call. ethers needs a few milliseconds to decode this many. */
-const WORDS_PER_CALL = 500
 
 /**
  * Creates a reader for the producers and pools of the latest block. It reads on demand, and only what is not in
@@ -36,18 +34,8 @@ export async function createNetworkReader(
       return ids.flatMap((id) => cached.pools.get(id) ?? pools.get(id) ?? [])
     },
     getPackedPools() {
-      words ??= readPacked(reader, lastIds.poolId)
+      words ??= readPackedPools(reader, lastIds.poolId)
       return words
     },
   }
-}
-
-async function readPacked({ read }: Pick<Contracts, 'read'>, last: number): Promise<readonly PackedPool[]> {
-  const found: PackedPool[] = []
-  for (let first = 1; first <= last; first += WORDS_PER_CALL) {
-    const size = Math.min(WORDS_PER_CALL, last + 1 - first)
-    const words = await read({ contract: 'pools', method: 'pools', args: [first, size] })
-    for (const word of words) found.push(unpackPool(word, found.length + 1))
-  }
-  return found
 }

@@ -1,15 +1,17 @@
 import { MAX_CALL_GAS } from '../../client/batch.ts'
 import { getErrorMessage } from '../../client/errors.ts'
 import { estimateBalanceProofGas, estimateSlashingsProofGas, GAS_PER_UPKEEP_UNIT } from '../../client/gas.ts'
+import { ChainError } from '../../client/rpc/errors.ts'
 import { isRefusal } from '../../client/rpc/revert.ts'
+import { keccak256 } from '../../ethereum/core/keccak.ts'
 import { toPoolId, toPublicKey, toRoot, toValidatorIndex } from '../../ethereum/core/parse.ts'
 import { BeaconError } from '../../ethereum/core/ports/beacon.ts'
-import { EMPTY_NETWORK } from '../core/network.ts'
+import { MAX_IDS } from '../core/network.ts'
+import { readPackedPools } from '../core/packed-pools.ts'
 import { getPeriodSeconds } from '../core/periods.ts'
 import { type Call, DEADLINE_URGENCY, MAX_URGENCY } from '../core/ports/chain.ts'
 import { ProofsError, type ProvenPool, type QueuedPool } from '../core/ports/proofs.ts'
 import { SNAPSHOT_BLOCKS, type Snapshot, type SnapshotSource } from '../core/snapshots.ts'
-import { createNetworkReader } from '../network-reader.ts'
 import {
   type EstimateContext,
   fitBatch,
@@ -20,7 +22,6 @@ import {
   type Task,
   type TaskContext,
 } from '../task.ts'
-import { parseRefusal } from '../transactions/refusals.ts'
 import { readAllLivePools, readValidators } from './pools.ts'
 import { isSlashingPaused, predictPauseEnd } from './slashing-pause.ts'
 
@@ -43,6 +44,8 @@ const MAX_POOLS_PER_PROOF = 512
  * real count of a state.
  */
 const ANY_VALIDATOR_COUNT = 2 ** 32
+/** The selector of the error with which `Accounting` asks for the `slashings` vector. */
+const SLASHINGS_PROOF_NEEDED = keccak256(new TextEncoder().encode('SlashingsProofNeeded(uint256)')).slice(0, 10)
 
 /** A balance proof is wanted for a snapshot taken at or after `since` (Unix seconds). */
 export type ProofTarget = { readonly since: number }
@@ -223,10 +226,10 @@ export async function getNextProofCall(context: ProverContext, { since }: ProofT
  */
 async function findSlashingReport(context: ProverContext): Promise<Call | undefined> {
   // One context serves many calls. Its pools lack the reports among them, and its state may be pruned by now.
-  const networkReader = await createNetworkReader(context.contracts, EMPTY_NETWORK)
+  const lastPoolId = Math.min(Number((await read(context, 'views', 'lastIds')).poolId), MAX_IDS)
   const poolIds = new Map(
-    (await readAllLivePools({ networkReader }))
-      .filter(({ stage, penaltyEpoch }) => stage !== 'deposited' && penaltyEpoch === 0)
+    (await readPackedPools(context.contracts, lastPoolId))
+      .filter(({ stage, penaltyEpoch }) => ['indexed', 'exiting', 'stopped'].includes(stage) && penaltyEpoch === 0)
       .map(({ id, index }) => [toValidatorIndex(index), toPoolId(id)]),
   )
   for (const { index, slashed } of await readValidators(context, [...poolIds.keys()], 'head')) {
@@ -347,7 +350,7 @@ async function needsSlashingsProof(context: ReadContext, call: Call): Promise<bo
     return false
   } catch (error) {
     if (!isRefusal(error)) throw error
-    return parseRefusal(error)?.error === 'SlashingsProofNeeded'
+    return error instanceof ChainError && String(error.data.revert).startsWith(SLASHINGS_PROOF_NEEDED)
   }
 }
 
