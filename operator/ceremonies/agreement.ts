@@ -235,17 +235,9 @@ export class Agreement {
 
   /** Accepts a proven decision before this node takes part, so that a late member need not wait for its own checks. */
   #receiveDecision(from: MemberIndex, message: DecidedMessage): void {
-    const { proof, value } = message
-    const [first] = proof
-    if (
-      this.#decision !== undefined ||
-      this.#invalidDeciders.has(from) ||
-      first === undefined ||
-      computeValueRoot(value) !== first.value
-    )
-      return
-    const claim = { first, proof, quorum: this.#options.run.ceremony.context.threshold }
-    if (justifyDecision(claim, this.#identity.verify)) this.#decide(message)
+    if (this.#decision !== undefined || this.#invalidDeciders.has(from)) return
+    const settings = { quorum: this.#options.run.ceremony.context.threshold, computeRoot: computeValueRoot }
+    if (justifyDecision(message, settings, this.#identity.verify) !== undefined) this.#decide(message)
     else this.#invalidDeciders.add(from)
   }
 

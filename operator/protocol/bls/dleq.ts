@@ -1,10 +1,11 @@
+import { createHmac, randomBytes } from 'node:crypto'
 import type { Hex } from '../../../client/ids.ts'
 import { keccak256 } from '../../../ethereum/core/keccak.ts'
 import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
 import type { Dleq } from '../../core/ports/ceremony.ts'
 import { type G1, GROUP_ORDER, type Scalar } from './backend.ts'
 import { g1ToEip2537, multiply, multiplyPublic, sumPoints } from './points.ts'
-import { bigIntToBytes, evaluatePolynomial, modOrder, scalarFromBytes, scalarToBytes } from './scalars.ts'
+import { bigIntToBytes, evaluatePolynomial, modOrder, sampleScalar, scalarFromBytes, scalarToBytes } from './scalars.ts'
 
 /**
  * The statement of a discrete-logarithm equality (DLEQ) proof: in every pair, point = base^x for the same secret x.
@@ -19,18 +20,39 @@ export type DleqStatement = {
   readonly pairs: readonly (readonly [base: G1, point: G1])[]
 }
 
-function computeChallenge({ label, binding, pairs }: DleqStatement, commitments: readonly G1[]): Hex {
-  const points = [...pairs.flat(), ...commitments].map((point) => hexToBytes(g1ToEip2537(point)))
-  const digest = keccak256(Buffer.concat([hexToBytes(keccak256(Buffer.from(label, 'ascii'))), binding, ...points]))
+const encodePoint = (point: G1): Uint8Array => hexToBytes(g1ToEip2537(point))
+
+function encodeStatement({ label, binding, pairs }: DleqStatement): Uint8Array {
+  return Buffer.concat([hexToBytes(keccak256(Buffer.from(label, 'ascii'))), binding, ...pairs.flat().map(encodePoint)])
+}
+
+function computeChallenge(statement: DleqStatement, commitments: readonly G1[]): Hex {
+  const digest = keccak256(Buffer.concat([encodeStatement(statement), ...commitments.map(encodePoint)]))
   return bytesToHex(bigIntToBytes(BigInt(digest) % GROUP_ORDER))
+}
+
+/**
+ * Returns the nonce of a proof. A nonce that is known, biased or used for two challenges reveals the secret, which in a
+ * rotation is a live share. So it is hedged, as in BIP 340: even if the random generator repeats itself, as in a cloned
+ * virtual machine, the nonce stays secret and differs for each statement.
+ */
+function deriveNonce(statement: DleqStatement, secret: Scalar): Scalar {
+  const key = scalarToBytes(secret)
+  const seed = createHmac('sha256', key).update(randomBytes(32)).update(encodeStatement(statement)).digest()
+  let counter = 0
+  const nonce = sampleScalar(() => createHmac('sha256', seed).update(`open-pools/dleq/nonce/${counter++}`).digest())
+  key.fill(0)
+  seed.fill(0)
+  return nonce
 }
 
 /**
  * Proves that all points have the same logarithm `secret` (Schnorr 1991, Chaum and Pedersen 1992),
  * with the challenge made by a hash (Fiat and Shamir 1986). c = H(statement, base^w …) and
- * s = w − c·x, for a fresh random `nonce` w. A nonce must never be used twice.
+ * s = w − c·x, for a nonce w. Each call returns a different proof.
  */
-export function proveDleq(statement: DleqStatement, secret: Scalar, nonce: Scalar): Dleq {
+export function proveDleq(statement: DleqStatement, secret: Scalar): Dleq {
+  const nonce = deriveNonce(statement, secret)
   const commitments = statement.pairs.map(([base]) => multiply(base, nonce))
   const challenge = computeChallenge(statement, commitments)
   // w + (−c)·x is evaluated as a polynomial in −c. So no secret passes through a BigInt.

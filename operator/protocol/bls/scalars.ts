@@ -18,6 +18,26 @@ export function scalarFromBytes(bytes: Uint8Array): Scalar {
   return scalar
 }
 
+/**
+ * Returns a uniform scalar other than zero, by rejection sampling. Reducing modulo the order would favor small scalars,
+ * and biased nonces leak their secret. `draw` returns 32 new uniform bytes at each call, which are erased after use.
+ */
+export function sampleScalar(draw: () => Uint8Array): Scalar {
+  for (;;) {
+    const bytes = draw()
+    // The order has 255 bits.
+    bytes[0] = (bytes[0] ?? 0) & 0x7f
+    try {
+      const scalar = scalarFromBytes(bytes)
+      if (!scalar.isZero()) return scalar
+    } catch {
+      // The number is not below the order. That happens for one draw in ten.
+    } finally {
+      bytes.fill(0)
+    }
+  }
+}
+
 /** Returns a scalar as 32 big-endian bytes. */
 export function scalarToBytes(scalar: Scalar): Uint8Array {
   return scalar.serialize()

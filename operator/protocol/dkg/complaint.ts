@@ -46,29 +46,28 @@ function createSharedPointStatement(
  * has to let the others check: the complaint reveals the Diffie–Hellman point of the dealer's and the member's one-time
  * join keys. With that point everybody can decrypt the shares between these two members, and no others.
  *
- * `ephemeral` is the secret of the member's join key, and `nonce` must be fresh. Throws `DkgError` if the dealer's join
- * key is missing or invalid.
+ * `ephemeral` is the secret of the member's join key. Throws `DkgError` if the dealer's join key is missing or invalid.
  */
 export function makeComplaint(
   context: AttemptId,
   { dealing, member }: { readonly dealing: Dealing; readonly member: Complaint['member'] },
-  secrets: { readonly ephemeral: Scalar; readonly nonce: Scalar },
+  { ephemeral }: { readonly ephemeral: Scalar },
 ): Complaint {
   const { dealer } = dealing
   const key = dealing.joinKeys[dealer - 1]
   if (typeof key !== 'string')
     throw new DkgError('BAD_DEALING_SHAPE', `expected member ${dealer} to have joined`, { member: dealer })
   const dealerKey = parseJoinKey(key, dealer)
-  const shared = multiply(dealerKey, secrets.ephemeral)
+  const shared = multiply(dealerKey, ephemeral)
   const statement = createSharedPointStatement(
     { context, dealer, member },
-    { dealerKey, memberKey: multiply(G, secrets.ephemeral), shared },
+    { dealerKey, memberKey: multiply(G, ephemeral), shared },
   )
   return {
     dealer,
     member,
     sharedPoint: g1ToEip2537(shared),
-    proof: proveDleq(statement, secrets.ephemeral, secrets.nonce),
+    proof: proveDleq(statement, ephemeral),
   }
 }
 

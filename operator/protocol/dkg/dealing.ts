@@ -52,11 +52,10 @@ function createConstantTermStatement(context: AttemptId, dealer: number, constan
   return { label: 'open-pools/dkg/constant-term', binding: encodeBinding(context, dealer), pairs: [[G, constantTerm]] }
 }
 
-/** The secrets of a dealing. `ephemeral` is the secret of the dealer's join key. `nonce` must be fresh. */
+/** The secrets of a dealing. `ephemeral` is the secret of the dealer's join key. */
 export type DealingSecrets = {
   readonly coefficients: readonly [constantTerm: Scalar, ...others: Scalar[]]
   readonly ephemeral: Scalar
-  readonly nonce: Scalar
 }
 
 /**
@@ -71,7 +70,7 @@ export type DealingSecrets = {
 export function makeDealing(
   context: AttemptContext,
   { dealer, receiverKeys }: { readonly dealer: MemberIndex; readonly receiverKeys: readonly (Hex | null)[] },
-  { coefficients, ephemeral, nonce }: DealingSecrets,
+  { coefficients, ephemeral }: DealingSecrets,
 ): Dealing {
   const ownKey = g1ToEip2537(multiply(G, ephemeral))
   const joinKeys = Array.from({ length: countMembers(context) }, (_, i) =>
@@ -86,7 +85,7 @@ export function makeDealing(
   })
   const commitments = coefficients.map((coefficient) => g1ToEip2537(multiply(G, coefficient)))
   const [secret] = coefficients
-  const proof = proveDleq(createConstantTermStatement(context, dealer, multiply(G, secret)), secret, nonce)
+  const proof = proveDleq(createConstantTermStatement(context, dealer, multiply(G, secret)), secret)
   return { dealer, joinKeys, commitments, proof, ciphertexts }
 }
 

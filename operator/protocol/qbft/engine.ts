@@ -224,14 +224,12 @@ export class QbftEngine {
   }
 
   /** Algorithm 2:8, for a quorum of commits that another member sends in reply to our ROUND-CHANGE (3:17). */
-  #onDecided({ proof, value }: DecidedMessage): ProvenFault | undefined {
-    const first = proof[0]
-    if (this.#decision !== undefined || first === undefined) return undefined
-    if (this.#settings.computeRoot(value) !== first.value) return 'bad-value'
-    if (!justifyDecision({ first, proof, quorum: this.#settings.quorum }, this.#messages.verifySignature))
-      return 'bad-justification'
-    this.#messages.checkCommits(proof)
-    this.#decide({ round: first.round, root: first.value, value, proof })
+  #onDecided(message: DecidedMessage): ProvenFault | undefined {
+    if (this.#decision !== undefined) return undefined
+    const decision = justifyDecision(message, this.#settings, this.#messages.verifySignature)
+    if (decision === undefined) return 'bad-justification'
+    this.#messages.checkCommits(decision.proof)
+    this.#decide(decision)
     return undefined
   }
 

@@ -1,5 +1,5 @@
 import type { Root } from '../../../client/ids.ts'
-import type { SignedStatement, StatementType } from './types.ts'
+import type { DecidedMessage, Decision, QbftSettings, SignedStatement, StatementType } from './types.ts'
 import { ZERO_ROOT } from './types.ts'
 
 export type Verify = (signed: SignedStatement) => boolean
@@ -106,14 +106,18 @@ function isPrepared(
     : isQuorum({ statements: prepares, quorum, type: 'prepare', round, value }, verify)
 }
 
-/** Algorithm 2:8. Returns whether `proof` is a quorum of commits with the round and value of `first`. */
+/**
+ * Algorithm 2:8. Returns the decision that a DECIDED message proves. Undefined unless its proof is a quorum of commits
+ * of one round, for the value that it carries.
+ */
 export function justifyDecision(
-  {
-    first,
-    proof,
-    quorum,
-  }: { readonly first: SignedStatement; readonly proof: readonly SignedStatement[]; readonly quorum: number },
+  { proof, value }: DecidedMessage,
+  { quorum, computeRoot }: Pick<QbftSettings, 'quorum' | 'computeRoot'>,
   verify: Verify,
-): boolean {
-  return isQuorum({ statements: proof, quorum, type: 'commit', round: first.round, value: first.value }, verify)
+): Decision | undefined {
+  const round = proof[0]?.round
+  if (round === undefined) return undefined
+  const root = computeRoot(value)
+  if (!isQuorum({ statements: proof, quorum, type: 'commit', round, value: root }, verify)) return undefined
+  return { round, root, value, proof }
 }

@@ -52,7 +52,7 @@ function createState(context: CeremonyContext): CeremonyState {
   const members = new Set([context.receiver, context.dealer].filter((member) => member !== undefined))
   const proofs = [...members].map((member) => ({
     member,
-    proof: proveDleq(createPossessionStatement(context, member, joinKey), ephemeral, randomScalar()),
+    proof: proveDleq(createPossessionStatement(context, member, joinKey), ephemeral),
   }))
   return { ephemeral: toHex(ephemeral), joinKey, proofs, complaints: {} }
 }
@@ -106,11 +106,7 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
         { dealer },
       )
     }
-    const complaint = makeComplaint(
-      context,
-      { dealing, member },
-      { ephemeral: fromHex(state.ephemeral), nonce: randomScalar() },
-    )
+    const complaint = makeComplaint(context, { dealing, member }, { ephemeral: fromHex(state.ephemeral) })
     await states.save(context, { ...state, complaints: { ...state.complaints, [hash]: complaint } })
     return complaint
   }
@@ -149,11 +145,7 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
           getConstantTerm(context),
           ...Array.from({ length: context.threshold - 1 }, randomScalar),
         ] as const
-        dealing = makeDealing(
-          context,
-          { dealer, receiverKeys },
-          { coefficients, ephemeral: fromHex(state.ephemeral), nonce: randomScalar() },
-        )
+        dealing = makeDealing(context, { dealer, receiverKeys }, { coefficients, ephemeral: fromHex(state.ephemeral) })
         await states.save(context, { ...state, dealing })
       } else {
         await states.flush(context)

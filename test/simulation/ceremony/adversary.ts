@@ -153,7 +153,7 @@ export class Adversary {
     const { context, currentPublicShares } = this.#options
     const secret = this.#joinSecret(by, key)
     const point = g1ToEip2537(multiply(G, secret))
-    const proof = proveDleq(createPossessionStatement(context, member, point), secret, this.#joinSecret(by, 'nonce'))
+    const proof = proveDleq(createPossessionStatement(context, member, point), secret)
     const statement = { kind: 'join', member, joinKey: key === 'no point' ? NO_POINT : point } as const
     const publicShares = member > context.size ? currentPublicShares : []
     return { ...statement, proof, publicShares, signature: this.#sign(by, computeCeremonyDigest(context, statement)) }
@@ -170,11 +170,7 @@ export class Adversary {
     })
     const secret = (flaw === 'other secret' ? undefined : this.#accomplice(by).share) ?? this.#draw()
     const coefficients = [secret, ...Array.from({ length: context.threshold - 1 }, () => this.#draw())] as const
-    const dealing = makeDealing(
-      context,
-      { dealer, receiverKeys },
-      { coefficients, ephemeral: this.#joinSecret(by, 0), nonce: this.#draw() },
-    )
+    const dealing = makeDealing(context, { dealer, receiverKeys }, { coefficients, ephemeral: this.#joinSecret(by, 0) })
     if (flaw === 'bad proof')
       return { ...dealing, proof: { ...dealing.proof, response: flipBit(dealing.proof.response) } }
     if (flaw === 'no point') return { ...dealing, commitments: dealing.commitments.with(-1, NO_POINT) }
@@ -191,7 +187,7 @@ export class Adversary {
     const dealing =
       about === 'honest dealer' ? [...this.#honestDealings.values()][0] : next && this.#ownDealings.get(next.id)
     if (dealing === undefined) return
-    const secrets = { ephemeral: this.#joinSecret(by, 0), nonce: this.#draw() }
+    const secrets = { ephemeral: this.#joinSecret(by, 0) }
     const complaint = makeComplaint(context, { dealing, member: this.#getReceiverIndex(by) }, secrets)
     const hash = about === 'unknown dealing' ? (sha('unknown', this.#drawn) as Root) : getDealingHash(context, dealing)
     this.#send(by, to, {

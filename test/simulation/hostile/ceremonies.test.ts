@@ -76,7 +76,7 @@ const drawn = (id: PoolId): Pool =>
 const SECRET = scalarFromBigInt(99n)
 const OWN_KEY = g1ToEip2537(multiply(G, SECRET))
 const possessionAt = (name: AttemptId, member: number) =>
-  proveDleq(createPossessionStatement(name, member, OWN_KEY), SECRET, SECRET)
+  proveDleq(createPossessionStatement(name, member, OWN_KEY), SECRET)
 
 const withBadShare = (dealing: Dealing): Dealing => ({
   ...dealing,

@@ -87,7 +87,7 @@ async function withSeats(test: TestContext, seats: number) {
     return makeDealing(
       KEYGEN,
       { dealer: dealer as MemberIndex, receiverKeys },
-      { coefficients, ephemeral: scalar(0, dealer), nonce: scalar(0) },
+      { coefficients, ephemeral: scalar(0, dealer) },
     )
   }
   return { honest, joins, dealt, sign, deal, others: listMembers(THRESHOLD - 1).map(deal) }

@@ -81,11 +81,7 @@ function badFor(victim: number, { ciphertexts }: Dealing): Partial<Dealing> {
 /** Another join of a member, with a proof that holds. */
 function otherJoin(context: AttemptId, member: MemberIndex, secret: bigint) {
   const joinKey = g1ToEip2537(multiply(G, scalarFromBigInt(secret)))
-  const proof = proveDleq(
-    createPossessionStatement(context, member, joinKey),
-    scalarFromBigInt(secret),
-    scalarFromBigInt(secret + 1n),
-  )
+  const proof = proveDleq(createPossessionStatement(context, member, joinKey), scalarFromBigInt(secret))
   return { kind: 'join', member, joinKey, proof } as const
 }
 
@@ -139,7 +135,7 @@ export function createTamper(
       const ephemeral = scalarFromBytes(hexToBytes(state.ephemeral))
       return {
         share: 'bad',
-        complaint: makeComplaint(context, { dealing, member: receiver() }, { ephemeral, nonce: scalarFromBigInt(5n) }),
+        complaint: makeComplaint(context, { dealing, member: receiver() }, { ephemeral }),
       }
     }
     type Statement = Omit<DealingMessage, 'signature'> | Omit<JoinMessage, 'signature'>

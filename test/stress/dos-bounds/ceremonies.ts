@@ -111,7 +111,7 @@ function createFloods(made: Made): Readonly<Record<Kind, Flood<Uint8Array>>> {
       const dealing = at % 2 === 0 ? own : dealingAt(at)
       return signedBy(PEER, made, made.sign({ ...dealing, ciphertexts: dealing.ciphertexts.with(-1, root(`${at}`)) }))
     },
-    complaint: (at) => signedBy(PEER, made, made.complain(PEER, dealingAt(at), scalar(5, at))),
+    complaint: (at) => signedBy(PEER, made, made.complain(PEER, dealingAt(at))),
     result: (at) =>
       encodeCeremony(context, {
         kind: 'result',

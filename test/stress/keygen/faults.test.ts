@@ -40,7 +40,7 @@ const complaining = (
   },
 ): CeremonyPorts['secrets']['open'] => {
   const about = (dealing: Dealing): void => {
-    const secret = { ephemeral: scalarFromBigInt(99n), nonce: scalarFromBigInt(5n) }
+    const secret = { ephemeral: scalarFromBigInt(99n) }
     const honest = makeComplaint(firstAttempt, { dealing, member: FAULTY_ID as MemberIndex }, secret)
     const complaint = { ...honest, ...options.bend(honest) }
     const hash = getDealingHash(firstAttempt, dealing)

@@ -59,7 +59,7 @@ export async function makeCeremony(net: Network, poolId: number, changes: Partia
   /** An honest dealing, of a given constant term when there is one. */
   const deal = (dealer: number, constantTerm: Scalar = randomScalar()): Dealing => {
     const coefficients = [constantTerm, ...Array.from({ length: threshold - 1 }, randomScalar)] as const
-    const secrets = { coefficients, ephemeral: getJoinSecret(dealer), nonce: randomScalar() }
+    const secrets = { coefficients, ephemeral: getJoinSecret(dealer) }
     return makeDealing(clusters, { dealer: dealer as MemberIndex, receiverKeys: joinKeys.slice(0, size) }, secrets)
   }
   /** Returns arbitrary bytes, encrypted as if they were a share. */
@@ -82,7 +82,7 @@ export async function makeCeremony(net: Network, poolId: number, changes: Partia
     makeComplaint(
       context,
       { dealing, member: member as MemberIndex },
-      { ephemeral: getJoinSecret(member), nonce: randomScalar() },
+      { ephemeral: getJoinSecret(member) },
     )
   const signedComplaint = (dealing: Dealing, complaint: Complaint, by: number = complaint.member) => ({
     member: complaint.member,

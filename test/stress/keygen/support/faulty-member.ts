@@ -92,7 +92,6 @@ export const anotherProof = proveDleq(
     anotherKey,
   ),
   scalarFromBigInt(99n),
-  scalarFromBigInt(98n),
 )
 
 /** Returns the faults that an honest member has recorded, and asserts that all are the faulty member's. */
@@ -121,7 +120,7 @@ export function createOtherJoin(joinKey: Hex = anotherKey): Uint8Array {
 export function createOtherDealing(mark: number): Uint8Array {
   const secret = scalarFromBigInt(BigInt(mark))
   const ephemeral = scalarFromBigInt(99n)
-  const secrets = { coefficients: [secret, secret, secret], ephemeral, nonce: scalarFromBigInt(5n) } as const
+  const secrets = { coefficients: [secret, secret, secret], ephemeral } as const
   const dealing = makeDealing(
     { ...FIRST_ATTEMPT, ...CLUSTER_SIZES },
     { dealer: FAULTY_ID as MemberIndex, receiverKeys: [] },

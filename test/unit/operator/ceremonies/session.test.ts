@@ -6,7 +6,6 @@ import { Session } from '../../../../operator/ceremonies/session.ts'
 import { MAX_INVALID_JOINS } from '../../../../operator/ceremonies/verification-budget.ts'
 import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
 import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
-import { scalarFromBigInt } from '../../../../operator/protocol/bls/scalars.ts'
 import { getDealingHash } from '../../../../operator/protocol/messages/ceremony.ts'
 import {
   type CeremonyMessage,
@@ -143,9 +142,9 @@ describe('Session', () => {
     const honest = deal(1)
     const bad = withBadShare(deal(2))
     for (const dealing of [honest, bad]) receive(dealing.dealer, sign(dealing))
-    for (let at = 1n; at <= 20n; at++) {
-      receive(2, complain(2, withBadShare(deal(2), 4), scalarFromBigInt(at)))
-      receive(2, complain(2, honest, scalarFromBigInt(at)))
+    for (let at = 1; at <= 20; at++) {
+      receive(2, complain(2, withBadShare(deal(2), 4)))
+      receive(2, complain(2, honest))
     }
     // Only the conviction of a dealer changes what members accept. So nothing else is passed on.
     assert.deepEqual([faults(), session.faults.isDisqualified(member(2)), sent], [['2 FALSE_COMPLAINT'], false, []])

@@ -23,9 +23,9 @@ const createStatement = (secret: bigint, other = secret): DleqStatement => ({
 describe('DLEQ proofs', () => {
   it('verify, and fail if the label, the binding, a point or a scalar is changed', () => {
     fc.assert(
-      fc.property(scalars, scalars, (secret, nonce) => {
+      fc.property(scalars, (secret) => {
         const statement = createStatement(secret)
-        const proof = proveDleq(statement, scalarFromBigInt(secret), scalarFromBigInt(nonce))
+        const proof = proveDleq(statement, scalarFromBigInt(secret))
         assert.ok(verifyDleq(statement, proof))
         assert.ok(!verifyDleq({ ...statement, label: 'other' }, proof))
         assert.ok(!verifyDleq({ ...statement, binding: Uint8Array.of(1, 2, 4) }, proof))
@@ -43,12 +43,12 @@ describe('DLEQ proofs', () => {
   it('do not verify if the points have different logarithms', () => {
     const statement = createStatement(5n, 6n)
     for (const secret of [5n, 6n])
-      assert.ok(!verifyDleq(statement, proveDleq(statement, scalarFromBigInt(secret), scalarFromBigInt(99n))))
+      assert.ok(!verifyDleq(statement, proveDleq(statement, scalarFromBigInt(secret))))
   })
 
   it('do not verify with a scalar that is out of range or malformed', () => {
     const statement = createStatement(5n)
-    const proof = proveDleq(statement, scalarFromBigInt(5n), scalarFromBigInt(99n))
+    const proof = proveDleq(statement, scalarFromBigInt(5n))
     const shifted = `0x${(BigInt(proof.response) + order).toString(16).padStart(64, '0')}` as const
     assert.ok(!verifyDleq(statement, { ...proof, response: shifted }))
     assert.ok(!verifyDleq(statement, { ...proof, response: '0x12' }))
@@ -56,7 +56,7 @@ describe('DLEQ proofs', () => {
 
   it('verify with noble, computed from the definition', () => {
     const statement = createStatement(1234567n)
-    const proof = proveDleq(statement, scalarFromBigInt(1234567n), scalarFromBigInt(424242n))
+    const proof = proveDleq(statement, scalarFromBigInt(1234567n))
     const c = BigInt(proof.challenge)
     const s = BigInt(proof.response)
     const noble = (point: typeof G) => NobleG1.fromHex(point.serializeToHexStr())

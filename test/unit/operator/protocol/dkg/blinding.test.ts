@@ -8,9 +8,9 @@ const dealing = deal(2)
 
 describe('the variable-time multiplication of mcl', () => {
   const steps = {
-    'a member deals': () => deal(1),
+    'a member deals': () => deal(1).ciphertexts,
     'a member opens a share': () => open(1, dealing),
-    'a member complains': () => complain(1, dealing),
+    'a member complains': () => complain(1, dealing).complaint.sharedPoint,
   }
   for (const [name, step] of Object.entries(steps)) {
     it(`never gets the same scalar twice when ${name} twice with the same secrets`, (test) => {

@@ -21,7 +21,7 @@ const ceremony = createCeremony(5n, 4)
 const { context, getJoinSecret } = ceremony
 const honest = ceremony.dealings[DEALER - 1] as Dealing
 const complain = (dealing: Dealing, member: MemberIndex = MEMBER): Complaint =>
-  makeComplaint(context, { dealing, member }, { ephemeral: getJoinSecret(member), nonce: scalarFromBigInt(4711n) })
+  makeComplaint(context, { dealing, member }, { ephemeral: getJoinSecret(member) })
 const encrypt = (share: bigint): Hex => {
   const shared = multiply(parseJoinKey(honest.joinKeys[MEMBER - 1] ?? '0x', MEMBER), getJoinSecret(DEALER))
   return bytesToHex(xorShare(bigIntToBytes(share), deriveSharePad(shared, context, DEALER, MEMBER)))
@@ -123,7 +123,6 @@ describe('possession of join keys', () => {
   const proof = proveDleq(
     createPossessionStatement(context, DEALER, joinKey),
     getJoinSecret(DEALER),
-    scalarFromBigInt(123n),
   )
 
   it('is proven only by the holder of the secret, for its own member index and ceremony', () => {

@@ -48,7 +48,7 @@ type Coefficients = readonly [Scalar, ...Scalar[]]
 
 /**
  * Derives a whole ceremony from a seed, with member 1's context and the secrets of all members. With `currentSize` it
- * is a rotation.
+ * is a rotation. Only the proofs differ from call to call.
  */
 export function createCeremony(seed: bigint, size: number, currentSize = 0) {
   const scalar = createScalarSource(seed)
@@ -97,7 +97,6 @@ export function createCeremony(seed: bigint, size: number, currentSize = 0) {
     const secrets = {
       coefficients: change.coefficients ?? polynomial(shareIndex),
       ephemeral: getJoinSecret(dealer),
-      nonce: scalar(4, shareIndex),
     }
     return makeDealing(context, { dealer, receiverKeys }, secrets)
   }
@@ -108,7 +107,7 @@ export function createCeremony(seed: bigint, size: number, currentSize = 0) {
     joinKey = g1ToEip2537(multiply(G, secret)),
   ): JoinMessage {
     const statement = { kind: 'join', member: member as MemberIndex, joinKey } as const
-    const proof = proveDleq(createPossessionStatement(context, member, joinKey), secret, scalar(5, member))
+    const proof = proveDleq(createPossessionStatement(context, member, joinKey), secret)
     const publicShares = member > size ? currentPublicShares : []
     return { ...statement, proof, publicShares, signature: signAs(member, computeCeremonyDigest(context, statement)) }
   }
@@ -116,11 +115,11 @@ export function createCeremony(seed: bigint, size: number, currentSize = 0) {
     const statement = { kind: 'dealing', dealing } as const
     return { ...statement, signature: signAs(dealing.dealer, computeCeremonyDigest(context, statement)) }
   }
-  function complain(member: number, dealing: Dealing, nonce = scalar(6, member)): ComplaintMessage {
+  function complain(member: number, dealing: Dealing): ComplaintMessage {
     const complaint = makeComplaint(
       context,
       { dealing, member: member as MemberIndex },
-      { ephemeral: getJoinSecret(member), nonce },
+      { ephemeral: getJoinSecret(member) },
     )
     const about = getDealingHash(context, dealing)
     return {

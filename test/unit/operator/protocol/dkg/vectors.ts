@@ -1,5 +1,9 @@
+import assert from 'node:assert/strict'
 import type { Hex, MemberIndex, PublicKey, Root } from '../../../../../client/ids.ts'
 import type { Complaint, Dealing, Dleq } from '../../../../../operator/core/ports/ceremony.ts'
+import { judgeComplaint } from '../../../../../operator/protocol/dkg/complaint.ts'
+import { checkDealing } from '../../../../../operator/protocol/dkg/dealing.ts'
+import { verifyPossession } from '../../../../../operator/protocol/dkg/join.ts'
 import { computeResult } from '../../../../../operator/protocol/dkg/result.ts'
 import { toHex } from '../../../../../operator/signer/ceremonies/secret-scalars.ts'
 import { createCeremony, listMembers } from './support.ts'
@@ -48,12 +52,17 @@ export const VECTORS: readonly VectorChoice[] = [
   },
 ]
 
-/** The vector by the operators' own code, from seeded scalars. */
-export function makeVector({ about, size, badDealer }: VectorChoice): DkgVector {
+/**
+ * Computes a vector with the operator's code, from seeded scalars. Proofs are randomized, so those of `recorded` are
+ * verified and reused.
+ */
+export function makeVector({ about, size, badDealer }: VectorChoice, recorded: DkgVector): DkgVector {
   const made = createCeremony(BigInt(10 * size + (badDealer ?? 0)), size)
   const { chainId, contract, poolId, drawId, attempt, threshold } = made.context
   const members = listMembers(size)
-  const dealings = made.dealings.map((dealing) => {
+  const dealings = made.dealings.map((fresh, at) => {
+    const dealing = { ...fresh, proof: recorded.dealings[at]?.proof ?? fresh.proof }
+    checkDealing(made.context, dealing)
     const [cipher] = dealing.ciphertexts
     return dealing.dealer === badDealer && cipher
       ? { ...dealing, ciphertexts: dealing.ciphertexts.with(0, offByABit(cipher)) }
@@ -69,11 +78,21 @@ export function makeVector({ about, size, badDealer }: VectorChoice): DkgVector 
       coefficients: made.polynomial(member).map(toHex),
     })),
     joinKeys: made.joinKeys,
-    possessions: members.map((member) => made.join(member).proof),
+    possessions: members.map((member, at) => {
+      const fresh = made.join(member)
+      const proof = recorded.possessions[at] ?? fresh.proof
+      assert.ok(verifyPossession(made.context, { ...fresh, proof }))
+      return proof
+    }),
     dealings,
     complaints: dealings
       .filter(({ dealer }) => dealer === badDealer)
-      .map((dealing) => made.complain(1, dealing).complaint),
+      .map((dealing, at) => {
+        const fresh = made.complain(1, dealing).complaint
+        const complaint = { ...fresh, proof: recorded.complaints[at]?.proof ?? fresh.proof }
+        assert.equal(judgeComplaint(made.context, dealing, complaint).guilty, 'dealer')
+        return complaint
+      }),
     qualified: chosen.map(({ dealer }) => dealer),
     shares: made.computeShares(chosen).map(toHex),
     ...computeResult(made.context, chosen),
