@@ -61,6 +61,17 @@ export type Waits = {
 const WAIT_PARTS = 64
 
 /**
+ * Attackers choose when the waits run, so a member can lose its share to any outage that outlasts them. On mainnet the
+ * early wait is 19 minutes, and the two others 58 each. That leaves over half of an attempt for finality, restarts and
+ * the agreement.
+ */
+const LONG_ATTEMPT_PARTS = { early: 4, complaint: 12 }
+/** A local network's attempts last minutes. No wait could bridge an outage there, and the other steps need the time. */
+const SHORT_ATTEMPT_PARTS = { early: 2, complaint: 1 }
+/** An attempt has 1,536 slots on mainnet. */
+const MIN_LONG_ATTEMPT_SLOTS = 1_024
+
+/**
  * Returns the waits for an attempt, which lasts twice `ceremonyDeadline` epochs.
  *
  * A dealer must wait long enough to include every member that any honest member counts as early, or its dealing would
@@ -71,6 +82,8 @@ export function getWaits(
   { ceremonyDeadline }: Pick<DeploymentParameters, 'ceremonyDeadline'>,
   slotsPerEpoch: number,
 ): Waits {
-  const part = (2 * ceremonyDeadline * slotsPerEpoch) / WAIT_PARTS
-  return { early: 2 * part, join: 6 * part, complaint: part }
+  const attemptSlots = 2 * ceremonyDeadline * slotsPerEpoch
+  const { early, complaint } = attemptSlots >= MIN_LONG_ATTEMPT_SLOTS ? LONG_ATTEMPT_PARTS : SHORT_ATTEMPT_PARTS
+  const part = attemptSlots / WAIT_PARTS
+  return { early: early * part, join: 3 * early * part, complaint: complaint * part }
 }

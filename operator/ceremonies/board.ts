@@ -189,8 +189,12 @@ export class Board<Kinds extends object> {
 
   /** Sends the member `to` the stored statements of these authors, except its own. */
   forward(to: MemberIndex, kind: keyof Kinds & string, authors: readonly MemberIndex[] = this.listAuthors()): void {
-    for (const author of authors)
-      if (author !== to) for (const { bytes } of this.#getStored(kind, author)) this.send(to, bytes)
+    for (const author of authors) if (author !== to) this.sendStatements(to, kind, author)
+  }
+
+  /** Sends the member `to` the stored statements of one author. */
+  sendStatements(to: MemberIndex, kind: keyof Kinds & string, author: MemberIndex): void {
+    for (const { bytes } of this.#getStored(kind, author)) this.send(to, bytes)
   }
 
   /** Sends a member that has just joined everything that this node rebroadcasts. */

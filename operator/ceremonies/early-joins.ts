@@ -80,7 +80,7 @@ export function trackEarlyJoins(
   }
 }
 
-/** Returns the record of an attempt, and deletes those of attempts that are over. */
+/** Returns the record of an attempt, and deletes those of attempts in which a vote can no longer lead to a result. */
 function loadRecordAndPrune({ ports: { store, clock } }: AttemptRun, key: string): EarlyJoinsRecord | undefined {
   let found: EarlyJoinsRecord | undefined
   for (const [storedKey, json] of store.list(STORE_SPACE)) {

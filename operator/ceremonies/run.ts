@@ -20,6 +20,11 @@ export function sleepSlots(run: AttemptRun, slots: number): Promise<void> {
   return sleep(run.ports.clock, slotsToMs(run.ports, slots), run.signal)
 }
 
+/** Never resolves: rejects with the signal's reason when the attempt is over. */
+export function waitForEnd({ session, signal }: AttemptRun): Promise<never> {
+  return session.board.until<never>(() => undefined, signal)
+}
+
 /** Like `Board.until`, but resolves with undefined after `slots`. */
 export function waitForSlots<T>(run: AttemptRun, probe: () => T | undefined, slots: number): Promise<T | undefined> {
   return waitUntil(run, probe, (run.ports.clock.now() + slotsToMs(run.ports, slots)) as Milliseconds)
@@ -53,7 +58,9 @@ export async function waitForMembers(run: AttemptRun, listReady: () => readonly 
   const isEnough = (): true | undefined => {
     const ready = listReady()
     progress.setWaitingFor(listMemberIndices(size).filter((member) => !ready.includes(member)))
-    return ready.length >= getRequiredMemberCount(size, ceremony, getCurrentEpoch()) ? true : undefined
+    // An attempt that lacked members until its last epoch has no result, so nobody should deal in it afterwards.
+    const epoch = Math.min(getCurrentEpoch(), ceremony.until - 1)
+    return ready.length >= getRequiredMemberCount(size, ceremony, epoch) ? true : undefined
   }
   // Check again at the start of each epoch, because fewer members are required as time passes.
   while ((await waitUntil(run, isEnough, getEpochStartTime(spec, getCurrentEpoch() + 1))) === undefined);

@@ -1,5 +1,5 @@
 import { getErrorMessage } from '../../client/errors.ts'
-import type { Epoch, PoolId, ProducerId } from '../../client/ids.ts'
+import type { Epoch, Milliseconds, PoolId, ProducerId } from '../../client/ids.ts'
 import { logFailure } from '../../ethereum/core/background.ts'
 import { getEpochStartTime, getFinalizedEpochAt, slotsToMs } from '../../ethereum/core/slots.ts'
 import { sleep } from '../../ethereum/core/time.ts'
@@ -18,6 +18,8 @@ import { beginAttempt } from './pipeline.ts'
 import type { Session } from './session.ts'
 import type { Ceremony, CeremonyPorts } from './types.ts'
 
+type OpenSession = { readonly key: string; readonly session: Session; readonly producers: ReadonlySet<ProducerId> }
+
 const getAttemptKey = ({ poolId, drawId, attempt }: Pick<AttemptId, 'poolId' | 'drawId' | 'attempt'>): string =>
   `${poolId}/${drawId}/${attempt}`
 
@@ -26,8 +28,8 @@ const getAttemptKey = ({ poolId, drawId, attempt }: Pick<AttemptId, 'poolId' | '
  * of a pool's key, either by generating the key or by a rotation, in which the current cluster reshares it.
  *
  * A ceremony is tried in numbered attempts, each in a fixed range of epochs. The node starts an attempt when the
- * finalized epoch has reached that range, and ends it when its time is up or its outcome is finalized. After a restart
- * the open attempts are found again on the chain.
+ * finalized epoch has reached that range, and ends it when its outcome is finalized. After a restart the open attempts
+ * are found again on the chain.
  */
 export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void {
   const { chain, clock, contracts, network, log, observer, restoredIn } = ports
@@ -35,12 +37,13 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
   const { ceremonyDeadline } = contracts.parameters
   /** The attempts that are running, or that wait for a retry after an error. */
   const busy = new Set<string>()
-  const sessions = new Map<string, { readonly session: Session; readonly producers: ReadonlySet<ProducerId> }>()
+  const sessions = new Map<PoolId, OpenSession>()
 
   const getFinalEpoch = (): Epoch => getFinalizedEpochAt(spec, chain.view().finalizedTimestamp)
   const isOver = (attempt: AttemptId): boolean => {
     const pool = chain.view().finalized.pools.get(attempt.poolId)
-    return pool !== undefined && isAttemptOver({ pool, epoch: getFinalEpoch() }, attempt, ceremonyDeadline)
+    // The view drops a pool in which this node has neither a seat nor a share any more.
+    return pool === undefined || isAttemptOver({ pool, epoch: getFinalEpoch() }, attempt, ceremonyDeadline)
   }
   const getPoolAtHead = (poolId: PoolId): Pool | undefined => chain.view().head.pools.get(poolId)
   const hasResult = ({ poolId, drawId }: AttemptId): boolean =>
@@ -48,6 +51,9 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
   /** Returns whether the pool has expired or was asked to exit, at the head. A reorg may undo that. */
   const isGivenUp = (attempt: AttemptId): boolean =>
     getPoolAtHead(attempt.poolId)?.clusterStage === 'retired' && !hasResult(attempt)
+  /** Returns when a new pool can no longer deposit, and so has no use for a key. A rotation does not expire. */
+  const getExpiryTime = ({ context, deadline }: Ceremony): Milliseconds | undefined =>
+    context.current === undefined ? getEpochStartTime(spec, deadline + 1) : undefined
 
   function beginOpenAttempts(): void {
     const epoch = getFinalEpoch()
@@ -55,8 +61,8 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
       const ceremony = findCeremony(ports, { pool, epoch })
       if (ceremony === undefined || signal.aborted) continue
       const key = getAttemptKey(ceremony.context)
-      if (busy.has(key) || clock.now() >= getEpochStartTime(spec, ceremony.until) || isGivenUp(ceremony.context))
-        continue
+      if (busy.has(key) || sessions.has(pool.id) || isGivenUp(ceremony.context)) continue
+      if (clock.now() >= (getExpiryTime(ceremony) ?? Infinity)) continue
       // Skip an attempt that had begun when the signer's records were restored from a backup. This node may have signed
       // messages in that attempt which the backup lacks, and signing different ones now would be equivocation.
       if (restoredIn !== undefined && ceremony.from <= restoredIn / spec.slotsPerEpoch) continue
@@ -69,30 +75,31 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
   }
 
   /**
-   * Runs one attempt. It keeps running until its result is final: late members still need messages to get their shares,
-   * and a reorg may remove the result.
+   * Runs one attempt until its outcome is final, even after its last epoch. Byzantine members can keep the agreement
+   * from some honest members, and publish the result in the attempt's last block. If the clock ended the attempt, those
+   * members would never get their shares, and the cluster could not sign without the attackers.
    */
   async function takePart(ceremony: Ceremony): Promise<void> {
-    const { context, members, until } = ceremony
+    const { context, members } = ceremony
     const attemptEnd = new AbortController()
     const { session, progress, running } = beginAttempt(ports, ceremony, AbortSignal.any([signal, attemptEnd.signal]))
-    sessions.set(getAttemptKey(context), { session, producers: new Set(members.map(({ id }) => id)) })
+    const producers = new Set(members.map(({ id }) => id))
+    sessions.set(context.poolId, { key: getAttemptKey(context), session, producers })
     let isResultReported = false
     const onChainChange = (): void => {
       if (hasResult(context) && !isResultReported) observer.onEnded(context, { registered: true })
       isResultReported = hasResult(context)
       if (isOver(context) || isGivenUp(context)) attemptEnd.abort()
     }
-    const unsubscribes = [
-      chain.onChange(onChainChange),
-      clock.at(getEpochStartTime(spec, until), () => attemptEnd.abort()),
-    ]
+    const unsubscribes = [chain.onChange(onChainChange)]
+    const expiryTime = getExpiryTime(ceremony)
+    if (expiryTime !== undefined) unsubscribes.push(clock.at(expiryTime, () => attemptEnd.abort()))
     const failure = await running.catch((error: unknown) => error)
     const hasFailed = !attemptEnd.signal.aborted
     attemptEnd.abort() // Stops the stages that are still waiting.
     for (const stop of unsubscribes) stop()
     session.close()
-    sessions.delete(getAttemptKey(context))
+    sessions.delete(context.poolId)
     if (signal.aborted) return
     if (!hasResult(context)) {
       const reason = isGivenUp(context) ? 'the pool has expired, or was asked to exit' : progress.describeFailure()
@@ -110,8 +117,9 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
 
   const stopListening = network.onMessage('ceremony', (from, bytes) => {
     try {
-      const found = sessions.get(getAttemptKey(decodeCeremonyHeader(bytes)))
-      if (found?.producers.has(from)) found.session.receive(from, bytes)
+      const header = decodeCeremonyHeader(bytes)
+      const found = sessions.get(header.poolId)
+      if (found?.key === getAttemptKey(header) && found.producers.has(from)) found.session.receive(from, bytes)
     } catch (error) {
       log.debug('ceremony message dropped', { from, reason: getErrorMessage(error) })
     }
@@ -140,8 +148,5 @@ function findCeremony({ self, contracts, chain }: CeremonyPorts, final: FinalPoo
   const members = ids.flatMap((id) => chain.view().head.producers.get(id) ?? [])
   if (members.length < ids.length) return undefined
   const span = getSpan(pool, ceremony, contracts.parameters)
-  // The contract still accepts a rotation after the ceremony's deadline, so its attempt runs in full. A key generation
-  // stops at the deadline, because the pool can no longer deposit after it.
-  const until = ceremony.isRotation ? attempt.until : (Math.min(attempt.until, span.deadline + 1) as Epoch)
-  return { context, members, ...span, from: attempt.from, until }
+  return { context, members, ...span, from: attempt.from, until: attempt.until }
 }

@@ -219,9 +219,8 @@ export class Session {
 
   /**
    * Resends what late or restarted members may lack. Dealers that have not dealt get the joins. Drawn members that have
-   * not posted a result get the joins, the QBFT decision and the chosen dealings. Before the decision they get all
-   * dealings, so that a member that was down when a dealing was forwarded can still find a bad share in time to
-   * complain.
+   * not finished get the joins, the QBFT decision and the chosen dealings. Before the decision they get all dealings,
+   * so that a member that was down when a dealing was forwarded can still find a bad share in time to complain.
    *
    * Every drawn member could send the same messages, so each does it only at every `size`-th rebroadcast, offset by its
    * index.
@@ -233,14 +232,17 @@ export class Session {
     if (receiver === undefined || this.#repeats % size !== receiver % size) return
     const drawn = listMemberIndices(size)
     const decision = this.agreement?.decision
-    const waiting = this.board.listMissing('result', drawn)
+    // A member that restarts after its result needs the dealings again to sign. A signature alone shows no share
+    // either, because a producer in both clusters of a rotation can sign without one.
+    const waiting = drawn.filter((member) => !this.board.has('result', member) || !this.board.has('signature', member))
     const dealers = this.#chosen ?? [...new Set(this.listCandidates().map(({ dealing }) => dealing.dealer))]
     for (const to of this.board.listMissing('dealing', listDealers(context)))
       if (!waiting.includes(to)) this.board.forward(to, 'join', drawn)
     for (const to of waiting) {
       this.board.forward(to, 'join')
       if (decision !== undefined) this.board.send(to, encodeCeremony(context, { kind: 'qbft', message: decision }))
-      this.board.forward(to, 'dealing', dealers)
+      // A restarted member also lacks its own dealing until its join wait is over, and the result may be final by then.
+      for (const dealer of dealers) this.board.sendStatements(to, 'dealing', dealer)
     }
   }
 }

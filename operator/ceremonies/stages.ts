@@ -7,7 +7,7 @@ import { getWaits, listMemberIndices, type Waits } from './attempts.ts'
 import { findChosen, prepareAgreement } from './choice.ts'
 import { trackEarlyJoins } from './early-joins.ts'
 import { postShareProof } from './publish.ts'
-import { type AttemptRun, sleepSlots, waitForMembers, waitForSlots } from './run.ts'
+import { type AttemptRun, sleepSlots, waitForEnd, waitForMembers, waitForSlots } from './run.ts'
 import type { Candidate } from './session.ts'
 
 type SharingRun = AttemptRun & {
@@ -53,7 +53,7 @@ export async function makeShares(run: AttemptRun): Promise<never> {
   }
   await Promise.all(parts)
   // Stay pending until the attempt is over, so that the caller's race with `publish` does not end here.
-  return session.board.until<never>(() => undefined, signal)
+  return waitForEnd(run)
 }
 
 /**

@@ -27,7 +27,7 @@ import type { CeremonyFault, JudgedComplaint } from './faults.ts'
 
 /**
  * One attempt at a ceremony (a key generation, or the rotation of a key to a new cluster), as one producer sees it. The
- * attempt runs in epochs [`from`, `until`). If it fails, the next one starts afresh with the same members.
+ * contract accepts its result in epochs [`from`, `until`). If it fails, the next one starts afresh with the same members.
  */
 export type Ceremony = CeremonySpan & {
   readonly context: CeremonyContext

@@ -95,15 +95,16 @@ async function simulateRotations(size: number): Promise<number> {
 async function simulateCeremonies(): Promise<number> {
   const only = values.seed === undefined ? undefined : parseCount('seed', values.seed)
   const last = only ?? getLastSeed(200)
-  const total = { schedules: 0, failed: 0, longestSlots: 0 }
+  const total = { schedules: 0, failed: 0, results: 0, longestSlots: 0 }
   for (let seed = only ?? from; seed <= last; seed++) {
     const { scenario, strategy, violations, slots, warnings } = await runSearch({ seed })
     total.schedules += 1
     if (only !== undefined) console.log([JSON.stringify(scenario), JSON.stringify(strategy), ...warnings].join('\n'))
-    if (violations.length === 0) {
+    if (Number.isFinite(slots)) {
+      total.results += 1
       total.longestSlots = Math.max(total.longestSlots, Math.ceil(slots))
-      continue
     }
+    if (violations.length === 0) continue
     total.failed += 1
     console.error(describeFailure({ seed, size: 16, violations }, ' --ceremony'))
   }

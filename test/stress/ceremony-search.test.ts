@@ -19,10 +19,16 @@ const withoutComplaints: Tamper = ({ network }) => ({
 
 // test/long/ceremony-search.test.ts runs 200 seeds.
 describe('a ceremony of 16 against five members that choose what to send, to whom and when', () => {
-  // Each attack once, and each kind of ceremony.
-  for (const seed of [15, 1, 12, 8, 9]) {
-    it(`succeeds in its first attempt, with a share for every honest member (seed ${seed})`, async () => {
-      const { violations } = await runSearch({ seed, change: { byzantine: 5, leadFirst: true, mutations: 1 } })
+  for (const [attack, ceremony] of [
+    ['timed join', 'key generation'],
+    ['two joins', 'overlap'],
+    ['false proposal', 'key generation'],
+    ['hidden bad share', 'disjoint'],
+    ['split conviction', 'key generation'],
+  ] as const) {
+    it(`succeeds in its first attempt, with a share for every honest member (${attack}, ${ceremony})`, async () => {
+      const change = { attack, ceremony, byzantine: 5, leadFirst: true, mutations: 1 }
+      const { violations } = await runSearch({ seed: 1, change })
       assert.deepEqual(violations, [])
     })
   }

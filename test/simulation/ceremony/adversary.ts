@@ -1,4 +1,5 @@
 import type { Hex, MemberIndex, ProducerId, PublicKey, Root } from '../../../client/ids.ts'
+import { keccak256 } from '../../../ethereum/core/keccak.ts'
 import { getQbftInstance } from '../../../operator/ceremonies/agreement.ts'
 import type { AttemptContext, Dealing } from '../../../operator/core/ports/ceremony.ts'
 import type { Network } from '../../../operator/core/ports/network.ts'
@@ -8,12 +9,14 @@ import { proveDleq } from '../../../operator/protocol/bls/dleq.ts'
 import { G, g1ToEip2537, multiply } from '../../../operator/protocol/bls/points.ts'
 import { scalarFromBigInt } from '../../../operator/protocol/bls/scalars.ts'
 import { makeComplaint } from '../../../operator/protocol/dkg/complaint.ts'
-import { countDealings, listDealers, makeDealing } from '../../../operator/protocol/dkg/dealing.ts'
+import { encodeAttemptId } from '../../../operator/protocol/dkg/context.ts'
+import { countDealings, listDealers, makeDealing, openShare } from '../../../operator/protocol/dkg/dealing.ts'
 import { createPossessionStatement } from '../../../operator/protocol/dkg/join.ts'
-import { encodeChoice } from '../../../operator/protocol/dkg/result.ts'
+import { combineShares, decodeChoice, encodeChoice } from '../../../operator/protocol/dkg/result.ts'
 import {
   computeCeremonyDigest,
   computeComplaintDigest,
+  computeResultDigest,
   getDealingHash,
 } from '../../../operator/protocol/messages/ceremony.ts'
 import {
@@ -21,6 +24,7 @@ import {
   decodeCeremony,
   decodeCeremonyHeader,
   encodeCeremony,
+  type ResultMessage,
 } from '../../../operator/protocol/messages/ceremony-codec.ts'
 import { signEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
 import { getDomainSeparator } from '../../../operator/protocol/messages/eip712.ts'
@@ -28,9 +32,12 @@ import { computeQbftDigest } from '../../../operator/protocol/messages/qbft.ts'
 import { createLeaderSchedule } from '../../../operator/protocol/qbft/identity.ts'
 import { computeValueRoot } from '../../../operator/protocol/qbft/session.ts'
 import { type SignedStatement, type StatementMessage, ZERO_ROOT } from '../../../operator/protocol/qbft/types.ts'
+import { toHex, toNativeKey } from '../../../operator/signer/ceremonies/secret-scalars.ts'
+import { signRootWith } from '../../../operator/signer/keys/signing-key.ts'
 import { SLOT_MS } from '../../stress/keygen/support/chain.ts'
 import { sha } from '../crypto.ts'
 import type { Scheduler } from '../scheduler.ts'
+import type { Publisher } from './publisher.ts'
 import type { Action, Event, Move, Strategy } from './strategy.ts'
 
 const NO_POINT: Hex = `0x${'00'.repeat(63)}05${'00'.repeat(63)}05`
@@ -54,6 +61,9 @@ type Options = {
   readonly needed: number
   readonly accomplices: readonly Accomplice[]
   readonly strategy: Strategy
+  /** No move is made before this time. */
+  readonly silentUntil: number
+  readonly publisher: Publisher
 }
 
 const flipBit = (hex: Hex): Hex => `0x${(BigInt(hex) ^ 1n).toString(16).padStart(64, '0')}`
@@ -71,6 +81,9 @@ export class Adversary {
   readonly #listening = new Set<ProducerId>()
   readonly #honestDealings = new Map<number, Dealing>()
   readonly #ownDealings = new Map<ProducerId, Dealing>()
+  /** All dealings by their hashes, and all proposed values, to find the dealings of a result. */
+  readonly #dealings = new Map<Root, Dealing>()
+  readonly #proposals: Uint8Array[] = []
   readonly #roundChanges = new Map<number, Map<number, SignedStatement>>()
   readonly #done = new Set<string>()
   #drawn = 0
@@ -98,11 +111,45 @@ export class Adversary {
       if (this.#joinKeys.size >= needed) this.#once('gathered', () => this.#schedule('gathered'))
     } else if (message.kind === 'dealing' && isHonest(message.dealing.dealer)) {
       this.#honestDealings.set(message.dealing.dealer, message.dealing)
+      this.#dealings.set(getDealingHash(context, message.dealing), message.dealing)
       this.#once('dealing', () => this.#schedule('dealing'))
       this.#lead(1)
     } else if (message.kind === 'qbft' && message.message.kind === 'statement') {
       this.#receiveStatement(message.message)
+    } else if (message.kind === 'result') {
+      this.#once('result', () => this.#complete(message))
+    } else if (message.kind === 'signature') {
+      this.#options.publisher.addSignature(from, message.signature)
     }
+  }
+
+  /** Proves the accomplices' shares of a result, so that honest members endorse it without waiting for each other. */
+  #complete(result: ResultMessage): void {
+    const { context, accomplices, strategy, publisher } = this.#options
+    if (strategy.sharesTo === undefined) return
+    publisher.setResult(result)
+    const chosen = this.#findDealings(result)
+    for (const { id } of accomplices) {
+      const member = this.#getReceiverIndex(id)
+      const received = chosen.flatMap((dealing) => {
+        const share = openShare(context, dealing, { member, ephemeral: this.#joinSecret(id, 0) })
+        return share === undefined ? [] : [{ dealer: dealing.dealer, share }]
+      })
+      if (received.length < countDealings(context)) continue
+      const secret = toNativeKey(toHex(combineShares(context, received)))
+      const partial = signRootWith(secret, computeResultDigest(context, result))
+      this.#send(id, strategy.sharesTo, { ...result, member, partial })
+    }
+  }
+
+  #findDealings({ transcriptRoot }: ResultMessage): readonly Dealing[] {
+    const { context } = this.#options
+    const decided = this.#proposals.find(
+      (value) => keccak256(Buffer.concat([encodeAttemptId(context), value])) === transcriptRoot,
+    )
+    return decided === undefined
+      ? []
+      : decodeChoice(context, decided).flatMap(({ hash }) => this.#dealings.get(hash) ?? [])
   }
 
   #receiveStatement({ signed, value }: StatementMessage): void {
@@ -115,6 +162,7 @@ export class Adversary {
       this.#lead(round)
     } else if (type === 'prepare' && value !== undefined) {
       this.#once(`proposal ${round}`, () => {
+        this.#proposals.push(value)
         this.#support(round, signed.value)
         if (round <= MAX_ANSWERED_PROPOSALS) this.#schedule('proposal')
       })
@@ -122,9 +170,10 @@ export class Adversary {
   }
 
   #schedule(event: Event): void {
-    const { scheduler, strategy } = this.#options
+    const { scheduler, strategy, silentUntil } = this.#options
+    const from = Math.max(scheduler.now, silentUntil)
     for (const move of strategy.moves) {
-      if (move.after === event) scheduler.at(scheduler.now + move.slots * SLOT_MS, () => this.#play(move))
+      if (move.after === event) scheduler.at(from + move.slots * SLOT_MS, () => this.#play(move))
     }
   }
 
@@ -137,6 +186,7 @@ export class Adversary {
     } else if (action.kind === 'dealing') {
       const dealing = this.#makeDealing(by, action)
       this.#ownDealings.set(by, dealing)
+      this.#dealings.set(getDealingHash(this.#options.context, dealing), dealing)
       // In a rotation the dealer has a second number, whose join starts no timer.
       if (dealing.dealer !== this.#getReceiverIndex(by)) this.#send(by, to, this.#makeJoin(by, dealing.dealer, 0))
       const statement = { kind: 'dealing', dealing } as const
@@ -215,9 +265,10 @@ export class Adversary {
         this.#signStatement(id, { type: 'round-change', round, value: ZERO_ROOT }),
       )
       const roundChanges = round === 1 ? [] : [...received, ...own]
-      const receivers = members.slice(0, context.size)
+      const receivers = members.slice(0, context.size).filter((id) => !strategy.proposalHiddenFrom?.includes(id))
       const values = [this.#makeValue(dealings)]
       if (strategy.proposal === 'two values') values.push(this.#makeValue(dealings.toReversed()))
+      this.#proposals.push(...values)
       for (const [at, value] of values.entries()) {
         const signed = this.#signStatement(leader, { type: 'prepare', round, value: computeValueRoot(value) })
         const to = receivers.filter((_, index) => index % values.length === at)

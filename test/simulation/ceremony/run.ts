@@ -15,12 +15,10 @@ import { signRootWith } from '../../../operator/signer/keys/signing-key.ts'
 import {
   CeremonyChain,
   createProducer,
-  EPOCH_MS,
   FIRST_ATTEMPT,
   GENESIS_MS,
   POOL,
   SLOT_MS,
-  SLOTS_PER_EPOCH,
 } from '../../stress/keygen/support/chain.ts'
 import { sha } from '../crypto.ts'
 import { type NetworkFactory, SimNetwork } from '../network.ts'
@@ -30,12 +28,14 @@ import { storeShare } from '../rotation/disk.ts'
 import { deriveOperatorKey, deriveSigningSecret, Node, type Tamper } from '../rotation/node.ts'
 import { Scheduler } from '../scheduler.ts'
 import { Adversary } from './adversary.ts'
+import { Publisher } from './publisher.ts'
 import { ATTACKS, type Attack, mutate, type Strategy } from './strategy.ts'
 
 const SIZE = mainnet.numbers.clusterSize
-const MAINNET_SLOTS_PER_EPOCH = 32
-/** An attempt has as many slots as on mainnet. The simulated chain has shorter epochs. */
-const CEREMONY_DEADLINE = (mainnet.epochs.ceremonyDeadline * MAINNET_SLOTS_PER_EPOCH) / SLOTS_PER_EPOCH
+/** An attempt, and the wait for finality, have as many slots as on mainnet. */
+const SLOTS_PER_EPOCH = 32
+const EPOCH_MS = SLOTS_PER_EPOCH * SLOT_MS
+const CEREMONY_DEADLINE = mainnet.epochs.ceremonyDeadline
 const ATTEMPT_EPOCHS = 2 * CEREMONY_DEADLINE
 /** Members wait for one fewer after each attempt. */
 const PERIODS = { ceremonyDeadline: CEREMONY_DEADLINE, deadline: 10 * ATTEMPT_EPOCHS }
@@ -65,7 +65,7 @@ export type SearchOutcome = {
   readonly scenario: Scenario
   readonly strategy: Strategy
   readonly violations: readonly string[]
-  /** Slots from the first start until the result is on the chain. */
+  /** Slots from the first start until the result is on the chain. Infinity if there is none. */
   readonly slots: number
   readonly warnings: readonly string[]
 }
@@ -84,7 +84,7 @@ function drawScenario(random: Random, seed: number): Scenario {
   return {
     ceremony: CEREMONIES[seed % CEREMONIES.length] as Scenario['ceremony'],
     attack: attacks[seed % attacks.length] as Attack,
-    byzantine: random.pick([1, 2, ...Array(6).fill(computeMaxFaulty(SIZE))]),
+    byzantine: random.pick([1, 2, 4, 4, ...Array(6).fill(computeMaxFaulty(SIZE))]),
     leadFirst: random.chance(0.5),
     mutations: random.pick([0, 1, 2, 4, 8, 16, 32]),
     spread: random.pick([0, 0.5, 0.98, 0.98]),
@@ -107,21 +107,36 @@ function drawClusters(random: Random, { ceremony, byzantine, leadFirst }: Scenar
   return { drawn, current: random.shuffle([...range(1, byzantine), ...others]) }
 }
 
+/** Returns the scenario's attack after its mutations. */
+function drawStrategy(random: Random, { ceremony, byzantine, attack, mutations }: Scenario): Strategy {
+  if (byzantine === 0) return { moves: [], proposal: 'none', votesTo: [] }
+  const receivers = range(byzantine + 1, SIZE - byzantine)
+  const dealers = ceremony === 'disjoint' ? range(SIZE + 1, SIZE - byzantine) : receivers
+  const setting = { random, waits: WAITS, byzantine: range(1, byzantine), dealers, receivers }
+  let strategy = ATTACKS[attack](setting)
+  for (let count = 0; count < mutations; count++) strategy = mutate(setting, strategy)
+  return strategy
+}
+
 /**
- * Runs the first attempt in which the honest members of mainnet's clusters may go on alone, against
- * a strategy that the seed has mutated from a known attack. The attempt has to succeed, with a share
- * for every honest member.
+ * Runs one attempt of mainnet's clusters, against a strategy that the seed has mutated from a known attack. If its
+ * result becomes final, every honest member must have a share. Unless the strategy chooses an earlier attempt, it is the
+ * first in which the honest members may go on alone, and must also succeed.
  */
 export async function runSearch({ seed, change, tamper, createNetwork }: SearchRun): Promise<SearchOutcome> {
   const random = new Random(seed)
   const scenario = { ...drawScenario(random.fork(), seed), ...change }
-  const waitedFor = Math.min(scenario.byzantine, computeMaxFaulty(SIZE))
-  const attempt = waitedFor + 1
+  const strategy = drawStrategy(random.fork(), scenario)
+  const { ambush } = strategy
+  const spareMembers = ambush?.spareMembers ?? Math.min(scenario.byzantine, computeMaxFaulty(SIZE))
+  const attempt = spareMembers + 1
   const { drawn, current } = drawClusters(random.fork(), scenario, attempt)
   const ids = [...new Set([...drawn, ...current])]
   const byzantine = range(1, scenario.byzantine)
   const isHonest = (id: ProducerId): boolean => !byzantine.includes(id)
-  const begin = GENESIS_MS + waitedFor * ATTEMPT_EPOCHS * EPOCH_MS
+  const begin = GENESIS_MS + spareMembers * ATTEMPT_EPOCHS * EPOCH_MS
+  const end = begin + ATTEMPT_EPOCHS * EPOCH_MS
+  const silentUntil = ambush === undefined ? begin : end - ambush.slotsBeforeEnd * SLOT_MS
   const scheduler = new Scheduler(begin)
   const networkConditions = { drop: 0, duplicate: 0, maxDelayMs: scenario.maxDelayMs, partitions: 0 }
   const network =
@@ -141,7 +156,13 @@ export async function runSearch({ seed, change, tamper, createNetwork }: SearchR
       toPublicKey(bytesToHex(deriveSigningSecret(seed, id).toPublicKey().toBytes())),
     ),
   )
-  const chain = new CeremonyChain({ scheduler, random: random.fork(), producers, periods: PERIODS })
+  const chain = new CeremonyChain({
+    scheduler,
+    random: random.fork(),
+    producers,
+    periods: PERIODS,
+    slotsPerEpoch: SLOTS_PER_EPOCH,
+  })
   const shares = createInitialShares(seed, { members: current, threshold: computeThreshold(SIZE) })
   const getShare = (id: ProducerId) => shares[current.indexOf(id)]
   if (shares[0] === undefined) {
@@ -151,11 +172,6 @@ export async function runSearch({ seed, change, tamper, createNetwork }: SearchR
     chain.drawNext(drawn, 1, 0 as Epoch)
   }
 
-  const dealers = (current.length === 0 ? drawn : current).filter(isHonest)
-  const setting = { random: random.fork(), waits: WAITS, byzantine, dealers, receivers: drawn.filter(isHonest) }
-  let strategy: Strategy =
-    byzantine.length === 0 ? { moves: [], proposal: 'none', votesTo: [] } : ATTACKS[scenario.attack](setting)
-  for (let count = 0; count < scenario.mutations; count++) strategy = mutate(setting, strategy)
   const context = getCeremonyContext(chain.head.pool, { ...FIRST_ATTEMPT, attempt }, drawn[0] as ProducerId)
   if (context === undefined) throw new Error('expected a ceremony')
   const accomplices = byzantine.map((id) => {
@@ -173,12 +189,15 @@ export async function runSearch({ seed, change, tamper, createNetwork }: SearchR
     context,
     members: [...drawn, ...current],
     currentPublicShares,
-    needed: SIZE - waitedFor,
+    needed: SIZE - byzantine.length,
     accomplices,
     strategy,
+    silentUntil,
+    publisher: new Publisher({ seed, chain, context, drawn, current, byzantine }),
   })
 
-  const start = begin + FINALITY_EPOCHS * EPOCH_MS + SLOT_MS
+  // Before an ambush the honest members only repeat their joins, so most of that time is skipped.
+  const start = Math.max(begin + FINALITY_EPOCHS * EPOCH_MS + SLOT_MS, silentUntil - WAITS.early * SLOT_MS - EPOCH_MS)
   const nodes = ids.filter(isHonest).map((id) => {
     const node = new Node({ scheduler, network, chain, random }, { id, seed, forgets: false, tamper })
     const share = getShare(id)
@@ -199,11 +218,25 @@ export async function runSearch({ seed, change, tamper, createNetwork }: SearchR
       scheduler.at(killedAt + MAX_DOWNTIME_SLOTS * random.next() * SLOT_MS, () => node.start())
     })
   }
+  if (ambush?.outage !== undefined) {
+    const { members, slotsBeforeEnd, slots } = ambush.outage
+    for (const node of nodes.filter(({ id }) => members.includes(id))) {
+      scheduler.at(end - slotsBeforeEnd * SLOT_MS, () => node.kill())
+      scheduler.at(end - (slotsBeforeEnd - slots) * SLOT_MS, () => node.start())
+    }
+  }
   const receivers = nodes.filter(({ id }) => drawn.includes(id))
   const hasShare = ({ disk }: Node): boolean => disk.shares.has(`${POOL}/${context.drawId}`)
-  await scheduler.run(begin + ATTEMPT_EPOCHS * EPOCH_MS, () => chain.completed.length > 0 && receivers.every(hasShare))
+  await scheduler.run(end + FINALITY_EPOCHS * EPOCH_MS, () => chain.completed.length > 0 && receivers.every(hasShare))
 
-  const violations = findViolations({ chain, nodes, receivers, drawId: context.drawId, isHonest })
+  const violations = findViolations({
+    chain,
+    nodes,
+    receivers,
+    drawId: context.drawId,
+    isHonest,
+    mustSucceed: ambush === undefined,
+  })
   for (const node of nodes) {
     node.kill()
     node.disk.close()
@@ -218,9 +251,10 @@ type Ended = {
   readonly receivers: readonly Node[]
   readonly drawId: number
   readonly isHonest: (id: ProducerId) => boolean
+  readonly mustSucceed: boolean
 }
 
-function findViolations({ chain, nodes, receivers, drawId, isHonest }: Ended): readonly string[] {
+function findViolations({ chain, nodes, receivers, drawId, isHonest, mustSucceed }: Ended): readonly string[] {
   const violations: string[] = []
   for (const { id, accused, disputes, warnings } of nodes) {
     const blamed = [...accused, ...disputes.map(({ guilty }) => guilty)].filter(isHonest)
@@ -228,7 +262,8 @@ function findViolations({ chain, nodes, receivers, drawId, isHonest }: Ended): r
     violations.push(...warnings.filter((warning) => warning.includes('ceremony failed')))
   }
   const { groupKey, publicSharesHash: onChain } = chain.head.pool
-  if (chain.completed.length === 0 || groupKey === undefined) return [...violations, 'liveness: the attempt has failed']
+  if (chain.completed.length === 0 || groupKey === undefined)
+    return mustSucceed ? [...violations, 'liveness: the attempt has failed'] : violations
 
   const message = sha('message') as Root
   const partials = receivers.flatMap(({ id, disk }) => {

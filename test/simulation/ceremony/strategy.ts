@@ -25,13 +25,28 @@ export type Move = {
   readonly slots: number
 }
 
-/** All that the Byzantine members do. It is the same in each attempt. They never show a share. */
+/** The Byzantine members stay silent until a time of their choice, in an attempt that cannot end without them. */
+export type Ambush = {
+  /** Selects the attempt: the one that can end without so many members. */
+  readonly spareMembers: number
+  /** They make no move until so many slots before the attempt's end. */
+  readonly slotsBeforeEnd: number
+  /** Honest members that are down for a while. The attackers cannot cause that, but they can wait for it. */
+  readonly outage?: { readonly members: readonly ProducerId[]; readonly slotsBeforeEnd: number; readonly slots: number }
+}
+
+/** All that the Byzantine members do. */
 export type Strategy = {
   readonly moves: readonly Move[]
   /** What a Byzantine leader proposes. */
   readonly proposal: (typeof PROPOSALS)[number]
   /** The members that get their votes for each proposal. */
   readonly votesTo: readonly ProducerId[]
+  /** The members that get no proposal of a Byzantine leader. */
+  readonly proposalHiddenFrom?: readonly ProducerId[]
+  /** If set, they prove their shares to these members, and publish the result as soon as they can. */
+  readonly sharesTo?: readonly ProducerId[]
+  readonly ambush?: Ambush
 }
 
 export type Setting = {
@@ -93,6 +108,23 @@ function joinAndDeal(setting: Setting, members: readonly ProducerId[], dealing: 
   ])
 }
 
+/** Returns a strategy that completes the ceremony, and keeps the agreement from the victims. */
+function completeWithout(setting: Setting, victims: readonly ProducerId[], moves: readonly Move[]): Strategy {
+  return {
+    moves,
+    proposal: 'own dealings',
+    votesTo: setting.receivers.filter((id) => !victims.includes(id)),
+    proposalHiddenFrom: victims,
+    sharesTo: listHonest(setting),
+  }
+}
+
+const GOOD_DEALING = { kind: 'dealing', flaw: 'none', victims: [] } as const
+/** Less than the interval at which members resend, so nobody helps the victims before the attempt's time is up. */
+const LAST_VOTE_SLOTS = 0.95
+/** Six minutes and half an hour on mainnet. */
+const OUTAGE_SLOTS = [30, 150]
+
 /** Attacks that have broken earlier rules. The search starts from them. */
 export const ATTACKS = {
   /** Ten dealers see all joins and deal at once. The others wait, and a dealing that leaves members out fills the gap. */
@@ -136,7 +168,7 @@ export const ATTACKS = {
   },
   /** A leader proposes what members would accept, and their signers would not. */
   'false proposal'(setting: Setting): Strategy {
-    const moves = joinAndDeal(setting, setting.byzantine, { kind: 'dealing', flaw: 'none', victims: [] })
+    const moves = joinAndDeal(setting, setting.byzantine, GOOD_DEALING)
     return { moves, proposal: 'one dealing repeated', votesTo: setting.receivers }
   },
   /** Dealers keep a bad share from its receiver, and propose their dealings. */
@@ -171,6 +203,43 @@ export const ATTACKS = {
     const dealing = { kind: 'dealing', flaw: 'bad share', victims: byzantine } as const
     return { moves: [...joinAndDeal(setting, byzantine, dealing), ...complaints], proposal: 'none', votesTo: [] }
   },
+  /** The last joins make all dealers deal, and are timed so that the result lands in the attempt's last block. */
+  'last block'(setting: Setting): Strategy {
+    const { random, waits, byzantine, receivers } = setting
+    const spareMembers = Math.max(0, byzantine.length - random.int(1, 2))
+    const victims = sample(random, receivers, spareMembers)
+    return {
+      ...completeWithout(setting, victims, joinAndDeal(setting, byzantine, GOOD_DEALING)),
+      ambush: { spareMembers, slotsBeforeEnd: waits.complaint + LAST_VOTE_SLOTS },
+    }
+  },
+  /** The same while the victims restart. One attacker never joins, so they wait for it before they deal again. */
+  'restart at the end'(setting: Setting): Strategy {
+    const { random, waits, byzantine, receivers } = setting
+    const joining = byzantine.slice(0, -1)
+    const victims = sample(random, receivers, Math.max(0, joining.length - 1))
+    return {
+      ...completeWithout(setting, victims, joinAndDeal(setting, joining, GOOD_DEALING)),
+      ambush: {
+        spareMembers: joining.length,
+        slotsBeforeEnd: waits.join + waits.complaint + 4,
+        outage: { members: victims, slotsBeforeEnd: 5, slots: 6 },
+      },
+    }
+  },
+  /** The last joins start the complaint window when some members have just gone down, and those get bad shares. */
+  'bad share in an outage'(setting: Setting): Strategy {
+    const { random, waits, byzantine, receivers } = setting
+    const spareMembers = byzantine.length - 1
+    const victims = sample(random, receivers, spareMembers)
+    const moves = joinAndDeal(setting, byzantine, { kind: 'dealing', flaw: 'bad share', victims })
+    const slots = random.pick(OUTAGE_SLOTS)
+    const slotsBeforeEnd = slots + waits.join + 2 * waits.complaint
+    return {
+      ...completeWithout(setting, victims, moves),
+      ambush: { spareMembers, slotsBeforeEnd, outage: { members: victims, slotsBeforeEnd: slotsBeforeEnd + 1, slots } },
+    }
+  },
 } as const
 
 export type Attack = keyof typeof ATTACKS
@@ -178,7 +247,7 @@ export type Attack = keyof typeof ATTACKS
 /** Changes one part of a strategy: what is sent, to whom, or when. */
 export function mutate(setting: Setting, strategy: Strategy): Strategy {
   const { random } = setting
-  const { moves } = strategy
+  const { moves, ambush } = strategy
   const fresh = drawMove(setting)
   const at = random.int(0, Math.max(0, moves.length - 1))
   const change = (part: Partial<Move>): Strategy => ({
@@ -191,6 +260,9 @@ export function mutate(setting: Setting, strategy: Strategy): Strategy {
     { ...strategy, moves: moves.toSpliced(at, 1) },
     { ...strategy, proposal: random.pick(PROPOSALS) },
     { ...strategy, votesTo: random.chance(0.5) ? [] : fresh.to },
+    { ...strategy, proposalHiddenFrom: fresh.to },
+    { ...strategy, sharesTo: random.chance(0.8) ? listHonest(setting) : fresh.to },
+    ...(ambush ? [{ ...strategy, ambush: { ...ambush, slotsBeforeEnd: ambush.slotsBeforeEnd + random.next() } }] : []),
     change({ action: fresh.action }),
     change({ to: fresh.to }),
     change({ slots: fresh.slots }),

@@ -22,7 +22,7 @@ import { createShareTerms } from '../../../operator/signer/protection/share-term
 import { createSlashingProtection } from '../../../operator/signer/protection/slashing-protection.ts'
 import { createValidatorKeys } from '../../../operator/signer/protection/validator-keys.ts'
 import { createShareSigner } from '../../../operator/signer/share-signer.ts'
-import { type CeremonyChain, POOL, SLOT_MS, SPEC } from '../../stress/keygen/support/chain.ts'
+import { type CeremonyChain, POOL, SLOT_MS } from '../../stress/keygen/support/chain.ts'
 import { memoryStore } from '../../unit/operator/pay/support.ts'
 import { sha } from '../crypto.ts'
 import type { SimNetwork } from '../network.ts'
@@ -156,11 +156,11 @@ export class Node {
       signResult: createSigningKey(deriveSigningSecret(this.#seed, this.id)).sign,
     })
     const keeper = followChain(chainTracker, { updateTerms: shares.updateTerms, eraseEnded })
-    notifySignerOfChanges({ self: this.id, shares: keeper, chain: follower, spec: SPEC, log }, controller.signal)
+    notifySignerOfChanges({ self: this.id, shares: keeper, chain: follower, spec: chain.spec, log }, controller.signal)
     const ports: CeremonyPorts = {
       self: this.id,
       clock,
-      beacon: { spec: SPEC } as BeaconNode,
+      beacon: { spec: chain.spec } as BeaconNode,
       chain: follower,
       contracts: chain.contracts(this.id),
       network: network.port(this.id, isAlive),

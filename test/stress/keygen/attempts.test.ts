@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EPOCH_MS, GENESIS_MS } from './support/chain.ts'
+import type { Tamper } from './support/member.ts'
 import { assertCompleted } from './support/oracle.ts'
 import { createWorld, type World } from './support/world.ts'
 
@@ -97,5 +98,71 @@ describe('attempts at a key generation', () => {
     assert.equal(first.ended.length, 2)
     await passUntil(world, 30)
     assert.deepEqual([first.ended.length, first.signer.inner.ceremonyStates.listAttempts()], [2, []])
+  })
+})
+
+describe('an attempt whose last epoch has passed, but is not final', () => {
+  it('goes on without sending its result, and ends when finality resumes', async (test) => {
+    const world = await createWorld(test, { size: 4, periods, sendFailure: () => 'unreachable' })
+    const [first = assert.fail()] = world.members
+    world.chain.lag = Infinity
+    world.chain.draw(0)
+    await passUntil(world, 8.1)
+    const tries = new Map(world.chain.tries)
+    await passUntil(world, 20)
+    assert.deepEqual([first.ended.length, world.chain.tries], [0, tries])
+    world.chain.lag = 0
+    await passUntil(world, 22)
+    assert.equal(first.ended.length, 1)
+  })
+
+  it('gives a late member its share, but nobody endorses the result', async (test) => {
+    const world = await createWorld(test, { size: 4, periods, absent: [2] })
+    world.chain.lag = Infinity
+    world.chain.draw(0)
+    await passUntil(world, 9)
+    await world.members[1]?.start()
+    await passUntil(world, 14)
+    for (const { stages } of world.members) assert.equal(stages.at(-1), 'participate')
+  })
+
+  it('does not go on with fewer members than its last epoch required', async (test) => {
+    const world = await createWorld(test, { size: 4, periods, absent: [2] })
+    world.chain.lag = Infinity
+    world.chain.draw(0)
+    await passUntil(world, 24)
+    assert.deepEqual(world.members[0]?.stages, ['join'])
+  })
+
+  it('ends by the clock at the deadline of a new pool, and does not begin again after a restart', async (test) => {
+    const world = await createWorld(test, { size: 4, periods: { ...periods, deadline: 11 }, absent: [2, 3] })
+    const [first = assert.fail()] = world.members
+    world.chain.lag = Infinity
+    world.chain.draw(0)
+    await passUntil(world, 12.5)
+    first.kill()
+    await first.start()
+    await passUntil(world, 16)
+    assert.deepEqual([first.ended.length, first.stages], [1, ['join']])
+  })
+
+  it('ends if the node no longer follows the pool', async (test) => {
+    let isDropped = false
+    const dropPool: Tamper = ({ chain }) => ({
+      chain: {
+        ...chain,
+        view() {
+          const view = chain.view()
+          return isDropped ? { ...view, finalized: { ...view.finalized, pools: new Map() } } : view
+        },
+      },
+    })
+    const world = await createWorld(test, { size: 4, periods, absent: [2], faulty: new Map([[1, dropPool]]) })
+    world.chain.lag = Infinity
+    world.chain.draw(0)
+    await passUntil(world, 9)
+    isDropped = true
+    await passUntil(world, 11)
+    assert.equal(world.members[0]?.ended.length, 1)
   })
 })

@@ -104,6 +104,7 @@ type Options = {
   readonly producers: readonly Producer[]
   readonly periods: Periods
   readonly sendFailure?: SendFailure
+  readonly slotsPerEpoch?: number
 }
 
 /** A placeholder for the participation and the balance proof, which only has the types of the contract's arguments. */
@@ -116,6 +117,7 @@ const EVIDENCE = [
  * blocks can be reorged, and nodes get views late and twice.
  */
 export class CeremonyChain {
+  readonly spec: typeof SPEC
   readonly completed: Completed[] = []
   /** How often each member has tried to send. */
   readonly tries = new Map<ProducerId, number>()
@@ -131,6 +133,7 @@ export class CeremonyChain {
   /** Called with the drawn cluster when a result is included, before any node sees it. */
   onCompletion: (members: readonly ProducerId[]) => void = () => {}
   readonly #options: Options
+  readonly #epochMs: number
   readonly #producers: NetworkState['producers']
   readonly #views = new Map<ProducerId, ChainView>()
   /** When each draw was requested (seconds), by its number. */
@@ -142,12 +145,14 @@ export class CeremonyChain {
 
   constructor(options: Options) {
     this.#options = options
+    this.spec = { ...SPEC, slotsPerEpoch: options.slotsPerEpoch ?? SLOTS_PER_EPOCH }
+    this.#epochMs = this.spec.slotsPerEpoch * SLOT_MS
     this.#producers = new Map(options.producers.map((producer) => [producer.id, producer]))
     this.#tick()
   }
 
   get epoch(): Epoch {
-    return Math.floor((this.#options.scheduler.now - GENESIS_MS) / EPOCH_MS) as Epoch
+    return Math.floor((this.#options.scheduler.now - GENESIS_MS) / this.#epochMs) as Epoch
   }
 
   get finalizedEpoch(): number {
@@ -159,7 +164,9 @@ export class CeremonyChain {
   }
 
   get finalized(): PoolSnapshot {
-    return this.#history.findLast(({ time }) => time <= GENESIS_MS + this.#finalizedEpoch * EPOCH_MS) as PoolSnapshot
+    return this.#history.findLast(
+      ({ time }) => time <= GENESIS_MS + this.#finalizedEpoch * this.#epochMs,
+    ) as PoolSnapshot
   }
 
   get registered(): boolean {
@@ -235,7 +242,11 @@ export class CeremonyChain {
   /** What a producer's signer reads: the same execution client as its operator. */
   forSigner(self: ProducerId): SignerChain {
     const states = new Map<string, NetworkState>()
-    const times = { genesisTime: GENESIS_MS / 1000, secondsPerSlot: SLOT_MS / 1000, slotsPerEpoch: SLOTS_PER_EPOCH }
+    const times = {
+      genesisTime: GENESIS_MS / 1000,
+      secondsPerSlot: SLOT_MS / 1000,
+      slotsPerEpoch: this.spec.slotsPerEpoch,
+    }
     const { ceremonyDeadline } = this.#options.periods
     const createBlock = (number: number, time: number, state: NetworkState | undefined): SignerBlock => {
       const hash = `0x${number}` as Root
@@ -269,7 +280,7 @@ export class CeremonyChain {
 
   contracts(self: ProducerId): Contracts {
     const { scheduler, periods } = this.#options
-    const chain = { slotsPerEpoch: SLOTS_PER_EPOCH, secondsPerSlot: SLOT_MS / 1000 } as ChainFacts
+    const chain = { slotsPerEpoch: this.spec.slotsPerEpoch, secondsPerSlot: SLOT_MS / 1000 } as ChainFacts
     const read = async ({ method, args }: Call) =>
       method === 'getDraw'
         ? { timestamp: BigInt(this.#requests.get(args[0]) ?? 0) }
@@ -390,7 +401,7 @@ export class CeremonyChain {
   #tick(): void {
     this.#finalizedEpoch = Math.max(this.#finalizedEpoch, this.epoch - FINALITY - this.lag)
     this.#announce()
-    this.#options.scheduler.at(GENESIS_MS + (this.epoch + 1) * EPOCH_MS, () => this.#tick())
+    this.#options.scheduler.at(GENESIS_MS + (this.epoch + 1) * this.#epochMs, () => this.#tick())
   }
 
   #announce(): void {
@@ -400,7 +411,7 @@ export class CeremonyChain {
       pools: new Map([[POOL, pool]]),
     })
     // As after Gloas, the finalized payload is the one before the checkpoint's slot.
-    const finalizedTimestamp = (GENESIS_MS + Math.max(0, this.#finalizedEpoch * EPOCH_MS - SLOT_MS)) / 1000
+    const finalizedTimestamp = (GENESIS_MS + Math.max(0, this.#finalizedEpoch * this.#epochMs - SLOT_MS)) / 1000
     const view = {
       head: toNetworkState(this.head),
       finalized: toNetworkState(this.finalized),

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { MemberIndex } from '../../../../client/ids.ts'
 import { Agreement, type AgreementOptions } from '../../../../operator/ceremonies/agreement.ts'
+import { computeValueRoot } from '../../../../operator/protocol/qbft/session.ts'
+import { type SignedStatement, ZERO_ROOT } from '../../../../operator/protocol/qbft/types.ts'
 import { hashToLength } from '../../../simulation/keyless.ts'
 import { Random } from '../../../simulation/random.ts'
 import { ProcessClock, Scheduler } from '../../../simulation/scheduler.ts'
@@ -48,4 +50,28 @@ async function decided(seed: number): Promise<number> {
 
 it('Agreement decides with 11 of 16 members, even if a fifth of their messages is lost', async () => {
   for (const seed of [1, 2, 3]) assert.equal(await decided(seed), THRESHOLD, `seed ${seed}`)
+})
+
+it('Agreement takes a decision before it has started, but only for the value that a quorum has committed', () => {
+  const members = Array.from({ length: SIZE }, (_, at) => ({ id: at + 1, operator: hashToLength(20, at) }))
+  const clock = new ProcessClock(new Scheduler(GENESIS_MS))
+  const ports = { clock, beacon: { spec: SPEC }, verifyEcdsa: () => true, ...recordingLog() }
+  const ceremony = { members, context: { ...FIRST_ATTEMPT, size: SIZE, threshold: THRESHOLD, self: 1 } }
+  const agreement = new Agreement({ run: { ports, ceremony } } as unknown as AgreementOptions)
+  const value = Uint8Array.of(1)
+  const commit = {
+    type: 'commit',
+    round: 1,
+    value: computeValueRoot(value),
+    preparedRound: 0,
+    preparedValue: ZERO_ROOT,
+  }
+  const proof = members
+    .slice(0, THRESHOLD)
+    .map(({ id }) => ({ ...commit, sender: id, signature: hashToLength(65, id) }) as SignedStatement)
+  agreement.receive(2 as MemberIndex, { kind: 'decided', proof, value: Uint8Array.of(2) })
+  agreement.receive(3 as MemberIndex, { kind: 'decided', proof: proof.slice(1), value })
+  agreement.receive(4 as MemberIndex, { kind: 'decided', proof: [], value })
+  agreement.receive(5 as MemberIndex, { kind: 'decided', proof, value })
+  assert.deepEqual(agreement.decision, { kind: 'decided', proof, value })
 })

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { computeThreshold } from '../../../../client/cluster.ts'
 import type { Epoch } from '../../../../client/ids.ts'
+import devnet from '../../../../deploy/parameters/devnet.json' with { type: 'json' }
 import mainnet from '../../../../deploy/parameters/mainnet.json' with { type: 'json' }
-import { getRequiredMemberCount, getSpan } from '../../../../operator/ceremonies/attempts.ts'
+import { getRequiredMemberCount, getSpan, getWaits } from '../../../../operator/ceremonies/attempts.ts'
 import { isAttemptOver } from '../../../../operator/protocol/state/attempts.ts'
 import type { Pool } from '../../../../upkeep/core/network.ts'
 import { poolWith } from '../../../support/network-state.ts'
@@ -29,6 +30,24 @@ describe('getRequiredMemberCount', () => {
         assert.equal(getRequiredMemberCount(size, span, 1_000), size)
         assert.equal(getRequiredMemberCount(size, span, Math.ceil((1_000 + span.deadline) / 2)), computeThreshold(size))
       }
+    }
+  })
+})
+
+describe('getWaits', () => {
+  it('returns about 20 minutes for early joins and an hour for complaints on mainnet', () => {
+    assert.deepEqual(getWaits(mainnet.epochs, 32), { early: 96, join: 288, complaint: 288 })
+  })
+
+  it('returns a few slots on the local network', () => {
+    assert.deepEqual(getWaits(devnet.epochs, 4), { early: 2, join: 6, complaint: 1 })
+  })
+
+  it('keeps the join wait at three early waits, and all waits within half an attempt of any length', () => {
+    for (let epochs = 1; epochs <= 100; epochs++) {
+      const { early, join, complaint } = getWaits({ ceremonyDeadline: epochs }, 32)
+      assert.equal(join, 3 * early)
+      assert.ok(early + join + complaint <= epochs * 32)
     }
   })
 })

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { MemberIndex, ProducerId } from '../../../../client/ids.ts'
+import type { BlsSignature, MemberIndex, ProducerId } from '../../../../client/ids.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import { Session } from '../../../../operator/ceremonies/session.ts'
 import { MAX_INVALID_JOINS } from '../../../../operator/ceremonies/verification-budget.ts'
 import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
 import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
+import { computeResult } from '../../../../operator/protocol/dkg/result.ts'
 import { getDealingHash } from '../../../../operator/protocol/messages/ceremony.ts'
 import {
   type CeremonyMessage,
@@ -224,5 +225,17 @@ describe('Session', () => {
       raised.map(({ against }) => against),
       [{ commitmentIndex: 1 }],
     )
+  })
+
+  it('resends the dealings to a drawn member until it has both proven its share and signed', async () => {
+    const { scheduler, sent, receive } = open({ joined: [2, 3, 4, 5] })
+    const result = computeResult(context, ceremony.dealings.slice(0, 3))
+    const signature = `0x${'11'.repeat(96)}` as BlsSignature
+    receive(5, sign(deal(1)))
+    for (const from of [2, 4]) receive(from, { kind: 'result', member: member(from), ...result, partial: signature })
+    for (const from of [3, 4]) receive(from, { kind: 'signature', member: member(from), signature })
+    await scheduler.run(4_500, () => false)
+    const helped = sent.filter(({ message }) => message.kind === 'dealing').map(({ to }) => to)
+    assert.deepEqual(helped, [2, 3])
   })
 })
