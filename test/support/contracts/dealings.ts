@@ -79,11 +79,7 @@ export async function makeCeremony(net: Network, poolId: number, changes: Partia
     joinSignature: signJoin(dealing.dealer, dealing.joinKeys[dealing.dealer - 1] ?? NO_POINT),
   })
   const complain = (dealing: Dealing, member: number): Complaint =>
-    makeComplaint(
-      context,
-      { dealing, member: member as MemberIndex },
-      { ephemeral: getJoinSecret(member) },
-    )
+    makeComplaint(context, { dealing, member: member as MemberIndex }, { ephemeral: getJoinSecret(member) })
   const signedComplaint = (dealing: Dealing, complaint: Complaint, by: number = complaint.member) => ({
     member: complaint.member,
     sharedPoint: toG1Struct(complaint.sharedPoint),

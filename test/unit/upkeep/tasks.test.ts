@@ -3,6 +3,7 @@ import { afterEach, describe, it } from 'node:test'
 import type { Epoch } from '../../../client/ids.ts'
 import type { Pool } from '../../../upkeep/core/network.ts'
 import type { Call } from '../../../upkeep/core/ports/chain.ts'
+import { reportChanges } from '../../../upkeep/tasks/pools.ts'
 import {
   type Answers,
   createNetworkState,
@@ -200,4 +201,20 @@ describe('createUpkeepPayTask', () => {
     assert.deepEqual(world.labels(), ['payroll.claimUpkeep'])
     assert.deepEqual(world.sent[0]?.call.args, [[4n]])
   })
+})
+
+it('reportChanges reports a slashing even if this turn has already sent a transaction', async () => {
+  const proven: string[] = []
+  const context = {
+    epoch: 1_000,
+    hasSent: () => true,
+    pools: [createPool(1, { stage: 'indexed' })],
+    beacon: {
+      getValidators: async () => [createValidator(1, { slashed: true, exitEpoch: 1_009, withdrawableEpoch: 9_000 })],
+    },
+    backoff: { isDelayed: () => false, begin() {} },
+    proofs: { prove: async ({ kind }: { readonly kind: string }) => void proven.push(kind) },
+  }
+  await reportChanges(context as unknown as Parameters<typeof reportChanges>[0])
+  assert.deepEqual(proven, ['report'])
 })

@@ -167,3 +167,11 @@ describe('TransactionSender with a GasBudget', () => {
     assert.equal(await balance(to), 2n)
   })
 })
+
+it('GasBudget.reserve keeps the larger amount if a replacement is cheaper, because either may be included', (t) => {
+  const store = openStore(join(createTempDir(t), 'state.sqlite'))
+  t.after(() => store.close())
+  const budget = new GasBudget({ limits: DEFAULT_GAS_LIMITS, store, log: recordingLog() })
+  for (const wei of [100n, 1n]) budget.reserve({ id: '0', label: 'call' }, wei)
+  assert.equal(budget.status().spent, '100')
+})

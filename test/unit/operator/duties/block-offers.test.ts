@@ -30,7 +30,14 @@ const [FIRST, SECOND, THIRD, LAST] = listTurns(proposalDuty(testPool().pool)) as
   MemberIndex,
 ]
 
-type Facts = { slot: number; proposerIndex: number; parentRoot: Root; feeRecipient: Hex; mark: number }
+type Facts = {
+  slot: number
+  proposerIndex: number
+  parentRoot: Root
+  feeRecipient: Hex
+  mark: number
+  blinded: boolean
+}
 
 /** Blocks as JSON instead of SSZ: the adapter's tests read real ones. */
 function block(change: Partial<Facts> = {}): ProducedBlock {
@@ -40,10 +47,11 @@ function block(change: Partial<Facts> = {}): ProducedBlock {
     parentRoot: root('parent'),
     feeRecipient: FEE_RECIPIENT,
     mark: 0,
+    blinded: false,
     ...change,
   }
   const ssz = Buffer.from(JSON.stringify(facts))
-  return { ...facts, blockRoot: root(ssz.toString()), fork: 'gloas', blinded: false, ssz } as unknown as ProducedBlock
+  return { ...facts, blockRoot: root(ssz.toString()), fork: 'gloas', ssz } as unknown as ProducedBlock
 }
 
 /** Returns the member of four whose turn is the last, at the beginning of the slot. */
@@ -133,6 +141,7 @@ describe('BlockOffers.choose', () => {
       block({ slot: 101 }),
       block({ proposerIndex: 78 }),
       block({ feeRecipient: stranger }),
+      block({ feeRecipient: stranger, blinded: true }),
       garbage,
     ]) {
       const { start, offer, outcomeAt } = await setUp()

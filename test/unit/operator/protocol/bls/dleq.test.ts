@@ -4,8 +4,9 @@ import { keccak256 } from 'ethers'
 import { hexToBytes } from '../../../../../ethereum/core/parse.ts'
 import { type DleqStatement, proveDleq, verifyDleq } from '../../../../../operator/protocol/bls/dleq.ts'
 import { G, g1FromCompressed, g1ToEip2537, multiply } from '../../../../../operator/protocol/bls/points.ts'
-import { bigIntToBytes, scalarFromBigInt } from '../../../../../operator/protocol/bls/scalars.ts'
+import { bigIntToBytes, sampleScalar, scalarFromBigInt } from '../../../../../operator/protocol/bls/scalars.ts'
 import { fc } from '../../../../support/properties.ts'
+import { recordRandomBytes } from '../../../../support/random-generator.ts'
 import { NobleG1, order, scalars } from './support.ts'
 
 /** Another base. */
@@ -42,8 +43,7 @@ describe('DLEQ proofs', () => {
 
   it('do not verify if the points have different logarithms', () => {
     const statement = createStatement(5n, 6n)
-    for (const secret of [5n, 6n])
-      assert.ok(!verifyDleq(statement, proveDleq(statement, scalarFromBigInt(secret))))
+    for (const secret of [5n, 6n]) assert.ok(!verifyDleq(statement, proveDleq(statement, scalarFromBigInt(secret))))
   })
 
   it('do not verify with a scalar that is out of range or malformed', () => {
@@ -66,4 +66,54 @@ describe('DLEQ proofs', () => {
     const digest = keccak256(Buffer.concat([hexToBytes(keccak256(Buffer.from('test'))), statement.binding, ...encoded]))
     assert.equal(proof.challenge, `0x${Buffer.from(bigIntToBytes(BigInt(digest) % order)).toString('hex')}`)
   })
+})
+
+describe('the nonce of proveDleq', () => {
+  const statement = createStatement(5n)
+  const stuckGenerator = (size: number): Buffer => Buffer.alloc(size, 7)
+
+  /** Makes a proof, and solves s = w − c·x for its nonce w. */
+  function recoverNonce(proven: DleqStatement, secret = 5n): bigint {
+    const { challenge, response } = proveDleq(proven, scalarFromBigInt(secret))
+    return (BigInt(response) + BigInt(challenge) * secret) % order
+  }
+
+  it('is new for each proof of the same statement', () => {
+    assert.notEqual(recoverNonce(statement), recoverNonce(statement))
+  })
+
+  it('depends on the secret and on each part of the statement, if the random generator is stuck', (test) => {
+    recordRandomBytes(test, stuckGenerator)
+    assert.equal(recoverNonce(statement), recoverNonce(statement))
+    const other = multiply(G, scalarFromBigInt(99n))
+    const statements = [
+      statement,
+      { ...statement, label: 'other' },
+      { ...statement, binding: Uint8Array.of(1, 2, 4) },
+      ...statement.pairs.flatMap(([base, point], at) => [
+        { ...statement, pairs: statement.pairs.with(at, [other, point]) },
+        { ...statement, pairs: statement.pairs.with(at, [base, other]) },
+      ]),
+    ]
+    const nonces = [...statements.map((changed) => recoverNonce(changed)), recoverNonce(statement, 6n)]
+    assert.equal(new Set(nonces).size, nonces.length)
+  })
+
+  it('has no fixed bit, and is no more often small than a uniform scalar', (test) => {
+    recordRandomBytes(test, stuckGenerator)
+    const pairs = statement.pairs.slice(0, 1)
+    const nonces = Array.from({ length: 1_000 }, (_, at) => recoverNonce({ ...statement, pairs, label: `${at}` }))
+    for (let bit = 0n; bit < 255n; bit++) assert.equal(new Set(nonces.map((nonce) => (nonce >> bit) & 1n)).size, 2)
+    // Of uniform scalars 21 % are below this bound. After reducing 255 or 256 bits modulo the order it is 28 %.
+    const small = nonces.filter((nonce) => nonce < 2n ** 256n % order)
+    assert.ok(small.length < 245, `${small.length} small nonces`)
+  })
+})
+
+it('sampleScalar draws again after zero or a number that is not below the order, and erases each draw', () => {
+  const draws = [0n, order, order + 1n, 2n ** 256n - 1n, 2n ** 255n + order - 1n].map(bigIntToBytes)
+  const remaining = [...draws]
+  const scalar = sampleScalar(() => remaining.shift() ?? assert.fail())
+  assert.ok(scalar.isEqual(scalarFromBigInt(order - 1n)))
+  assert.ok(Buffer.concat(draws).every((byte) => byte === 0))
 })

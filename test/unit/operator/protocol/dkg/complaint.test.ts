@@ -120,10 +120,7 @@ describe('complaints', () => {
 
 describe('possession of join keys', () => {
   const joinKey = honest.joinKeys[DEALER - 1] ?? '0x'
-  const proof = proveDleq(
-    createPossessionStatement(context, DEALER, joinKey),
-    getJoinSecret(DEALER),
-  )
+  const proof = proveDleq(createPossessionStatement(context, DEALER, joinKey), getJoinSecret(DEALER))
 
   it('is proven only by the holder of the secret, for its own member index and ceremony', () => {
     assert.ok(verifyPossession(context, { member: DEALER, joinKey, proof }))

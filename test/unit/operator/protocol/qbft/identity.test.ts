@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { MemberIndex, Root } from '../../../../../client/ids.ts'
+import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
+import { computeQbftDigest } from '../../../../../operator/protocol/messages/qbft.ts'
+import { createQbftIdentity, type QbftIdentityOptions } from '../../../../../operator/protocol/qbft/identity.ts'
+import { type QbftInstance, ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'
+import { sha } from '../../../../simulation/crypto.ts'
+
+it('QbftIdentity.verify rejects a statement with any field changed, also after it has seen the signed one', () => {
+  const key = new Uint8Array(32).fill(1)
+  const domainSeparator = sha('domain') as Root
+  const instance = { poolId: 1, height: 1, duty: 1 } as QbftInstance
+  const members = [key, new Uint8Array(32).fill(2)].map(privateKeyToAddress)
+  const { verify } = createQbftIdentity({
+    instance,
+    domainSeparator,
+    members,
+    verifyEcdsa,
+  } as unknown as QbftIdentityOptions)
+  const other = sha('other') as Root
+  const statement = {
+    type: 'round-change',
+    round: 3,
+    value: ZERO_ROOT,
+    preparedRound: 1,
+    preparedValue: sha('value') as Root,
+  } as const
+  const signature = signEcdsa(computeQbftDigest(domainSeparator, instance, statement), key)
+  const signed = { ...statement, sender: 1 as MemberIndex, signature }
+  assert.ok(verify(signed))
+  for (const change of [
+    { type: 'commit' },
+    { round: 4 },
+    { value: other },
+    { preparedRound: 2 },
+    { preparedValue: other },
+    { sender: 2 as MemberIndex },
+    { sender: 3 as MemberIndex },
+  ] as const)
+    assert.equal(verify({ ...signed, ...change }), false, JSON.stringify(change))
+})
