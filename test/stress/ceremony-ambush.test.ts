@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import '../memoized-bls.ts'
-import { runSearch } from './run.ts'
+import '../simulation/memoized-bls.ts'
+import { runSearch } from '../simulation/ceremony/run.ts'
 
 describe('a ceremony of 16 that four Byzantine members complete at a time of their choice', () => {
   for (const [attack, ceremony] of [
