@@ -46,7 +46,7 @@ const MIGRATIONS: Migrations = { first: 2, steps: [] }
 const OWNER_ONLY = 0o600
 
 /** `checkpointIfDue` does nothing until this many commits have been made. */
-const COMMITS_PER_CHECKPOINT = 250
+export const COMMITS_PER_CHECKPOINT = 250
 /** Size of the write-ahead log (WAL), in pages of 4 KiB, at which SQLite checkpoints on its own. */
 const MAX_WAL_PAGES = 16_384
 

@@ -150,3 +150,15 @@ describe('possession of join keys', () => {
     assert.equal(BigInt(bytesToHex(stolen)), share)
   })
 })
+
+it('a join key that is missing or no point gets no complaint, proves no possession, and convicts its dealer', () => {
+  for (const [joinKey, code] of [
+    [null, 'BAD_DEALING_SHAPE'],
+    [`0x${'00'.repeat(128)}`, 'BAD_JOIN_KEY'],
+  ] as const) {
+    const dealing = { ...honest, joinKeys: honest.joinKeys.with(DEALER - 1, joinKey) }
+    assert.throws(() => complain(dealing), { code })
+    assert.equal(verifyPossession(context, { member: DEALER, joinKey: joinKey ?? '0x', proof: noProof }), false)
+    assert.deepEqual(judgeComplaint(context, dealing, complain(honest)), { guilty: 'dealer', fault: 'join-key' })
+  }
+})

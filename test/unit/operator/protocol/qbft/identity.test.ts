@@ -40,3 +40,15 @@ it('QbftIdentity.verify rejects a statement with any field changed, also after i
   ] as const)
     assert.equal(verify({ ...signed, ...change }), false, JSON.stringify(change))
 })
+
+it('QbftIdentity neither resumes nor signs if the signer fails, and reports why', async () => {
+  const reasons: unknown[] = []
+  const identity = createQbftIdentity({
+    instance: { poolId: 1, height: 1, duty: 1 },
+    key: { listSigned: () => Promise.reject('no records'), sign: () => Promise.reject('refused') },
+    onRefused: (reason: unknown) => reasons.push(reason),
+  } as unknown as QbftIdentityOptions)
+  const prepare = { type: 'prepare', round: 1, value: ZERO_ROOT, preparedRound: 0, preparedValue: ZERO_ROOT } as const
+  assert.deepEqual([await identity.resume(), await identity.sign(prepare)], [undefined, undefined])
+  assert.deepEqual(reasons, ['no records', 'refused'])
+})

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { type ParamType, toBeHex } from 'ethers'
 import type { PoolId, ProducerId } from '../../../../../client/ids.ts'
+import { decodeOperators, decodePools, parseNonce, prepareDrawView } from '../../../../../operator/signer/chain/abi.ts'
 import { createJsonRpcChain, DEPLOYMENT_TTL_MS } from '../../../../../operator/signer/chain/json-rpc-chain.ts'
 import { readDeployment } from '../../../../../upkeep/contracts/deployment.ts'
 import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
@@ -196,5 +197,49 @@ describe('createJsonRpcChain', () => {
       const chain = createJsonRpcChain({ urls: [await client(test, { eth_call: () => answer })], registry })
       await assert.rejects(chain.getDeployment(), withCode(code))
     }
+  })
+
+  it('does not take a failing client for one without a finalized block, nor a revert for a pruned state', async (test) => {
+    let refusal = new RpcRefusal(-32_000, 'finalized block not found')
+    const url = await client(test, {
+      eth_getBlockByNumber: (tag: string) => (tag === 'finalized' ? refusal : header(20)),
+      eth_call: (asked: { readonly data: string }, block: unknown) =>
+        typeof block === 'string' ? call(asked) : refusal,
+    })
+    const chain = createJsonRpcChain({ urls: [url], registry })
+    const { head, finalized } = await chain.getBlocks()
+    assert.equal(finalized, undefined)
+    refusal = new RpcRefusal(3, 'execution reverted')
+    await assert.rejects(chain.getBlocks(), withCode('REFUSED'))
+    await assert.rejects(chain.getPools([1 as PoolId], head), withCode('REFUSED'))
+  })
+
+  it('reports a timeout, and an empty list of clients', async (test) => {
+    const withoutClients = createJsonRpcChain({ urls: [], registry })
+    await assert.rejects(withoutClients.getDeployment(), withCode('UNREACHABLE'))
+    await assert.rejects(withoutClients.getBlocks(), withCode('UNREACHABLE'))
+    const chain = createJsonRpcChain({ urls: [await client(test)], registry })
+    test.mock.method(AbortSignal, 'timeout', () => AbortSignal.abort())
+    await assert.rejects(chain.getDeployment(), withCode('TIMEOUT'))
+  })
+})
+
+describe('the decoders of the signer', () => {
+  it('refuse another pool, or another number of items, than was asked for', () => {
+    const pools = INTERFACES.views.encodeFunctionResult('pools', [[{ ...view, poolId: 1 }]])
+    for (const ids of [[2], [1, 2]]) assert.throws(() => decodePools(pools, ids as PoolId[]), withCode('MALFORMED'))
+  })
+
+  it('refuse an overlong list before they read its items', () => {
+    const list = `${toBeHex(32, 32)}${toBeHex(1_000_000, 32).slice(2)}`
+    assert.throws(
+      () => decodeOperators(list, 1),
+      ({ cause }: Error) => /at most/.test(String(cause)),
+    )
+  })
+
+  it('refuse a quantity that is not hex, and a view that is not about a draw', () => {
+    for (const nonce of [1, '1', '', ['0x1']]) assert.throws(() => parseNonce(nonce), withCode('MALFORMED'))
+    assert.throws(() => prepareDrawView('pools', []), withCode('REFUSED'))
   })
 })

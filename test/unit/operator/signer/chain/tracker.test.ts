@@ -99,4 +99,12 @@ describe('createChainTracker', () => {
     await empty(behind).sync()
     assert.equal((await empty(new FakeSignerChain(undefined, { chainId: 2n })).sync()).deployment.chainId, 2n)
   })
+
+  it('refuses to sync without a client, or with one that lacks the state of its head', async (test) => {
+    const open = createDataDir()
+    await assert.rejects(open().sync(), withCode('UNREACHABLE'))
+    const chain = new FakeSignerChain({ finalized: [serving] })
+    test.mock.method(chain, 'getPools', async () => undefined)
+    await assert.rejects(open(chain).sync(), withCode('BEHIND'))
+  })
 })

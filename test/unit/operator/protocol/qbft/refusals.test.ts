@@ -1,0 +1,148 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { computeValueRoot } from '../../../../../operator/protocol/qbft/session.ts'
+import { SignatureCache } from '../../../../../operator/protocol/qbft/signature-cache.ts'
+import {
+  type QbftMessage,
+  type SignedStatement,
+  type Statement,
+  type StatementMessage,
+  ZERO_ROOT,
+} from '../../../../../operator/protocol/qbft/types.ts'
+import { bare, bytes, member, SigningEngine, settings, signed } from './support.ts'
+
+const SIZE = 16
+const QUORUM = 11
+const VALUE = bytes('value')
+const OTHER = bytes('other')
+const ROOT = computeValueRoot(VALUE)
+const OTHER_ROOT = computeValueRoot(OTHER)
+const PREPARE = { type: 'prepare', round: 1, value: ROOT } as const
+const COMMIT = { ...PREPARE, type: 'commit' } as const
+const CHANGE = { type: 'round-change', round: 3, value: ZERO_ROOT } as const
+const PREPARED = { preparedRound: 1, preparedValue: ROOT }
+
+const signByQuorum = (statement: Parameters<typeof signed>[1]): readonly SignedStatement[] =>
+  Array.from({ length: QUORUM }, (_, index) => signed(index + 1, statement))
+const forge = (statement: SignedStatement): SignedStatement => ({
+  ...statement,
+  signature: signed(99, statement).signature,
+})
+
+const prepares = signByQuorum(PREPARE)
+const commits = signByQuorum(COMMIT)
+const freeChanges = signByQuorum(CHANGE)
+const preparedChanges = freeChanges.with(1, signed(2, { ...CHANGE, ...PREPARED }))
+const laterPrepared = signed(1, { ...CHANGE, preparedRound: 2, preparedValue: OTHER_ROOT })
+
+/** The leader of each round is the member with that index. */
+const proposal = (round: number, parts: Partial<StatementMessage> = {}) =>
+  ({ ...bare(signed(round, { ...PREPARE, round })), value: VALUE, ...parts }) as StatementMessage
+const roundChange = (fields: Partial<Statement>, parts: Partial<StatementMessage> = {}) =>
+  ({ ...bare(signed(1, { ...CHANGE, ...fields })), ...parts }) as StatementMessage
+const decided = (proof: readonly SignedStatement[], value = VALUE): QbftMessage => ({ kind: 'decided', proof, value })
+
+/** Returns how the last member reacts to messages: the faults that it reports, its votes and its decision. */
+function react(...messages: readonly QbftMessage[]): readonly string[] {
+  const engine = new SigningEngine(settings(SIZE, SIZE))
+  engine.start()
+  const effects = messages.flatMap((message) =>
+    engine.receive(message.kind === 'decided' ? member(1) : message.signed.sender, message),
+  )
+  return effects.flatMap((effect): string[] => {
+    if (effect.kind === 'fault') return [effect.fault]
+    if (effect.kind === 'broadcast' && effect.message.kind === 'statement') return [effect.message.signed.type]
+    return effect.kind === 'decided' ? ['decided'] : []
+  })
+}
+
+const REFUSED: Readonly<Record<string, Readonly<Record<string, QbftMessage>>>> = {
+  'not-leader': { 'a proposal of another member': proposal(1, { signed: signed(2, PREPARE) }) },
+  'bad-signature': {
+    'a forged commit': bare(forge(signed(1, COMMIT))),
+    'a forged round change': bare(forge(signed(1, CHANGE))),
+  },
+  'bad-value': {
+    'a proposal with another value than it signs': proposal(1, { value: OTHER }),
+    'a round change with another value than it has prepared': roundChange(PREPARED, { prepares, value: OTHER }),
+    'a round change without its prepared value': roundChange(PREPARED, { prepares }),
+  },
+  'bad-justification': {
+    'a first proposal with round changes': proposal(1, { roundChanges: freeChanges }),
+    'a first proposal with prepares': proposal(1, { prepares }),
+    'a proposal with too few round changes': proposal(3, { roundChanges: freeChanges.slice(1) }),
+    'a proposal with round changes of another round': proposal(4, { roundChanges: freeChanges }),
+    'a proposal with a malformed round change': proposal(3, {
+      roundChanges: freeChanges.with(0, signed(1, { ...CHANGE, preparedValue: ROOT })),
+    }),
+    'a free proposal with prepares': proposal(3, { roundChanges: freeChanges, prepares }),
+    'a prepared proposal without prepares': proposal(3, { roundChanges: preparedChanges }),
+    'a proposal of an earlier prepared value': proposal(3, {
+      roundChanges: preparedChanges.with(0, laterPrepared),
+      prepares,
+    }),
+    'a proposal of another value than its prepares': proposal(3, {
+      roundChanges: freeChanges.with(0, laterPrepared),
+      prepares: signByQuorum({ ...PREPARE, round: 2, value: OTHER_ROOT }),
+    }),
+    'a round change to round 1': roundChange({ round: 1 }),
+    'a round change that signs a value': roundChange({ value: ROOT }),
+    'a round change with needless prepares': roundChange({}, { prepares }),
+    'a round change that has prepared in its own round': roundChange(
+      { ...PREPARED, preparedRound: 3 },
+      { prepares: signByQuorum({ ...PREPARE, round: 3 }), value: VALUE },
+    ),
+    'a decision for another value than its commits': decided(commits, OTHER),
+    'a decision without commits': decided([]),
+    'a decision with too few commits': decided(commits.slice(1)),
+    'a decision by prepares': decided(prepares),
+    'a decision with one commit twice': decided(commits.with(1, signed(1, COMMIT))),
+    'a decision with a forged commit': decided(commits.with(1, forge(signed(2, COMMIT)))),
+    'a decision with a commit of another round': decided(commits.with(1, signed(2, { ...COMMIT, round: 2 }))),
+    'a decision with a commit of member 0': decided(commits.with(1, signed(0, COMMIT))),
+    'a decision with a commit of member 17': decided(commits.with(1, signed(SIZE + 1, COMMIT))),
+  },
+}
+
+describe('QbftEngine.receive', () => {
+  it('accepts the valid messages from which the refused ones are made', () => {
+    assert.deepEqual(react(proposal(1)), ['prepare'])
+    assert.deepEqual(react(proposal(3, { roundChanges: freeChanges })), ['prepare'])
+    assert.deepEqual(react(proposal(3, { roundChanges: preparedChanges, prepares })), ['prepare'])
+    assert.deepEqual(react(roundChange({ round: 2 }), roundChange(PREPARED, { prepares, value: VALUE })), [])
+    assert.deepEqual(react(decided(commits)), ['decided'])
+  })
+
+  for (const [fault, messages] of Object.entries(REFUSED))
+    for (const [name, message] of Object.entries(messages))
+      it(`reports ${fault} for ${name}`, () => assert.deepEqual(react(message), [fault]))
+
+  it('does not count a forged prepare towards the quorum', () => {
+    const messages = [proposal(1), bare(forge(signed(2, PREPARE))), ...prepares.slice(2).map(bare)]
+    assert.deepEqual(react(...messages.slice(0, -1)), ['prepare', 'bad-signature'])
+    assert.deepEqual(react(...messages), ['prepare', 'bad-signature', 'commit'])
+  })
+
+  it('reports an equivocation only if both statements are signed', () => {
+    const first = signed(2, PREPARE)
+    const second = signed(2, { ...PREPARE, value: OTHER_ROOT })
+    assert.deepEqual(react(bare(first), bare(second)), ['equivocation'])
+    assert.deepEqual(react(bare(forge(first)), bare(second)), ['bad-signature'])
+    assert.deepEqual(react(bare(first), bare(forge(second))), ['bad-signature'])
+  })
+})
+
+it('SignatureCache does not accept a known signature for another statement or sender', () => {
+  const { check } = new SignatureCache(settings(1, SIZE))
+  const statement = signed(SIZE, PREPARE)
+  assert.ok(check(statement))
+  for (const change of [
+    { sender: member(2) },
+    { type: 'commit' },
+    { round: 2 },
+    { value: OTHER_ROOT },
+    { preparedRound: 1 },
+    { preparedValue: ROOT },
+  ] as const)
+    assert.equal(check({ ...statement, ...change }), false, JSON.stringify(change))
+})

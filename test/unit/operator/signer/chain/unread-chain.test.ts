@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { Slot } from '../../../../../client/ids.ts'
+import { createMember } from '../../../../simulation/hostile/members.ts'
+import { createPrepare, FakeSignerChain } from '../../../../support/signer-chain.ts'
+import { filledRoot } from '../support.ts'
+
+it('a signer neither signs a message nor reserves a slot until it has read the chain', async (test) => {
+  const { operatorKey, shares } = await createMember(test, new FakeSignerChain(), 1)
+  const prepare = createPrepare(1, filledRoot(1))
+  await assert.rejects(operatorKey.sign(prepare), { code: 'FOREIGN_MESSAGE' })
+  await assert.rejects(operatorKey.announce({ slot: 1 as Slot }), { code: 'TOO_EARLY' })
+  await shares.sync()
+  await operatorKey.announce({ slot: 1 as Slot })
+  await operatorKey.sign(prepare)
+})
