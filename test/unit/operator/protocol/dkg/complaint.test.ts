@@ -162,3 +162,8 @@ it('a join key that is missing or no point gets no complaint, proves no possessi
     assert.deepEqual(judgeComplaint(context, dealing, complain(honest)), { guilty: 'dealer', fault: 'join-key' })
   }
 })
+
+it('judgeComplaint convicts a dealer whose list of join keys is too long', () => {
+  const dealing = { ...honest, joinKeys: [...honest.joinKeys, null] }
+  assert.deepEqual(judgeComplaint(context, dealing, complain(honest)), { guilty: 'dealer', fault: 'shape' })
+})
