@@ -49,11 +49,14 @@ export class Session {
   /** The dealers of the agreed dealings. Undefined before the decision. */
   #chosen: readonly MemberIndex[] | undefined
   #repeats = 0
+  /** When this node last resent the dealings, in Unix milliseconds. */
+  #resentAt: number
 
   constructor(ports: Ports, ceremony: Pick<Ceremony, 'context' | 'members'>) {
     const { network, clock, verifyEcdsa } = ports
     this.#ports = ports
     this.#ceremony = ceremony
+    this.#resentAt = clock.now()
     this.board = new Board<StatementBodies>({
       participants: ceremony.members,
       network,
@@ -223,22 +226,35 @@ export class Session {
    * so that a member that was down when a dealing was forwarded can still find a bad share in time to complain.
    *
    * Every drawn member could send the same messages, so each does it only at every `size`-th rebroadcast, offset by its
-   * index.
+   * index. Rebroadcasts slow down until those turns are further apart than a result takes to become final. So after the
+   * decision, a member without a share also gets help about every `size` slots.
    */
   #helpLateMembers(): void {
     const { context } = this.#ceremony
     const { size, receiver } = context
-    this.#repeats += 1
-    if (receiver === undefined || this.#repeats % size !== receiver % size) return
+    if (receiver === undefined) return
     const drawn = listMemberIndices(size)
-    const decision = this.agreement?.decision
+    this.#repeats += 1
+    if (this.#repeats % size !== receiver % size) {
+      const isOverdue = this.#ports.clock.now() - this.#resentAt >= slotsToMs(this.#ports, size)
+      if (this.#chosen !== undefined && isOverdue) this.#resendDealings(this.board.listMissing('result', drawn))
+      return
+    }
     // A member that restarts after its result needs the dealings again to sign. A signature alone shows no share
     // either, because a producer in both clusters of a rotation can sign without one.
     const waiting = drawn.filter((member) => !this.board.has('result', member) || !this.board.has('signature', member))
-    const dealers = this.#chosen ?? [...new Set(this.listCandidates().map(({ dealing }) => dealing.dealer))]
     for (const to of this.board.listMissing('dealing', listDealers(context)))
       if (!waiting.includes(to)) this.board.forward(to, 'join', drawn)
-    for (const to of waiting) {
+    this.#resendDealings(waiting)
+  }
+
+  /** Sends these members the dealings, with the joins and the decision that they need to use them. */
+  #resendDealings(members: readonly MemberIndex[]): void {
+    const { context } = this.#ceremony
+    const decision = this.agreement?.decision
+    const dealers = this.#chosen ?? [...new Set(this.listCandidates().map(({ dealing }) => dealing.dealer))]
+    this.#resentAt = this.#ports.clock.now()
+    for (const to of members) {
       this.board.forward(to, 'join')
       if (decision !== undefined) this.board.send(to, encodeCeremony(context, { kind: 'qbft', message: decision }))
       // A restarted member also lacks its own dealing until its join wait is over, and the result may be final by then.

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Tamper } from '../simulation/rotation/node.ts'
 import '../simulation/memoized-bls.ts'
 import { runSearch } from '../simulation/ceremony/run.ts'
+
+const FOUR_ATTACKERS = { byzantine: 4, leadFirst: true, mutations: 0, restarts: 0, maxDelayMs: 20 }
 
 describe('a ceremony of 16 that four Byzantine members complete at a time of their choice', () => {
   for (const [attack, ceremony] of [
@@ -11,10 +14,27 @@ describe('a ceremony of 16 that four Byzantine members complete at a time of the
     ['bad share in an outage', 'key generation'],
   ] as const) {
     it(`gives every honest member a share (${attack}, ${ceremony})`, async () => {
-      const change = { attack, ceremony, byzantine: 4, leadFirst: true, mutations: 0, restarts: 0, maxDelayMs: 20 }
+      const change = { ...FOUR_ATTACKERS, attack, ceremony }
       const { violations, slots } = await runSearch({ seed: 1, change })
       assert.ok(Number.isFinite(slots), 'the attempt has a result')
       assert.deepEqual(violations, [])
     })
   }
+
+  it('gives a share to the victims of the last block, although their signers fail once', async () => {
+    const failOnceAfterResult: Tamper = ({ secrets, chain }) => {
+      let hasFailed = false
+      const commit: typeof secrets.commit = async (attempt, ...rest) => {
+        const hasResult = chain.view().head.pools.get(attempt.poolId)?.groupKey !== undefined
+        if (hasFailed || !hasResult) return secrets.commit(attempt, ...rest)
+        hasFailed = true
+        throw new Error('the signer restarts')
+      }
+      return { secrets: { ...secrets, commit } }
+    }
+    const change = { ...FOUR_ATTACKERS, attack: 'last block', ceremony: 'key generation' } as const
+    const { violations } = await runSearch({ seed: 1, change, tamper: failOnceAfterResult })
+    assert.equal(violations.length, 2)
+    for (const violation of violations) assert.match(violation, /the signer restarts/)
+  })
 })

@@ -122,6 +122,8 @@ function completeWithout(setting: Setting, victims: readonly ProducerId[], moves
 const GOOD_DEALING = { kind: 'dealing', flaw: 'none', victims: [] } as const
 /** Less than the interval at which members resend, so nobody helps the victims before the attempt's time is up. */
 const LAST_VOTE_SLOTS = 0.95
+/** The victims return just after the attempt's last block, or five minutes before that block is final. */
+const RESTART_SLOTS = [6, 44]
 /** Six minutes and half an hour on mainnet. */
 const OUTAGE_SLOTS = [30, 150]
 
@@ -223,7 +225,7 @@ export const ATTACKS = {
       ambush: {
         spareMembers: joining.length,
         slotsBeforeEnd: waits.join + waits.complaint + 4,
-        outage: { members: victims, slotsBeforeEnd: 5, slots: 6 },
+        outage: { members: victims, slotsBeforeEnd: 5, slots: random.pick(RESTART_SLOTS) },
       },
     }
   },

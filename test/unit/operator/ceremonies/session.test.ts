@@ -238,4 +238,18 @@ describe('Session', () => {
     const helped = sent.filter(({ message }) => message.kind === 'dealing').map(({ to }) => to)
     assert.deepEqual(helped, [2, 3])
   })
+
+  it('keeps its pace of help for a member without a share after the decision, however long nothing happens', async () => {
+    const { session, scheduler, sent, receive } = open({ joined: [2, 5] })
+    const dealing = deal(1)
+    receive(5, sign(dealing))
+    session.choose([{ dealer: dealing.dealer, hash: getDealingHash(context, dealing) }])
+    await scheduler.run(100_000, () => false)
+    // By now the board repeats its messages only every eight slots.
+    for (const until of [108_000, 116_000, 124_000]) {
+      sent.length = 0
+      await scheduler.run(until, () => false)
+      assert.equal(sent.filter(({ to, message }) => to === 2 && message.kind === 'dealing').length, 1)
+    }
+  })
 })

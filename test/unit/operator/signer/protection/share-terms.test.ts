@@ -58,6 +58,7 @@ describe('ShareTerms.findRefusal', () => {
     assert.equal(findRule({ pledges: [{ ...pledge, poolId: 99 }] }), undefined)
     assert.equal(findRule({ pledges: [pledge], head: rotated, finalized: rotated }), undefined)
     assert.equal(findRule({ hasReadChain: false }), undefined)
+    assert.equal(findRule({ pledges: [{ ...pledge, drawId: 1 }], hasReadChain: false }), undefined)
   })
 
   it('assumes a pledge after a restore, until the chain shows that no rotation was open then', () => {
