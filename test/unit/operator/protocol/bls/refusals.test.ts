@@ -20,12 +20,10 @@ const { groupKey, publicShares } = at(shares, 0).info
 it('combineChecked names the senders of bad partial signatures, and signs only with a quorum of good ones', () => {
   const scheme = { combine: combinePartials, verify: verifySignature }
   const key = { publicKey: groupKey, publicShares, quorum: 11 }
-  const good = shares
-    .slice(5)
-    .map(({ info, secret }) => ({
-      index: info.memberIndex,
-      signature: signRootWith(secret, ROOT) as Hex as PartialSignature,
-    }))
+  const good = shares.slice(5).map(({ info, secret }) => ({
+    index: info.memberIndex,
+    signature: signRootWith(secret, ROOT) as Hex as PartialSignature,
+  }))
   for (const bad of [
     { ...at(good, 0), index: 1 as MemberIndex },
     { ...at(good, 0), index: 17 as MemberIndex },
