@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { MemberIndex, ProducerId } from '../../../../client/ids.ts'
+import type { BlsSignature, MemberIndex, ProducerId } from '../../../../client/ids.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import { Session } from '../../../../operator/ceremonies/session.ts'
 import { MAX_INVALID_JOINS } from '../../../../operator/ceremonies/verification-budget.ts'
 import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
 import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
-import { scalarFromBigInt } from '../../../../operator/protocol/bls/scalars.ts'
+import { computeResult } from '../../../../operator/protocol/dkg/result.ts'
 import { getDealingHash } from '../../../../operator/protocol/messages/ceremony.ts'
 import {
   type CeremonyMessage,
@@ -143,9 +143,9 @@ describe('Session', () => {
     const honest = deal(1)
     const bad = withBadShare(deal(2))
     for (const dealing of [honest, bad]) receive(dealing.dealer, sign(dealing))
-    for (let at = 1n; at <= 20n; at++) {
-      receive(2, complain(2, withBadShare(deal(2), 4), scalarFromBigInt(at)))
-      receive(2, complain(2, honest, scalarFromBigInt(at)))
+    for (let at = 1; at <= 20; at++) {
+      receive(2, complain(2, withBadShare(deal(2), 4)))
+      receive(2, complain(2, honest))
     }
     // Only the conviction of a dealer changes what members accept. So nothing else is passed on.
     assert.deepEqual([faults(), session.faults.isDisqualified(member(2)), sent], [['2 FALSE_COMPLAINT'], false, []])
@@ -225,5 +225,31 @@ describe('Session', () => {
       raised.map(({ against }) => against),
       [{ commitmentIndex: 1 }],
     )
+  })
+
+  it('resends the dealings to a drawn member until it has both proven its share and signed', async () => {
+    const { scheduler, sent, receive } = open({ joined: [2, 3, 4, 5] })
+    const result = computeResult(context, ceremony.dealings.slice(0, 3))
+    const signature = `0x${'11'.repeat(96)}` as BlsSignature
+    receive(5, sign(deal(1)))
+    for (const from of [2, 4]) receive(from, { kind: 'result', member: member(from), ...result, partial: signature })
+    for (const from of [3, 4]) receive(from, { kind: 'signature', member: member(from), signature })
+    await scheduler.run(4_500, () => false)
+    const helped = sent.filter(({ message }) => message.kind === 'dealing').map(({ to }) => to)
+    assert.deepEqual(helped, [2, 3])
+  })
+
+  it('keeps its pace of help for a member without a share after the decision, however long nothing happens', async () => {
+    const { session, scheduler, sent, receive } = open({ joined: [2, 5] })
+    const dealing = deal(1)
+    receive(5, sign(dealing))
+    session.choose([{ dealer: dealing.dealer, hash: getDealingHash(context, dealing) }])
+    await scheduler.run(100_000, () => false)
+    // By now the board repeats its messages only every eight slots.
+    for (const until of [108_000, 116_000, 124_000]) {
+      sent.length = 0
+      await scheduler.run(until, () => false)
+      assert.equal(sent.filter(({ to, message }) => to === 2 && message.kind === 'dealing').length, 1)
+    }
   })
 })

@@ -21,7 +21,7 @@ const ceremony = createCeremony(5n, 4)
 const { context, getJoinSecret } = ceremony
 const honest = ceremony.dealings[DEALER - 1] as Dealing
 const complain = (dealing: Dealing, member: MemberIndex = MEMBER): Complaint =>
-  makeComplaint(context, { dealing, member }, { ephemeral: getJoinSecret(member), nonce: scalarFromBigInt(4711n) })
+  makeComplaint(context, { dealing, member }, { ephemeral: getJoinSecret(member) })
 const encrypt = (share: bigint): Hex => {
   const shared = multiply(parseJoinKey(honest.joinKeys[MEMBER - 1] ?? '0x', MEMBER), getJoinSecret(DEALER))
   return bytesToHex(xorShare(bigIntToBytes(share), deriveSharePad(shared, context, DEALER, MEMBER)))
@@ -120,11 +120,7 @@ describe('complaints', () => {
 
 describe('possession of join keys', () => {
   const joinKey = honest.joinKeys[DEALER - 1] ?? '0x'
-  const proof = proveDleq(
-    createPossessionStatement(context, DEALER, joinKey),
-    getJoinSecret(DEALER),
-    scalarFromBigInt(123n),
-  )
+  const proof = proveDleq(createPossessionStatement(context, DEALER, joinKey), getJoinSecret(DEALER))
 
   it('is proven only by the holder of the secret, for its own member index and ceremony', () => {
     assert.ok(verifyPossession(context, { member: DEALER, joinKey, proof }))
@@ -153,4 +149,21 @@ describe('possession of join keys', () => {
     }, 0n)
     assert.equal(BigInt(bytesToHex(stolen)), share)
   })
+})
+
+it('a join key that is missing or no point gets no complaint, proves no possession, and convicts its dealer', () => {
+  for (const [joinKey, code] of [
+    [null, 'BAD_DEALING_SHAPE'],
+    [`0x${'00'.repeat(128)}`, 'BAD_JOIN_KEY'],
+  ] as const) {
+    const dealing = { ...honest, joinKeys: honest.joinKeys.with(DEALER - 1, joinKey) }
+    assert.throws(() => complain(dealing), { code })
+    assert.equal(verifyPossession(context, { member: DEALER, joinKey: joinKey ?? '0x', proof: noProof }), false)
+    assert.deepEqual(judgeComplaint(context, dealing, complain(honest)), { guilty: 'dealer', fault: 'join-key' })
+  }
+})
+
+it('judgeComplaint convicts a dealer whose list of join keys is too long', () => {
+  const dealing = { ...honest, joinKeys: [...honest.joinKeys, null] }
+  assert.deepEqual(judgeComplaint(context, dealing, complain(honest)), { guilty: 'dealer', fault: 'shape' })
 })
