@@ -70,6 +70,11 @@ const program = new Command('chain')
     createIntegerParser(2, NO_GLOAS),
     DEFAULT_OPTIONS.gloasEpoch,
   )
+  .option(
+    '--orphan-late-blocks',
+    'orphan a published block that misses the attestation deadline',
+    DEFAULT_OPTIONS.orphanLateBlocks,
+  )
   .option('--verbose', 'log every slot', DEFAULT_OPTIONS.verbose)
 for (const option of program.options)
   option.env(`CHAIN_${option.attributeName().replace(/[A-Z]/g, '_$&').toUpperCase()}`)

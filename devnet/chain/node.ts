@@ -89,7 +89,8 @@ export async function startNode(options: ChainOptions): Promise<Node> {
         JSON.stringify({ from: slotnumEpoch * SLOTS_PER_EPOCH, times: clock.times }),
       )
     }
-    const chain = new BeaconChain({ config, clock, engine, genesis: state, aggregators: options.aggregators })
+    const { aggregators, orphanLateBlocks } = options
+    const chain = new BeaconChain({ config, clock, engine, genesis: state, aggregators, orphanLateBlocks })
     const attestations = new AttestationPool()
     const sync = new SyncPool()
     const operations = new OperationPool()

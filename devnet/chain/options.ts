@@ -27,6 +27,8 @@ export type ChainOptions = {
   readonly entryQueueEpochs: number
   /** Epoch of the fork Gloas, from 2 on. From epoch 1 until then the chain is in Fulu. */
   readonly gloasEpoch: number
+  /** Orphan an external validator's block if it arrives after attestations are due. */
+  readonly orphanLateBlocks: boolean
   /** Log a line for every slot to stderr. */
   readonly verbose: boolean
 }
@@ -81,5 +83,6 @@ export const DEFAULT_OPTIONS: ChainOptions = {
   aggregators: 16,
   entryQueueEpochs: 3,
   gloasEpoch: 2,
+  orphanLateBlocks: false,
   verbose: false,
 }

@@ -26,9 +26,11 @@ export async function startChain(
   options: Partial<ChainOptions> & { readonly logFile?: string } = {},
 ): Promise<RunningChain> {
   const { verbose = false, logFile, ...values } = options
-  const flags = Object.entries(values).flatMap(([name, value]) =>
-    value === undefined ? [] : [`--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`, String(value)],
-  )
+  const flags = Object.entries(values).flatMap(([name, value]) => {
+    if (value === undefined || value === false) return []
+    const flag = `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`
+    return value === true ? [flag] : [flag, String(value)]
+  })
   const main = fileURLToPath(new URL('./main.ts', import.meta.url))
   const child = spawn(process.execPath, [main, ...flags, ...(verbose || logFile !== undefined ? ['--verbose'] : [])], {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],

@@ -26,7 +26,11 @@ function getBlockBytes(block: StoredBlock): Uint8Array {
 
 /** Serves blocks, headers and payload envelopes, and imports published ones. */
 export function createBlockMethods({ chain }: ApiContext): Methods {
-  const toHeaderResponse = (block: StoredBlock) => ({ root: block.root, canonical: true, header: block.header })
+  const toHeaderResponse = (block: StoredBlock) => ({
+    root: block.root,
+    canonical: chain.store.isCanonical(block),
+    header: block.header,
+  })
   const createVersionedMeta = (block: StoredBlock) => ({
     ...createMeta(chain, block.slot),
     version: getForkAt(chain, block.slot),

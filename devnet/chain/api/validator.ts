@@ -61,6 +61,7 @@ export function createValidatorMethods(context: ApiContext): Methods {
     feeRecipient,
   }: ProposalRequest): Promise<ProducedBlock> =>
     chain.serial.run(async () => {
+      chain.orphanLateHead()
       checkProposal(slot, randaoReveal, skipRandaoVerification ?? false)
       return await producer.produce({
         slot,

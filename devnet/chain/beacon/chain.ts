@@ -40,6 +40,9 @@ export class InvalidBlockError extends Error {
 /**
  * Keeps the beacon chain: a line of blocks without forks. Lodestar's state transition and the
  * execution client verify each block in full before it becomes the head.
+ *
+ * With `orphanLateBlocks`, a published block that misses the attestation deadline is the head until its slot ends. The
+ * chain's validators do not vote for it, and the next block is built on its parent.
  */
 export class BeaconChain {
   readonly config: BeaconConfig
@@ -62,6 +65,8 @@ export class BeaconChain {
     slot: 0,
     states: new Map(),
   }
+  readonly #orphanLateBlocks: boolean
+  #isHeadLate = false
 
   constructor(options: {
     readonly config: BeaconConfig
@@ -69,7 +74,9 @@ export class BeaconChain {
     readonly engine: Engine
     readonly genesis: CachedBeaconStateElectra
     readonly aggregators: number
+    readonly orphanLateBlocks: boolean
   }) {
+    this.#orphanLateBlocks = options.orphanLateBlocks
     this.aggregators = options.aggregators
     this.config = options.config
     this.clock = options.clock
@@ -101,13 +108,27 @@ export class BeaconChain {
     return this.states.after(this.head)
   }
 
-  /** The finalized block in the head's state; genesis until there is another. */
+  /** The block on which the next one will be built: the head, or its parent if the head is about to be orphaned. */
+  get proposerHead(): StoredBlock {
+    return this.#isHeadLate ? this.store.atOrBefore(this.head.slot - 1) : this.head
+  }
+
+  /** The finalized block; genesis until there is another. A late head finalizes nothing, so this never moves back. */
   get finalized(): StoredBlock {
-    return this.store.byRoot(toRootHex(this.headState.finalizedCheckpoint.root)) ?? this.store.genesis
+    const { root } = this.states.after(this.proposerHead).finalizedCheckpoint
+    return this.store.byRoot(toRootHex(root)) ?? this.store.genesis
   }
 
   get justified(): StoredBlock {
-    return this.store.byRoot(toRootHex(this.headState.currentJustifiedCheckpoint.root)) ?? this.store.genesis
+    const { root } = this.states.after(this.proposerHead).currentJustifiedCheckpoint
+    return this.store.byRoot(toRootHex(root)) ?? this.store.genesis
+  }
+
+  /** Orphans a late head whose slot is over. Call it within `serial`, before a block is built or imported. */
+  orphanLateHead(): void {
+    if (!this.#isHeadLate || this.head.slot >= this.clock.slot) return
+    this.store.orphanHead()
+    this.#isHeadLate = false
   }
 
   /**
@@ -130,11 +151,12 @@ export class BeaconChain {
     }
   }
 
-  /** Head, justified and finalized execution blocks, for the execution client. */
+  /** Head, justified and finalized execution blocks, for the execution client. It never follows a late head. */
   forkchoiceState(): ForkchoiceState {
-    const { payloadHash, executionHash } = this.head
+    const { payloadHash, executionHash } = this.proposerHead
     return {
-      head: payloadHash !== undefined && this.payloads.of(this.head) !== undefined ? payloadHash : executionHash,
+      head:
+        payloadHash !== undefined && this.payloads.of(this.proposerHead) !== undefined ? payloadHash : executionHash,
       safe: this.justified.executionHash,
       finalized: this.finalized.executionHash,
     }
@@ -155,11 +177,16 @@ export class BeaconChain {
    * `InvalidBlockError`.
    */
   importBlock(signedBlock: electra.SignedBeaconBlock): Promise<StoredBlock> {
+    const { slot } = signedBlock.message
+    // The time of arrival counts, so that the proposer is not blamed for this process's queue.
+    const dueMs = this.config.getAttestationDueMs(this.config.getForkName(slot))
+    const deadline = this.clock.getSlotStartMs(slot + dueMs / this.config.SLOT_DURATION_MS)
+    const isLate = this.#orphanLateBlocks && Date.now() >= deadline
     return this.serial.run(async () => {
-      const { slot } = signedBlock.message
+      this.orphanLateHead()
       if (slot !== this.clock.slot)
         throw new InvalidBlockError(`The block is for slot ${slot}, but it is slot ${this.clock.slot} now`)
-      return await this.importNow(signedBlock)
+      return await this.importNow(signedBlock, { isLate })
     })
   }
 
@@ -167,7 +194,7 @@ export class BeaconChain {
    * Verifies a block in full and makes it the head. Throws InvalidBlockError. To be called from
    * within {@link serial} only.
    */
-  async importNow(signedBlock: electra.SignedBeaconBlock): Promise<StoredBlock> {
+  async importNow(signedBlock: electra.SignedBeaconBlock, { isLate = false } = {}): Promise<StoredBlock> {
     const block = signedBlock.message
     this.#assertExtendsHead(block)
     const root = this.#computeRoot(block)
@@ -194,6 +221,7 @@ export class BeaconChain {
     }
     const finalizedBefore = this.finalized
     this.store.add(stored, post)
+    this.#isHeadLate = isLate
     this.#trialStates.states.clear()
     this.store.prune(this.finalized.slot)
     for (const event of createHeadEvents(this, stored, finalizedBefore)) this.emit(event)

@@ -59,6 +59,7 @@ export class LocalDuties {
   async propose(slot: number): Promise<StoredBlock | undefined> {
     const { config } = this.#chain
     return await this.#chain.serial.run(async () => {
+      this.#chain.orphanLateHead()
       if (slot < this.#chain.clock.slot) return undefined
       const state = this.#chain.states.advanced(this.#chain.head, slot)
       const proposer = state.epochCtx.getBeaconProposer(slot)
@@ -96,10 +97,11 @@ export class LocalDuties {
     }
   }
 
-  /** Attests to the head, and signs it for the sync committee. */
+  /** Attests to the head, and signs it for the sync committee. A late head gets no votes. */
   attest(slot: number): void {
     const chain = this.#chain
-    const data = chain.attestationData(slot)
+    const head = chain.store.atOrBefore(Math.min(slot, chain.proposerHead.slot))
+    const data = chain.attestationData(slot, head)
     const state = chain.states.at(slot)
     const signingRoot = getAttestationDataSigningRoot(chain.config, slot, data)
     const committees = state.epochCtx.getCommitteeCountPerSlot(computeEpochAtSlot(slot))
@@ -111,7 +113,7 @@ export class LocalDuties {
       this.#attestations.add({ data, committeeIndex, bits, signature: this.#keys.signAggregate(local, signingRoot) })
     }
 
-    const root = chain.head.root
+    const root = chain.proposerHead.root
     const syncRoot = computeSyncSigningRoot(chain, slot, root)
     const { validatorIndices } = getSyncCommittee(state, slot)
     for (let subcommittee = 0; subcommittee < SYNC_COMMITTEE_SUBNET_COUNT; subcommittee++) {

@@ -60,8 +60,8 @@ export class BlockProducer {
    * within `chain.serial`.
    */
   async prepare(): Promise<void> {
-    const parent = this.#chain.head
-    const slot = parent.slot + 1
+    const parent = this.#chain.proposerHead
+    const slot = this.#chain.head.slot + 1
     if (slot < this.#chain.clock.slot) {
       await this.#chain.engine.forkchoiceUpdated(this.#chain.forkchoiceState())
       return
@@ -79,8 +79,8 @@ export class BlockProducer {
    * hundredth of a slot for both, but EthereumJS would make the block late. Call it only within `chain.serial`.
    */
   async finish(): Promise<void> {
-    const parent = this.#chain.head
-    const slot = parent.slot + 1
+    const parent = this.#chain.proposerHead
+    const slot = this.#chain.head.slot + 1
     if (slot !== this.#chain.clock.slot + 1) return
     const state = this.#chain.states.advanced(parent, slot)
     const feeRecipient = this.#feeRecipients.of(state.epochCtx.getBeaconProposer(slot))

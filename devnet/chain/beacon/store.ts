@@ -37,6 +37,7 @@ export class Store {
   readonly #byRoot = new Map<string, StoredBlock>()
   /** In slot order. */
   readonly #chain: StoredBlock[] = []
+  readonly #orphans = new Set<string>()
   /** Post-state by block root. */
   readonly #states = new Map<string, CachedBeaconStateElectra>()
 
@@ -44,6 +45,16 @@ export class Store {
     this.#byRoot.set(block.rootHex, block)
     this.#chain.push(block)
     this.#states.set(block.rootHex, state)
+  }
+
+  /** Makes the head's parent the head. The orphan can still be found by its root, as on a real node. */
+  orphanHead(): void {
+    this.#orphans.add(this.head.rootHex)
+    this.#chain.pop()
+  }
+
+  isCanonical({ rootHex }: StoredBlock): boolean {
+    return !this.#orphans.has(rootHex)
   }
 
   get genesis(): StoredBlock {
@@ -91,6 +102,10 @@ export class Store {
     // The map is in insertion order, which is slot order.
     for (const rootHex of this.#states.keys()) {
       const slot = this.#byRoot.get(rootHex)?.slot ?? 0
+      if (this.#orphans.has(rootHex)) {
+        if (slot < oldest) this.#states.delete(rootHex)
+        continue
+      }
       const isFirst = previous === undefined || computeEpochAtSlot(previous.slot) !== computeEpochAtSlot(slot)
       // `previous` is not the first state of its epoch, and not the last either, since this one is of the same epoch.
       const isBetween = previous !== undefined && !previous.isFirst && !isFirst

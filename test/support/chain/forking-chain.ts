@@ -133,6 +133,7 @@ export class ForkingChain {
           block,
         })
         const chain = new BeaconChain({
+          orphanLateBlocks: false,
           config,
           clock,
           engine,
